@@ -9,7 +9,6 @@ import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/base/types.ts";
 import { answerBytes, Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
 import type { Unstored } from "../hub-core/sites/traffic/parts.ts";
-import { privateNetworksOf } from "../lib/proxy/private-networks.ts";
 import { type AcceptSocket, acceptAwake, acceptHibernating } from "./accept-socket.ts";
 import { AgentSockets } from "./agents/index.ts";
 import { AnswerPacer } from "./answer-pacer.ts";
@@ -111,10 +110,9 @@ export class HubProcess {
     });
     this.sessions = this.#openSessions(accept, mayHibernate);
     this.#timers = this.#openTimers();
-    const networks = privateNetworksOf(options.env);
     this.#checks = new CheckQueue(
       (check, done) => {
-        const outcome = this.calls.check(() => httpCheck(check, connect, networks.of(check.url)));
+        const outcome = this.calls.check(() => httpCheck(check, connect, options.env));
         void this.#awake.during(outcome).then(done);
       },
       ({ clusterId, token }, outcome) => this.#runner.feed({ kind: "checked", clusterId, token, outcome }),

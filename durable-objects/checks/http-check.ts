@@ -1,30 +1,40 @@
 /** Runs one HTTP health check. Redirects are not followed, because that would check a different endpoint. */
-import type { CheckOutcome, HttpCheck } from "../../hub-core/base/checks/outcome.ts";
-import { type CheckRequest, requestOf } from "../../lib/checks/request.ts";
+
+import {
+  type CheckFault,
+  type CheckOutcome,
+  type HttpCheck,
+  isCheckFault,
+} from "../../hub-core/base/checks/outcome.ts";
+import { requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, isTimeout, readResponse } from "../../lib/checks/response.ts";
+import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
+import { callInZone, FAULT_HEADER, relayed, relayHostOf } from "../../lib/proxy/relays.ts";
 import { withDeadline } from "../deadline.ts";
+import { type Env, peerKeysOf } from "../deployment/env.ts";
 import { USER_AGENT } from "../version.ts";
 import { type Connect, faultInNetwork, faultOf } from "./connection-fault.ts";
 import { requestOverSocket } from "./socket-request.ts";
 
-/**
- * Never rejects; failures are returned as outcomes. The check's timeout includes diagnosing a failure. `network` is the
- * binding of the private network in which the URL is. Only its `fetch` is used.
- */
+/** The Worker's own `env`, which also has the bindings of private networks. */
+export type CheckEnv = Pick<Env, "CLUSTERS" | "ORIGINS" | "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">;
+
+/** Never rejects; failures are returned as outcomes. The check's timeout includes diagnosing a failure. */
 export async function httpCheck(
   check: HttpCheck,
   connect: Connect,
-  network: Fetcher | null = null,
+  env: CheckEnv = {},
+  onHeaders?: (headers: CheckResponse["headers"]) => void,
 ): Promise<CheckOutcome> {
   const { url, timeoutMs } = check;
-  const request = requestOf(check, `${USER_AGENT} mpreg-health-check`);
-  const needsSocket = !network && (request.headers.host ?? new URL(url).host) !== new URL(url).host;
+  const network = privateNetworksOf(env).of(url);
   const startedAt = Date.now();
   try {
-    return await withDeadline(timeoutMs, async (signal) => {
-      // Cloudflare opens no socket to its own addresses. `fetch` reaches them, with the host of the URL.
-      const direct = needsSocket ? await requestOverSocket(url, request, connect, signal) : null;
-      const response = direct ?? (await fetched(network ?? globalThis, url, request, signal));
+    return await withDeadline<CheckOutcome>(timeoutMs, async (signal) => {
+      const response = await send(check, connect, env, signal);
+      if (typeof response === "string") return { kind: "refused", fault: response };
+      onHeaders?.(response.headers);
       return (await readResponse(response, check, Date.now() - startedAt)).outcome;
     });
   } catch (error) {
@@ -35,19 +45,42 @@ export async function httpCheck(
   }
 }
 
-async function fetched(
-  from: Pick<Fetcher, "fetch">,
-  url: string,
-  request: CheckRequest,
+async function send(
+  check: HttpCheck,
+  connect: Connect,
+  env: CheckEnv,
   signal: AbortSignal,
-): Promise<CheckResponse> {
+): Promise<CheckResponse | CheckFault> {
+  const { url, visitor } = check;
+  const { origin, host: own, protocol } = new URL(url);
+  const request = requestOf(check, `${USER_AGENT} mpreg-health-check`);
+  const { host = own } = request.headers;
   // Without `no-store`, Cloudflare's cache may answer for two hours.
-  const { status, headers, body } = await from.fetch(url, {
-    ...request,
-    signal,
-    redirect: "manual",
-    cache: "no-store",
-  });
+  const init = { ...request, signal, redirect: "manual", cache: "no-store" } as const;
+  const network = privateNetworksOf(env).of(url);
+  if (network) return decoded(await network.fetch(url, init));
+  if (env.ORIGINS && protocol === "https:" && (visitor?.servername || visitor?.ca))
+    return fromRelay(await relayed(env.ORIGINS, url, { ...visitor, origin, host }, init));
+  if (host === own) return decoded(await fetch(url, init));
+  if (!env.CLUSTERS && visitor?.servername && endpointOf(url).isPublic) {
+    const answer = await callInZone(relayHostOf(visitor.site), { url, ...request }, peerKeysOf(env), signal);
+    if (answer) return fromRelay(answer);
+    // Until `deploy` has attached the site as a route, visitors reach no bare address, and a name gets itself as `Host`.
+    if (endpointOf(url).isBare) return "unrecorded";
+    if (!check.options?.host) return decoded(await fetch(url, init));
+  }
+  // Cloudflare opens no socket to its own addresses. `fetch` reaches them, with the host of the URL.
+  return (await requestOverSocket(url, request, connect, signal)) ?? decoded(await fetch(url, init));
+}
+
+function fromRelay(response: Response): CheckResponse | CheckFault {
+  const fault = response.headers.get(FAULT_HEADER);
+  if (!isCheckFault(fault)) return decoded(response);
+  response.body?.cancel().catch(() => undefined);
+  return fault;
+}
+
+function decoded({ status, headers, body }: Response): CheckResponse {
   const encoding = headers.get("content-encoding");
   // The runtime decodes exactly these two spellings, and keeps the header.
   return { status, headers, body, encoding: encoding === "gzip" || encoding === "br" ? null : encoding };

@@ -1,2 +1,2 @@
 export { CheckQueue } from "./check-queue.ts";
-export { httpCheck } from "./http-check.ts";
+export { type CheckEnv, httpCheck } from "./http-check.ts";

@@ -30,6 +30,8 @@ export interface Env {
   readonly ASSETS?: Pick<Fetcher, "fetch">;
   /** Self-hosted only: the network through which the proxy reaches clusters. */
   readonly CLUSTERS?: Fetcher;
+  /** Self-hosted only: the relay that can send any `Host` and TLS name. */
+  readonly ORIGINS?: Pick<Fetcher, "fetch">;
   /** Self-hosted only: the site processes of this machine, and the hosts that they had when this process started. */
   readonly SITES?: Pick<Fetcher, "fetch">;
   readonly SITE_HOSTS?: HostsByNamespace;

@@ -253,6 +253,7 @@ export function answerNow(
     case "site-hosts":
     case "sites-list":
     case "sites-export":
+    case "service-hosts":
     case "sites-versions":
     case "sites-progress":
       return answerLocally(hub, request);

@@ -20,9 +20,17 @@ export class StepContext implements ReplyContext, LinkContext {
   readonly #links: Links;
   readonly #metrics: Metrics;
   readonly #audit: AuditTrail | null;
+  readonly #address: (check: Check) => Check;
   #caller: Caller | null = null;
 
-  constructor(links: Links, metrics: Metrics, now: Millis, audit: AuditTrail | null = null) {
+  constructor(
+    links: Links,
+    metrics: Metrics,
+    now: Millis,
+    audit: AuditTrail | null = null,
+    address = (check: Check): Check => check,
+  ) {
+    this.#address = address;
     this.#links = links;
     this.#metrics = metrics;
     this.now = now;
@@ -72,7 +80,7 @@ export class StepContext implements ReplyContext, LinkContext {
   }
 
   check(check: Check): void {
-    this.#rest.push({ kind: "check", check });
+    this.#rest.push({ kind: "check", check: this.#address(check) });
   }
 
   notify(notice: Notice): void {

@@ -280,7 +280,7 @@ export class Hub {
     this.#now = Math.max(this.#now, now);
     this.active.leases.setClock(now);
     if (event.kind === "timer" && !this.#wake.accept(event.token)) return [];
-    const ctx = new StepContext(this.links, this.metrics, this.#now, this.audit);
+    const ctx = new StepContext(this.links, this.metrics, this.#now, this.audit, this.declarations.addressed);
     if (this.departure.state === "left")
       return this.departure.after(event, (request) => answerNow(this, request, ctx), ctx).finish();
     this.#identity.attach(ctx);

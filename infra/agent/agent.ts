@@ -13,6 +13,7 @@ import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { hasChanged, inFlightOf, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
+import { SiteHosts } from "./site-hosts.ts";
 import { standBy } from "./standby.ts";
 import { isSuperseded } from "./token-end.ts";
 import { Tunnel } from "./tunnel/tunnel.ts";
@@ -46,6 +47,7 @@ export class Agent implements AgentPart {
   readonly #probes = new Map<string, Probe>();
   readonly #probedAt = new Map<string, number>();
   readonly #tunnel: Tunnel | null;
+  readonly #siteHosts: SiteHosts;
   #socket: HubSocket | null = null;
   #socketToken: string | null = null;
   #edge = 0;
@@ -60,6 +62,7 @@ export class Agent implements AgentPart {
   constructor(options: AgentOptions) {
     const { clusterId, registration, tunnel: endpoints } = options.file;
     this.#o = options;
+    this.#siteHosts = new SiteHosts(options, registration.namespace);
     this.#tunnel =
       endpoints && new Tunnel(options, { clusterId, namespace: registration.namespace ?? null, endpoints });
   }
@@ -276,6 +279,10 @@ export class Agent implements AgentPart {
 
   /** With "due", a service whose check has its own interval keeps its last result until that has passed. */
   async #probe(which: "all" | "due" = "all"): Promise<readonly Probe[]> {
+    const { services, tunnel } = this.#o.file;
+    const needsHosts = services.some(({ check }) => check) || tunnel?.some((url) => url.startsWith("https:"));
+    const isFailing = [...this.#probes.values()].some(({ healthy }) => !healthy);
+    const hosts = needsHosts ? await this.#siteHosts.current(isFailing) : undefined;
     const now = steadyNow();
     const probes = await Promise.all(
       this.#o.file.services.map((service) => {
@@ -283,7 +290,7 @@ export class Agent implements AgentPart {
         const dueAt = (this.#probedAt.get(service.name) ?? 0) + (service.check?.interval_ms ?? 0);
         if (last && which === "due" && now < dueAt) return last;
         this.#probedAt.set(service.name, now);
-        return probeService(service, this.#o.file);
+        return probeService(service, this.#o.file, hosts);
       }),
     );
     for (const probe of probes) {

@@ -2,7 +2,7 @@
 
 import { pipeline, Readable } from "node:stream";
 import { ReadableStream } from "node:stream/web";
-import type { ConnectionOptions } from "node:tls";
+import { type ConnectionOptions, rootCertificates } from "node:tls";
 import { constants, createBrotliDecompress } from "node:zlib";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { USER_AGENT } from "../../client/user-agent.ts";
@@ -24,7 +24,7 @@ export interface CheckResult {
 }
 
 /** The options of a check as the API has them. Only the time limit applies to other protocols than HTTP. */
-export interface CheckOptions extends WrittenCheckOptions {
+export interface CheckOptions extends WrittenCheckOptions, Pick<HttpCheck, "visitor"> {
   readonly timeout_ms?: number | undefined;
 }
 
@@ -38,15 +38,15 @@ export async function check(
 ): Promise<CheckResult> {
   const { timeout_ms: timeoutMs = TIMEOUT_MS } = written;
   if (!isHttp(url)) return { problem: await socketProblem(url, timeoutMs, tls), text: "" };
-  const definition = { url, timeoutMs, options: checkOptionsOf(written) };
+  const definition = { url, timeoutMs, options: checkOptionsOf(written), visitor: written.visitor };
   const { outcome, bytes } = await request(definition);
   const { state, detail } = judge(outcome, definition);
   return { problem: state === "critical" ? detail : null, text: bytes ? new TextDecoder().decode(bytes) : "" };
 }
 
 /** Passes if the endpoint accepts a connection, with a valid certificate in the case of HTTPS. */
-export async function checkConnection(url: string): Promise<CheckResult> {
-  return { problem: await socketProblem(url, TIMEOUT_MS, {}), text: "" };
+export async function checkConnection(url: string, visitor?: HttpCheck["visitor"]): Promise<CheckResult> {
+  return { problem: await socketProblem(url, TIMEOUT_MS, tlsOf(visitor)), text: "" };
 }
 
 async function socketProblem(url: string, timeoutMs: number, tls: ConnectionOptions): Promise<string | null> {
@@ -65,13 +65,18 @@ async function socketProblem(url: string, timeoutMs: number, tls: ConnectionOpti
   }
 }
 
-/** As at a hub, the certificate must be valid for the URL, whatever `Host` the check sends. */
+/** As at a hub, the certificate must be valid for the URL unless the service has `host_header`. */
+function tlsOf(visitor: HttpCheck["visitor"]): ConnectionOptions {
+  const { servername, ca } = visitor ?? {};
+  return { ...(servername && { servername }), ...(ca && { ca: [...rootCertificates, ca] }) };
+}
+
 async function request(definition: HttpCheck): Promise<Reading> {
   const { url, timeoutMs } = definition;
   const signal = AbortSignal.timeout(timeoutMs);
   const startedAt = steadyNow();
   try {
-    return await withConnection(url, {}, signal, async (socket) => {
+    return await withConnection(url, tlsOf(definition.visitor), signal, async (socket) => {
       const response = await requestOn(socket, url, requestOf(definition, USER_AGENT), signal);
       return readResponse(withoutBrotli(response), definition, steadyNow() - startedAt, true);
     });

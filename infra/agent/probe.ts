@@ -1,8 +1,10 @@
 /** Probes the health and load of the local services. */
 import { checkedUrls, type FailingEndpoint } from "../../hub-core/base/checks/endpoints.ts";
+import type { HttpCheck } from "../../hub-core/base/checks/outcome.ts";
 import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import type { Registration } from "../../hub-core/sites/declaration/registrations.ts";
 import type { ClusterFile, OfferedService } from "../../hub-core/sites/files/cluster-file.ts";
+import { type ServiceHosts, visitorOf } from "../../hub-core/sites/serving/service-hosts.ts";
 import { check, checkConnection } from "./check.ts";
 
 export interface Probe {
@@ -39,19 +41,34 @@ interface Endpoints extends Pick<ClusterFile, "tunnel"> {
  * A service is healthy while one endpoint passes. Hubs cannot see the endpoints of a tunnel, so those must at least accept
  * connections.
  */
-export async function probeService(service: OfferedService, file?: Endpoints): Promise<Probe> {
+export async function probeService(
+  service: OfferedService,
+  file?: Endpoints,
+  hosts: ServiceHosts = new Map(),
+): Promise<Probe> {
   const { name, capacity, check: health, load } = service;
   const registered = file?.registration.endpoints.map(({ url }) => url) ?? [];
   const addresses = file?.tunnel ?? registered;
   const urls = health ? checkedUrls(health.url, addresses) : new Map(file?.tunnel?.map((url) => [url, [url]]));
+  const cluster = {
+    services: [service],
+    endpoints: addresses.map((url) => ({ url })),
+    isTunnelled: Boolean(file?.tunnel),
+  };
+  const visitorAt = (url: string): HttpCheck["visitor"] => visitorOf(url, health?.host, cluster, hosts);
   const results = await Promise.all(
     Array.from(urls, async ([url, decided]) => ({
       decided,
-      ...(await (health ? check(url, health) : checkConnection(url))),
+      ...(await (health ? check(url, { ...health, visitor: visitorAt(url) }) : checkConnection(url, visitorAt(url)))),
     })),
   );
   const passed = results.find(({ problem }) => problem === null);
-  const told = load === null ? null : load === health?.url ? (passed ?? results[0]) : await check(load);
+  const told =
+    load === null
+      ? null
+      : load === health?.url
+        ? (passed ?? results[0])
+        : await check(load, { visitor: visitorAt(load) });
   const reason = passed ? null : results.map(({ problem }) => problem).join("; ") || null;
   const failing = registered.flatMap((url, index) => {
     const problem = results.find(({ decided }) => decided.includes(addresses[index] as string))?.problem;

@@ -11,6 +11,8 @@ import { isWildcardHost } from "./deployable-sites.ts";
 export interface Attachment {
   readonly host: string;
   readonly script: string;
+  /** True if the host gets a route for the sake of `host_header`. */
+  readonly isRouted?: boolean;
 }
 
 export interface DnsRecord {
@@ -42,6 +44,8 @@ export interface Claim extends Attachment {
   readonly zone: Zone | null;
   /** Another Worker that has the host. */
   readonly worker: string | null;
+  /** A route of another Worker that would keep the visitors, because routes run before custom domains. */
+  readonly rival?: Route | undefined;
   /** The records through which visitors reach the host now, which may be wildcards. Null if they cannot be read. */
   readonly records: readonly DnsRecord[] | null;
 }
@@ -52,17 +56,31 @@ const ADDRESS_TYPES = ["A", "AAAA", "CNAME"];
 export async function claimsOf(account: Account, wanted: readonly Attachment[]): Promise<Claim[]> {
   const domains = wanted.length === 0 ? [] : await domainsOf(account);
   const claims: Claim[] = [];
-  for (const { host, script } of wanted) {
+  for (const { host, script, isRouted = false } of wanted) {
     const domain = domains.find(({ hostname }) => hostname === host);
-    if (domain?.service === script) continue;
+    if (domain?.service === script && !isRouted) continue;
     const zone = await zoneOf(account, host);
-    const routes = zone && isWildcardHost(host) ? await unless(FORBIDDEN, routesOf(account, zone)) : null;
-    const worker = domain?.service ?? routes?.find(({ pattern }) => pattern === `${host}/*`)?.script ?? null;
-    if (worker === script) continue;
+    const routes = (zone && (await unless(FORBIDDEN, routesOf(account, zone)))) ?? [];
+    const exact = routes.find(({ pattern }) => pattern === `${host}/*`);
+    const isWildcard = isWildcardHost(host);
+    if (isWildcard && exact?.script === script) continue;
     const records = zone && (await unless(FORBIDDEN, recordsReaching(account, zone, host)));
-    claims.push({ host, script, zone, worker, records });
+    if (isRouted && exact?.script === script && !domain && records?.some(({ proxied }) => proxied)) continue;
+    const worker = (isWildcard ? exact?.script : domain?.service) ?? null;
+    const first = exact ?? (isRouted ? undefined : routeFor(host, routes));
+    const rival = !isWildcard && first?.script && first.script !== script ? first : undefined;
+    claims.push({ host, script, isRouted, zone, worker, records, rival });
   }
   return claims;
+}
+
+/** The most specific route that gets every path of the host. */
+function routeFor(host: string, routes: readonly Route[]): Route | undefined {
+  const covers = ({ pattern }: Route): boolean => {
+    const [, star, name] = /^(?:https:\/\/)?(\*?)([^/]*)\/\*$/.exec(pattern) ?? [];
+    return name !== undefined && (star ? host.endsWith(name) : host === name);
+  };
+  return routes.filter(covers).sort((a, b) => b.pattern.length - a.pattern.length)[0];
 }
 
 /** False only if it is known that nobody is served at the host. */
@@ -98,7 +116,7 @@ export function recordText({ type, name, content, proxied }: DnsRecord): string 
   return `${name} ${type} ${content}${proxied ? " (proxied)" : ""}`;
 }
 
-/** The records that custom domains have replaced, by host. */
+/** The records that custom domains have replaced or routes have made proxied, by host. */
 export type Replaced = Readonly<Record<string, { readonly zone: string; readonly records: readonly DnsRecord[] }>>;
 
 export function replacedFile(stateDir: string, federation: string): string {
@@ -106,13 +124,19 @@ export function replacedFile(stateDir: string, federation: string): string {
 }
 
 /** The user's records that are in the way of a custom domain. Cloudflare itself replaces that of another Worker's domain. */
-export function recordsInTheWay({ host, worker, records }: Claim): DnsRecord[] {
+export function recordsInTheWay({ host, worker, records, isRouted }: Claim): DnsRecord[] {
+  if (isRouted) return [];
   return worker === null && !isWildcardHost(host) ? (records ?? []).filter(({ name }) => name === host) : [];
+}
+
+/** A route gets only the requests of a proxied record. */
+export function recordsToProxy({ host, records }: Pick<Claim, "host" | "records">): DnsRecord[] {
+  return isWildcardHost(host) ? [] : (records ?? []).filter(({ name, proxied }) => name === host && !proxied);
 }
 
 export async function saveReplaced(claims: readonly Claim[], file: string): Promise<void> {
   const entries = claims.flatMap((claim) => {
-    const records = recordsInTheWay(claim);
+    const records = claim.isRouted ? recordsToProxy(claim) : recordsInTheWay(claim);
     return claim.zone && records.length > 0 ? [[claim.host, { zone: claim.zone.id, records }] as const] : [];
   });
   if (entries.length > 0)

@@ -32,6 +32,7 @@ test("secrets of headers need not be set, but the variable of a host must be", a
   expect(await read(["WWW.Shop.test."], undefined, secrets)).toEqual({
     script: "mpreg-sites-one",
     declarations: [expect.anything()],
+    routed: [],
     hasSingleActive: false,
     hosts: ["www.shop.test"],
     clusterHosts: ["a.origin.test"],

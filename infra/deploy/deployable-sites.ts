@@ -1,10 +1,13 @@
 /** Reads sites files for a deployment: their hosts, and what would not work on Cloudflare. */
 import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
+import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
 import { overlap } from "../../hub-core/base/network/network-addresses.ts";
 import { type Declaration, singleActiveIn } from "../../hub-core/sites/declaration/declaration.ts";
 import { HostTable, hostName } from "../../hub-core/sites/declaration/hosts.ts";
 import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
+import { serviceHostsOf, servicesOf } from "../../hub-core/sites/serving/service-hosts.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import { hasProxiedPort } from "../../lib/proxy/overrides.ts";
 import { InvalidTopology } from "../local/topology.ts";
 import { readText } from "../runtime/files.ts";
 import { pagesBeside } from "../runtime/sites-file.ts";
@@ -17,17 +20,28 @@ export interface DeployableSites {
   readonly hosts: readonly string[];
   /** The hosts of the declared clusters' endpoints. */
   readonly clusterHosts: readonly string[];
+  readonly routed: readonly RoutedService[];
   readonly hasSingleActive: boolean;
   /** Problems that must be fixed before deploying. */
   readonly obstacles: readonly string[];
   readonly warnings: readonly string[];
 }
 
-/** The ports that Cloudflare forwards for a proxied DNS record (fundamentals/reference/network-ports). */
-const PROXIED_PORTS: Readonly<Record<string, readonly string[]>> = {
-  "http:": ["", "8080", "8880", "2052", "2082", "2086", "2095"],
-  "https:": ["", "2053", "2083", "2087", "2096", "8443"],
-};
+/** A service whose copies get another `Host` than their own. */
+export interface RoutedService {
+  readonly namespace: string;
+  readonly name: string;
+  /** Its `host_header`. */
+  readonly rule: string;
+  readonly hosts: readonly string[];
+  /** The one of `hosts` that its checks send. */
+  readonly checkHost: string;
+  /** The declared endpoints that need a DNS record. */
+  readonly endpoints: readonly string[];
+}
+
+/** Cloudflare answers 524 if a response has not begun by then. */
+const LONGEST_TIMEOUT_MS = 125_000;
 const CUSTOM_DOMAINS_PER_ZONE = 100;
 const HEADER_PATH = /\.(request_)?headers\b/;
 const UNSET_VARIABLE = /^the environment variable (\w+)$/;
@@ -78,15 +92,25 @@ export function deployableSites(declarations: readonly Declaration[], federation
   const taking = gateway && claimed.find(hostName(new URL(gateway).host));
   if (taking) obstacles.push(`another tunnel_url: the site ${taking} would receive the requests for ${gateway}`);
   const clusters = declarations.flatMap(({ services }) => services.flatMap((service) => service.clusters));
-  const privateAddresses = federation.privateNetworks?.flatMap(({ addresses }) => addresses) ?? [];
+  const routed = declarations.flatMap((declaration) => routedServices(declaration, federation));
+  const recorded = new Set(routed.flatMap(({ endpoints }) => endpoints));
+  for (const url of [...recorded].map((each) => new URL(each)).filter((each) => !hasProxiedPort(each)))
+    obstacles.push(
+      `a port that Cloudflare forwards, such as ${url.protocol === "https:" ? "443 or 8443" : "80 or 8080"}, for ${url.origin}. Any port works through a tunnel, or with a host name and host_header: endpoint`,
+    );
   const warnings = clusters.flatMap(({ id, endpoints }) =>
     endpoints.flatMap(({ url }) => {
-      if (privateAddresses.some((address) => overlap(address, endpointOf(url).host))) return [];
+      if (recorded.has(url) || isInPrivateNetwork(url, federation)) return [];
       const problem = endpointProblem(url, claimed);
       return problem === null ? [] : [`cluster ${id}: ${problem}`];
     }),
   );
-  const domains = hosts.filter((host) => !isWildcardHost(host)).length;
+  for (const { name, timeout_ms } of declarations.flatMap(({ services }) => services))
+    if (timeout_ms > LONGEST_TIMEOUT_MS)
+      warnings.push(
+        `service ${name}: Cloudflare waits about ${LONGEST_TIMEOUT_MS / 1_000} s for a response, whatever timeout says`,
+      );
+  const domains = hosts.filter((host) => !isWildcardHost(host) && !isRouted(host, { routed })).length;
   if (domains > CUSTOM_DOMAINS_PER_ZONE)
     warnings.push(
       `the sites need ${domains} custom domains, and one zone can have ${CUSTOM_DOMAINS_PER_ZONE}. Use a wildcard host for the names of one zone`,
@@ -95,7 +119,47 @@ export function deployableSites(declarations: readonly Declaration[], federation
     ...new Set(clusters.flatMap(({ endpoints }) => endpoints.map(({ url }) => endpointOf(url).host))),
   ];
   const hasSingleActive = declarations.flatMap(singleActiveIn).length > 0;
-  return { script, declarations, hosts, clusterHosts, hasSingleActive, obstacles, warnings: [...new Set(warnings)] };
+  return {
+    script,
+    declarations,
+    hosts,
+    clusterHosts,
+    routed,
+    hasSingleActive,
+    obstacles,
+    warnings: [...new Set(warnings)],
+  };
+}
+
+function routedServices(declaration: Declaration, federation: Federation): RoutedService[] {
+  const { namespace, sites, services } = declaration;
+  return services.flatMap(({ name, host_header: rule = "endpoint", clusters }) => {
+    const checkHost = serviceHostsOf(declaration).get(name)?.site;
+    if (rule === "endpoint" || checkHost === undefined) return [];
+    const hosts = sites.flatMap((site) => (servicesOf(site).includes(name) ? publicHosts(site.hosts) : []));
+    const urls = clusters.flatMap(({ endpoints }) => endpoints.map(({ url }) => url));
+    return {
+      namespace,
+      name,
+      rule,
+      hosts,
+      checkHost,
+      endpoints: urls.filter((url) => needsRecord(url, rule, federation)),
+    };
+  });
+}
+
+export function isRouted(host: string, sites: Pick<DeployableSites, "routed"> | null): boolean {
+  return sites?.routed.some(({ hosts }) => hosts.includes(host)) ?? false;
+}
+
+export function needsRecord(url: string, rule: string, federation: Federation): boolean {
+  if (!isHttp(url) || isInPrivateNetwork(url, federation)) return false;
+  return endpointOf(url).isPublic && endpointOf(url).host !== hostName(rule);
+}
+
+function isInPrivateNetwork(url: string, { privateNetworks = [] }: Federation): boolean {
+  return privateNetworks.some(({ addresses }) => addresses.some((address) => overlap(address, endpointOf(url).host)));
 }
 
 /** Next to other hosts, a name below `localhost` is for `mpreg start`. Alone it stays, and becomes an obstacle. */
@@ -113,15 +177,16 @@ function hostObstacles(host: string): string[] {
 /** `claimed` has the hosts of the sites. Messages omit the URL's path and query, which may contain a secret. */
 function endpointProblem(url: string, claimed: HostTable<string>): string | null {
   const { host, isPublic, isBare } = endpointOf(url);
-  const { protocol, port } = new URL(url);
+  const { port } = new URL(url);
   if (!isPublic)
     return `Cloudflare cannot reach the private address ${host}. Register the cluster through an agent with tunnel: true, list the address under private_networks, or give it a public host name`;
-  if (isBare) return `a Worker cannot fetch the IP address ${host}. Give it a DNS record, and use that name`;
+  if (isBare)
+    return `a Worker cannot fetch the IP address ${host}. Set host_header: site, so that deploy gives it a DNS record`;
   const site = claimed.find(hostName(host));
   if (site !== undefined && !isWildcardHost(site))
     return `${host} is the host of a site, so requests would return to the site script. Give the cluster a name of its own`;
   if (site !== undefined)
     return `${host} matches the site ${site}. Its DNS record must not be proxied, or requests return to the site script`;
-  if (PROXIED_PORTS[protocol]?.includes(port)) return null;
-  return `the DNS record of ${host} must not be proxied, because Cloudflare would then ignore the port ${port}`;
+  if (hasProxiedPort(new URL(url))) return null;
+  return `the DNS record of ${host} must not be proxied, because Cloudflare would then ignore the port ${port}${url.startsWith("https:") ? ". Its certificate must then be from a public authority" : ""}`;
 }

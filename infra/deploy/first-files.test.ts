@@ -3,7 +3,7 @@ import { findPlace } from "../../hub-core/base/config/index.ts";
 import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
 import { survivesOfFederation } from "../cli/commands/survives.ts";
 import { deployable } from "./deployable.ts";
-import { type Answers, federationText, sitesText } from "./first-files.ts";
+import { type Answers, federationText, needsOwnName, sitesText } from "./first-files.ts";
 
 function answers(places: readonly string[], check = "/"): Answers {
   const copies = places.map((place, i) => ({
@@ -39,4 +39,10 @@ test("copies in one place get different ids, and a dollar sign stays text", () =
   const [service] = parsed.ok ? parsed.value.declaration.services : expect.unreachable(JSON.stringify(parsed));
   expect(service?.clusters.map(({ id }) => id)).toEqual(["web-sao-paulo", "web-2"]);
   expect(JSON.stringify(service)).toContain(`/up?a=\${HOME}&$b`);
+});
+
+test("only hosting platforms, and ports that Cloudflare does not forward, keep their own name", () => {
+  const own = ["https://shop.fly.dev", "https://shop.s3.eu-west-1.amazonaws.com", "https://a.shop.test:3000"];
+  const others = ["https://butterfly.dev", "http://ec2-1.compute.amazonaws.com", "http://localhost:3000"];
+  expect([...own, ...others].filter((url) => needsOwnName({ url }))).toEqual(own);
 });

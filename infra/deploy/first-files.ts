@@ -2,6 +2,8 @@
 import { Document, isSeq } from "yaml";
 import { areasNear } from "../../hub-core/base/config/index.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
+import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import { hasProxiedPort, isInZone } from "../../lib/proxy/overrides.ts";
 import { HARMLESS_PATHS } from "./open-paths.ts";
 
 export interface Copy {
@@ -61,11 +63,36 @@ export function sitesText({ name, hosts, copies, check }: Answers): string {
   });
   const file = new Document({
     sites: [{ hosts: [...hosts, localHostOf(name)], service: "web" }],
-    services: [{ name: "web", affinity: "cookie", check, clusters }],
+    services: [
+      {
+        name: "web",
+        host_header: copies.some(needsOwnName) ? "endpoint" : "site",
+        affinity: "cookie",
+        check,
+        clusters,
+      },
+    ],
   });
-  file.commentBefore = " Your site and its servers. After a change, run mpreg apply. For a new host, run mpreg deploy.";
+  file.commentBefore =
+    " Your site and its servers. After a change, run mpreg apply. For a new host or server, run mpreg deploy.";
   // In the file, a single $ may begin a variable.
   return oneLineEach(file, [["sites"], ["services", 0, "clusters"]]).replaceAll("$", "$$$$");
+}
+
+/** Hosting platforms that find an application by the name that they gave it. */
+const PLATFORMS =
+  `amplifyapp.com appspot.com awsapprunner.com azurecontainerapps.io azurestaticapps.net azurewebsites.net
+  cloudfront.net cloudfunctions.net deno.dev deno.net firebaseapp.com fly.dev github.io gitlab.io herokuapp.com hf.space
+  koyeb.app netlify.app ngrok.app ngrok.io ngrok-free.app on.aws ondigitalocean.app onrender.com pages.dev
+  pythonanywhere.com r2.dev railway.app replit.app run.app storage.googleapis.com trycloudflare.com ts.net vercel.app
+  web.app windows.net workers.dev`.split(/\s+/);
+const NAMED_AT_AWS = /(^|\.)(s3|execute-api)[.-].*amazonaws\.com$/;
+
+export function needsOwnName({ url }: Pick<Copy, "url">): boolean {
+  const { host, isPublic, isBare } = endpointOf(url);
+  if (NAMED_AT_AWS.test(host) || PLATFORMS.some((domain) => isInZone(host, domain))) return true;
+  // Cloudflare reaches other ports only under the copy's own name.
+  return isPublic && !isBare && !hasProxiedPort(new URL(url));
 }
 
 /** The host under which `mpreg start` serves the site. Browsers resolve it without set-up. */

@@ -9,6 +9,7 @@ const FREE_PER_DAY: readonly (readonly [Meter, number])[] = [
   ["hub_gb_seconds", 13_000],
   ["rows_written", 100_000],
   ["kv_reads", 100_000],
+  ["kv_writes", 1_000],
   ["log_gb", 0.5],
 ];
 

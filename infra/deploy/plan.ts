@@ -7,7 +7,7 @@ import {
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
 import type { Deployable } from "./deployable.ts";
-import { type DeployableSites, isWildcardHost } from "./deployable-sites.ts";
+import { type DeployableSites, isRouted, isWildcardHost } from "./deployable-sites.ts";
 import { expectedBill, type Traffic } from "./expected-bill.ts";
 import { type HubCalls, type HubShortage, hubCalls, hubShortages, isolatesOf } from "./hub-calls.ts";
 import type { BilledProfile } from "./idle-work.ts";
@@ -98,7 +98,10 @@ export function planOf(
     regions,
     sites: sites && {
       script: sites.script,
-      hosts: sites.hosts.map((host) => ({ host, attached_as: isWildcardHost(host) ? "route" : "custom_domain" })),
+      hosts: sites.hosts.map((host) => ({
+        host,
+        attached_as: isWildcardHost(host) || isRouted(host, sites) ? "route" : "custom_domain",
+      })),
       warnings: sites.warnings,
     },
     gateway: federation.gateway ? { script: sharedScriptOf("tunnels", federation.name), ...federation.gateway } : null,

@@ -1,9 +1,10 @@
 /** Lists the steps that remove a deployment. They follow from what exists, so a failed removal can be repeated. */
 import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
-import { type Account, siteCopyOf, zoneOf } from "./account.ts";
+import { type Account, siteCopyOf, type Zone, zoneOf } from "./account.ts";
 import { type DnsRecord, domainsOf, type Replaced, recordsNamed, recordText, routesOf } from "./claims.ts";
 import { ABSENT, FORBIDDEN, unless } from "./cloudflare-api.ts";
 import { isWildcardHost } from "./deployable-sites.ts";
+import { ownRecords } from "./routed-sites.ts";
 import { hostsIn } from "./site-script.ts";
 import { numberOf } from "./wrangler-toml.ts";
 
@@ -36,11 +37,12 @@ export async function removalOf(
     run: () => unless(ABSENT, api.call("DELETE", at)),
   });
   const sites = sharedScriptOf("sites", name);
+  const checks = sharedScriptOf("checks", name);
   const regional = new Set(regions.map(({ id }) => scriptOf(id)));
   const own = new Map<string, readonly Binding[]>();
   const foreign: string[] = [];
   // The gateway comes last, because the other scripts are bound to it.
-  for (const script of [sites, ...regional, sharedScriptOf("tunnels", name)]) {
+  for (const script of [sites, checks, ...regional, sharedScriptOf("tunnels", name)]) {
     const settings = api.call<{ bindings?: Binding[] }>("GET", `${path}/workers/scripts/${script}/settings`);
     const found = await unless(ABSENT, settings);
     if (found === null) continue;
@@ -53,18 +55,29 @@ export async function removalOf(
 
   const steps: RemovalStep[] = [];
   const domains = (await domainsOf(account)).filter(({ service }) => own.has(service));
+  const variables = Object.fromEntries((own.get(sites) ?? []).map(({ name, text = "" }) => [name, text]));
+  // Every zone with records of ours has a domain of the script for checks.
+  const relays = domains.filter(({ service }) => service === checks).map(({ hostname }) => hostname);
+  const zones = new Map<string, Zone>();
+  for (const host of [...hostsIn(variables).filter(isWildcardHost), ...relays]) {
+    const zone = await zoneOf(account, host);
+    if (zone) zones.set(zone.id, zone);
+  }
+  const created = new Set<string>();
+  for (const zone of zones.values()) {
+    for (const { id, pattern, script } of await routesOf(account, zone))
+      if (script === sites || script === checks)
+        steps.push(deletion(`the route ${pattern}`, `/zones/${zone.id}/workers/routes/${id}`));
+    for (const record of relays.length > 0 ? await ownRecords(account, zone, sites) : []) {
+      created.add(record.name);
+      steps.push(deletion(`the DNS record ${recordText(record)}`, `/zones/${zone.id}/dns_records/${record.id}`));
+    }
+  }
   for (const host of new Set([...domains.map(({ hostname }) => hostname), ...Object.keys(replaced)])) {
     const domain = domains.find(({ hostname }) => hostname === host);
     if (domain) steps.push(deletion(`the custom domain ${host}`, `${path}/workers/domains/${domain.id}`));
     const saved = replaced[host];
-    if (saved) steps.push(...(await restorations(account, host, saved, domain !== undefined)));
-  }
-  const variables = Object.fromEntries((own.get(sites) ?? []).map(({ name, text = "" }) => [name, text]));
-  for (const host of hostsIn(variables).filter(isWildcardHost)) {
-    const zone = await zoneOf(account, host);
-    const route = zone && (await routesOf(account, zone)).find(({ pattern }) => pattern === `${host}/*`);
-    if (route?.script === sites)
-      steps.push(deletion(`the route ${route.pattern}`, `/zones/${zone?.id}/workers/routes/${route.id}`));
+    if (saved) steps.push(...(await restorations(account, host, saved, domain !== undefined || created.has(host))));
   }
   for (const script of own.keys()) {
     const title = `the script ${script}${regional.has(script) ? ", with all data of its hubs" : ""}`;
@@ -87,12 +100,21 @@ export async function restorations(
   const isIn = (list: readonly DnsRecord[], { content }: DnsRecord): boolean =>
     list.some((other) => other.content === content);
   if (present.some((record) => !isIn(records, record))) return [];
+  const unproxied = present.flatMap((record): RemovalStep[] => {
+    const saved = records.find(({ id, proxied }) => id === record.id && !proxied && record.proxied);
+    const run = (): Promise<unknown> =>
+      account.api.call("PATCH", `/zones/${zone}/dns_records/${record.id}`, { proxied: false, ttl: saved?.ttl });
+    return saved ? [{ title: `restore the DNS record ${recordText(saved)}`, run }] : [];
+  });
   return records
     .filter((record) => !isIn(present, record))
-    .map((record) => ({
-      title: `restore the DNS record ${recordText(record)}`,
-      run: () => account.api.call("POST", `/zones/${zone}/dns_records`, writable(record)),
-    }));
+    .map(
+      (record): RemovalStep => ({
+        title: `restore the DNS record ${recordText(record)}`,
+        run: () => account.api.call("POST", `/zones/${zone}/dns_records`, writable(record)),
+      }),
+    )
+    .concat(unproxied);
 }
 
 function writable({ type, name, content, ttl, proxied, comment, tags }: DnsRecord): object {

@@ -9,6 +9,7 @@ import { dirname, join, relative } from "node:path";
 import { parse, stringify, type TomlTable } from "smol-toml";
 import { type Federation, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { networkVariables } from "../../hub-core/base/network/network-addresses.ts";
+import { joinedVariable, NO_OVERRIDES, OVERRIDES, type Overrides, overridesIn } from "../../lib/proxy/overrides.ts";
 import { SITE_ENTRY } from "../base/layout.ts";
 import { compileWorker } from "../runtime/bundle.ts";
 import { isWildcardHost } from "./deployable-sites.ts";
@@ -17,6 +18,7 @@ import { vpcNetworks } from "./wrangler-toml.ts";
 
 /** The only environment of the script's wrangler file. */
 export const SITES = "sites";
+export const CHECKS = "checks";
 
 export interface SiteScript {
   readonly name: string;
@@ -30,6 +32,7 @@ export interface SiteScript {
 export interface DeployedSiteScript {
   readonly build: string | undefined;
   readonly hosts: readonly string[];
+  readonly overrides: Overrides;
   readonly secrets: readonly string[];
 }
 
@@ -111,28 +114,78 @@ export function withSiteCopy(script: SiteScript, id: string): SiteScript {
  * With `attach`, an upload replaces the script's custom domains and routes with those of `hosts`. Without it the file
  * has no routes, and wrangler leaves the deployed ones alone.
  */
-export function writeSiteConfig(script: SiteScript, hosts: readonly string[], attach: boolean): Promise<void> {
-  return writeFile(script.tool.config, renderSiteConfig(script, hosts, attach));
+export function writeSiteConfig(
+  script: SiteScript,
+  hosts: readonly string[],
+  attach: boolean,
+  overrides = NO_OVERRIDES,
+): Promise<void> {
+  return writeFile(script.tool.config, renderSiteConfig(script, hosts, attach, overrides));
 }
 
 export function renderSiteConfig(
   { settings: { shared, own }, build, tool }: SiteScript,
   hosts: readonly string[],
   attach: boolean,
+  overrides = NO_OVERRIDES,
 ): string {
-  const parts = (hosts.join(",").match(VARIABLE_PARTS) ?? []).map((part, i) => [HOSTS + i, part]);
+  const isRouted = hasRoutes(overrides);
+  // A custom domain cannot be a wildcard. For a route that is plain text, wrangler finds the zone by itself.
+  const routeOf = (host: string): string | TomlTable =>
+    isWildcardHost(host) || host in overrides.zones ? `${host}/*` : domainOf(host);
   const environment = {
     ...own,
     main: relative(dirname(tool.config), SITE_ENTRY),
-    vars: { ...own.vars, MPREG_BUILD: build, ...Object.fromEntries(parts) },
+    vars: {
+      ...own.vars,
+      MPREG_BUILD: build,
+      ...inParts(HOSTS, hosts.join(",")),
+      ...(isRouted && inParts(OVERRIDES, JSON.stringify(overrides))),
+    },
     ...(attach && { routes: hosts.map(routeOf) }),
   };
-  return stringify({ ...shared, env: { [SITES]: environment } });
+  return stringify({ ...(isRouted ? reachingOrigins(shared) : shared), env: { [SITES]: environment } });
 }
 
-/** A custom domain cannot be a wildcard. For a route that is plain text, wrangler finds the zone by itself. */
-function routeOf(host: string): string | TomlTable {
-  return isWildcardHost(host) ? `${host}/*` : { pattern: host, custom_domain: true };
+/**
+ * The script that relays checks has the site script's code and flags, so a proof with it holds for both. Its custom domains
+ * bring certificates, and its routes win over a site's wildcard. Without `hosts`, it keeps those that it has.
+ */
+export function renderChecksConfig(
+  { settings, tool }: SiteScript,
+  name: string,
+  hosts: readonly string[],
+  overrides: Overrides,
+): string {
+  const environment = {
+    name,
+    workers_dev: false,
+    preview_urls: false,
+    main: relative(dirname(tool.config), SITE_ENTRY),
+    vars: { MPREG_RELAYS_CHECKS: "1", ...inParts(OVERRIDES, JSON.stringify(overrides)) },
+    ...(hosts.length > 0 && { routes: hosts.flatMap((host) => [domainOf(host), `${host}/*`]) }),
+  };
+  return stringify({ ...reachingOrigins(settings.shared), env: { [CHECKS]: environment } });
+}
+
+export const hasRoutes = ({ zones }: Overrides): boolean => Object.keys(zones).length > 0;
+const domainOf = (pattern: string): TomlTable => ({ pattern, custom_domain: true });
+
+/** With this flag, a request for the site's host would return to the site script. */
+function reachingOrigins(shared: TomlTable): TomlTable {
+  const flags = (shared.compatibility_flags ?? []) as string[];
+  return { ...shared, compatibility_flags: flags.filter((flag) => flag !== "global_fetch_strictly_public") };
+}
+
+function inParts(prefix: string, text: string): Record<string, string> {
+  return Object.fromEntries((text.match(VARIABLE_PARTS) ?? []).map((part, i) => [prefix + i, part]));
+}
+
+/** A WebSocket of a `single_active` service renews its lease, and would use up the default of 10,000. Needs the paid plan. */
+export function withMoreSubrequests(script: SiteScript): SiteScript {
+  const { shared, own } = script.settings;
+  const limits = { subrequests: 1_000_000, ...(shared.limits as TomlTable | undefined) };
+  return { ...script, settings: { own, shared: { ...shared, limits } } };
 }
 
 /** Null if the script is not deployed. */
@@ -140,11 +193,11 @@ export async function deployedSiteScript({ tool }: SiteScript): Promise<Deployed
   const secrets = await secretsThere(tool, SITES);
   if (secrets === null) return null;
   const variables = await liveVariables(tool, SITES);
-  return { build: variables.MPREG_BUILD, hosts: hostsIn(variables), secrets };
+  return { build: variables.MPREG_BUILD, hosts: hostsIn(variables), overrides: overridesIn(variables), secrets };
 }
 
 export function hostsIn(variables: Readonly<Record<string, string>>): string[] {
-  let joined = "";
-  for (let i = 0; variables[HOSTS + i] !== undefined; i++) joined += variables[HOSTS + i];
-  return joined.split(",").filter((host) => host !== "");
+  return joinedVariable(variables, HOSTS)
+    .split(",")
+    .filter((host) => host !== "");
 }

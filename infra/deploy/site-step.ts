@@ -5,6 +5,7 @@ import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
+import { NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";
 import { PEER_KEY } from "./deployable.ts";
 import { secretValues } from "./secrets.ts";
 import { type DeployedSiteScript, SITES, type SiteScript, writeSiteConfig } from "./site-script.ts";
@@ -20,6 +21,7 @@ export interface SiteStep {
   readonly takenOver: readonly string[];
   readonly released: readonly string[];
   readonly setsKey: boolean;
+  readonly overrides: Overrides;
 }
 
 /** The upload was not attempted, because it would break a site. */
@@ -50,6 +52,7 @@ export function siteStep(
     takenOver: hosts.filter((host) => !before.includes(host)),
     released: before.filter((host) => !hosts.includes(host)),
     setsKey,
+    overrides: deployed?.overrides ?? NO_OVERRIDES,
   };
 }
 
@@ -62,19 +65,20 @@ export async function deploySiteScript(step: SiteStep, federation: Federation, e
   const { script, hosts, attach, setsKey, takenOver } = step;
   const keys = secretValues([PEER_KEY], env);
   if (needsPeerKey(step)) {
-    const applied = await appliedHosts(federation, Object.values(keys).map(bareKey));
+    const { rules = [] } = await feedOf(federation, Object.values(keys).map(bareKey));
+    const applied = new Set(rules.flatMap(({ sites }) => sites.flatMap((site) => site.hosts)));
     const unknown = takenOver.filter((host) => !applied.has(host));
     if (unknown.length > 0)
       throw new SitesNotReady(
         `visitors of ${unknown.join(", ")} would get 404, because the federation has no such site yet. Run mpreg apply with the sites file first.`,
       );
   }
-  await writeSiteConfig(script, hosts, attach);
+  await writeSiteConfig(script, hosts, attach, step.overrides);
   await wrangler(script.tool, SITES, ["deploy"], setsKey ? keys : {});
 }
 
 /** Asks as the site script will, which also proves that the regions accept its key. */
-async function appliedHosts({ regions }: Federation, peerKeys: readonly string[]): Promise<ReadonlySet<string>> {
+export async function feedOf({ regions }: Federation, peerKeys: readonly string[]): Promise<FeedAnswer> {
   const request: FeedRequest = { protocol_version: NEWEST_VERSION, rules_digest: null, digests: [], unreachable: [] };
   const headers = { authorization: `Bearer ${await feedToken(peerKeys)}`, "content-type": "application/json" };
   const failures: string[] = [];
@@ -88,8 +92,7 @@ async function appliedHosts({ regions }: Federation, peerKeys: readonly string[]
         signal,
       });
       if (!response.ok) throw new Error(REFUSALS[response.status] ?? `answers ${response.status}`);
-      const { rules = [] } = (await response.json()) as FeedAnswer;
-      return new Set(rules.flatMap(({ sites }) => sites.flatMap(({ hosts }) => hosts)));
+      return (await response.json()) as FeedAnswer;
     } catch (error) {
       failures.push(`  ${id}: ${(error as Error).message}`);
     }

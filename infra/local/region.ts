@@ -10,6 +10,7 @@ import { type Child, startChild } from "../runtime/child-process.ts";
 import { diskDirectory } from "../runtime/disk-reserve.ts";
 import { makeDirectory, writeWhole } from "../runtime/files.ts";
 import { type HubStorage, replaceDamaged, storageKeyOf, takeInventory } from "../runtime/hub-databases.ts";
+import { originRelay } from "../runtime/origin-relay.ts";
 import type { PlatformSettings } from "../runtime/platform-settings.ts";
 import { fingerprintOf, loadSecrets, withoutKeys, workerSecrets } from "../runtime/secrets.ts";
 import type { Sites } from "../runtime/sites.ts";
@@ -161,7 +162,7 @@ export class Region {
     const enforced = await enforceLimits(this.#plan.platformLimits, directory, this.#deployed, this.#deferred);
     this.#deferred = null;
     const environment = { ...keys, ...enforced.secrets };
-    await writeWhole(configFile, this.#config(enforced.modules, vars, Object.keys(environment)));
+    await writeWhole(configFile, await this.#config(enforced.modules, vars, Object.keys(environment)));
     const workerd = await startWorkerd(configFile, environment, join(stateDir, "logs", `${region}.log`));
     void workerd.exited
       .then(() => takeInventory(storage))
@@ -189,7 +190,11 @@ export class Region {
     };
   }
 
-  #config(modules: Enforced["modules"], vars: Record<string, string>, secrets: readonly string[]): string {
+  async #config(
+    modules: Enforced["modules"],
+    vars: Record<string, string>,
+    secrets: readonly string[],
+  ): Promise<string> {
     const { stateDir, platform, port, sites, tunnels, federation } = this.#plan;
     const { home, key } = this.storage;
     return workerdConfig({
@@ -201,6 +206,7 @@ export class Region {
       compatibilityDate: platform.compatibilityDate,
       compatibilityFlags: platform.compatibilityFlags,
       listen: [`${HOST}:${port}`],
+      relay: await originRelay(),
       sites: sites.link,
       tunnels,
       privateNetworks: federation.privateNetworks,

@@ -9,6 +9,7 @@ import { DiskReserve, diskDirectory } from "../runtime/disk-reserve.ts";
 import { writeWhole } from "../runtime/files.ts";
 import type { Gateway } from "../runtime/gateway.ts";
 import { type HubStorage, replaceDamaged, takeInventory } from "../runtime/hub-databases.ts";
+import { originRelay } from "../runtime/origin-relay.ts";
 import { withoutKeys } from "../runtime/secrets.ts";
 import type { Sites } from "../runtime/sites.ts";
 import type { Role } from "../runtime/tokens.ts";
@@ -67,7 +68,7 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
       `data of ${hubId} was lost (${join(home, "damaged")}), so it founds no new group. If no other hub has the data, see "A damaged database" in docs/operation/RUNBOOKS.md`,
     );
   const configFile = join(home, "workerd.capnp");
-  await writeWhole(configFile, configOf(options, certificates, storage.key, lost));
+  await writeWhole(configFile, await configOf(options, certificates, storage.key, lost));
   const reserve = new DiskReserve(home, [join(home, "storage")], warn);
   await reserve.start();
   const workerd = await startWorkerd(configFile, secrets, (line) => log.fromRuntime(line));
@@ -92,12 +93,12 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
   return { url, ended, stop: () => stop(workerd, access, hubId, log.about("shutdown")), kill: () => workerd.kill() };
 }
 
-function configOf(
+async function configOf(
   { node, home, seedUrls, build, secrets, sites, gateway }: RuntimeOptions,
   certificates: Certificates,
   storageKey: string,
   lost: readonly string[],
-): string {
+): Promise<string> {
   const { hub, listenHost, ports, settings } = node;
   const listen = [ports.listen, ports.gossip, ports.membership, ports.consensus].filter((port) => port !== null);
   return workerdConfig({
@@ -106,6 +107,7 @@ function configOf(
     storageKey,
     storageDirectory: "storage",
     diskDirectory: relative(home, diskDirectory(home)),
+    relay: await originRelay(certificates.authorities),
     sites: sites.link,
     tunnels: gateway?.link,
     publicClusters: !mayAskPrivately(node),

@@ -7,6 +7,7 @@ import { all } from "../rollout/all.ts";
 import { bundleSite } from "./bundle.ts";
 import { makeDirectory, writeWhole } from "./files.ts";
 import { localCall } from "./local-call.ts";
+import { originRelay } from "./origin-relay.ts";
 import { loadPlatformSettings } from "./platform-settings.ts";
 import { type Launch, prepareNode } from "./site-launch.ts";
 import { SupervisedProcess } from "./supervised-process.ts";
@@ -114,6 +115,8 @@ export class SiteProcesses {
         hasSitePort,
         origins,
         tunnels,
+        // The relay applies no rules about addresses.
+        relay: publicClusters ? undefined : await originRelay(authorities),
         vars: {},
         secrets,
       }),

@@ -23,6 +23,14 @@ export interface TunnelLink {
   readonly url: string;
 }
 
+/** The port on 127.0.0.1 of `origin-relay.ts`, and the key that it demands. */
+export interface RelayLink {
+  readonly port: number;
+  readonly key: string;
+}
+
+export const RELAY_KEY_HEADER = "x-mpreg-relay-key";
+
 export interface WorkerdConfig {
   /** Identifies the storage across restarts. Must be unique within the storage directory. */
   readonly storageKey: string;
@@ -47,6 +55,7 @@ export interface WorkerdConfig {
   readonly listenPlain?: string;
   /** Authorities that outgoing connections trust in addition to the public ones, one PEM certificate each. */
   readonly authorities?: readonly string[];
+  readonly relay?: RelayLink | undefined;
   readonly sites?: SiteLink;
   readonly tunnels?: TunnelLink | undefined;
   /** Further flags for V8, such as `--trace-gc`. */
@@ -81,6 +90,7 @@ type SharedConfig = Pick<
   | "publicClusters"
   | "privateNetworks"
   | "authorities"
+  | "relay"
   | "tunnels"
   | "v8Flags"
   | "vars"
@@ -172,7 +182,7 @@ function objectFields(className: string, storageKey: string, storage = `localDis
 }
 
 function configOf(config: SharedConfig, { worker, services, sockets, bindings, fields = [] }: Parts): string {
-  const { authorities = [], v8Flags = [], privateNetworks = [], tunnels } = config;
+  const { authorities = [], v8Flags = [], privateNetworks = [], tunnels, relay } = config;
   const trusted = authorities.length === 0 ? "" : `, trustedCertificates = [${authorities.map(text).join(", ")}]`;
   const hidden = hiddenRanges(privateNetworks).map(text).join(", ");
   const network = (allow: string, deny = hidden): string =>
@@ -181,10 +191,15 @@ function configOf(config: SharedConfig, { worker, services, sockets, bindings, f
     tunnels ? { TUNNELS: `unix:${tunnels.path}`, TUNNEL_UPGRADES: `127.0.0.1:${tunnels.port}` } : {},
   );
   const external = gateway.map(([name, at]) => `(name = "${name}", external = (address = ${text(at)}, http = ()))`);
+  if (relay) {
+    const key = `injectRequestHeaders = [(name = "${RELAY_KEY_HEADER}", value = ${text(relay.key)})]`;
+    external.push(`(name = "origins", external = (address = "127.0.0.1:${relay.port}", http = (${key})))`);
+  }
   const emulated = privateNetworks.length > 0 ? [`(name = "private", ${network(`"public", "private"`, "")})`] : [];
   const allBindings = [
     ...bindings,
     `(name = "CLUSTERS", service = "clusters")`,
+    ...(relay ? [`(name = "ORIGINS", service = "origins")`] : []),
     ...gateway.map(([name]) => `(name = "${name}", service = "${name}")`),
     ...privateNetworks.map(({ name }) => `(name = "${bindingOf(name)}", service = "private")`),
     ...Object.entries({ ...config.vars, ...networkVariables(privateNetworks) }).map(

@@ -6,15 +6,17 @@ export interface CheckRequest {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-export function requestOf({ options }: HttpCheck, userAgent: string): CheckRequest {
-  const host = options?.host;
+export function requestOf({ options, visitor }: HttpCheck, userAgent: string): CheckRequest {
+  const host = options?.host ?? visitor?.host;
+  const forwarded = options?.host ?? (visitor?.site.startsWith("*.") ? host : visitor?.site);
   return {
     method: options?.method ?? "GET",
     headers: {
       "user-agent": userAgent,
       // A cached response would keep a dead service passing.
       "cache-control": "no-cache",
-      ...(host && { host, "x-forwarded-host": host }),
+      ...(host && { host }),
+      ...(forwarded && { "x-forwarded-host": forwarded }),
       ...Object.fromEntries((options?.headers ?? []).map(({ name, value }) => [name, value])),
     },
   };

@@ -84,7 +84,8 @@ function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choic
     broken?.addEventListener("abort", () => control.abort());
     const needsProof = mustKnow && !stats.outliers.respondedRecently(keyOf(target), now());
     const isFollowed = passage.observer?.begin(target, payload) ?? false;
-    const once = (): Promise<A> => transport.send(target, signal, { payload, fence, needsProof, isFollowed });
+    const once = (): Promise<A> =>
+      transport.send(target, signal, { payload, fence, needsProof, isFollowed, hasNext: facts.hasNext });
     // An upload that breaks while the connection opens must not make the cluster look dead.
     if (broken) return once().catch((error) => Promise.reject(broken.reason ?? error));
     const mayResend = (): boolean => !signal.aborted && decide(DECISIONS.resend, facts);

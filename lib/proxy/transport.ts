@@ -23,6 +23,8 @@ export interface Sending {
   readonly fence: Fence | undefined;
   /** True if it is worth an extra connection to know for certain whether the request has left. */
   readonly needsProof: boolean;
+  /** True if another cluster could get the request instead. */
+  readonly hasNext?: boolean;
   /** True if `follow` may be called with the response, although that is not free. */
   readonly isFollowed?: boolean;
 }

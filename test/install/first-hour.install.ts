@@ -28,6 +28,7 @@ const RECORDS = [MAIL, { ...MAIL, type: "TXT" }, PROXIED, { ...PROXIED, name: TE
 
 const cloudflare = new Cloudflare();
 const servers = new Map<string, Server>();
+const checked = new Set<string>();
 let directory: string;
 let project: Project;
 let api: RunningApi;
@@ -44,9 +45,10 @@ beforeAll(async () => {
   network = new Network(cloudflare, join(directory, "network"));
   await network.listen();
   for (const name of ["london", "virginia"]) {
-    const server = createServer(({ headers }, response) =>
-      response.end(`${name} for ${headers["x-forwarded-host"]} from ${headers["x-forwarded-for"]}`),
-    );
+    const server = createServer(({ headers }, response) => {
+      if (headers["user-agent"]?.includes("health-check")) checked.add(`${name} for ${headers.host}`);
+      response.end(`${name} for ${headers.host} from ${headers["x-forwarded-for"]}`);
+    });
     await once(server.listen(0, "127.0.0.1"), "listening");
     servers.set(name, server);
     network.servers.set(`${name}.shop.test`, (server.address() as AddressInfo).port);
@@ -140,11 +142,19 @@ test("all missing permissions are listed at once, also after a 429", async () =>
   expect([cloudflare.subdomain, scripts()]).toEqual([null, []]);
 });
 
-test("a live DNS record is listed, and --yes does not replace it", async () => {
-  Object.assign(cloudflare, { plans: [], hasBotFightMode: true });
+test("a live DNS record is listed, and --yes does not change it", async () => {
+  Object.assign(cloudflare, { plans: [], hasBotFightMode: true, settings: { ssl: "flexible" } });
   const warnings = ["no Workers Paid plan", /Bot Fight Mode is on in shop.test.* to london.shop.test\n/];
-  await expectEnd("deploy --yes", 2, `replaces ${WWW} A 192.0.2.7`, "give --take-over", ...warnings);
-  Object.assign(cloudflare, { plans: ["workers_paid"], hasBotFightMode: false });
+  await expectEnd(
+    "deploy --yes",
+    2,
+    `in front of ${WWW} A 192.0.2.7`,
+    "so SSH and other ports end",
+    "SSL mode of shop.test is flexible",
+    "give --take-over",
+    ...warnings,
+  );
+  Object.assign(cloudflare, { plans: ["workers_paid"], hasBotFightMode: false, settings: {} });
   expect([cloudflare.subdomain, scripts(), cloudflare.records]).toMatchObject([null, [], RECORDS]);
 });
 
@@ -156,8 +166,18 @@ test("a deployment that fails in the middle is completed by the same command", {
     { call: /^PUT .*\/scripts\/mpreg-sites-shop$/, status: 400 },
   ];
   await expectEnd(line, 1, "the site script failed", "run the same command again");
-  const versions = [...cloudflare.scripts.values()].map(({ version }) => version);
-  expect(versions).toHaveLength(3);
+  const versions = [...cloudflare.scripts.values()].slice(0, 3).map(({ version }) => version);
+  expect(scripts()).toHaveLength(4);
+
+  cloudflare.ignoresOverrides = true;
+  await expectEnd(
+    `${line} --sites-only --wait 1`,
+    1,
+    "Cloudflare ignores the override",
+    /a tunnel.*DNS delivery.*nginx.*Caddy/s,
+  );
+  expect(scripts()).not.toContain("mpreg-sites-shop");
+  cloudflare.ignoresOverrides = false;
 
   await expectEnd(line, 0, "verify: shop passed", `site: https://${TRIAL}`);
   expect([...cloudflare.scripts.values()].slice(0, 3).map(({ version }) => version)).toEqual(versions);
@@ -172,6 +192,7 @@ test("apply finds the deployment by itself", async () => {
     .replace(TRIAL, `${TRIAL}, "${TENANTS}"`);
   await writeFile(inProject("sites.yaml"), edited);
   await expectEnd("apply", 0, "using the deployment at https://mpreg-shop-", "now at version 2");
+  expect([...checked]).toEqual(expect.arrayContaining([`london for ${TRIAL}`, `virginia for ${TRIAL}`]));
   await expect.poll(() => visit(TRIAL)).toBe(servedBy("london", TRIAL));
 });
 
@@ -180,7 +201,7 @@ test("the real host and a wildcard move, and a gateway is added", { timeout: 900
   await writeFile(file, (await readFile(file, "utf8")).replace("  profile:", "  tunnels: true\n  profile:"));
   const line = "deploy --yes --take-over --region shop-weur --sites sites.yaml --no-verify";
   await expectEnd(line, 0, "the gateway mpreg-tunnels-shop runs", `site: https://${WWW}`);
-  expect(cloudflare.records).not.toContainEqual(expect.objectContaining(LIVE));
+  expect(cloudflare.records).toContainEqual(expect.objectContaining({ ...LIVE, ttl: 1, proxied: true }));
   for (const host of [WWW, "acme.tenants.shop.test"])
     await expect.poll(() => visit(host)).toBe(servedBy("london", host));
 });
@@ -198,7 +219,7 @@ test("visitors fail over when Cloudflare answers 521 for a dead server", async (
 
 test("destroy asks first, can be repeated, and leaves the account as it was", async () => {
   await expectEnd("destroy", 2, `restore the DNS record ${WWW} A 192.0.2.7`, "give --yes");
-  expect(scripts()).toHaveLength(5);
+  expect(scripts()).toHaveLength(6);
   cloudflare.faults = [{ call: /^DELETE .*\/mpreg-shop-enam$/, status: 500 }];
   await expectEnd("destroy --yes", 1, "could not delete the script mpreg-shop-enam");
   await expectEnd("destroy --yes", 0, "shop is removed");

@@ -108,8 +108,10 @@ describe.each(["plain", "sticky", "unbound"])("the site %s", (name) => {
     expect(received.headers).toEqual({
       ...own,
       ...SECRET,
-      host: name === "unbound" ? new URL(unbound).host : `${name}.localhost:8080`,
+      host: `${name}.localhost:8080`,
       "x-forwarded-for": "127.0.0.1",
+      "x-real-ip": "127.0.0.1",
+      "cf-connecting-ip": "127.0.0.1",
       "x-forwarded-host": `${name}.localhost:8080`,
       "x-forwarded-proto": "http",
       "x-mpreg-hops": "1",

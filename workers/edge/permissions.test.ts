@@ -76,6 +76,7 @@ test("an agent's token passes only the routes that an agent needs", async () => 
     "GET /api/consensus/status",
     "GET /api/registry/status",
     "GET /api/session",
+    "GET /api/sites/hosts",
     "GET /api/tunnels/:id",
     "POST /api/catalog/slice",
     "POST /api/clusters",

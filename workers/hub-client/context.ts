@@ -1,4 +1,5 @@
 /** The parts of a request with which the edge reaches hubs. */
+import type { CheckEnv } from "../../durable-objects/checks/index.ts";
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import type { Refusal } from "../../hub-core/base/problem.ts";
 import type { GroupId, HubId } from "../../hub-core/base/types.ts";
@@ -30,6 +31,7 @@ export interface HubAccess {
   /** Fallback for requests while this region's hubs are still starting. */
   readonly otherRegions: OtherRegions;
   readonly privateNetworks: PrivateNetworks;
+  readonly checkEnv: CheckEnv;
 }
 
 /** The ways in which a session reaches hubs differently from an edge. */

@@ -95,6 +95,10 @@ class Bindings implements EdgeBindings {
     return this.#scope.isolate.sync.synced(this.#scope);
   }
 
+  get checkEnv(): EdgeBindings["checkEnv"] {
+    return this.#scope.env;
+  }
+
   get privateNetworks(): PrivateNetworks {
     return privateNetworksOf(this.#scope.env);
   }

@@ -22,12 +22,10 @@ import type { EdgeEnv } from "../pipeline/edge-env.ts";
 import { headOf, sendProblem } from "../pipeline/http/index.ts";
 import { CANDIDATES, Destinations } from "./destinations.ts";
 import { LatencyBounds } from "./latency-bounds.ts";
-import { FetchTransport } from "./transport.ts";
+import { FetchTransport, UNCACHED } from "./transport.ts";
 
 /** Status for a client disconnect, as in nginx. It appears only in logs and metrics. */
 const CLIENT_GONE = 499;
-/** Disables Cloudflare's cache, which would otherwise share responses whose path looks like a static file. */
-const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
 const SHOWS_SECRETS: Problem = {
   status: 405,
   code: "method_not_allowed",

@@ -1,9 +1,12 @@
 /** The transport of a Worker, on `fetch`. The edge's proxy and the site Worker share it. */
+
+import { withDeadline } from "../../durable-objects/deadline.ts";
+import { USER_AGENT } from "../../durable-objects/version.ts";
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
-import type { Ending } from "../../lib/proxy/ending.ts";
+import { type Ending, endingOfStatus } from "../../lib/proxy/ending.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
 import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
@@ -13,6 +16,12 @@ import { discardBody } from "../pipeline/http/discard-body.ts";
 import { sendThroughTunnel, type Tunnels } from "../tunnel/send.ts";
 import { fenced } from "./fenced.ts";
 import { followed } from "./followed.ts";
+
+/** Disables Cloudflare's cache, which would otherwise share responses whose path looks like a static file. */
+export const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
+/** Cloudflare gives up connecting after 19 s. A later 522 means that a request was sent and not acknowledged for 90 s. */
+const CONNECTS_WITHIN_MS: DurationMs = 30_000;
+const PROBE = { rest: ".well-known/mpreg-probe", search: "" };
 
 export interface Outgoing {
   readonly request: Request;
@@ -27,7 +36,7 @@ export interface Outgoing {
   /** Settings for Cloudflare's cache. */
   readonly cf: RequestInitCfProperties;
   /** Sends a request to an endpoint in another way than through `clusters`. Returns null if it has none. */
-  readonly direct?: (address: string, init: RequestInit) => Promise<Response> | null;
+  readonly direct?: (address: string, url: string, init: RequestInit) => Promise<Response> | null;
   readonly log: Log;
 }
 
@@ -44,13 +53,16 @@ export class FetchTransport implements Transport<Response> {
   async send(
     target: Target,
     signal: AbortSignal,
-    { payload, fence, needsProof, isFollowed }: Sending,
+    { payload, fence, needsProof, isFollowed, hasNext }: Sending,
   ): Promise<Response> {
-    const { method, path, headers, clusters, tunnels, networks, cf, direct } = this.#outgoing;
+    const { method, path, headers, clusters, tunnels, networks } = this.#outgoing;
     const { url: address } = target;
     const network = networks.of(address);
     const mustProve = clusters !== null && (needsProof || this.#hasBroken);
     if (mustProve && !isTunnel(address)) await findListener(network ?? clusters, address, signal).catch(rethrow);
+    // The site Worker of a local planet rehearses Cloudflare.
+    const getsStatuses = (clusters === null || this.#outgoing.direct) && !network && !isTunnel(address);
+    if (payload.kind === "stream" && hasNext && getsStatuses) await this.#probe(address, signal);
     if (fence?.isOpen === false) throw new Unsent();
     fence?.stamp(headers);
     const body =
@@ -60,14 +72,34 @@ export class FetchTransport implements Transport<Response> {
     try {
       if (isTunnel(address)) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
       if (network) return await network.fetch(upstreamUrl(address, path), init);
-      const sent = direct?.(address, init);
-      if (sent) return await sent;
-      const to = upstreamUrl(address, path);
-      return await (clusters ? clusters.fetch(to, init) : fetch(to, { ...init, cf }));
+      return await this.#fetch(address, path, init);
     } catch (error) {
       this.#hasBroken ||= !signal.aborted;
       return rethrow(error);
     }
+  }
+
+  async #fetch(address: string, path: Outgoing["path"], init: RequestInit): Promise<Response> {
+    const { clusters, cf, direct } = this.#outgoing;
+    const to = upstreamUrl(address, path);
+    const startedAt = Date.now();
+    const answer = await (direct?.(address, to, init) ??
+      (clusters ? clusters.fetch(to, init) : fetch(to, { ...init, cf })));
+    if (answer.status !== 522 || Date.now() - startedAt > CONNECTS_WITHIN_MS) return answer;
+    this.discard(answer);
+    throw new Unsent();
+  }
+
+  /** Cloudflare reports a failed connection only after `fetch` has taken the body, which no other cluster can then get. */
+  async #probe(address: string, signal: AbortSignal): Promise<void> {
+    const withinMs = this.#outgoing.clusters ? PATIENCE_MS : CONNECTS_WITHIN_MS;
+    const init = { method: "HEAD", headers: { "user-agent": USER_AGENT }, redirect: "manual" } as const;
+    const isUnsent = await withDeadline(withinMs, async (late) => {
+      const answer = await this.#fetch(address, PROBE, { ...init, signal: AbortSignal.any([signal, late]) });
+      this.discard(answer);
+      return endingOfStatus(answer.status) === "unsent";
+    }).catch((error: unknown) => error instanceof Unsent);
+    if (isUnsent) throw new Unsent();
   }
 
   discard({ body }: Response): void {

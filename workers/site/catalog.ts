@@ -21,6 +21,7 @@ import type { SiteRules } from "../../hub-core/sites/store/feed.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { Outliers } from "../../lib/proxy/outliers.ts";
+import { OVERRIDES } from "../../lib/proxy/overrides.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { Affinity } from "./affinity.ts";
 import { Endpoints } from "./endpoints.ts";
@@ -86,7 +87,7 @@ export class SiteCatalog {
     this.snapshot = snapshot;
     this.#reach = {
       mayBePrivate: proxy.private_endpoints,
-      mayBeBare: Boolean(env.MPREG_SELF_HOSTED),
+      mayBeBare: Boolean(env.MPREG_SELF_HOSTED) || `${OVERRIDES}0` in env,
       networks: privateNetworksOf(env),
     };
     const served = previous ? previous.#served : null;
@@ -181,6 +182,11 @@ export class SiteCatalog {
     return armsOf(this.snapshot.splits, namespace, rules.name)?.some(({ canary }) => canary === "running") ?? false;
   }
 
+  /** Every endpoint of the service, in any state. */
+  everyTarget(service: Service): Target[] {
+    return this.#clustersOf(service).flatMap((cluster) => this.#targetsOf(cluster, cluster.record.endpoints));
+  }
+
   /** True if a canary has stopped the cluster's version. */
   isStopped({ rules }: Service, id: ClusterId): boolean {
     const cluster = this.#copy.mirror.cluster(id);
@@ -233,8 +239,8 @@ export class SiteCatalog {
   }
 
   /** The cluster's usable endpoints, starting with the highest weight. */
-  #targetsOf({ owner, record }: ClusterView): Target[] {
-    return usableEndpoints(record)
+  #targetsOf({ owner, record }: ClusterView, endpoints = usableEndpoints(record)): Target[] {
+    return endpoints
       .filter(({ url }) => mayFetch(url, this.#reach))
       .sort((a, b) => b.weight - a.weight)
       .map(({ url }) => ({ cluster_id: record.clusterId, hub_id: owner, url }));

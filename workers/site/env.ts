@@ -8,12 +8,17 @@ type Shared =
   | "MPREG_SELF_HOSTED"
   | "MPREG_LOG_LEVEL"
   | "CLUSTERS"
+  | "ORIGINS"
   | "TUNNELS"
   | "TUNNEL_UPGRADES";
 
 export interface SiteEnv extends Pick<Env, Shared> {
   /** The JSON of a list of `Region`. Visitors whose position is unknown count as being at the first. */
   readonly MPREG_SITE_REGIONS: string;
+  /** Set in the second script with this code, which only relays checks. */
+  readonly MPREG_RELAYS_CHECKS?: string;
+  /** On Cloudflare, the first of the attached hosts, separated by commas. */
+  readonly MPREG_SITE_HOSTS_0?: string;
   /** Holds the stored copy of the catalog. */
   readonly SITE_COPY: Pick<KVNamespace, "get" | "put">;
   /**

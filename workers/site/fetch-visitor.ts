@@ -1,13 +1,17 @@
 /** A visitor of the site Worker, whose request is sent with `fetch`. */
+import { sentHost } from "../../hub-core/base/network/host-header.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import { overridden, overridesOf } from "../../lib/proxy/overrides.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
-import { isWebSocket, upstreamUrl } from "../../lib/proxy/upstream-request.ts";
-import { FetchTransport } from "../proxy/transport.ts";
+import { relayed } from "../../lib/proxy/relays.ts";
+import { Unsent } from "../../lib/proxy/transport.ts";
+import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
+import { FetchTransport, UNCACHED } from "../proxy/transport.ts";
 import type { Scope } from "./follower.ts";
 import type { Visit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
-/** Cloudflare's cache ignores `Vary` unless it is told otherwise. Its keys contain `x-forwarded-host`, so sites never mix. */
+/** Cloudflare's cache ignores `Vary` unless it is told otherwise. Its keys contain the site's host, so sites never mix. */
 const CACHE: RequestInitCfProperties = { vary: { default: { action: "passthrough" } } };
 
 export class FetchVisitor implements Visitor<Response> {
@@ -29,6 +33,7 @@ export class FetchVisitor implements Visitor<Response> {
     const headers = new Headers(request.headers);
     rewrite(headers);
     if (this.isUpgrade) headers.set("upgrade", "websocket");
+    const cf = service.rules.cache === false ? UNCACHED : CACHE;
     return new FetchTransport({
       request,
       method,
@@ -38,15 +43,40 @@ export class FetchVisitor implements Visitor<Response> {
       clusters: env.CLUSTERS ?? null,
       tunnels: { env, namespace: service.namespace, site: visit },
       networks: privateNetworksOf(env),
-      cf: CACHE,
-      // An endpoint with a binding of its own gets the site's host. See `SiteEnv`.
-      direct(address, init) {
-        const { origin } = endpointOf(address);
-        const server = env[origin as `http://${string}`];
-        if (!server) return null;
-        const url = `${scheme}://${authority}${upstreamUrl(address, path).slice(origin.length)}`;
-        // `fetch` escapes an apostrophe in the query of a text, but leaves the URL of a request as it is.
-        return server.fetch(url.includes("'") && url === request.url ? request : url, init);
+      cf,
+      direct(address, to, init) {
+        const { origin, host: own, base } = endpointOf(address);
+        const { host, servername } = sentHost(service.rules.host_header, address, authority);
+        const { ca } = service.rules;
+        if (host === null)
+          return ca && env.ORIGINS ? relayed(env.ORIGINS, to, { origin, host, servername, ca }, init) : null;
+        if (env.MPREG_SELF_HOSTED) {
+          const url = `${scheme}://${host}${to.slice(origin.length)}`;
+          // `fetch` escapes an apostrophe in the query of a text, but leaves the URL of a request as it is.
+          const input = url.includes("'") && url === request.url ? request : url;
+          const server = env[origin as `http://${string}`];
+          if (server) return server.fetch(input, init);
+          return env.ORIGINS ? relayed(env.ORIGINS, input, { origin, host, servername, ca }, init) : null;
+        }
+        const overrides = overridesOf(env);
+        const zone = overrides.table.find(visit.host);
+        // Until `deploy` has attached the host as a route, it is served as without `host_header`.
+        if (zone === undefined || (servername === own && own !== visit.host)) {
+          if (endpointOf(address).isBare) throw new Unsent();
+          return null;
+        }
+        const way = overridden(overrides, zone, to, host);
+        if (way === null) throw new Unsent();
+        const sent = new Headers(init.headers);
+        // With this header in the cache's key, a purge of the site's URL would miss the entry.
+        if (new URL(way.url).host === authority) sent.delete("x-forwarded-host");
+        // The services of a site now share one host in the cache, so a changed path could be another service's.
+        const keepsPath = base === origin && `/${path.rest}` === visit.path;
+        return fetch(way.url, {
+          ...init,
+          headers: sent,
+          cf: { ...(keepsPath ? cf : UNCACHED), resolveOverride: way.resolveOverride },
+        });
       },
     });
   }

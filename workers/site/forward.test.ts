@@ -19,6 +19,8 @@ describe("requests", () => {
     expect(Object.fromEntries(world.received.request.headers)).toEqual({
       authorization: "Bearer a.b.c",
       "x-forwarded-for": "203.0.113.9",
+      "x-real-ip": "203.0.113.9",
+      "cf-connecting-ip": "203.0.113.9",
       "x-forwarded-host": "www.shop.example",
       "x-forwarded-proto": "https",
       "x-mpreg-hops": "1",

@@ -6,6 +6,7 @@ import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
 import { bare, Trail } from "../../lib/proxy/trail.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
 import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
+import { challengeAnswer, isChallenge } from "./acme.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
 import { choiceFor, RECONSIDER_MS, type SiteChoice } from "./choice.ts";
 import type { Follower, Scope } from "./follower.ts";
@@ -125,6 +126,11 @@ export function serve<A extends Answer>(
       if (trail.status !== null) report();
     },
   };
+  // An endpoint that leads back to the site must not multiply the request again.
+  if (isChallenge(visit) && hops === 1 && !isUpgrade) {
+    const targets = (follower.catalog as SiteCatalog).everyTarget(service);
+    return challengeAnswer(targets, visitor.transport(outbound, scope)).then((found) => found ?? forward(passage));
+  }
   // The response to TRACE repeats the request's headers.
   const showsSecrets = method === "TRACE" && Object.keys(rules.request_headers).length > 0;
   if (hops <= MAX_PASSES && !showsSecrets) return forward(passage);

@@ -15,6 +15,9 @@ export const HOPS_HEADER = "x-mpreg-hops";
 /** Headers that applications believe, because they expect a proxy to set them. */
 const OF_PROXIES = /^(x-forwarded-|x-mpreg-|(x-real-ip|x-client-ip|true-client-ip|cf-connecting-ip)$)/;
 
+/** Within a zone, Cloudflare fills `cf-connecting-ip` from `x-real-ip`. An unproxied host gets the Worker's own value. */
+const ADDRESS_HEADERS = ["x-forwarded-for", "x-real-ip", "cf-connecting-ip"];
+
 interface Additions {
   /** The service's `request_headers`. */
   readonly secrets: Readonly<Record<string, string>>;
@@ -39,7 +42,7 @@ export function clusterHeaders(headers: HeaderEditor, visit: Visit, { secrets, s
   else if (theirs !== null && theirs !== cookies) headers.set("cookie", theirs);
   headers.set("x-forwarded-host", visit.authority);
   headers.set("x-forwarded-proto", visit.scheme);
-  if (address !== null) headers.set("x-forwarded-for", address);
+  if (address !== null) for (const name of ADDRESS_HEADERS) headers.set(name, address);
   if (stripped !== null) headers.set("x-forwarded-prefix", stripped);
   headers.set(REQUEST_ID_HEADER, visit.id);
   headers.set(HOPS_HEADER, String(hops));
@@ -76,7 +79,8 @@ export function visitorAnswer<A extends Answer>(
  * site. One that gets the site's `Host` may add its own port, as nginx does. Returns such a location at the site, and null
  * for any other.
  */
-function atSite(location: string, endpoint: string, { scheme, authority, host }: Visit, prefix: string): string | null {
+function atSite(location: string, endpoint: string, visit: Visit, prefix: string): string | null {
+  const { authority, host } = visit;
   // The application may combine `Host` with the scheme in `x-forwarded-proto`.
   const own = endpointOf(endpoint).base.replace(/^https?:/, "");
   const withOwnPort = own.replace(/^\/\/[^/]+(?=:\d+($|\/))/, () => `//${host}`);
@@ -85,6 +89,10 @@ function atSite(location: string, endpoint: string, { scheme, authority, host }:
   // An endpoint on another machine may have the site's port, and the location is then already the site's.
   if (base === undefined || base === `//${authority}`) return null;
   const rest = named.slice(base.length);
+  // An https endpoint names its own scheme in any redirect. Only one to the same page asks the visitor to use https.
+  const isSamePage = (prefix + rest || "/") === visit.path + visit.search;
+  const scheme =
+    location.startsWith("https:") && (isSamePage || !endpoint.startsWith("https:")) ? "https" : visit.scheme;
   return hasLostBytes(rest) ? null : `${scheme}://${authority}${prefix}${rest}`;
 }
 

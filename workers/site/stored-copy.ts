@@ -94,9 +94,10 @@ export class SharedCopy {
   }
 }
 
-/** The cache needs a URL, which nobody fetches. Two federations may share a zone, and so a cache. */
-function addressOf({ MPREG_SITE_REGIONS }: SiteEnv): string {
-  return `https://catalog.invalid/${hash32(MPREG_SITE_REGIONS)}`;
+/** The cache needs a URL, and looks up a host that is not the Worker's own. Two federations may share a zone, and so a cache. */
+function addressOf({ MPREG_SITE_REGIONS, MPREG_SITE_HOSTS_0: hosts }: SiteEnv): string {
+  const host = hosts?.split(",", 1)[0]?.replace("*", "www") ?? "catalog.invalid";
+  return `https://${host}/mpreg-catalog/${hash32(MPREG_SITE_REGIONS)}`;
 }
 
 async function seal(content: Stored | Snapshot, { MPREG_PEER_KEY }: SiteEnv): Promise<ArrayBuffer> {

@@ -1,4 +1,5 @@
 /** The outcome of a health check, and its judgement. Hubs and agents use the same ones. */
+import type { SentHost } from "../network/host-header.ts";
 import type { DurationMs } from "../types.ts";
 import type { CheckOptions } from "../wire/check-options.ts";
 
@@ -7,6 +8,8 @@ export interface HttpCheck {
   readonly timeoutMs: DurationMs;
   /** Null or absent for a plain GET. */
   readonly options?: CheckOptions | null;
+  /** Set if the URL is at an endpoint of a site. `ca` is an authority to trust, as PEM. */
+  readonly visitor?: (SentHost & { readonly site: string; readonly ca?: string | undefined }) | undefined;
 }
 
 const FAULTS = {
@@ -23,13 +26,16 @@ const FAULTS = {
   certificate_expired: (address: string) => `the certificate of ${address} has expired`,
   certificate_untrusted: (address: string) => `the certificate of ${address} is not issued by a known authority`,
   certificate_of_other: (address: string) => `the certificate of ${address} is for another name`,
+  unrecorded: (address: string) => `${address} cannot be reached under its host_header yet: run mpreg deploy`,
 } as const;
 
 /**
- * The reason why a connection failed. The Workers runtime hides certificate errors, so only agents report
- * `certificate_…`.
+ * The reason why a connection failed. The Workers runtime hides certificate errors, so only checks that
+ * pass Node report `certificate_…`.
  */
 export type CheckFault = keyof typeof FAULTS;
+
+export const isCheckFault = (text: string | null): text is CheckFault => Object.hasOwn(FAULTS, text ?? "");
 
 /** The reason why a response body is not as required. */
 export type BodyFault = "unfinished" | "broken_off" | "too_long" | "text_missing" | "undecodable";

@@ -8,7 +8,7 @@ export function scriptOf(region: RegionId): string {
 }
 
 /** The name of a script that serves all regions. It contains the federation's, so that two federations never share one. */
-export function sharedScriptOf(kind: "sites" | "tunnels", federation: string): string {
+export function sharedScriptOf(kind: "sites" | "checks" | "tunnels", federation: string): string {
   return `mpreg-${kind}-${federation.toLowerCase().replace(/[._]/g, "-")}`.slice(0, MAX_SCRIPT_NAME).replace(/-+$/, "");
 }
 

@@ -44,6 +44,7 @@ function beyondAgent(request: Request, { clusters: own = [], services = ["*"] }:
     case "active-report":
       return foreignName(own, request.cluster_id);
     case "active-list":
+    case "service-hosts":
     case "cluster-get":
     case "cluster-list":
     case "consensus-status":
@@ -123,6 +124,7 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "notifications-list":
     case "notifications-test":
     case "sites-export":
+    case "service-hosts":
     case "sites-versions":
     case "sites-progress":
     case "sites-plan":

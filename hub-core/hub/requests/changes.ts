@@ -113,6 +113,7 @@ const CHANGES: Changes = {
   "sites-list": null,
   "sites-plan": null,
   "sites-progress": null,
+  "service-hosts": null,
   "sites-versions": null,
   "state-conflicts": null,
   "state-eventual-export": null,

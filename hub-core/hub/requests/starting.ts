@@ -31,6 +31,7 @@ const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
   "sites-list",
   "notifications-list",
   "sites-export",
+  "service-hosts",
   "sites-versions",
 ]);
 

@@ -111,6 +111,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "sites-export": false,
   "sites-list": false,
   "sites-progress": false,
+  "service-hosts": false,
   "sites-versions": false,
 };
 

@@ -29,6 +29,12 @@ export interface Failing {
   readonly reason: string;
 }
 
+/** What a visitor would meet at one copy. */
+export interface HomePageFault extends Failing {
+  /** False if the site may work in spite of it. */
+  readonly is_certain: boolean;
+}
+
 export interface Applied {
   readonly namespace: string;
   /** The version that is in force after the call. */
@@ -43,6 +49,8 @@ export interface Applied {
   /** The hosts that have a site now, and would have none. */
   readonly dropped_hosts: readonly string[];
   readonly failing: readonly Failing[];
+  /** Present if the call asked for it. */
+  readonly home_pages?: readonly HomePageFault[] | undefined;
   /** The clusters that hubs had not yet registered, updated or removed when the call returned. */
   readonly pending: readonly ClusterId[];
 }

@@ -16,12 +16,14 @@ import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { serviceKey } from "../active/lease.ts";
 import type { Canaries } from "../canary/index.ts";
 import { type Declaration, emptyDeclaration, type Revived, singleActiveIn } from "../declaration/declaration.ts";
+import { type ServiceHost, serviceHostsOf } from "../serving/service-hosts.ts";
 import { clustersOf, type Declarations } from "../store/declarations.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "../store/stored-form.ts";
 import type { Active, Supposition } from "../what-if/index.ts";
 import type { Change, Unserved } from "./answers.ts";
 import { excess, hostConflict, idConflict, shortage, tooNew } from "./conflicts.ts";
 import { differenceOf } from "./difference.ts";
+import { type HomePage, homePagesOf } from "./home-pages.ts";
 import { isUntried } from "./outlook.ts";
 import { type Judgement, judge, type Risk } from "./risks.ts";
 import { withEarlierSecrets, withStoredSecrets } from "./secrets.ts";
@@ -58,7 +60,7 @@ export interface SitesWrite {
   readonly writes: readonly TransactionWrite[];
 }
 
-/** `risks`, `newChecks` and `write` contain secrets, and must not leave the edge. */
+/** `risks`, `newChecks`, `homePages` and `write` contain secrets, and must not leave the edge. */
 export interface Plan {
   readonly version: number;
   readonly changes: readonly Change[];
@@ -70,6 +72,8 @@ export interface Plan {
   readonly typos: readonly Unserved[];
   /** The clusters with a check that no hub has run yet. */
   readonly newChecks: readonly ClusterRecord[];
+  readonly hosts?: readonly ServiceHost[];
+  readonly homePages?: readonly HomePage[];
   readonly supposition: Supposition;
   /** Null if nothing changes. */
   readonly write: SitesWrite | null;
@@ -101,7 +105,7 @@ export function planOf(
   const { catalog } = registry;
   const { head, declaration: present = emptyDeclaration(namespace) } = declarations.of(namespace) ?? {};
   const version = head?.versions[0].version ?? 0;
-  const unchanged = answered({
+  const unchanged: Plan = {
     version,
     changes: [],
     risks: [],
@@ -111,14 +115,18 @@ export function planOf(
     newChecks: [],
     supposition: suppositionOf([], [], hub),
     write: null,
-  });
+  };
   const first = head?.versions.find(({ request }) => request.key === asked.request);
-  if (first) return first.request.fingerprint === fingerprintOf(asked) ? unchanged : KEY_REUSED;
+  if (first) return first.request.fingerprint === fingerprintOf(asked) ? answered(unchanged) : KEY_REUSED;
   const resolved = resolve(asked, head, present, keyValues, catalog, caller);
   if (!resolved.ok) return resolved;
   const wanted = resolved.value;
   const changes = differenceOf(present, wanted);
-  if (changes.length === 0) return unchanged;
+  const changed = new Set(changes.map(({ name }) => name));
+  const activeNow = (service: string): ClusterId | null =>
+    hub.active.decisionOf({ namespace, service }, now).cluster_id;
+  if (changes.length === 0)
+    return answered({ ...unchanged, homePages: homePagesOf(wanted, catalog, activeNow, changed) });
   const packed = pack(wanted);
   const refusal = refusalOf(hub, asked, { wanted, present, packed }, caller, now);
   if (refusal) return refusal;
@@ -146,6 +154,8 @@ export function planOf(
     droppedHosts,
     typos,
     newChecks: records.filter((record) => record.healthCheck && isUntried(record, catalog)),
+    hosts: [...serviceHostsOf(wanted).values()],
+    homePages: homePagesOf(wanted, catalog, (service) => judgement.actives.get(service), changed),
     supposition: {
       ...suppositionOf(changes, underFormerNames(records, judgement), hub),
       singleActive: { namespace, services: activesOf(hub, wanted, judgement) },

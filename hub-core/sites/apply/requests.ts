@@ -12,6 +12,7 @@ import type { HubParts } from "../../sites/hub-parts.ts";
 import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { emptyDeclaration } from "../declaration/declaration.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import { type ServiceHost, serviceHostsOf } from "../serving/service-hosts.ts";
 import type { Exported, SiteList, SiteVersions } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
 import { listSites } from "./listing.ts";
@@ -24,6 +25,7 @@ type LocalRequest =
   | { readonly kind: "sites-list"; readonly namespace?: string | undefined; readonly within?: Namespaces }
   | { readonly kind: "site-hosts" }
   | { readonly kind: "sites-export"; readonly namespace: string }
+  | { readonly kind: "service-hosts"; readonly namespace: string }
   | { readonly kind: "sites-versions"; readonly namespace: string }
   | { readonly kind: "sites-progress"; readonly namespace: string };
 
@@ -43,6 +45,7 @@ export interface SitesAnswers {
   "sites-list": SiteList;
   "site-hosts": SiteHosts;
   "sites-export": Exported;
+  "service-hosts": { readonly services: readonly ServiceHost[] };
   "sites-versions": SiteVersions;
   "sites-progress": { readonly version: number; readonly pending: readonly ClusterId[] };
   "sites-plan": Plan;
@@ -120,6 +123,8 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   switch (request.kind) {
     case "sites-export":
       return answered({ version, declaration: withoutSecrets(declaration) });
+    case "service-hosts":
+      return answered({ services: [...serviceHostsOf(declaration).values()] });
     case "sites-progress":
       return answered({ version, pending: registry.declared.pending(namespace) });
     case "sites-versions": {

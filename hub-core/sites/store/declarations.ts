@@ -1,6 +1,6 @@
 /** The declarations that a hub knows from the logs of its groups. A coordinator also copies them into its region's log. */
 
-import type { ReplyContext } from "../../base/machine/outbox.ts";
+import type { Check, ReplyContext } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, GroupId, Millis } from "../../base/types.ts";
 import type { SecretKeys } from "../../base/wire/key-values.ts";
@@ -13,6 +13,7 @@ import { atEdges } from "../declaration/key.ts";
 import { SERVICE, SITE, TOP_LEVEL } from "../declaration/keys.ts";
 import { registrationsOf } from "../declaration/registrations.ts";
 import type { Audience } from "../notifications/index.ts";
+import { asVisitor, serviceHostsOf } from "../serving/service-hosts.ts";
 import type { SiteRules } from "./feed.ts";
 import { type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
 
@@ -61,6 +62,13 @@ export class Declarations {
   of(namespace: string): Declared | undefined {
     return this.#declared.get(namespace);
   }
+
+  /** Gives a check the `Host` and the TLS name of visitors' requests. */
+  readonly addressed = (check: Check): Check => {
+    const record = this.#hub.registry.catalog.cluster(check.clusterId)?.record;
+    const declared = record && this.of(record.namespace);
+    return declared ? asVisitor(check, record, serviceHostsOf(declared.declaration)) : check;
+  };
 
   /** In the order of their namespaces. */
   all(): Declared[] {

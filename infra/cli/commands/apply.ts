@@ -91,7 +91,7 @@ export function applyDeclaration(
   { dryRun, force, allow }: Pick<ChangeOptions, "dryRun" | "force" | "allow"> = {},
 ): Promise<Applied> {
   const json = { declaration, dry_run: dryRun, force, allow };
-  return callOk(target, ({ api }) => api.sites.apply.$post({ header: {}, json }), SLOW);
+  return callOk(target, ({ api }) => api.sites.apply.$post({ header: { prefer: "home-pages" }, json }), SLOW);
 }
 
 async function rollBack(options: RollbackOptions): Promise<void> {
@@ -121,6 +121,7 @@ function report(applied: Applied, { json, force = false }: ChangeOptions): void 
     revived.map(({ cluster_id, reason }) => `warning: ${cluster_id} can get requests, although ${visibleLine(reason)}`),
     changes.flatMap(failoverWarnings),
     failing.map(({ cluster_id, reason }) => `warning: ${cluster_id} fails its check: ${visibleLine(reason)}`),
+    homePageWarnings(applied.home_pages),
     unserved.flatMap(({ service, hosts, reasons }) => [
       `warning: no healthy cluster of the service ${service} is left for ${hosts.join(", ")}`,
       ...reasons.map((reason) => `  ${visibleLine(reason)}`),
@@ -136,6 +137,10 @@ function report(applied: Applied, { json, force = false }: ChangeOptions): void 
       .map((lines) => lines.join("\n"))
       .join("\n\n"),
   );
+}
+
+export function homePageWarnings(faults: Applied["home_pages"] = []): string[] {
+  return faults.map(({ cluster_id, reason }) => `warning: the home page of ${cluster_id}: ${visibleLine(reason)}`);
 }
 
 const ACTIONS: Readonly<Record<Change["action"], { readonly sign: string; readonly done: string }>> = {

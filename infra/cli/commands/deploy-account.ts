@@ -24,6 +24,7 @@ import { readEditedConfig } from "../../deploy/repository-files.ts";
 import { previousOf } from "../../deploy/secrets.ts";
 import { sharedSettings } from "../../deploy/site-script.ts";
 import { WranglerFailed, wranglerLogin } from "../../deploy/wrangler.ts";
+import { claimProblems, zoneWarnings } from "../../deploy/zone-settings.ts";
 import { readText } from "../../runtime/files.ts";
 import { progress } from "../output.ts";
 import { projectFederation, SECRETS_FILE } from "../project.ts";
@@ -98,8 +99,8 @@ export interface Intent {
   readonly regions: readonly string[];
   /** The hosts that other scripts shall have. */
   readonly others: readonly Attachment[];
-  /** The site script, if it gets hosts. */
-  readonly siteScript: string | null;
+  /** Null unless the site script gets hosts. */
+  readonly sites: DeployableSites | null;
 }
 
 export interface Clearance {
@@ -110,7 +111,8 @@ export interface Clearance {
 
 /** Throws one error that lists everything which would make an upload fail. */
 export async function checkAccount(account: Account, intent: Intent): Promise<Clearance> {
-  const { federation, regions, others, siteScript } = intent;
+  const { federation, regions, others, sites } = intent;
+  const siteScript = sites?.script ?? null;
   const problems: string[] = [];
   const need = async (permission: string, path: string): Promise<void> => {
     if (!(await mayCreate(account, path))) problems.push(lacks(permission));
@@ -151,11 +153,14 @@ export async function checkAccount(account: Account, intent: Intent): Promise<Cl
       );
     else {
       if (script === siteScript) await needIn(zone, PERMISSIONS.routes, "workers/routes");
-      if (recordsInTheWay(claim).length > 0) await needIn(zone, PERMISSIONS.dns, "dns_records");
+      if (script === sites?.script) problems.push(...(await claimProblems(account, claim, zone, sites)));
+      if (claim.isRouted || recordsInTheWay(claim).length > 0) await needIn(zone, PERMISSIONS.dns, "dns_records");
     }
   }
   if (problems.length > 0) throw refusal(problems);
   await reportPlan(account, federation);
+  const ofSites = claims?.filter((claim) => claim.script === siteScript) ?? [];
+  for (const warning of await zoneWarnings(account, ofSites)) progress(`warning: ${warning}`);
   return { claims: claims ?? [], newSubdomain: (found?.subdomain === null && wanted) || null };
 }
 

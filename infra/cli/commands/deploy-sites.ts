@@ -3,17 +3,19 @@ import type { Federation } from "../../../hub-core/base/config/index.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { SITE_ENTRY } from "../../base/layout.ts";
 import { counted } from "../../base/plural.ts";
-import { type Account, siteCopyOf } from "../../deploy/account.ts";
-import { type Claim, mayBeInUse, recordText } from "../../deploy/claims.ts";
+import { type Account, hasPaidPlan, siteCopyOf } from "../../deploy/account.ts";
+import { type Claim, domainsOf, mayBeInUse, recordText } from "../../deploy/claims.ts";
 import { AccountProblem } from "../../deploy/cloudflare-api.ts";
 import { PEER_KEY } from "../../deploy/deployable.ts";
 import { type DeployableSites, isWildcardHost } from "../../deploy/deployable-sites.ts";
 import { recordHosts } from "../../deploy/deployed-hosts.ts";
+import { moveVisitors, proveOverrides, type Routing, updateChecks, uploadChecks } from "../../deploy/routed-sites.ts";
 import { secretStates } from "../../deploy/secrets.ts";
 import {
   deployedSiteScript,
   prepareSiteScript,
   SITES,
+  withMoreSubrequests,
   withSiteCopy,
   writeSiteConfig,
 } from "../../deploy/site-script.ts";
@@ -62,7 +64,7 @@ export async function surveySites(
   { account, postponed }: { readonly account: Account; readonly postponed: readonly string[] },
 ): Promise<SiteStep | null> {
   if (region !== undefined && sites === null) return null;
-  const script = await prepareSiteScript(federation, tool);
+  let script = await prepareSiteScript(federation, tool);
   const deployed = await deployedSiteScript(script).catch((error: unknown) => {
     // A token that may edit only the regions' scripts is enough for a federation without sites.
     if (!(error instanceof WranglerFailed) || sites !== null || sitesOnly) throw error;
@@ -70,11 +72,12 @@ export async function surveySites(
   });
   if (deployed === undefined) return null;
   if (deployed === null) await recordHosts(federation, [], stateDir);
+  if ((deployed || sites) && (await hasPaidPlan(account))) script = withMoreSubrequests(script);
   const hosts = sites?.hosts.filter((host) => !postponed.includes(host));
   const copy = deployed === null && sites !== null ? await siteCopyOf(account, script.name) : null;
   const planned = siteStep(copy ? withSiteCopy(script, copy.id) : script, deployed, hosts ?? null, renewSecrets);
   if (planned === null || planned.change === "current") return null;
-  if (needsPeerKey(planned)) requirePeerKey("the site script");
+  if (needsPeerKey(planned) || sites?.routed.length) requirePeerKey("the site script");
   return planned;
 }
 
@@ -102,7 +105,17 @@ export async function confirmHosts(
     ...asked.flatMap((claim) =>
       takeOverEffects(claim).map((effect) => ({ host: claim.host, change: "take over", effect })),
     ),
-    ...released.map((host) => ({ host, change: "release", effect: releaseEffect(host, hosts) })),
+    ...released.map((host) => ({
+      host,
+      change: "release",
+      effect:
+        planned?.overrides.zones[host] && !isWildcardHost(host)
+          ? "its route is deleted"
+          : releaseEffect(
+              host,
+              hosts.filter((other) => isWildcardHost(other) || !planned?.overrides.zones[other]),
+            ),
+    })),
   ];
   const columns = (["host", "change", "effect"] as const).map((title) => ({
     title,
@@ -119,7 +132,8 @@ export async function confirmHosts(
     );
 }
 
-function takeOverEffects({ host, worker, records }: Claim): string[] {
+function takeOverEffects({ host, script, zone, worker, records, isRouted }: Claim): string[] {
+  if (worker === script) return ["changes from a custom domain to a route, which can interrupt it for some seconds"];
   if (worker !== null) return [`is taken from the Worker ${worker}`];
   if (isWildcardHost(host)) {
     const lacksRecord = records?.some(({ proxied }) => proxied) === false;
@@ -127,8 +141,19 @@ function takeOverEffects({ host, worker, records }: Claim): string[] {
     return ["gets the requests of every proxied name below it", ...advice];
   }
   if (records === null) return ["may have a DNS record, which the token can neither read nor replace"];
-  if (records.length === 0) return ["has no DNS record yet"];
-  return records.map((record) => `${record.name === host ? "replaces" : "overrides"} ${recordText(record)}`);
+  const isProxied = records.some(({ proxied }) => proxied);
+  const isDeep = host !== zone?.name && host.slice(host.indexOf(".") + 1) !== zone?.name;
+  const verb = isRouted ? "gets a route in front of" : "replaces";
+  return [
+    ...(records.length === 0 ? ["has no DNS record yet"] : []),
+    ...records.map((record) => `${record.name === host ? verb : "overrides"} ${recordText(record)}`),
+    ...(records.length > 0 && !isProxied
+      ? ["becomes proxied, so SSH and other ports end at this name and its CNAMEs"]
+      : []),
+    ...(isRouted && isDeep && !isProxied
+      ? ["needs an advanced certificate, because the zone's free one covers one level"]
+      : []),
+  ];
 }
 
 /** wrangler replaces the list of custom domains, and the list of routes, only if the new list is not empty. */
@@ -139,17 +164,32 @@ function releaseEffect(host: string, remaining: readonly string[]): string {
   return isWildcardHost(host) ? "its route is deleted" : "its custom domain and DNS record are deleted";
 }
 
-/** Uploads the site script, and returns its part of the JSON report. `report` is the part of the regions. */
+/**
+ * Uploads the site script, and returns its part of the JSON report. `report` is the part of the regions. `beforeMove` runs
+ * when checks already take the visitors' future way.
+ */
 export async function deploySites(
-  planned: SiteStep,
-  federation: Federation,
+  routing: Routing,
+  beforeMove: () => Promise<void>,
   { stateDir }: SiteOptions,
   report: object,
 ): Promise<SitesReport> {
+  const { step: planned, federation, account } = routing;
   const { script, hosts, takenOver, released } = planned;
   step(`${script.name}: deploying`);
   try {
-    await deploySiteScript(planned, federation, process.env);
+    const overrides = await proveOverrides(routing);
+    // No origin can be reached under the name of a custom domain, so the checks of such a host must wait for its route.
+    const mustWait =
+      routing.routed.length > 0 && (await domainsOf(account)).some(({ hostname }) => hostname in overrides.zones);
+    if (!mustWait) await updateChecks(routing, overrides);
+    await beforeMove().catch(async (error: unknown) => {
+      if (routing.routed.length > 0) await uploadChecks(routing, planned.overrides, []);
+      throw error;
+    });
+    await deploySiteScript({ ...planned, overrides }, federation, process.env);
+    await moveVisitors(routing, overrides);
+    if (mustWait) await updateChecks(routing, overrides);
   } catch (error) {
     if (!(error instanceof WranglerFailed || error instanceof AccountProblem || error instanceof SitesNotReady))
       throw error;

@@ -5,6 +5,7 @@ import { domainToASCII } from "node:url";
 import { type Command, Option } from "commander";
 import type { Declaration } from "../../../client/sites.ts";
 import { type Federation, missingHintWarnings, scriptOf, sharedScriptOf } from "../../../hub-core/base/config/index.ts";
+import type { HomePageFault } from "../../../hub-core/sites/apply/answers.ts";
 import type { Target } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
@@ -18,16 +19,16 @@ import {
   recordDeployment,
   TO_ASK,
 } from "../../deploy/changed-deployment.ts";
-import { replacedFile, saveReplaced } from "../../deploy/claims.ts";
+import { mayBeInUse, replacedFile, saveReplaced } from "../../deploy/claims.ts";
 import { AccountProblem } from "../../deploy/cloudflare-api.ts";
 import type { Deployable } from "../../deploy/deployable.ts";
-import { addressesOf, type DeployableSites } from "../../deploy/deployable-sites.ts";
+import { addressesOf, type DeployableSites, isRouted } from "../../deploy/deployable-sites.ts";
 import { healthToken } from "../../deploy/health-token.ts";
 import { openPathWarnings } from "../../deploy/open-paths.ts";
 import { hubsOf } from "../../deploy/plan.ts";
 import { type RollOut, rollOut } from "../../deploy/roll-out.ts";
 import { secretStates } from "../../deploy/secrets.ts";
-import type { SiteStep } from "../../deploy/site-step.ts";
+import { type SiteStep, SitesNotReady } from "../../deploy/site-step.ts";
 import { isFounded, type RegionStep, type SurveyOptions, survey } from "../../deploy/survey.ts";
 import { takeOverHosts } from "../../deploy/take-over.ts";
 import { uploadSize } from "../../deploy/upload-size.ts";
@@ -35,6 +36,7 @@ import { type Workspace, writeWorkspace } from "../../deploy/workspace.ts";
 import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../deploy/wrangler.ts";
 import { type RegionAddress, RegionUnhealthy } from "../../rollout/region-health.ts";
 import { useStateDirectory } from "../../runtime/files.ts";
+import { homePageFaults } from "../../verify/sites.ts";
 import { confirm } from "../confirm.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
 import { regionNamed, separateNames } from "../parse-name.ts";
@@ -43,7 +45,7 @@ import { FEDERATION_FILE, projectFederation, projectSites, SITES_FILE } from "..
 import { deploymentToken } from "../project-deployment.ts";
 import { type Column, table, wrapped } from "../table.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../target.ts";
-import { applyDeclaration, declarationIn } from "./apply.ts";
+import { applyDeclaration, declarationIn, homePageWarnings } from "./apply.ts";
 import {
   adoptSubdomain,
   type Clearance,
@@ -146,7 +148,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const workspace = await writeWorkspace(deployable, stateDir, progress);
   const plain: Wrangler = { config: workspace.config, hidden: hiddenOf(deployable) };
   const { claims: found, newSubdomain } = await clearance(account, { federation, sites, tool: plain }, options);
-  const unattached = found.map(({ host }) => host);
+  const unattached = found.filter(({ worker, script }) => worker !== script).map(({ host }) => host);
   const postponed = unattached.filter(
     (host) => sites?.hosts.includes(host) && options.onlyHost?.includes(host) === false,
   );
@@ -180,13 +182,17 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   });
   endSteps();
   const report = options.sitesOnly ? {} : reportOf(result, steps, workspace);
-  if (declaration && edges) {
-    const { version, failing } = await applyDeclaration(edges[0], declaration);
-    progress(`applied ${SITES_FILE} as version ${version}`);
-    for (const { cluster_id, reason } of failing) progress(`warning: ${cluster_id} fails its check: ${reason}`);
-  }
+  const beforeMove = async (): Promise<void> => {
+    const mayStop = options.verify === true && claims.some((claim) => claim.isRouted && mayBeInUse(claim));
+    if (declaration && edges) return applyFirst(edges[0], declaration, mayStop);
+    // Without an admin's token the copies cannot be asked, and a deployment needs none.
+    const [edge] = sites ? (edges ?? (await edgesOf(deployable, options).catch(() => []))) : [];
+    const namespaces = sites?.declarations.map(({ namespace }) => namespace) ?? [];
+    if (edge) reportHomePages(await homePageFaults(edge, namespaces).catch(() => []), mayStop);
+  };
+  const routing = { account, federation, routed: sites?.routed ?? [], withinMs, warn: progress };
   // The site script comes last, because it needs regions that have its protocol and its key.
-  const served = site && (await deploySites(site, federation, options, report));
+  const served = site && (await deploySites({ ...routing, step: site }, beforeMove, options, report));
   const addresses = addressesOf(served?.hosts ?? []);
   const verified = options.verify && edges ? await verifyDeployment(edges, addresses) : undefined;
   const regions = steps.length === 0 ? "every region runs" : counted(steps.length, "region runs", "regions run");
@@ -199,6 +205,21 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
     ].join("\n"),
   );
   if (verified?.passed === false) process.exitCode = EXIT.failed;
+}
+
+async function applyFirst(edge: Target, declaration: Declaration, mayStop: boolean): Promise<void> {
+  const { version, failing, home_pages: faults = [] } = await applyDeclaration(edge, declaration);
+  progress(`applied ${SITES_FILE} as version ${version}`);
+  for (const { cluster_id, reason } of failing) progress(`warning: ${cluster_id} fails its check: ${reason}`);
+  reportHomePages(faults, mayStop);
+}
+
+function reportHomePages(faults: readonly HomePageFault[], mayStop: boolean): void {
+  for (const warning of homePageWarnings(faults)) progress(warning);
+  if (mayStop && faults.some(({ is_certain }) => is_certain))
+    throw new SitesNotReady(
+      "No visitor was moved, because a home page does not work. To move them anyway, add --no-verify.",
+    );
 }
 
 /** Replaces the names that the user typed with those in the files. */
@@ -228,12 +249,15 @@ async function clearance(
   { region, sitesOnly }: DeployOptions,
 ): Promise<Clearance> {
   const gateway = URL.parse(federation.gateway?.url ?? "")?.hostname;
-  const others = (sites?.hosts ?? []).map((host) => ({ host, script: sites?.script ?? "" }));
+  const others = (sites?.hosts ?? []).map((host) => ({
+    host,
+    script: sites?.script ?? "",
+    isRouted: isRouted(host, sites),
+  }));
   if (gateway && !gateway.endsWith(".workers.dev"))
-    others.push({ host: gateway, script: sharedScriptOf("tunnels", federation.name) });
+    others.push({ host: gateway, script: sharedScriptOf("tunnels", federation.name), isRouted: false });
   const regions = sitesOnly ? [] : (region ?? federation.regions.map(({ id }) => id));
-  const siteScript = sites?.script ?? null;
-  const cleared = await checkAccount(account, { federation, config: tool.config, regions, others, siteScript });
+  const cleared = await checkAccount(account, { federation, config: tool.config, regions, others, sites });
   await warnOfBots(account, federation, sites);
   return cleared;
 }

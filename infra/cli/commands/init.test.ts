@@ -19,7 +19,7 @@ test("init reads a list of copies and a pasted check, and plan names the total a
   expect(init.stdout).toMatch(/Cambridge, ENG, GB \(for another Cambridge.*\n.*Portland, ME, US\n.*Ashburn, VA, US\n/);
   expect(init.stderr).toContain(`two copies have the URL ${b}`);
   expect(parse(await readFile(join(cwd, "sites.yaml"), "utf8")).services).toMatchObject([
-    { check: "/up?deep=1", clusters: [a, b, b].map((url) => ({ endpoints: [url] })) },
+    { host_header: "site", check: "/up?deep=1", clusters: [a, b, b].map((url) => ({ endpoints: [url] })) },
   ]);
 
   await appendFile(join(cwd, "mpreg-federation.yaml"), "proxy: { site_freshness: 5s }\n");

@@ -9,7 +9,15 @@ import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { deployable } from "../../deploy/deployable.ts";
 import { deployableSites } from "../../deploy/deployable-sites.ts";
-import { type Answers, type Copy, federationText, label, localHostOf, sitesText } from "../../deploy/first-files.ts";
+import {
+  type Answers,
+  type Copy,
+  federationText,
+  label,
+  localHostOf,
+  needsOwnName,
+  sitesText,
+} from "../../deploy/first-files.ts";
 import { DEFAULT_STATE_DIR } from "../../local/federation-state.ts";
 import { refuseUnwritable } from "../../runtime/files.ts";
 import { freshKey } from "../../runtime/secrets.ts";
@@ -189,6 +197,10 @@ function summary({ name, hosts: [host, trial], copies }: Answers, regions: reado
   return [
     `wrote ${SITES_FILE}: your site and its servers`,
     ...copies.map(whereIs),
+    ...copies
+      .filter(needsOwnName)
+      .slice(0, 1)
+      .map(({ url }) => `  host_header is endpoint, because Cloudflare reaches ${url} only under its own name`),
     `wrote ${FEDERATION_FILE}: the regions ${regions.join(", ")}, of which any one may fail`,
     `wrote ${SECRETS_FILE}: keys, which git ignores. Keep a copy`,
     "",

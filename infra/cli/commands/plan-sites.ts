@@ -4,16 +4,17 @@ import { terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
 
 const ON_CLOUDFLARE = [
-  "A cluster gets its endpoint's name as Host, and the site's name in x-forwarded-host.",
-  "An endpoint needs a public host name, unless it is behind an agent's tunnel or in one of the private_networks.",
+  "Without host_header, a cluster gets its endpoint's name as Host, and the site's name in x-forwarded-host.",
+  "An endpoint needs a public address, unless it is behind an agent's tunnel or in one of the private_networks.",
   "A cluster whose DNS record is proxied passes the firewall rules of its zone, and can use only Cloudflare's ports.",
-  "The cache stores files with a static extension as their Cache-Control says, or for 2 hours without that header.",
+  "The cache stores files with a static extension as their Cache-Control says, or for 2 hours without that header. cache: false turns it off.",
   "A request body may have 100 MB, or 200 MB in a Business zone, whatever max_request_size says.",
 ];
 
 const NEEDS = {
   custom_domain: "custom domain, which replaces the DNS record",
-  route: "route, which needs a proxied DNS record from you",
+  route: "route, which keeps the DNS record and makes it proxied",
+  wildcard: "route, which needs a proxied DNS record from you",
 } as const;
 
 export function siteLines(sites: Plan["sites"]): string[] {
@@ -24,7 +25,10 @@ export function siteLines(sites: Plan["sites"]): string[] {
     table(
       [
         { title: "host", value: ({ host }) => host },
-        { title: "attached as", value: ({ attached_as }) => NEEDS[attached_as] },
+        {
+          title: "attached as",
+          value: ({ host, attached_as }) => NEEDS[host.startsWith("*.") ? "wildcard" : attached_as],
+        },
       ],
       sites.hosts,
       width,

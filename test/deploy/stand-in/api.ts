@@ -61,6 +61,9 @@ export class Cloudflare {
   plans = ["workers_paid"];
   zones = [{ id: "shop-zone", name: "shop.test", status: "active" }];
   hasBotFightMode = false;
+  settings: Record<string, string> = { ssl: "strict", always_use_https: "on" };
+  /** Makes the network treat every `resolveOverride` as invalid. */
+  ignoresOverrides = false;
   records: DnsRecord[] = [];
   domains: { id: string; hostname: string; service: string }[] = [];
   routes: { id: string; pattern: string; script: string }[] = [];
@@ -175,6 +178,11 @@ function zoneApi(state: Cloudflare): Hono {
   api.get("/dns_records", (c) => {
     const wanted = c.req.query("name.exact");
     return paged(c, state.records.filter(({ name }) => wanted === undefined || name === wanted).map(listed), false);
+  });
+  api.get("/settings/:id", ({ req }) => ok({ id: req.param("id"), value: state.settings[req.param("id")] }));
+  api.patch("/dns_records/:id", async ({ req }) => {
+    const record = state.records.find(({ id }) => id === req.param("id"));
+    return record ? ok(listed(Object.assign(record, await req.json()))) : refused(404, 81044, "Record does not exist.");
   });
   api.delete("/dns_records/:id", ({ req }) => {
     const id = req.param("id");

@@ -11,6 +11,8 @@ import type { Binding, Cloudflare, Script } from "./api.ts";
 const BOUND = "x-stand-in-service";
 /** Replaces `Host`, which `fetch` cannot set. */
 const HOST = "x-stand-in-host";
+/** Names the server of a request that goes from a Worker straight to an origin of its zone. */
+const ORIGIN = "x-stand-in-origin";
 const VISITOR_ADDRESS = "203.0.113.9";
 const WORKER_ADDRESS = "2a06:98c0:3600::103";
 const ignore = (): void => undefined;
@@ -66,17 +68,17 @@ export class Network {
 
   #nextHop({ headers, url }: IncomingMessage): { port: number; headers: IncomingMessage["headers"] } | null {
     const host = String(headers[HOST] ?? headers.host);
-    const script = headers[BOUND] ?? this.#scriptAt(host);
-    const port = script ? this.#running.get(String(script))?.port : this.servers.get(host);
+    const script = headers[BOUND] ?? (headers[ORIGIN] ? undefined : this.#scriptAt(host));
+    const port = script ? this.#running.get(String(script))?.port : this.servers.get(String(headers[ORIGIN] ?? host));
     if (port === undefined) return null;
     const address = headers[HOST] ? WORKER_ADDRESS : VISITOR_ADDRESS;
     // A service binding does not pass the network.
     const added = !headers[BOUND] && {
-      "cf-connecting-ip": address,
+      "cf-connecting-ip": (headers[ORIGIN] && headers["x-real-ip"]) || address,
       "x-forwarded-for": [headers["x-forwarded-for"] ?? [], address].flat().join(","),
     };
     const inRuntime = script && { host: "localhost", "mf-original-url": `https://${host}${url}` };
-    return { port, headers: { ...headers, ...added, ...inRuntime } };
+    return { port, headers: { ...headers, host, ...added, ...inRuntime } };
   }
 
   /** A route wins over a custom domain, and needs a proxied DNS record. */
@@ -86,14 +88,33 @@ export class Network {
     if (host === `${label}.${subdomain}.workers.dev`) return scripts.get(label)?.isOnWorkersDev ? label : undefined;
     const covers = (name: string): boolean => (name.startsWith("*.") ? host.endsWith(name.slice(1)) : host === name);
     const isProxied = records.some(({ name, proxied }) => proxied && covers(name));
-    const route = routes.find(({ pattern }) => isProxied && covers(pattern.replace("/*", "")));
+    const route = routes
+      .toSorted((a, b) => b.pattern.length - a.pattern.length)
+      .find(({ pattern }) => isProxied && covers(pattern.replace("/*", "")));
     return route?.script ?? domains.find(({ hostname }) => hostname === host)?.service;
   }
 
-  #send(request: Request, service?: string): Promise<Response> {
+  /** Null if the request takes the way of a visitor's. An override needs two proxied names in the Worker's zone. */
+  #originOf({ url, cf }: Request, { compatibility_flags: flags, isOnWorkersDev }: Script): string | null {
+    const { records, domains, ignoresOverrides } = this.#state;
+    const { hostname } = new URL(url);
+    const recordOf = (host: string) =>
+      records.find(
+        ({ name, type }) =>
+          /^(A+|CNAME)$/.test(type) && (name.startsWith("*.") ? host.endsWith(name.slice(1)) : name === host),
+      );
+    const own = recordOf(hostname);
+    if (!own || isOnWorkersDev || flags.includes("global_fetch_strictly_public")) return null;
+    const other = recordOf(String((cf as { resolveOverride?: string } | undefined)?.resolveOverride));
+    const isValid = own.proxied && other?.proxied && !domains.some((domain) => domain.hostname === hostname);
+    return (isValid && !ignoresOverrides ? other : own).content;
+  }
+
+  #send(request: Request, service?: string, origin: string | null = null): Promise<Response> {
     const { host, pathname, search } = new URL(request.url);
     const headers = new Headers(request.headers);
     headers.set(HOST, host);
+    if (origin) headers.set(ORIGIN, origin);
     if (service) headers.set(BOUND, service);
     else headers.delete(BOUND);
     return fetch(new Request(`http://127.0.0.1:${this.port}${pathname}${search}`, request as RequestInit), {
@@ -147,7 +168,7 @@ export class Network {
       })),
       resourcePersistencePath: join(this.#directory, name),
       // A script's only way out.
-      outboundService: (request) => this.#send(request),
+      outboundService: (request) => this.#send(request, undefined, this.#originOf(request, script)),
       host: "127.0.0.1",
       cf: false,
       handleStructuredLogs: ignore,

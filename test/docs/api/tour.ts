@@ -169,7 +169,7 @@ async function sites(api: Recorder): Promise<void> {
   });
   for (const secret of ["first", "second"]) await api.call("applySites", {}, declared(secret));
   await api.call("rollBackSites", {}, { namespace: "default" });
-  for (const read of ["listSites", "exportSites", "listSiteVersions"]) await api.call(read);
+  for (const read of ["listSites", "exportSites", "listSiteVersions", "listServiceHosts"]) await api.call(read);
   await notifications(api, declared("first").declaration);
   await activeClusters(api);
   await canary(api);

@@ -27,6 +27,7 @@ import { Trials } from "./trials.ts";
 export interface Intent extends Pick<PlanRequest, "namespace" | "wanted" | "allow"> {
   readonly dryRun: boolean;
   readonly force: boolean;
+  readonly visitsHomePages?: boolean;
 }
 
 /** One of several concurrent applies succeeds, and the others plan again. */
@@ -64,11 +65,12 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
   const edges = [c.req.url, ...deployment.regionUrls.values()];
   const cookieKey = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(33))));
   const question = { kind: "sites-plan", namespace, wanted, allow, edges, cookieKey, request } as const;
-  const trials = new Trials(c.env.privateNetworks);
+  const trials = new Trials(c.env.checkEnv);
   for (let plans = 1; plans <= MAX_PLANS; plans++) {
     const planned = await onceStarted(() => askInTurn(c, members, question, { withinMs, effect: "read" }));
     if (!planned.ok) return planned;
     const { version, changes, risks, typos, newChecks, write } = planned.value;
+    trials.hosts = new Map(planned.value.hosts?.map((host) => [host.service, host]));
     const broken = wanted.kind === "restore" ? [] : await trials.unserved(risks);
     const unserved = wanted.kind === "restore" ? [] : [...broken, ...(await withVisitors(c, namespace, typos))];
     const failing = wanted.kind === "restore" ? [] : await trials.failing(newChecks);
@@ -86,6 +88,7 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
       revived,
       dropped_hosts: planned.value.droppedHosts,
       failing,
+      ...(intent.visitsHomePages && { home_pages: await trials.homePages(planned.value.homePages ?? []) }),
       pending: [],
     };
     if (dryRun && wanted.kind === "restore") return unasked.length > 0 ? withheld(unasked, intent) : answered(found);

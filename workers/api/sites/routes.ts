@@ -12,7 +12,9 @@ import {
   applySchema,
   exportedSchema,
   namespaceQuerySchema,
+  preferences,
   rollbackSchema,
+  serviceHostsSchema,
   siteListSchema,
   sitesQuerySchema,
   versionsSchema,
@@ -26,7 +28,7 @@ const postApply = createRoute({
   operationId: "applySites",
   path: "/api/sites/apply",
   summary: "Make the sites, services and clusters of a namespace equal to a declaration",
-  request: { headers: idempotencyHeader, body: body(applySchema) },
+  request: { headers: idempotencyHeader.extend(preferences), body: body(applySchema) },
   responses: { 200: jsonOf<Applied>()(appliedSchema, "What changed, or would change"), ...problems },
 });
 
@@ -66,12 +68,23 @@ const getVersions = createRoute({
   responses: { 200: jsonOf<AnswerTo<"sites-versions">>()(versionsSchema, "The versions, newest first"), ...problems },
 });
 
+const getHosts = createRoute({
+  ...reading,
+  middleware: requires("viewer", "agent"),
+  operationId: "listServiceHosts",
+  path: "/api/sites/hosts",
+  summary: "List the host under which each service of a site is checked",
+  request: { query: namespaceQuerySchema },
+  responses: { 200: jsonOf<AnswerTo<"service-hosts">>()(serviceHostsSchema, "The services"), ...problems },
+});
+
 export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(postApply, async (c) => {
     const { declaration, dry_run: dryRun, force, allow } = c.req.valid("json");
     const reply = await apply(c, {
       namespace: declaration.namespace,
       wanted: { kind: "apply", declaration },
+      visitsHomePages: /\bhome-pages\b/i.test(c.req.header("prefer") ?? ""),
       dryRun,
       force,
       allow,
@@ -89,6 +102,10 @@ export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid 
   })
   .openapi(getExport, async (c) => {
     const reply = await askBroadest(c, { kind: "sites-export", ...c.req.valid("query") });
+    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+  })
+  .openapi(getHosts, async (c) => {
+    const reply = await askBroadest(c, { kind: "service-hosts", ...c.req.valid("query") });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(getVersions, async (c) => {

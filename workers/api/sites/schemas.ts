@@ -23,6 +23,14 @@ const options = {
 };
 const namespace = idSchema.default(DEFAULT_NAMESPACE);
 
+/** An older edge ignores a header, but would refuse a field. */
+export const preferences = {
+  prefer: z
+    .string()
+    .optional()
+    .openapi({ description: "With `home-pages`, the edge requests the home page from each copy" }),
+};
+
 export const applySchema = z.strictObject({ declaration: declarationSchema, ...options }).openapi("ApplySites");
 
 export const rollbackSchema = z
@@ -77,6 +85,13 @@ export const appliedSchema = z
     failing: z.array(z.object({ cluster_id: z.string(), reason: z.string() })).openapi({
       description: "The new or changed clusters that failed one check from the edge. It tries at most ten",
     }),
+    home_pages: z
+      .array(z.object({ cluster_id: z.string(), reason: z.string(), is_certain: z.boolean() }))
+      .optional()
+      .openapi({
+        description:
+          "With `Prefer: home-pages`, the redirect loops, refused hosts, bad certificates and redirects to a copy",
+      }),
     pending: z
       .array(z.string())
       .openapi({ description: "The clusters that hubs have not yet registered, updated or removed" }),
@@ -91,6 +106,19 @@ export const exportedSchema = z
       .openapi({ description: "In the form that an apply accepts. Each secret is `<stored>`" }),
   })
   .openapi("ExportedSites");
+
+export const serviceHostsSchema = z
+  .looseObject({
+    services: z.array(
+      z.object({
+        service: z.string(),
+        site: z.string(),
+        host_header: z.string().optional(),
+        ca: z.string().optional(),
+      }),
+    ),
+  })
+  .openapi("ServiceHosts");
 
 export const versionsSchema = z
   .looseObject({

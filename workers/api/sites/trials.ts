@@ -1,15 +1,17 @@
 /** Tries the new and changed clusters of an apply, to tell a real move from a mistyped address. */
 
-import { httpCheck } from "../../../durable-objects/checks/index.ts";
+import { type CheckEnv, httpCheck } from "../../../durable-objects/checks/index.ts";
 import { checkedUrls } from "../../../hub-core/base/checks/endpoints.ts";
 import { type HttpCheck, judge } from "../../../hub-core/base/checks/outcome.ts";
 import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import type { Risk } from "../../../hub-core/hub/index.ts";
-import type { Failing, Unserved } from "../../../hub-core/sites/apply/answers.ts";
-import type { PrivateNetworks } from "../../../lib/proxy/private-networks.ts";
+import type { Failing, HomePageFault, Unserved } from "../../../hub-core/sites/apply/answers.ts";
+import type { HomePage } from "../../../hub-core/sites/apply/home-pages.ts";
+import { asVisitor, type ServiceHosts } from "../../../hub-core/sites/serving/service-hosts.ts";
 import { Turns } from "../../base/turns.ts";
+import { type Ask, homePageFault } from "./home-page.ts";
 
 /** A Worker may wait for six responses at a time, and make only so many requests in all. */
 const AT_ONCE = 5;
@@ -19,17 +21,21 @@ const ALL_WITHIN_MS: DurationMs = 10_000;
 const MAX_TIMEOUT_MS: DurationMs = 5_000;
 /** A warning must not make a large apply slow. The hubs check the other clusters seconds later. */
 const MAX_WARNINGS = 2 * AT_ONCE;
+const HOME_PAGES_WITHIN_MS: DurationMs = 5_000;
 const NOT_TRIED = "not tried, because too many clusters change at once";
 
 /** The trials of one call. It repeats none when it has to plan again. */
 export class Trials {
   readonly #turns = new Turns(AT_ONCE);
   readonly #outcomes = new Map<string, ReturnType<typeof httpCheck>>();
-  readonly #networks: PrivateNetworks;
+  readonly #env: CheckEnv;
+  #homePages: Promise<HomePageFault[]> | undefined;
+  /** The hosts in the declaration that is tried. */
+  hosts: ServiceHosts = new Map();
   #deadline: number | null = null;
 
-  constructor(networks: PrivateNetworks) {
-    this.#networks = networks;
+  constructor(env: CheckEnv) {
+    this.#env = env;
   }
 
   /** Returns the services of which no cluster passes. */
@@ -61,32 +67,46 @@ export class Trials {
     return (await Promise.all(found)).flat();
   }
 
+  homePages(pages: readonly HomePage[]): Promise<HomePageFault[]> {
+    const deadline = Date.now() + HOME_PAGES_WITHIN_MS;
+    const ask: Ask = async (probe, onHeaders) =>
+      Date.now() > deadline ? { kind: "timeout" } : check(probe, this.#env, onHeaders);
+    const visit = async (page: HomePage): Promise<HomePageFault[]> => {
+      const fault = await this.#turns.run(() => homePageFault(page, ask));
+      return fault ? [{ cluster_id: page.cluster_id, ...fault }] : [];
+    };
+    this.#homePages ??= Promise.all(pages.map(visit)).then((found) => found.flat());
+    return this.#homePages;
+  }
+
   /** A check at another address says nothing about the endpoints, so one of them must answer too. */
-  async #problemOf({ healthCheck, checkOptions: options, endpoints }: ClusterRecord): Promise<string | null> {
+  async #problemOf(record: ClusterRecord): Promise<string | null> {
+    const { healthCheck, checkOptions: options, endpoints } = record;
     const urls = endpoints.map(({ url }) => url).filter(isHttp);
     if (healthCheck) {
       const { url, timeoutMs } = healthCheck;
       const check = { timeoutMs: Math.min(timeoutMs, MAX_TIMEOUT_MS), options };
       let problem: string | null = null;
       for (const each of checkedUrls(url, urls).keys()) {
-        problem = await this.#try({ url: each, ...check }, 0);
+        problem = await this.#try(record, { url: each, ...check }, 0);
         if (problem === null) break;
       }
       if (problem !== null || urls.some((each) => new URL(each).origin === new URL(url).origin)) return problem;
     }
     // Any page shows that the application is there, also a 404 or a sign-in.
-    const problems = await Promise.all(urls.map((url) => this.#try({ url, timeoutMs: MAX_TIMEOUT_MS }, 500)));
+    const problems = await Promise.all(urls.map((url) => this.#try(record, { url, timeoutMs: MAX_TIMEOUT_MS }, 500)));
     return problems.includes(null) ? null : (problems[0] ?? "it has no HTTP endpoint");
   }
 
   /** Returns null if the probe passes, or gets a status below `acceptsBelow`. */
-  #try(probe: HttpCheck, acceptsBelow: number): Promise<string | null> {
+  #try(record: ClusterRecord, plain: HttpCheck, acceptsBelow: number): Promise<string | null> {
+    const probe = asVisitor(plain, record, this.hosts);
     return this.#turns.run(async () => {
       const key = JSON.stringify(probe);
       this.#deadline ??= Date.now() + ALL_WITHIN_MS;
       const isLate = Date.now() > this.#deadline || this.#outcomes.size >= MAX_TRIALS;
       if (isLate && !this.#outcomes.has(key)) return NOT_TRIED;
-      const asked = this.#outcomes.get(key) ?? check(probe, this.#networks.of(probe.url));
+      const asked = this.#outcomes.get(key) ?? check(probe, this.#env);
       this.#outcomes.set(key, asked);
       const outcome = await asked;
       if (outcome.kind === "answered" && outcome.status < acceptsBelow) return null;
@@ -96,8 +116,8 @@ export class Trials {
   }
 }
 
-async function check(probe: HttpCheck, network: Fetcher | null): ReturnType<typeof httpCheck> {
+async function check(probe: HttpCheck, env: CheckEnv, onHeaders?: Parameters<Ask>[1]): ReturnType<typeof httpCheck> {
   // Only workerd has this module, and Node loads the edge's code too, for the OpenAPI document.
   const { connect } = await import("cloudflare:sockets");
-  return httpCheck(probe, connect, network);
+  return httpCheck(probe, connect, env, onHeaders);
 }

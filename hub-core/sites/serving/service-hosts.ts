@@ -1,0 +1,80 @@
+/** The host under which visitors reach each service, so that its checks can arrive as their requests do. */
+import type { HttpCheck } from "../../base/checks/outcome.ts";
+import { isHttp, tunnelUrl } from "../../base/network/endpoint-address.ts";
+import { sentHost } from "../../base/network/host-header.ts";
+import type { ServiceRules, Site } from "../declaration/declaration.ts";
+
+export interface ServiceHost {
+  readonly service: string;
+  /** One host of a site that uses the service. It is a wildcard only if there is no other. */
+  readonly site: string;
+  readonly host_header?: string | undefined;
+  /** The service's own authority, as PEM. */
+  readonly ca?: string | undefined;
+}
+
+interface Declared {
+  readonly sites: readonly Pick<Site, "hosts" | "service" | "paths">[];
+  readonly services: readonly ServiceRules[];
+}
+
+interface Checked {
+  readonly endpoints: readonly { readonly url: string }[];
+  readonly services: readonly { readonly name: string }[];
+  /** True if the endpoints are the local ends of a tunnel. */
+  readonly isTunnelled?: boolean;
+}
+
+export type ServiceHosts = ReadonlyMap<string, ServiceHost>;
+
+const known = new WeakMap<Declared, ServiceHosts>();
+const rankOf = (host: string): number => Number(host.startsWith("*.")) + 2 * Number(host.endsWith(".localhost"));
+
+export function servicesOf({ service, paths }: Declared["sites"][number]): string[] {
+  return [service, ...paths.map((path) => path.service)];
+}
+
+export function serviceHostsOf(declared: Declared): ServiceHosts {
+  const before = known.get(declared);
+  if (before) return before;
+  const best = new Map<string, string>();
+  for (const site of declared.sites) {
+    const host = site.hosts.reduce((a, b) => (rankOf(b) < rankOf(a) ? b : a));
+    for (const name of servicesOf(site)) {
+      const other = best.get(name);
+      if (other === undefined || rankOf(host) < rankOf(other)) best.set(name, host);
+    }
+  }
+  const hosts = new Map<string, ServiceHost>();
+  for (const { name: service, host_header, ca } of declared.services) {
+    const site = best.get(service);
+    if (site !== undefined) hosts.set(service, { service, site, host_header, ca });
+  }
+  known.set(declared, hosts);
+  return hosts;
+}
+
+/** A name that a visitor could use. */
+export const exampleOf = (site: string): string => site.replace("*", "www");
+
+export function asVisitor<C extends HttpCheck>(check: C, cluster: Checked, hosts: ServiceHosts): C {
+  const visitor = visitorOf(check.url, check.options?.host ?? undefined, cluster, hosts);
+  return visitor ? { ...check, visitor } : check;
+}
+
+/** Undefined unless the checked URL is at an endpoint of a site. The check's own `host` wins over the site's. */
+export function visitorOf(
+  checked: string,
+  host: string | undefined,
+  cluster: Checked,
+  hosts: ServiceHosts,
+): HttpCheck["visitor"] {
+  const service = cluster.services.map(({ name }) => hosts.get(name)).find(Boolean);
+  if (!service || !isHttp(checked)) return undefined;
+  const { origin } = new URL(checked);
+  if (!cluster.endpoints.some(({ url }) => isHttp(url) && new URL(url).origin === origin)) return undefined;
+  const { site, host_header: rule, ca } = service;
+  // An application may not know a name that was guessed from a wildcard.
+  const name = host ?? (rule === undefined && site.startsWith("*.") ? null : exampleOf(site));
+  return { ...sentHost(rule, cluster.isTunnelled ? tunnelUrl(0) : origin, name), site, ca };
+}

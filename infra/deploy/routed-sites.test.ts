@@ -1,0 +1,65 @@
+import { expect, onTestFinished, test } from "vitest";
+import { NO_OVERRIDES } from "../../lib/proxy/overrides.ts";
+import { ACCOUNT, Cloudflare, serveApi, TOKEN } from "../../test/deploy/stand-in/api.ts";
+import { type Account, chooseAccount, type Zone } from "./account.ts";
+import { type Claim, claimsOf } from "./claims.ts";
+import { CloudflareApi } from "./cloudflare-api.ts";
+import type { DeployableSites } from "./deployable-sites.ts";
+import { moveVisitors, type Routing } from "./routed-sites.ts";
+import { claimProblems } from "./zone-settings.ts";
+
+const WWW = "www.shop.test";
+const LIVE = { id: "live", name: WWW, type: "A", content: "192.0.2.1" };
+const ROUTED = { ...NO_OVERRIDES, zones: { [WWW]: "shop.test" } };
+
+async function open(changes: Partial<Cloudflare>): Promise<{ cloudflare: Cloudflare; account: Account }> {
+  const cloudflare = Object.assign(new Cloudflare(), structuredClone(changes));
+  const { env, close } = await serveApi(cloudflare);
+  onTestFinished(close);
+  const api = new CloudflareApi(env.CLOUDFLARE_API_BASE_URL ?? "", { token: TOKEN }, () => undefined);
+  return { cloudflare, account: await chooseAccount(api, { id: ACCOUNT.id, subdomain: undefined, host: undefined }) };
+}
+
+const routing = (account: Account): Routing =>
+  ({ account, step: { attach: true, script: { name: "sites" }, overrides: ROUTED } }) as unknown as Routing;
+
+test.each<[string, Partial<Cloudflare>, string]>([
+  ["its own record", { records: [LIVE] }, LIVE.content],
+  ["a wildcard record", { records: [{ ...LIVE, name: "*.shop.test" }] }, LIVE.content],
+  ["a custom domain", { records: [LIVE], domains: [{ id: "d", hostname: WWW, service: "sites" }] }, "100::"],
+])("a host with %s ends with one proxied record, also after a second run", async (_, before, content) => {
+  const { cloudflare, account } = await open(before);
+  for (let i = 0; i < 2; i++) await moveVisitors(routing(account), ROUTED);
+  expect([cloudflare.domains, cloudflare.records.filter(({ proxied }) => proxied)]).toMatchObject([
+    [],
+    [{ name: WWW, content }],
+  ]);
+});
+
+test("a release deletes the route and our records, and leaves the user's", async () => {
+  const ours = { ...LIVE, id: "ours", name: "mpreg-1.shop.test", comment: "created for sites" };
+  const { cloudflare, account } = await open({
+    records: [LIVE, ours],
+    routes: [{ id: "r", pattern: `${WWW}/*`, script: "sites" }],
+  });
+  await moveVisitors(routing(account), NO_OVERRIDES);
+  expect([cloudflare.routes, cloudflare.records]).toEqual([[], [LIVE]]);
+});
+
+test.each([
+  [false, [/route \*shop.test\/\* of the Worker other/, /a.shop.test is a CNAME/]],
+  [true, []],
+])(
+  "a wider route and a copy's CNAME are in the way of a custom domain only (routed: %s)",
+  async (isRouted, expected) => {
+    const { account } = await open({
+      records: [LIVE, { id: "a", name: "a.shop.test", type: "CNAME", content: WWW }],
+      routes: [{ id: "r", pattern: "*shop.test/*", script: "other" }],
+    });
+    const [claim] = (await claimsOf(account, [{ host: WWW, script: "sites", isRouted }])) as [Claim];
+    const sites = { clusterHosts: ["a.shop.test"] } as unknown as DeployableSites;
+    expect(await claimProblems(account, claim, claim.zone as Zone, sites)).toEqual(
+      expected.map((text) => expect.stringMatching(text)),
+    );
+  },
+);

@@ -1,0 +1,206 @@
+/** Creates what `host_header` needs on Cloudflare: a DNS record for each copy, a script for checks, and proxied hosts. */
+import { createHash } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import { isIP } from "node:net";
+import { dirname, join } from "node:path";
+import { type Federation, sharedScriptOf } from "../../hub-core/base/config/index.ts";
+import { bareKey } from "../../hub-core/base/input/shared-key.ts";
+import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
+import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
+import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
+import { exampleOf } from "../../hub-core/sites/serving/service-hosts.ts";
+import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import { hasProxiedPort, NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";
+import { relayHostOf } from "../../lib/proxy/relays.ts";
+import { type Account, type Zone, zoneOf } from "./account.ts";
+import { type DnsRecord, domainsOf, recordsReaching, recordsToProxy, routesOf } from "./claims.ts";
+import { PEER_KEY } from "./deployable.ts";
+import { isWildcardHost, needsRecord, type RoutedService } from "./deployable-sites.ts";
+import { type CopyRecord, unproved, unprovedOf } from "./override-proof.ts";
+import { secretValues } from "./secrets.ts";
+import { CHECKS, hasRoutes, renderChecksConfig } from "./site-script.ts";
+import { feedOf, type SiteStep, SitesNotReady } from "./site-step.ts";
+import { wrangler } from "./wrangler.ts";
+import { fixedNameProblem } from "./zone-settings.ts";
+
+export interface Routing {
+  readonly account: Account;
+  readonly federation: Federation;
+  readonly step: SiteStep;
+  readonly routed: readonly RoutedService[];
+  readonly withinMs: number;
+  readonly warn: (line: string) => void;
+}
+
+/** `running` has the endpoints in the catalog, which include those of agents. */
+type Service = RoutedService & { readonly running: readonly string[] };
+
+/** Packets to this address are discarded (RFC 6666). */
+const NOWHERE = { type: "AAAA", content: "100::" };
+const commentOf = (script: string): string => `created for ${script}`;
+const peerKeys = (): string[] => Object.values(secretValues([PEER_KEY], process.env)).map(bareKey);
+
+export async function ownRecords({ api }: Account, zone: Zone, script: string): Promise<DnsRecord[]> {
+  const all = await api.list<DnsRecord>(`/zones/${zone.id}/dns_records`, { "comment.exact": commentOf(script) });
+  return all.filter(({ comment }) => comment === commentOf(script));
+}
+
+/** Returns the overrides for the site script. Nothing here changes where visitors go. */
+export async function proveOverrides(routing: Routing): Promise<Overrides> {
+  const { account, step } = routing;
+  if (!step.attach) return step.overrides;
+  const routed = routing.routed
+    .map((service) => ({ ...service, hosts: service.hosts.filter((host) => step.hosts.includes(host)) }))
+    .filter(({ hosts }) => hosts.length > 0);
+  if (routed.length === 0) return NO_OVERRIDES;
+  const zones: Record<string, string> = {};
+  const found = new Map<string, { zone: Zone; relayHost: string }>();
+  const checkHosts = routed.map(({ checkHost }) => checkHost);
+  for (const host of new Set([...checkHosts, ...routed.flatMap(({ hosts }) => hosts)])) {
+    const zone = await zoneOf(account, host);
+    if (!zone) throw new SitesNotReady(`${host} is in no zone that the token may read`);
+    if (step.hosts.includes(host)) zones[host] = zone.name;
+    if (!found.has(zone.name)) found.set(zone.name, { zone, relayHost: relayHostOf(host) });
+  }
+  const relays = [
+    ...new Set([...checkHosts.map(relayHostOf), ...[...found.values()].map(({ relayHost }) => relayHost)]),
+  ];
+  await uploadChecks(routing, step.overrides, relays);
+  const services = await withRunning(routed, routing.federation);
+  const records: Record<string, Record<string, string>> = {};
+  for (const [name, { zone, relayHost }] of found) {
+    const inZone = services.filter(({ hosts }) => hosts.some((host) => zones[host] === name));
+    records[name] = await provedRecords(routing, zone, relayHost, inZone);
+  }
+  const waiting = routed.filter(({ checkHost }) => !(checkHost in zones));
+  const substitutes = waiting.map(({ checkHost, hosts: [host = ""] }) => [checkHost, exampleOf(host)]);
+  return { zones, records, substitutes: Object.fromEntries(substitutes) };
+}
+
+async function withRunning(routed: readonly RoutedService[], federation: Federation): Promise<Service[]> {
+  const copy = new SliceCopy();
+  copy.apply(await feedOf(federation, peerKeys()));
+  return routed.map((service) => {
+    const urls = clustersServing(copy.mirror, service.namespace, service.name).flatMap(({ record }) =>
+      record.endpoints.map(({ url }) => url),
+    );
+    return {
+      ...service,
+      running: urls.filter((url) => needsRecord(url, service.rule, federation) && hasProxiedPort(new URL(url))),
+    };
+  });
+}
+
+async function provedRecords(
+  routing: Routing,
+  zone: Zone,
+  relayHost: string,
+  services: readonly Service[],
+): Promise<Record<string, string>> {
+  const { account, federation, step, withinMs, warn } = routing;
+  const nameOf = (host: string): string =>
+    `mpreg-${createHash("sha256").update(`${step.script.name} ${host}`).digest("hex").slice(0, 16)}.${zone.name}`;
+  const wanted = new Map<string, CopyRecord>();
+  for (const { rule, running, endpoints } of services) {
+    const urls = [...running, ...endpoints];
+    const problem = rule !== "site" && urls.length > 0 && (await fixedNameProblem(account, rule, zone));
+    if (problem) throw new SitesNotReady(problem);
+    for (const url of urls) wanted.set(endpointOf(url).host, { url, name: nameOf(endpointOf(url).host) });
+  }
+  const present = (await ownRecords(account, zone, step.script.name)).map(({ name }) => name);
+  const proved = Object.values(step.overrides.records[zone.name] ?? {});
+  const fresh = [...wanted.values()].filter(({ name }) => !present.includes(name) || !proved.includes(name));
+  const nowhere = nameOf("");
+  if (fresh.length > 0 && !present.includes(nowhere)) await create(routing, zone, { ...NOWHERE, name: nowhere });
+  for (const { name, url } of fresh.filter((record) => !present.includes(record.name))) {
+    const { host: content } = addressOf(url);
+    await create(routing, zone, { name, content, type: { 4: "A", 6: "AAAA" }[isIP(content)] ?? "CNAME" });
+  }
+  const edges = federation.regions.flatMap(({ url }) => url ?? []);
+  const failed = await unprovedOf(fresh, { relayHost, nowhere, edges, withinMs, peerKeys: peerKeys() });
+  if (failed.length > 0) {
+    const finding = `no request with resolveOverride reached ${failed.map(({ url }) => endpointOf(url).origin).join(", ")}`;
+    const isDeclared = failed.some(({ url }) => services.some(({ endpoints }) => endpoints.includes(url)));
+    if (isDeclared || failed.length === wanted.size)
+      throw unproved(`${finding}. Either no server accepts Cloudflare there, or Cloudflare ignores the override`);
+    warn(`warning: ${finding}, so no visitor is sent there`);
+  }
+  return Object.fromEntries(
+    [...wanted].filter(([, record]) => !failed.includes(record)).map(([host, { name }]) => [host, name]),
+  );
+}
+
+async function create(
+  { account, step }: Routing,
+  zone: Zone,
+  record: Pick<DnsRecord, "name" | "type" | "content">,
+): Promise<void> {
+  await account.api.call("POST", `/zones/${zone.id}/dns_records`, {
+    ...record,
+    ttl: 1,
+    proxied: true,
+    comment: commentOf(step.script.name),
+  });
+}
+
+/** Makes checks take the way that visitors take with these overrides. */
+export async function updateChecks(routing: Routing, overrides: Overrides): Promise<void> {
+  const { attach, overrides: before } = routing.step;
+  if (attach ? JSON.stringify(overrides) !== JSON.stringify(before) : hasRoutes(before))
+    await uploadChecks(routing, overrides, []);
+}
+
+export async function uploadChecks(
+  { federation, step }: Routing,
+  overrides: Overrides,
+  hosts: readonly string[],
+): Promise<void> {
+  const { script, setsKey } = step;
+  // The key is uploaded only if the regions accept it.
+  const keys =
+    setsKey || hosts.length > 0
+      ? await feedOf(federation, peerKeys()).then(() => secretValues([PEER_KEY], process.env))
+      : {};
+  const config = join(dirname(script.tool.config), "checks.toml");
+  await writeFile(config, renderChecksConfig(script, sharedScriptOf("checks", federation.name), hosts, overrides));
+  await wrangler({ ...script.tool, config }, CHECKS, ["deploy"], keys);
+}
+
+/** Call once the site script has its routes. It leads the visitors to them, and deletes what is no longer used. */
+export async function moveVisitors(routing: Routing, { zones, records }: Overrides): Promise<void> {
+  const { account, step } = routing;
+  const { api } = account;
+  const all = step.attach ? { ...step.overrides.zones, ...zones } : {};
+  for (const name of new Set(Object.values(all))) {
+    const zone = await zoneOf(account, name);
+    if (!zone) continue;
+    const hosts = Object.keys(all).filter((host) => all[host] === name && !isWildcardHost(host));
+    const domains = await domainsOf(account);
+    for (const host of hosts.filter((each) => each in zones)) {
+      // A Worker cannot reach an origin under the name of a custom domain.
+      const domain = domains.find(({ hostname }) => hostname === host);
+      if (domain) await api.call("DELETE", `${account.path}/workers/domains/${domain.id}`);
+      await makeProxied(routing, zone, host);
+    }
+    // wrangler leaves the last routes of a script.
+    for (const { id, pattern, script } of await routesOf(account, zone))
+      if (script === step.script.name && hosts.some((host) => !(host in zones) && pattern === `${host}/*`))
+        await api.call("DELETE", `/zones/${zone.id}/workers/routes/${id}`);
+    const used = [...Object.keys(zones), ...Object.values(records[name] ?? {})];
+    for (const record of await ownRecords(account, zone, step.script.name))
+      if (!used.includes(record.name)) await api.call("DELETE", `/zones/${zone.id}/dns_records/${record.id}`);
+  }
+}
+
+async function makeProxied(routing: Routing, zone: Zone, host: string): Promise<void> {
+  const { account } = routing;
+  const records = await recordsReaching(account, zone, host);
+  if (records.some(({ name }) => name === host)) {
+    for (const { id } of recordsToProxy({ host, records }))
+      await account.api.call("PATCH", `/zones/${zone.id}/dns_records/${id}`, { proxied: true, ttl: 1 });
+    return;
+  }
+  // A wildcard record also serves other names, so it stays as it is.
+  for (const { type, content } of records.length > 0 ? records : [NOWHERE])
+    await create(routing, zone, { name: host, type, content });
+}

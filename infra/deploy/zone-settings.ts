@@ -1,0 +1,57 @@
+/** Finds the settings and records of a site's zone that would harm its visitors. */
+import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { isInZone } from "../../lib/proxy/overrides.ts";
+import type { Account, Zone } from "./account.ts";
+import { type Claim, recordsInTheWay, recordsNamed, recordsReaching } from "./claims.ts";
+import { FORBIDDEN, unless } from "./cloudflare-api.ts";
+import type { DeployableSites } from "./deployable-sites.ts";
+
+const MAX_ALIASES = 8;
+
+/** A token that may not read the settings gets no warning. */
+export async function zoneWarnings({ api }: Account, claims: readonly Claim[]): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const [id, name] of new Map(claims.flatMap(({ zone }) => (zone ? [[zone.id, zone.name] as const] : [])))) {
+    const setting = async (key: string): Promise<string | undefined> =>
+      (await unless([...FORBIDDEN, 404], api.call<{ value: string }>("GET", `/zones/${id}/settings/${key}`)))?.value;
+    const mode = await setting("ssl");
+    if (mode === "flexible" || mode === "off")
+      warnings.push(
+        `the SSL mode of ${name} is ${mode}, so Cloudflare calls proxied copies over http. One that redirects to https then loops. Choose Full (strict)`,
+      );
+    if ((await setting("always_use_https")) === "off")
+      warnings.push(
+        `Always Use HTTPS is off in ${name}, so a visitor who asks for http may be served unencrypted. Turn it on`,
+      );
+  }
+  return warnings;
+}
+
+/** The reasons why the site would not work at the claimed host. */
+export async function claimProblems(
+  account: Account,
+  claim: Claim,
+  zone: Zone,
+  sites: DeployableSites,
+): Promise<string[]> {
+  const { host, rival } = claim;
+  const problems = rival
+    ? [`the route ${rival.pattern} of the Worker ${rival.script} would keep the visitors of ${host}: delete it first`]
+    : [];
+  for (const copy of recordsInTheWay(claim).length > 0 ? sites.clusterHosts : []) {
+    let name = copy;
+    for (let i = 0; i < MAX_ALIASES && name !== host && isInZone(name, zone.name); i++)
+      name = (await recordsNamed(account, zone.id, name)).find(({ type }) => type === "CNAME")?.content ?? "";
+    if (name === host && copy !== host)
+      problems.push(`${copy} is a CNAME of ${host}, and would lose its server: give it an address of its own`);
+  }
+  return problems;
+}
+
+/** Cloudflare would ignore the override, and send the requests to the name itself. */
+export async function fixedNameProblem(account: Account, rule: string, zone: Zone): Promise<string | null> {
+  const name = hostName(rule);
+  if (isInZone(name, zone.name) && (await recordsReaching(account, zone, name)).some(({ proxied }) => proxied))
+    return null;
+  return `host_header: ${rule} needs a proxied DNS record in the site's zone ${zone.name}, or a tunnel`;
+}

@@ -1,0 +1,120 @@
+import { expect, test } from "vitest";
+import { httpCheck } from "../../durable-objects/checks/http-check.ts";
+import { SIGNATURE_HEADER, signaturesOf } from "../../lib/proxy/relays.ts";
+import { UNCACHED } from "../proxy/transport.ts";
+import { relayCheck } from "./check-relay.ts";
+import { PEER_KEY } from "./region.test-helper.ts";
+import { FAR, hangs, World } from "./world.test-helper.ts";
+
+const WWW = "www.shop.example";
+const RECORD = "mpreg-b.shop.example";
+const status =
+  (status: number, headers = {}) =>
+  (): Response =>
+    new Response(null, { status, headers });
+
+/** Only the far copy `b` has a record. */
+function routed(host = "b.example"): World {
+  const world = new World({ host_header: "site" });
+  world.region.put("b", `https://${host}`, ["web"], { at: FAR });
+  const overrides = { zones: { [WWW]: "shop.example" }, records: { "shop.example": { [host]: RECORD } } };
+  Object.assign(world.env, { MPREG_OVERRIDES_0: JSON.stringify(overrides) });
+  return world;
+}
+
+test.each(["b.example", "192.0.2.1", "[2001:db8::1]"])(
+  "%s gets the site's URL through its record, and a copy without one gets nothing",
+  async (host) => {
+    const world = routed(host);
+    await world.visit("/cart?a=1", { "content-length": "1" }, { method: "POST", body: "x" });
+    expect(world.received).toMatchObject({
+      request: { url: `https://${WWW}/cart?a=1` },
+      cf: { resolveOverride: RECORD },
+    });
+    expect(world.received.request.headers.has("x-forwarded-host")).toBe(false);
+    expect(world.calls.filter((name) => name !== "near")).toEqual(["www"]);
+  },
+);
+
+test("a host that deploy has not routed is served under the endpoint's name", async () => {
+  expect(await new World({ host_header: "site" }).read()).toMatch(/^[ab]$/);
+});
+
+test("cache: false keeps a file out of the cache", async () => {
+  const world = new World({ cache: false });
+  await world.visit("/bill.pdf");
+  expect(world.received.cf).toEqual(UNCACHED);
+});
+
+test("a stripped path is not cached under the URL of another service", async () => {
+  const world = routed();
+  const paths = [{ prefix: "/blog", service: "web", strip: true }];
+  world.region.apply(
+    [{ hosts: [WWW], service: "shop", paths }],
+    [{ name: "shop" }, { name: "web", host_header: "site" }],
+  );
+  await world.visit("/blog/logo.png");
+  expect(world.received.cf).toEqual({ ...UNCACHED, resolveOverride: RECORD });
+});
+
+test("a hub's check takes the visitors' way, and fails for a copy without a record", async () => {
+  const world = routed();
+  world.does["mpreg-checks"] = (request) => relayCheck(request, world.env);
+  const visitor = { host: WWW, servername: WWW, site: WWW };
+  const check = (url: string) => httpCheck({ url, timeoutMs: 1_000, visitor }, () => expect.unreachable(), world.env);
+  expect(await check("https://b.example/up")).toMatchObject({ status: 200 });
+  expect(world.received).toMatchObject({ request: { url: `https://${WWW}/up` }, cf: { resolveOverride: RECORD } });
+  expect(await check("https://a.example/up")).toEqual({ kind: "refused", fault: "unrecorded" });
+});
+
+test("the relay refuses the signature of another call or another key", async () => {
+  const world = routed();
+  const body = JSON.stringify({ url: "https://a.example", method: "GET", headers: {} });
+  for (const [signature = ""] of [await signaturesOf("{}", [PEER_KEY]), await signaturesOf(body, ["another"])]) {
+    const request = new Request(`https://mpreg-checks.${WWW}`, {
+      method: "POST",
+      body,
+      headers: { [SIGNATURE_HEADER]: signature },
+    });
+    expect((await relayCheck(request, world.env)).status).toBe(401);
+  }
+  expect(world.calls).toEqual([]);
+});
+
+test.each([521, 522, 526])("a streamed upload goes to the next copy after %i", async (code) => {
+  const world = new World();
+  world.put("b", { at: FAR });
+  world.does.a = (request) => request.arrayBuffer().then(status(code));
+  world.does.b = async (request) => new Response(String((await request.arrayBuffer()).byteLength));
+  expect(await world.read("/", {}, { method: "POST", body: new Uint8Array(300_000) })).toBe("300000");
+});
+
+test.each([
+  [19_000, 200],
+  [90_000, 502],
+])("a write that gets 522 after %i ms ends with %i", async (ms, expected) => {
+  const world = new World();
+  world.put("b", { at: FAR });
+  world.does.a = () => new Promise((resolve) => setTimeout(resolve, ms)).then(status(522));
+  expect((await world.visit("/", {}, { method: "POST" })).status).toBe(expected);
+});
+
+test.each([
+  ["/login", "https"],
+  ["/", "http"],
+])("a redirect from http at %s to the copy's https login leads to %s", async (path, scheme) => {
+  const world = new World();
+  world.put("b", { at: FAR });
+  world.does.a = status(301, { location: "https://a.example/login" });
+  expect((await world.visit(`http://${WWW}${path}`)).headers.get("location")).toBe(`${scheme}://${WWW}/login`);
+});
+
+test.each([status(404), status(308), status(200, { "content-type": "text/html" }), hangs])(
+  "an ACME challenge reaches the copy that has it, also if that fails its check (%#)",
+  async (other) => {
+    const world = new World();
+    world.put("b", { at: FAR, record: { state: "critical" } });
+    world.does.a = other;
+    expect(await world.read(`/.well-known/acme-challenge/${"t".repeat(43)}`)).toBe("b");
+  },
+);
