@@ -63,6 +63,13 @@ export async function compileWorker(entry: string, options?: Options): Promise<U
   return cachedBuild(join(CACHE, hashOf(entry)), () => compile(entry));
 }
 
+/** `ws` has only a stub for browsers, and calls `require`. */
+const FOR_NODE: BuildOptions = {
+  platform: "node",
+  conditions: [],
+  banner: { js: 'const require = process.getBuiltinModule("module").createRequire(import.meta.url);' },
+};
+
 async function compile(entry: string, { external = [], ...options }: Options = {}): Promise<Build> {
   const { build } = await import("esbuild");
   const result = await build({
@@ -80,6 +87,7 @@ async function compile(entry: string, { external = [], ...options }: Options = {
     external: ["cloudflare:*", "node:*", ...external],
     loader: { ".sql": "text" },
     logLevel: "silent",
+    ...(entry === NODE_SITE_ENTRY && FOR_NODE),
   }).catch((error: Error) => {
     throw new UnusablePath(`${entry} cannot be built. ${error.message}`);
   });

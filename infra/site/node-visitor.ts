@@ -47,7 +47,7 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
       const isVerbatim = isWholeSite && base === origin && query === "";
       return {
         sender: isTunnel(target.url)
-          ? tunnelSender(gateway, { namespace, target, needsProof })
+          ? tunnelSender(gateway, { namespace, target, needsProof, servername, ca: rules.ca })
           : originOf({ url: origin, servername, ca: rules.ca, isPublicOnly }),
         host: host ?? origin.slice(origin.indexOf("//") + 2),
         path: isVerbatim ? this.#written : upstreamUrl(target.url, path).slice(origin.length),

@@ -1,72 +1,115 @@
 /** Sends one attempt to a tunnelled cluster, through the gateway of this machine. */
-import { tunnelIndex } from "../../hub-core/base/network/endpoint-address.ts";
+import { isTunnelHost, tunnelIndex } from "../../hub-core/base/network/endpoint-address.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
-import { mayRepeat } from "../../lib/proxy/decisions.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";
-import { OBJECTS } from "../../lib/tunnel/limits.ts";
-import type { Fault } from "../../lib/tunnel/protocol.ts";
+import { throughAnyObject } from "../../lib/tunnel/attempt.ts";
+import type { Multiplexer } from "../../lib/tunnel/multiplexer.ts";
+import { type Fault, type RequestHead, type ResponseHead, TunnelError } from "../../lib/tunnel/protocol.ts";
 import { CALL_HEADER, callText, faultOf, objectName } from "../../workers/tunnel/calls.ts";
-import { Body } from "../http/body.ts";
-import { HeaderList } from "../http/header-list.ts";
-import type { Exchange, OriginAnswer, OriginRequest, Sender } from "../http/messages.ts";
+import { Body, NO_BYTES } from "../http/body.ts";
+import type { AnswerHead, Exchange, OriginAnswer, OriginRequest, Sender } from "../http/messages.ts";
 import { originOf } from "../http/origin.ts";
+import { listOf, pairsOf, receiveBody, sendBody, socketOf } from "../http/tunnel-streams.ts";
 import type { TunnelLink } from "../runtime/workerd-config.ts";
+import { linkTo } from "./site-link.ts";
 
 export interface Gateway extends TunnelLink {
   /** The token of the site feed. */
   readonly key: string;
 }
 
-interface Attempt {
+interface Attempt extends Pick<RequestHead, "servername" | "ca"> {
   readonly namespace: string;
   readonly target: Target;
   readonly needsProof: boolean;
 }
 
-export function tunnelSender(gateway: Gateway | undefined, { namespace, target, needsProof }: Attempt): Sender {
+export function tunnelSender(gateway: Gateway | undefined, { namespace, target, needsProof, ...tls }: Attempt): Sender {
   if (!gateway) throw new Unsent("this node has no gateway");
-  const url = `http://127.0.0.1:${gateway.port}`;
+  const { key, port } = gateway;
+  const url = `http://127.0.0.1:${port}`;
+  const endpoint = tunnelIndex(target.url);
   const send = (request: OriginRequest): Exchange => {
-    const origin = originOf(request.headers.has("upgrade") ? { url } : { url, socketPath: gateway.path });
+    const { method, path, headers, body, isHttp2, mayLeave } = request;
+    const host = headers.get("host");
+    const head: RequestHead = {
+      endpoint,
+      kind: headers.has("upgrade") ? "websocket" : body ? "body" : "bodiless",
+      method,
+      host: host === null || isTunnelHost(host) ? null : host,
+      path,
+      headers: pairsOf(headers),
+      verbatim: isHttp2 ? "http2" : "http1",
+      ...tls,
+    };
     let current: Exchange | undefined;
     let isCancelled = false;
+    let stopWaiting = (): void => undefined;
     const call = async (index: number, isProbe: boolean): Promise<OriginAnswer | Fault> => {
       if (isCancelled) return "refused";
       const object = objectName(namespace, target.cluster_id, index);
-      const headers = isProbe ? new HeaderList(["Host", "gateway"]) : request.headers;
-      headers.set(CALL_HEADER, callText({ key: gateway.key, object, endpoint: tunnelIndex(target.url), isProbe }));
-      current = origin.send(
-        isProbe ? { method: "GET", path: "/", headers, body: null } : { ...request, isHttp2: false },
-      );
-      return current.answer.then(
-        (answer) => faultOf(answer) ?? answer,
-        (error) => (error instanceof Unsent ? "closed" : "lost"),
-      );
-    };
-    const inTurn = async (): Promise<OriginAnswer> => {
-      const isStream = request.body instanceof Body;
-      const first = Math.floor(Math.random() * OBJECTS);
-      let mayHaveArrived = false;
-      let fault: Fault = "closed";
-      for (let turn = 0; turn < OBJECTS && fault !== "refused"; turn++) {
-        const object = (first + turn) % OBJECTS;
-        const proof = needsProof || isStream ? await call(object, true) : null;
-        const answer = typeof proof === "string" ? proof : await call(object, false);
-        if (typeof answer !== "string") return answer;
-        fault = answer;
-        if (typeof proof === "string") continue;
-        mayHaveArrived ||= fault === "lost" || fault === "broken";
-        if (isStream || fault === "broken" || (mayHaveArrived && !mayRepeat(request.method, "broken"))) break;
-      }
-      throw mayHaveArrived ? new Error("the request broke off in the tunnel") : new Unsent(`the tunnel: ${fault}`);
+      const streams = await new Promise<Multiplexer | null>((resolve) => {
+        stopWaiting = () => resolve(null);
+        void linkTo(url, key, object).then(resolve);
+      });
+      if (!streams || isCancelled || mayLeave?.() === false) return "closed";
+      current = exchange(streams, isProbe ? { ...head, kind: "probe", headers: [] } : head, request);
+      const answer = await current.answer.catch(faultFor);
+      if (answer !== "outdated" || isCancelled) return answer;
+      // An agent of version 0.1 knows only whole messages, which the gateway's runtime makes from the bytes.
+      headers.set(CALL_HEADER, callText({ key, object, endpoint, isProbe }));
+      current = originOf({ url }).send(request);
+      return current.answer.then((plain) => faultOf(plain) ?? plain, faultFor);
     };
     return {
-      answer: inTurn(),
+      answer: throughAnyObject({ method, isStream: body instanceof Body, needsProof }, call),
       cancel() {
         isCancelled = true;
+        stopWaiting();
         current?.cancel();
       },
     };
   };
   return { send };
+}
+
+function faultFor(error: unknown): Fault {
+  return error instanceof TunnelError ? error.fault : error instanceof Unsent ? "closed" : "broken";
+}
+
+function exchange(streams: Multiplexer, asked: RequestHead, { body: upload, interim }: OriginRequest): Exchange {
+  const stream = streams.open(asked);
+  let body: Body | undefined;
+  stream.onInterim = (head) => interim?.(answerHead(head, 100, 199));
+  if (asked.kind === "body" && upload)
+    sendBody(upload instanceof Body ? upload : Body.of(upload as Buffer), stream, "end");
+  const receive = async (): Promise<OriginAnswer> => {
+    try {
+      const given = await stream.head();
+      const isUpgraded = given.status === 101 && asked.kind === "websocket";
+      const head = answerHead(given, isUpgraded ? 101 : 200, 999);
+      body = isUpgraded ? Body.of(NO_BYTES) : receiveBody(stream, () => stream.close());
+      return { ...head, body, socket: isUpgraded ? socketOf(stream) : null };
+    } catch (error) {
+      stream.reset();
+      throw error;
+    }
+  };
+  return {
+    answer: receive(),
+    cancel() {
+      if (body?.isOver) return;
+      stream.reset();
+      body?.fail(new Error("the request was cancelled"));
+    },
+  };
+}
+
+/** No HTTP parser has seen what an agent sends. Throws if it could add a line or a response to the visitor's connection. */
+function answerHead({ status, reason, headers: given }: ResponseHead, least: number, most: number): AnswerHead {
+  const headers = listOf(given, reason === undefined);
+  const isValid = Number.isInteger(status) && status >= least && status <= most && /^[\t -\xff]*$/.test(reason ?? "");
+  if (!isValid || !/^\d+$/.test(headers.get("content-length") ?? "0"))
+    throw new Error("the agent's response is invalid");
+  return { status, reason: reason ?? "", headers };
 }

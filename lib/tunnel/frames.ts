@@ -14,8 +14,12 @@ export const FRAME = {
   credit: 6,
   /** The payload is the agent's new token. */
   token: 7,
-  /** The agent wants no new streams on this connection. */
+  /** The agent or the site process wants no new streams on this connection. */
   retire: 8,
+  /** The payload is the JSON of a `ResponseHead` with a status below 200. */
+  interim: 9,
+  /** Comes before `end`. The payload is the JSON of a `HeaderList`. */
+  trailers: 10,
 } as const;
 
 export interface Frame {

@@ -15,5 +15,7 @@ export const MAX_WINDOW = 1_024 * 1_024;
 /** The total by which the windows of one object or agent may exceed `FIRST_WINDOW`. */
 export const SPARE_WINDOW = 16 * 1_024 * 1_024;
 
-/** One message of a visitor's WebSocket. Messages are forwarded whole, so each must fit into memory. */
+/** The largest WebSocket message that the Worker runtime accepts. */
+export const MAX_PLATFORM_MESSAGE_BYTES = 32 * 1_024 * 1_024;
+/** The largest message that a stream carries, for a WebSocket without a connection of its own. */
 export const MAX_MESSAGE_BYTES = 4 * 1_024 * 1_024;

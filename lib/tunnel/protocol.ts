@@ -1,7 +1,10 @@
 /** The texts and headers that an agent and a tunnel object exchange. `frames.ts` has the binary format. */
 import type { DurationMs } from "../../hub-core/base/types.ts";
 
-/** The agent dials `DIAL_PATH?object=N` at a gateway, with its token and `GRANT_HEADER`. */
+/**
+ * The agent dials `DIAL_PATH?object=N` at a gateway, with its token and `GRANT_HEADER`. It adds `&verbatim` if it knows
+ * such requests, or `&ticket=T` for the connection of one visitor's WebSocket.
+ */
 export const DIAL_PATH = "/tunnel";
 export const GRANT_HEADER = "x-mpreg-tunnel-grant";
 
@@ -42,23 +45,39 @@ export interface RequestHead {
   /** The path and the query. */
   readonly path: string;
   readonly headers: HeaderList;
+  /** The name for which the certificate must be valid, if it is not the endpoint's own. */
+  readonly servername?: string | null;
+  /** The service's own authority, in PEM. */
+  readonly ca?: string | undefined;
+  /** Lets the agent open a connection of its own for this WebSocket. */
+  readonly ticket?: string;
+  /**
+   * Set by a site process on Node. Headers then have their own case and one character for each byte, and the kind
+   * `websocket` means any upgrade, whose bytes the stream carries.
+   */
+  readonly verbatim?: "http1" | "http2";
 }
 
 export interface ResponseHead {
   readonly status: number;
+  /** Marks the response to a verbatim request. */
+  readonly reason?: string;
+  /** The request's ticket, if the agent has opened a connection with it. */
+  readonly ticket?: string;
   readonly headers: HeaderList;
 }
 
 /**
- * The reasons for which a request gets no response. After the first three, it has not reached the application.
+ * The reasons for which a request gets no response. After the first four, it has not reached the application.
  *
  * - `closed`: the object has no live connection.
  * - `full`: the object has too many streams.
+ * - `outdated`: the agent is too old for a verbatim upgrade.
  * - `refused`: the agent cannot connect to the endpoint.
  * - `broken`: the application or the visitor has ended the request.
  * - `lost`: the connection to the agent has ended.
  */
-export type Fault = "closed" | "full" | "refused" | "broken" | "lost";
+export type Fault = "closed" | "full" | "outdated" | "refused" | "broken" | "lost";
 
 export class TunnelError extends Error {
   readonly fault: Fault;

@@ -5,7 +5,7 @@
 import { joined, NO_BYTES } from "../bytes.ts";
 import { bytesOf, FRAME, type Frame, textOf } from "./frames.ts";
 import { FIRST_WINDOW, MAX_WINDOW, SPARE_WINDOW } from "./limits.ts";
-import { type Fault, type ResponseHead, TunnelError } from "./protocol.ts";
+import { type Fault, type HeaderList, type ResponseHead, TunnelError } from "./protocol.ts";
 
 /** The memory from which windows grow. The streams of an object or an agent share it. */
 export interface SpareWindow {
@@ -24,14 +24,19 @@ export interface Carrier {
 
 /** Streams take turns in pieces of this size. */
 const MAX_DATA_BYTES = 64 * 1_024;
+const MAX_INTERIMS = 64;
 
 export class Stream {
   /** Called once if the other side resets the stream or the connection ends. */
-  onFailure: (() => void) | null = null;
+  onFailure: ((fault: Fault) => void) | null = null;
+  onInterim: ((head: ResponseHead) => void) | null = null;
+  /** The other side's trailers, once its data has ended. */
+  trailers: HeaderList | null = null;
   readonly #id: number;
   readonly #carrier: Carrier;
   #error: TunnelError | null = null;
   #head: ResponseHead | null = null;
+  #interims = 0;
   #waiting: (() => void)[] = [];
 
   readonly #unsent: Uint8Array[] = [];
@@ -70,6 +75,11 @@ export class Stream {
     this.#send(FRAME.head, bytesOf(JSON.stringify(head)));
   }
 
+  /** These frames need no credit, so only the first few are sent. */
+  interim(head: ResponseHead): void {
+    if (++this.#interims <= MAX_INTERIMS) this.#send(FRAME.interim, bytesOf(JSON.stringify(head)));
+  }
+
   /** The caller must not change `bytes` afterwards. */
   write(bytes: Uint8Array): void {
     if (this.#error || bytes.length === 0) return;
@@ -83,15 +93,16 @@ export class Stream {
   }
 
   /** Ends this direction after its backlog. Does nothing if the stream fails meanwhile. */
-  async end(): Promise<void> {
+  async end(trailers: HeaderList | null = null): Promise<void> {
     if (this.#backlog > 0) await this.drained().catch(() => undefined);
+    if (trailers) this.#send(FRAME.trailers, bytesOf(JSON.stringify(trailers)));
     this.#send(FRAME.end, NO_BYTES);
   }
 
   /** Ends this direction and then frees the stream, because nothing more is expected. */
-  async finish(): Promise<void> {
-    if (this.#backlog > 0) await this.end();
-    else this.#send(FRAME.end, NO_BYTES);
+  async finish(trailers: HeaderList | null = null): Promise<void> {
+    const ending = this.end(trailers);
+    if (this.#backlog > 0) await ending;
     this.close();
   }
 
@@ -106,7 +117,7 @@ export class Stream {
     this.#wake();
   }
 
-  reset(fault: "refused" | "broken" = "broken"): void {
+  reset(fault: Fault = "broken"): void {
     this.#send(FRAME.reset, bytesOf(fault));
     this.close(fault);
   }
@@ -141,7 +152,9 @@ export class Stream {
     if (type === FRAME.head) this.#head ??= JSON.parse(textOf(payload)) as ResponseHead;
     else if (type === FRAME.data) this.#keep(payload);
     else if (type === FRAME.end) this.#hasEnded = true;
-    else if (type === FRAME.reset) this.fail(textOf(payload) === "refused" ? "refused" : "broken");
+    else if (type === FRAME.reset) this.fail(faultNamed(textOf(payload)));
+    else if (type === FRAME.interim) this.onInterim?.(JSON.parse(textOf(payload)) as ResponseHead);
+    else if (type === FRAME.trailers) this.trailers = JSON.parse(textOf(payload)) as HeaderList;
     else if (type === FRAME.credit) {
       this.#credit += Number(textOf(payload));
       if (!(this.#credit >= 0 && this.#credit <= MAX_WINDOW)) throw new RangeError("a credit exceeds the window");
@@ -153,7 +166,7 @@ export class Stream {
   fail(fault: Fault): void {
     if (this.#error) return;
     this.close(fault);
-    this.onFailure?.();
+    this.onFailure?.(fault);
   }
 
   #keep(payload: Uint8Array): void {
@@ -204,10 +217,13 @@ export class Stream {
   }
 }
 
+const faultNamed = (name: string): Fault => (Object.hasOwn(ERRORS, name) ? (name as Fault) : "broken");
+
 /** Every stream ends with one of these. A new error for each would cost more than the rest of a small request. */
 const ERRORS: Readonly<Record<Fault, TunnelError>> = {
   closed: new TunnelError("closed"),
   full: new TunnelError("full"),
+  outdated: new TunnelError("outdated"),
   refused: new TunnelError("refused"),
   broken: new TunnelError("broken"),
   lost: new TunnelError("lost"),

@@ -30,7 +30,7 @@ afterAll(async () => {
 });
 
 async function openSocket(): Promise<WebSocket> {
-  const socket = new WebSocket(site.url.replace("http", "ws"), ["chat"], { headers });
+  const socket = new WebSocket(site.url.replace("http", "ws"), ["chat"], { headers, perMessageDeflate: false });
   await once(socket, "message");
   return socket;
 }
@@ -50,6 +50,17 @@ test("a WebSocket keeps its protocol, its binary messages and the application's 
   expect(await once(socket, "message")).toEqual([Buffer.from([0, 255]), true]);
   socket.send("close");
   expect((await once(socket, "close")).map(String)).toEqual(["4001", "as asked"]);
+});
+
+test("a WebSocket whose messages are not read is closed before they fill the memory", async () => {
+  const socket = await openSocket();
+  const clients = [...application.sockets.clients];
+  for (const client of clients) client.pause();
+  const closed = once(socket, "close");
+  for (let i = 0; i < 200 && socket.readyState === WebSocket.OPEN; i++, await sleep(10))
+    await new Promise((sent) => socket.send(Buffer.alloc(1e6), sent));
+  expect((await closed).map(String)).toEqual(["1013", "the application has not read 33554432 bytes"]);
+  for (const client of clients) client.terminate();
 });
 
 test("open connections renew the lease by themselves, and are closed at both ends when it ends", async () => {

@@ -1,17 +1,23 @@
 /** Tunnels on a local planet. The last test kills every hub. */
-import { createHash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { join } from "node:path";
 import { buffer, json, text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { gunzipSync, gzipSync } from "node:zlib";
+import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import WebSocket from "ws";
 import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { Tunnel } from "../../infra/agent/tunnel/tunnel.ts";
-import { CONNECTIONS_PER_OBJECT, MAX_MESSAGE_BYTES, MAX_STREAMS, OBJECTS } from "../../lib/tunnel/limits.ts";
+import {
+  CONNECTIONS_PER_OBJECT,
+  MAX_MESSAGE_BYTES,
+  MAX_PLATFORM_MESSAGE_BYTES,
+  MAX_STREAMS,
+  OBJECTS,
+} from "../../lib/tunnel/limits.ts";
 import { accessPath, DIAL_PATH, GRANT_HEADER, type TunnelAccess } from "../../lib/tunnel/protocol.ts";
 import { CALL_HEADER, callText, objectName } from "../../workers/tunnel/calls.ts";
 import { LocalPlanet, type RunningCommand, until } from "./local-planet.ts";
@@ -20,7 +26,7 @@ import { Application, ask, CHUNK, FaultyNetwork } from "./tunnel-lab.ts";
 import type { Echo } from "./visitors.ts";
 
 /** Each has a site at `NAME.localhost`. The last three have a backup without a tunnel. */
-const SERVICES = ["web", "idle", "stolen", "renewed", "cut", "silent", "stopped"];
+const SERVICES = ["web", "idle", "narrow", "stolen", "renewed", "cut", "silent", "stopped"];
 const ALL_CONNECTIONS = OBJECTS * CONNECTIONS_PER_OBJECT;
 const eventually = { timeout: PATIENCE_MS };
 
@@ -33,7 +39,6 @@ const backup = new Application("backup");
 const visit = (service: string, path = "/", options: RequestOptions = {}, body?: Buffer | string) =>
   ask(planet.state.url, { ...options, path, headers: { ...options.headers, host: `${service}.localhost` } }, body);
 const echoOf = async (answer: Promise<IncomingMessage>): Promise<Echo> => (await json(await answer)) as Echo;
-const digestOf = (bytes: Buffer): string => createHash("sha256").update(bytes).digest("hex");
 const gatewayLog = (): Promise<string> => readFile(join(planet.stateDir, "logs/gateway.log"), "utf8");
 const tokenWith = async (...flags: string[]): Promise<string> => (await planet.mpreg("token", ...flags)).stdout.trim();
 
@@ -80,8 +85,11 @@ async function throughFaultyNetwork(service: string): Promise<FaultyNetwork> {
   return network;
 }
 
-async function openSocket(service: string, path = "/"): Promise<WebSocket> {
-  const socket = new WebSocket(planet.state.url + path, ["v1", "v2"], { headers: { host: `${service}.localhost` } });
+async function openSocket(service: string, path = "/", perMessageDeflate = false): Promise<WebSocket> {
+  const socket = new WebSocket(planet.state.url + path, ["v1", "v2"], {
+    headers: { host: `${service}.localhost` },
+    perMessageDeflate,
+  });
   const [host] = await once(socket, "message");
   expect(String(host)).toBe(`${service}.localhost`);
   return socket;
@@ -100,7 +108,7 @@ beforeAll(async () => {
   const services = SERVICES.map((name, i) => ({
     name,
     public: name === "web",
-    clusters: i < 4 ? [] : [{ id: `${name}-backup`, place: "Ashburn", endpoints: [backup.url], priority: 1 }],
+    clusters: i < 5 ? [] : [{ id: `${name}-backup`, place: "Ashburn", endpoints: [backup.url], priority: 1 }],
   }));
   const sites = SERVICES.map((service) => ({ hosts: [`${service}.localhost`], service }));
   const cluster = { id: "web-1", place: "Ashburn", tunnel: true, endpoints: [web.url], check: "/small" };
@@ -133,20 +141,6 @@ test("the application gets the site's Host and none of the tunnel's headers, and
   expect(gunzipSync(await buffer(zipped)).equals(CHUNK)).toBe(true);
   for (const status of [204, 304, 502])
     expect((await visit("web", `/empty/${status}`)).resume().statusCode).toBe(status);
-});
-
-test("bodies of every size and framing arrive unchanged", async () => {
-  const framings = [{}, { "transfer-encoding": "chunked" }, { "content-encoding": "gzip" }];
-  for (const size of [1, 65_000, 3_000_000]) {
-    for (const [i, headers] of framings.entries()) {
-      const body = gzipSync(randomBytes(size), { level: 0 });
-      const echo = await echoOf(visit("web", "/", { method: i === 1 ? "DELETE" : "PUT", headers }, body));
-      expect(echo.body).toBe(digestOf(body));
-    }
-  }
-  expect(digestOf(await buffer(await visit("web", "/bytes/100")))).toBe(
-    digestOf(Buffer.concat(Array(100).fill(CHUNK))),
-  );
 });
 
 test("a download that nobody reads stops the application, and delays no other request", async () => {
@@ -204,22 +198,70 @@ test("a write that the application may have processed is not repeated", async ()
 
 test("a WebSocket keeps its subprotocol, its kinds of messages, its close codes and its refusal", async () => {
   const socket = await openSocket("web");
-  const large = randomBytes(2_000_000);
+  const large = randomBytes(MAX_PLATFORM_MESSAGE_BYTES);
   expect([socket.protocol, await echoed(socket, "grüß"), await echoed(socket, "")]).toEqual(["v2", "grüß", ""]);
   expect(large.equals((await echoed(socket, large)) as Buffer)).toBe(true);
   socket.send("close");
   expect((await once(socket, "close")).map(String)).toEqual(["4001", "as asked"]);
   await expect.poll(() => web.sockets.clients.size, eventually).toBe(0);
 
-  const leaving = await openSocket("web");
+  const leaving = await openSocket("web", "/", true);
   const closed = Promise.all([...web.sockets.clients, leaving].map((end) => once(end, "close")));
   leaving.close(4002, "bye");
   expect((await closed).map(String)).toEqual(["4002,bye", "4002,bye"]);
 
-  const greedy = await openSocket("web");
-  greedy.send(Buffer.alloc(MAX_MESSAGE_BYTES + 1));
-  expect((await once(greedy, "close"))[0]).toBe(1009);
   await expect(openSocket("web", "/forbidden")).rejects.toThrow("403");
+});
+
+async function bothEnds(service: string): Promise<[visitor: WebSocket, application: WebSocket]> {
+  const visitor = await openSocket(service);
+  const application = [...web.sockets.clients].at(-1) as WebSocket;
+  onTestFinished(() => visitor.terminate());
+  return [visitor, application.removeAllListeners("message")];
+}
+
+async function expectBackPressure(sender: WebSocket, reader: WebSocket): Promise<void> {
+  const count = 1_200;
+  let [sent, read] = [0, 0];
+  const send = (): void => sender.send(CHUNK, () => ++sent < count && send());
+  reader.on("message", () => read++).pause();
+  send();
+  for (let before = -1; before !== sent; await sleep(500)) before = sent;
+  expect(sent).toBeLessThan(count);
+  reader.resume();
+  await expect.poll(() => read, eventually).toBe(count);
+}
+
+test("the sender of a WebSocket waits for a reader who pauses, in both directions, and nothing is lost", async () => {
+  const [visitor, application] = await bothEnds("idle");
+  await expectBackPressure(visitor, application);
+  await expectBackPressure(application, visitor);
+  visitor.terminate();
+  await expect.poll(() => idle.inFlight + web.sockets.clients.size, eventually).toBe(0);
+});
+
+test("a message beyond the platform's limit ends only its WebSocket, and the agent logs the cause", async () => {
+  let printed = "";
+  for (const output of [agent.child.stdout, agent.child.stderr]) output?.on("data", (text) => (printed += text));
+  const bystander = await openSocket("web");
+  for (const sender of [0, 1] as const) {
+    const ends = await bothEnds("web");
+    ends[sender].send(Buffer.alloc(MAX_PLATFORM_MESSAGE_BYTES + 1));
+    await Promise.all(ends.map((end) => once(end, "close")));
+  }
+  await expect.poll(() => printed, eventually).toContain("the limit is 32 MiB");
+  expect(await echoed(bystander, "still here")).toBe("still here");
+  bystander.close();
+});
+
+test("if the agent can open no further connection, a stream carries the WebSocket within its limits", async () => {
+  const network = await throughFaultyNetwork("narrow");
+  network.state = "refusing";
+  const [visitor, application] = await bothEnds("narrow");
+  await expectBackPressure(application, visitor);
+  visitor.send(Buffer.alloc(MAX_MESSAGE_BYTES + 1));
+  expect((await once(visitor, "close"))[0]).toBe(1009);
+  await expect.poll(gatewayLog, eventually).toMatch(/"websocket_cut".*at most 4194304 bytes/);
 });
 
 test("no answer has the private address, and no client is sent to the cluster", async () => {
@@ -281,11 +323,13 @@ test("losing a connection fails no new request, and losing all sends even an upl
 
 test("a silent tunnel is noticed: reads go to the backup, a write that was sent is not repeated, and later ones move", async () => {
   const network = await throughFaultyNetwork("silent");
+  const closed = once(await openSocket("silent"), "close");
   network.state = "silent";
   const write = visit("silent", "/in-doubt", { method: "POST" }, "an order");
   expect([await answerer("silent"), (await write).resume().statusCode]).toEqual(["backup", 502]);
   expect(await answerer("silent", { method: "POST" }, "an order")).toBe("backup");
   expect([...web.asked, ...backup.asked]).not.toContain("POST /in-doubt");
+  await closed;
   network.state = "working";
   for (const connection of network.connections) connection.destroy();
   await expect.poll(() => answerer("silent"), eventually).toBe("web");

@@ -1,15 +1,18 @@
 /** Ends a Worker's exchange with the active cluster when the lease ends. */
+import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import type { Watch } from "../../lib/proxy/transport.ts";
 import type { Fence } from "../../lib/single-active/fence.ts";
 
 /** WebSocket close codes from the IANA registry. Clients reconnect after `restart`. */
-const CLOSE = { withoutCode: 1005, abnormal: 1006, failed: 1011, restart: 1012 };
+const CLOSE = { withoutCode: 1005, abnormal: 1006, failed: 1011, restart: 1012, overloaded: 1013 };
 const REASON = "the cluster is no longer known to be the active one";
+/** A Worker cannot pause a WebSocket that it reads, so it can bound its memory only by closing it. */
+const MAX_UNREAD_BYTES = 32 * 1_024 * 1_024;
 
 /** The response's body must still have its encoding. */
-export function fenced(answer: Response, watch: Watch, fence: Fence): Response {
+export function fenced(answer: Response, watch: Watch, fence: Fence, log: Log): Response {
   const { status, statusText, headers, body, webSocket } = answer;
-  if (webSocket) return new Response(null, { status, headers, webSocket: bridge(webSocket, watch, fence) });
+  if (webSocket) return new Response(null, { status, headers, webSocket: bridge(webSocket, watch, fence, log) });
   if (!body) return answer;
   // The runtime would otherwise pass the body on by itself, and end the request's timers.
   const { readable, writable } = new IdentityTransformStream();
@@ -20,7 +23,7 @@ export function fenced(answer: Response, watch: Watch, fence: Fence): Response {
 }
 
 /** Returns the client's end of a WebSocket whose messages pass only while the fence is open. */
-function bridge(cluster: WebSocket, watch: Watch, fence: Fence): WebSocket {
+function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSocket {
   const { 0: client, 1: server } = new WebSocketPair();
   const close = (code: number, reason: string): void => {
     stop();
@@ -39,8 +42,12 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence): WebSocket {
     from.accept();
     from.addEventListener("message", ({ data }) => {
       // After a pause of the process, a message can come before the timer.
-      if (!fence.isOpen) close(CLOSE.restart, REASON);
-      else if (to.readyState === WebSocket.OPEN) to.send(data);
+      if (!fence.isOpen) return close(CLOSE.restart, REASON);
+      if (to.readyState !== WebSocket.OPEN) return;
+      if (to.bufferedAmount <= MAX_UNREAD_BYTES) return to.send(data);
+      const reason = `the ${to === server ? "visitor" : "application"} has not read ${MAX_UNREAD_BYTES} bytes`;
+      log("warn", "websocket_cut", { cluster_id: fence.cluster, reason });
+      close(CLOSE.overloaded, reason);
     });
     from.addEventListener("close", ({ code, reason }) => close(code, reason));
     from.addEventListener("error", () => close(CLOSE.failed, "the connection broke"));

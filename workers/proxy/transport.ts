@@ -41,7 +41,7 @@ export interface Outgoing {
 }
 
 export class FetchTransport implements Transport<Response> {
-  readonly tie = fenced;
+  readonly tie: Transport<Response>["tie"] = (answer, watch, fence) => fenced(answer, watch, fence, this.#outgoing.log);
   readonly follow = followed;
   readonly #outgoing: Outgoing;
   #hasBroken = false;

@@ -41,7 +41,7 @@ export class FetchVisitor implements Visitor<Response> {
       log,
       headers,
       clusters: env.CLUSTERS ?? null,
-      tunnels: { env, namespace: service.namespace, site: visit },
+      tunnels: { env, namespace: service.namespace, site: visit, rules: service.rules },
       networks: privateNetworksOf(env),
       cf,
       direct(address, to, init) {

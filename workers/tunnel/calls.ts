@@ -7,6 +7,10 @@ import type { Fault } from "../../lib/tunnel/protocol.ts";
  * name, and cannot set one.
  */
 export const CALL_HEADER = "x-mpreg-tunnel";
+/** Has the `servername` and the `ca` of a `RequestHead`, as a query. */
+export const TLS_HEADER = `${CALL_HEADER}-tls`;
+/** The endpoint of the call that opens a site link, whose requests name their own. */
+export const ANY_ENDPOINT = -1;
 /** Marks a response as the tunnel's own. */
 const FAULT_HEADER = `${CALL_HEADER}-fault`;
 const FAULT_STATUS = 502;

@@ -6,8 +6,12 @@ import { MISSED_PINGS, PONG } from "../../lib/tunnel/protocol.ts";
 import type { SpareWindow } from "../../lib/tunnel/stream.ts";
 import type { Credentials } from "./token-check.ts";
 
+export interface Dial extends Credentials {
+  readonly knowsVerbatim?: boolean;
+}
+
 /** The state that is stored with the socket, and so survives hibernation. */
-export interface Attachment extends Credentials {
+export interface Attachment extends Dial {
   readonly openedAt: Millis;
   readonly isRetired: boolean;
 }

@@ -2,14 +2,12 @@
 import { isTunnelHost } from "../../hub-core/base/network/endpoint-address.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
-import { bytesOf, textOf } from "../../lib/tunnel/frames.ts";
-import { MAX_MESSAGE_BYTES } from "../../lib/tunnel/limits.ts";
 import type { Multiplexer } from "../../lib/tunnel/multiplexer.ts";
 import { type HeaderList, type RequestHead, TunnelError } from "../../lib/tunnel/protocol.ts";
-import { CLOSE, readMessages, writeMessage } from "../../lib/tunnel/socket-messages.ts";
 import type { Stream } from "../../lib/tunnel/stream.ts";
 import { within } from "../base/timers.ts";
-import { CALL_HEADER, type Call, faultResponse } from "./calls.ts";
+import { CALL_HEADER, type Call, faultResponse, TLS_HEADER } from "./calls.ts";
+import type { VisitorSockets } from "./visitor-sockets.ts";
 
 const SWITCHING_PROTOCOLS = 101;
 const WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
@@ -18,16 +16,22 @@ const READ_BYTES = 64 * 1_024;
 const LINGER_MS: DurationMs = 2_000;
 const MAX_DISCARDED_BYTES = 32 * 1_024 * 1_024;
 
-export async function exchange(request: Request, call: Call, streams: Multiplexer): Promise<Response> {
+export async function exchange(
+  request: Request,
+  call: Call,
+  streams: Multiplexer,
+  sockets: VisitorSockets,
+): Promise<Response> {
   const asked = headOf(request, call);
-  const stream = streams.open(asked);
+  const ticket = asked.kind === "websocket" ? sockets.issue() : null;
+  const stream = streams.open(ticket ? { ...asked, ticket } : asked);
   request.signal.addEventListener("abort", () => stream.reset());
   const uploading = asked.kind === "body" ? upload(request.body as ReadableStream, stream) : null;
   try {
-    const { status, headers: given } = await stream.head();
+    const { status, headers: given, ticket: used } = await stream.head();
     const headers = given.filter(isApplications);
-    if (status === SWITCHING_PROTOCOLS && asked.kind === "websocket")
-      return new Response(null, { status, headers, webSocket: bridge(stream) });
+    if (status === SWITCHING_PROTOCOLS && ticket)
+      return new Response(null, { status, headers, webSocket: await sockets.open(stream, used && ticket) });
     const isEmpty = asked.method === "HEAD" || WITHOUT_BODY.has(status);
     const whole = stream.rest();
     if (whole) stream.close();
@@ -39,6 +43,8 @@ export async function exchange(request: Request, call: Call, streams: Multiplexe
   } catch (error) {
     stream.reset();
     return faultResponse(error instanceof TunnelError ? error.fault : "broken");
+  } finally {
+    if (ticket) sockets.withdraw(ticket);
   }
 }
 
@@ -49,7 +55,9 @@ function headOf({ url, method, headers, body }: Request, { endpoint, isProbe }: 
   const pathAt = url.indexOf("/", hostAt);
   const host = url.slice(hostAt, pathAt);
   const plain = body ? "body" : "bodiless";
+  const tls = headers.get(TLS_HEADER);
   return {
+    ...(tls && Object.fromEntries(new URLSearchParams(tls))),
     endpoint,
     kind: isProbe ? "probe" : isWebSocket(headers) ? "websocket" : plain,
     method,
@@ -100,42 +108,4 @@ function download(stream: Stream, headers: HeaderList): ReadableStream {
   };
   pump().catch(breakOff);
   return readable;
-}
-
-/** Returns the visitor's end of a WebSocket whose messages the stream carries. */
-function bridge(stream: Stream): WebSocket {
-  const { 0: client, 1: server } = new WebSocketPair();
-  const close = (code: number, reason: string): void => {
-    stream.reset();
-    try {
-      if (code === CLOSE.withoutCode) server.close();
-      else server.close(code === CLOSE.abnormal ? CLOSE.failed : code, reason);
-    } catch {
-      // The visitor has closed it first.
-    }
-  };
-  server.binaryType = "arraybuffer";
-  server.accept();
-  server.addEventListener("message", ({ data }) => {
-    const isText = typeof data === "string";
-    const bytes = isText ? bytesOf(data) : new Uint8Array(data as ArrayBuffer);
-    if (bytes.length > MAX_MESSAGE_BYTES) close(CLOSE.tooLarge, `a message has at most ${MAX_MESSAGE_BYTES} bytes`);
-    // The runtime cannot pause a WebSocket, so the only alternative is to buffer without a limit.
-    else if (stream.backlog > MAX_MESSAGE_BYTES) close(CLOSE.overloaded, "the application reads too slowly");
-    else writeMessage(stream, { kind: isText ? "text" : "binary", bytes });
-  });
-  server.addEventListener("close", ({ code, reason }) => {
-    writeMessage(stream, { kind: "close", code, reason });
-  });
-  server.addEventListener("error", () => stream.reset());
-  const pump = async (): Promise<void> => {
-    for await (const message of readMessages(stream)) {
-      if (message.kind === "close") return close(message.code, message.reason);
-      server.send(message.kind === "text" ? textOf(message.bytes) : message.bytes);
-    }
-  };
-  void pump()
-    .catch(() => undefined)
-    .then(() => close(CLOSE.failed, "the tunnel's stream has ended"));
-  return client;
 }

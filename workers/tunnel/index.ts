@@ -8,6 +8,7 @@ import { CALL_HEADER, type Call, callOf, faultResponse, objectName } from "./cal
 import type { TunnelEnv } from "./env.ts";
 import { readGrant } from "./grant.ts";
 import { dialRequest } from "./tunnel-object.ts";
+import { ticketRequest } from "./visitor-sockets.ts";
 
 export { TunnelObject } from "./tunnel-object.ts";
 
@@ -45,7 +46,10 @@ async function serveAgent({ url, headers }: Request, env: TunnelEnv): Promise<Re
   if (headers.get("upgrade")?.toLowerCase() !== "websocket") return refusal(426, "Expected a WebSocket upgrade.");
   // The first call decides where an object lives. Agents dial before they register, so it is near the agent.
   const object = env.TUNNEL.getByName(objectName(grant.namespace, grant.clusterId, index));
-  return object.fetch(dialRequest({ grant, token: bearerToken(headers.get("authorization")) }));
+  const ticket = searchParams.get("ticket");
+  if (ticket !== null) return object.fetch(ticketRequest(encodeURIComponent(ticket)));
+  const token = bearerToken(headers.get("authorization"));
+  return object.fetch(dialRequest({ grant, token, knowsVerbatim: searchParams.has("verbatim") }));
 }
 
 const refusal = (status: number, text: string): Response => new Response(`${text}\n`, { status });

@@ -20,3 +20,13 @@ test("notes in files outlive their object, and a full disk loses only the new va
   notes.set("key", 0);
   expect(await notes.get("key")).toBe(0);
 });
+
+test("on Cloudflare, notes outlive their object in its storage, and 0 leaves no row", async () => {
+  const rows = new Map<string, number>();
+  const kv = { get: rows.get.bind(rows), put: rows.set.bind(rows), delete: rows.delete.bind(rows) };
+  const open = () => notesOf({ storage: { kv } } as never, undefined);
+  open().set("key", 7);
+  expect([await open().get("key"), await open().get("other")]).toEqual([7, 0]);
+  open().set("key", 0);
+  expect([await open().get("key"), rows.size]).toEqual([0, 0]);
+});

@@ -1,15 +1,15 @@
 /** The side of site Workers and edges: sends one attempt to a tunnelled cluster, through whichever of its objects works. */
 import { type Env, peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { tunnelIndex } from "../../hub-core/base/network/endpoint-address.ts";
+import { sentHost } from "../../hub-core/base/network/host-header.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
-import { mayRepeat } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
 import type { Fence } from "../../lib/single-active/fence.ts";
-import { OBJECTS } from "../../lib/tunnel/limits.ts";
+import { throughAnyObject } from "../../lib/tunnel/attempt.ts";
 import type { Fault } from "../../lib/tunnel/protocol.ts";
-import { CALL_HEADER, callText, faultOf, objectName } from "./calls.ts";
+import { CALL_HEADER, callText, faultOf, objectName, TLS_HEADER } from "./calls.ts";
 
 export interface Tunnels {
   readonly env: Pick<Env, "TUNNELS" | "TUNNEL_UPGRADES" | "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">;
@@ -17,6 +17,7 @@ export interface Tunnels {
   readonly namespace: string;
   /** Without a site, the application gets the endpoint's own `Host`. */
   readonly site?: { readonly scheme: string; readonly authority: string };
+  readonly rules?: { readonly host_header?: string | undefined; readonly ca?: string | undefined };
 }
 
 interface Sent extends RequestInit {
@@ -27,10 +28,7 @@ interface Sent extends RequestInit {
 
 let key: { readonly of: string; readonly token: string } | null = null;
 
-/**
- * Throws like `fetch`, with a message from which `endingOfError` tells whether the application may have got the request.
- * With `needsProof`, a probe goes first. A streamed body always needs one, because it can be sent only once.
- */
+/** Throws like `fetch`, with a message from which `endingOfError` tells whether the application may have got the request. */
 export async function sendThroughTunnel(
   tunnels: Tunnels | null,
   { cluster_id, url: address }: Pick<Target, "cluster_id" | "url">,
@@ -40,20 +38,26 @@ export async function sendThroughTunnel(
   fence?: Fence,
 ): Promise<Response> {
   if (!tunnels?.env.TUNNELS) throw new Error("cannot connect through the tunnel: this Worker has no gateway");
-  const { env, namespace, site } = tunnels;
+  const { env, namespace, site, rules } = tunnels;
   const { method, signal } = init;
   const gateway = (init.headers.has("upgrade") && env.TUNNEL_UPGRADES) || tunnels.env.TUNNELS;
-  const origin = site ? `${site.scheme}://${site.authority}` : endpointOf(address).origin;
+  const { host, servername } = sentHost(rules?.host_header, address, site?.authority ?? null);
+  const origin = host ? `${site?.scheme ?? "http"}://${host}` : endpointOf(address).origin;
+  const ca = rules?.ca;
+  const tls =
+    (servername || ca) && String(new URLSearchParams({ ...(servername && { servername }), ...(ca && { ca }) }));
   const url = `${origin}/${path.rest}${path.search}`;
   const of = `${env.MPREG_PEER_KEY} ${env.MPREG_PEER_KEY_PREVIOUS}`;
   if (key?.of !== of) key = { of, token: await feedToken(peerKeysOf(env)) };
   const { token } = key;
   const endpoint = tunnelIndex(address);
   const call = async (index: number, isProbe: boolean): Promise<Response | Fault> => {
+    if (!isProbe && fence?.isOpen === false) return "refused";
     const object = objectName(namespace, cluster_id, index);
     // The request's own headers may go to another cluster next, which must not get the key.
     const headers = isProbe ? new Headers() : new Headers(init.headers);
     headers.set(CALL_HEADER, callText({ key: token, object, endpoint, isProbe }));
+    if (tls) headers.set(TLS_HEADER, tls);
     try {
       const answer = await gateway.fetch(url, isProbe ? { headers, signal } : { ...init, headers });
       return faultOf(answer) ?? answer;
@@ -62,25 +66,5 @@ export async function sendThroughTunnel(
       return "lost";
     }
   };
-  const isStream = init.body instanceof ReadableStream;
-  const first = Math.floor(Math.random() * OBJECTS);
-  let mayHaveArrived = false;
-  let fault: Fault = "closed";
-  for (let turn = 0; turn < OBJECTS && fault !== "refused"; turn++) {
-    const object = (first + turn) % OBJECTS;
-    const proof = needsProof || isStream ? await call(object, true) : null;
-    if (typeof proof === "string") {
-      fault = proof;
-      continue;
-    }
-    if (fence?.isOpen === false) break;
-    const answer = await call(object, false);
-    if (typeof answer !== "string") return answer;
-    fault = answer;
-    mayHaveArrived ||= fault === "lost" || fault === "broken";
-    if (isStream || fault === "broken" || (mayHaveArrived && !mayRepeat(method, "broken"))) break;
-  }
-  throw new Error(
-    mayHaveArrived ? "the request broke off in the tunnel" : `cannot connect through the tunnel: ${fault}`,
-  );
+  return throughAnyObject({ method, isStream: init.body instanceof ReadableStream, needsProof }, call);
 }

@@ -7,15 +7,17 @@ import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { MAX_CONNECTIONS, MAX_STREAMS, SPARE_WINDOW } from "../../lib/tunnel/limits.ts";
-import { MISSED_PINGS, PING, PONG, TOKEN_REFUSED } from "../../lib/tunnel/protocol.ts";
+import { type Fault, MISSED_PINGS, PING, PONG, TOKEN_REFUSED } from "../../lib/tunnel/protocol.ts";
 import { spareWindow } from "../../lib/tunnel/stream.ts";
 import { within } from "../base/timers.ts";
-import { CALL_HEADER, callOf, faultResponse } from "./calls.ts";
-import { type Attachment, Connection } from "./connection.ts";
+import { ANY_ENDPOINT, CALL_HEADER, callOf, faultResponse } from "./calls.ts";
+import { type Attachment, Connection, type Dial } from "./connection.ts";
 import type { TunnelEnv } from "./env.ts";
 import { exchange } from "./exchange.ts";
 import { type Notes, notesOf } from "./notes.ts";
+import { acceptSiteLink } from "./site-link.ts";
 import { type Credentials, checkToken, type Verdict } from "./token-check.ts";
+import { TICKET_HEADER, VisitorSockets } from "./visitor-sockets.ts";
 
 const CREDENTIALS_HEADER = "x-mpreg-credentials";
 /** While requests arrive, tokens are checked in the background at this interval. */
@@ -33,7 +35,7 @@ const RETURN_WAIT_MS: DurationMs = 1_000;
 const CLOSE = { normal: 1000, goingAway: 1001, protocolError: 1002 };
 
 /** A visitor's request always has `CALL_HEADER`, so it cannot pose as this one. */
-export function dialRequest(credentials: Credentials): Request {
+export function dialRequest(credentials: Dial): Request {
   const headers = { upgrade: "websocket", [CREDENTIALS_HEADER]: encodeURIComponent(JSON.stringify(credentials)) };
   return new Request("https://tunnel/", { headers });
 }
@@ -43,6 +45,13 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
   readonly #spare = spareWindow();
   readonly #log: Log;
   readonly #notes: Notes;
+  readonly #sockets = new VisitorSockets(
+    () => this.env.TUNNEL.get(this.ctx.id),
+    (reason) => {
+      const [first] = this.#connections.values();
+      this.#log("warn", "websocket_cut", { cluster_id: first?.attachment.grant.clusterId ?? "", reason });
+    },
+  );
   #refusedUpTo: Millis = 0;
   #watch: ReturnType<typeof setInterval> | null = null;
   #check: Promise<void> | null = null;
@@ -69,21 +78,33 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
   }
 
   override async fetch(request: Request): Promise<Response> {
-    const call = request.headers.get(CALL_HEADER);
-    if (call === null)
-      return this.#accept(JSON.parse(decodeURIComponent(request.headers.get(CREDENTIALS_HEADER) ?? "")));
+    const { headers } = request;
+    const text = headers.get(CALL_HEADER);
+    if (text === null) {
+      const ticket = headers.get(TICKET_HEADER);
+      if (ticket !== null) return this.#sockets.redeem(ticket);
+      return this.#accept(JSON.parse(decodeURIComponent(headers.get(CREDENTIALS_HEADER) ?? "")));
+    }
+    const call = callOf(text);
+    if (call.endpoint === ANY_ENDPOINT) return acceptSiteLink(this.#spare, (use) => this.#admit(use));
+    const answer = await this.#admit(({ streams }) => exchange(request, call, streams, this.#sockets));
+    return typeof answer === "string" ? faultResponse(answer) : answer;
+  }
+
+  /** `use` must open its stream at once, or several requests could take the last place. */
+  async #admit<T>(use: (connection: Connection) => T | Promise<T>): Promise<T | Fault> {
     if (this.#returning) await this.#returning.over;
     const check = this.#checkIfDue();
     if (check && !this.#isCutOff && this.#sinceCheckMs >= TRUSTED_MS)
       this.#isCutOff = (await within(CHECK_WAIT_MS, check)) === null || this.#isCutOff;
     const connection = this.#choose();
-    if (!connection) return faultResponse("closed");
+    if (!connection) return "closed";
     if (this.#streams >= MAX_STREAMS) {
       this.#log("warn", "tunnel_full", { cluster_id: connection.attachment.grant.clusterId, limit: MAX_STREAMS });
-      return faultResponse("full");
+      return "full";
     }
     this.#watch ??= setInterval(() => this.#tick(), connection.attachment.grant.pingMs);
-    return exchange(request, callOf(call), connection.streams);
+    return use(connection);
   }
 
   override webSocketMessage(socket: WebSocket, message: ArrayBuffer | string): void {
@@ -102,7 +123,7 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
     this.#close(socket, CLOSE.normal, "");
   }
 
-  async #accept(credentials: Credentials): Promise<Response> {
+  async #accept(credentials: Dial): Promise<Response> {
     const verdict = await checkToken(credentials);
     if (verdict === "refused") this.#remember(credentials);
     // Without an edge the grant is enough, unless it may belong to a token that an edge has refused before.

@@ -146,6 +146,7 @@ const SITES = {
   site_unanswered: warn("No cluster answered a visitor, who got an error page"),
   tunnel_woken: debug("A tunnel object has woken from hibernation with open connections"),
   tunnel_full: warn("A tunnel object refused a request, because it has the most streams that it may have"),
+  websocket_cut: warn("A Worker closed a visitor's WebSocket, because a message was too large or too many were unread"),
   tunnel_closed: warn("A tunnel object closed a connection, because its agent was silent, refused or faulty"),
   site_failed: error("A visitor got an error page because of an internal error or invalid variables"),
 } as const;

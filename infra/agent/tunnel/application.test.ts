@@ -1,11 +1,17 @@
 import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { Multiplexer } from "../../../lib/tunnel/multiplexer.ts";
 import type { RequestHead, TunnelError } from "../../../lib/tunnel/protocol.ts";
 import { type Stream, spareWindow } from "../../../lib/tunnel/stream.ts";
+import { CertificateAuthority } from "../../../test/hubs/certificates.ts";
+import { HeaderList } from "../../http/header-list.ts";
 import { Application } from "./application.ts";
 import { responseHead } from "./endpoint.ts";
 
@@ -18,14 +24,14 @@ async function serverWith(asked: string[], name: string): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-function tunnelTo(own: string): Multiplexer {
-  const application = new Application([`http://${own}`]);
+function tunnelTo(own: string, scheme = "http", logged: string[] = []): Multiplexer {
+  const application = new Application([`${scheme}://${own}`], (_, line) => void logged.push(line));
   const shared = { spare: spareWindow(), defer: setImmediate };
   const object: Multiplexer = new Multiplexer({ ...shared, send: (message) => agent.received(message) });
   const agent = new Multiplexer({
     ...shared,
     send: (message) => object.received(message),
-    opened: (stream, head) => application.serve(stream, head),
+    opened: (stream, head) => application.serve(stream, head, () => expect.unreachable()),
   });
   return object;
 }
@@ -49,6 +55,24 @@ test("no part of a request makes the agent connect to another address than its e
     expect([await outcome({ host: other }), await outcome({ path: `//${other}/` })]).toEqual([200, 200]);
     expect(asked.splice(0)).toEqual(["own /", `own //${other}/`]);
   }
+});
+
+test("an endpoint's certificate is checked against the service's name and authority, and a failure is logged", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "mpreg-tunnel-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const authority = new CertificateAuthority(folder);
+  const server = createTlsServer(authority.issue("shop", { names: "DNS:shop.example" }), (_, answer) => answer.end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => server.close().closeAllConnections());
+  const logged: string[] = [];
+  const object = tunnelTo(`127.0.0.1:${(server.address() as AddressInfo).port}`, "https", logged);
+  const [servername, ca] = ["shop.example", readFileSync(authority.file, "utf8")];
+  for (const kind of ["bodiless", "websocket", "probe"] as const) {
+    expect((await object.open({ ...GET, kind, servername, ca }).head()).status).toBeLessThan(300);
+    for (const part of [{ servername }, { ca }])
+      await expect(object.open({ ...GET, kind, ...part }).head()).rejects.toThrow("refused");
+  }
+  expect(logged[0]).toContain("UNABLE_TO_VERIFY_LEAF_SIGNATURE");
 });
 
 /** A tunnel to an application that writes its responses itself. */
@@ -151,7 +175,11 @@ test.each([
   ["https://login.example/?to=a", "https://login.example/?to=a"],
   ["/a", "/a"],
 ])("a redirect to %s leaves the agent as %s", (location, expected) => {
-  const endpoint = { url: new URL("http://10.0.0.5:3000"), alias: "http://alias" };
-  const { headers } = responseHead(302, ["Location", location, "Connection", "close"], GET, endpoint);
+  const endpoint = { url: new URL("http://10.0.0.5:3000"), alias: "http://alias", report: () => undefined };
+  const { headers } = responseHead(
+    { status: 302, reason: "", headers: new HeaderList(["Location", location, "Connection", "close"]) },
+    GET,
+    endpoint,
+  );
   expect(headers).toEqual([["location", expected]]);
 });

@@ -8,6 +8,7 @@ import { Multiplexer } from "../../../lib/tunnel/multiplexer.ts";
 import { DIAL_PATH, GRANT_HEADER, MISSED_PINGS, PING, type TunnelAccess } from "../../../lib/tunnel/protocol.ts";
 import { upgradePool } from "../outgoing-request.ts";
 import type { Application } from "./application.ts";
+import { SOCKET_OPTIONS } from "./websocket.ts";
 
 interface Dial {
   readonly access: TunnelAccess;
@@ -19,6 +20,17 @@ interface Dial {
 const OPEN_WITHIN_MS: DurationMs = 10_000;
 const FINISH_WITHIN_MS: DurationMs = 2_000;
 const MAX_REASON_CHARS = 200;
+
+function dial({ access, token, object }: Dial, query: string): WebSocket {
+  const url = `${access.gateway}${DIAL_PATH}?object=${object}&${query}`;
+  const authorization = token === null ? {} : { authorization: `Bearer ${token}` };
+  return new WebSocket(url, {
+    ...SOCKET_OPTIONS,
+    headers: { "user-agent": USER_AGENT, [GRANT_HEADER]: access.grant, ...authorization },
+    agent: upgradePool(url),
+    handshakeTimeout: OPEN_WITHIN_MS,
+  });
+}
 
 export class Connection {
   readonly streams: Multiplexer;
@@ -32,15 +44,10 @@ export class Connection {
   #missed = 0;
 
   /** Throws if a variable of the forward proxy is invalid. */
-  constructor({ access, token, object }: Dial, application: Application) {
-    const url = `${access.gateway}${DIAL_PATH}?object=${object}`;
-    const authorization = token === null ? {} : { authorization: `Bearer ${token}` };
-    const socket = new WebSocket(url, {
-      headers: { "user-agent": USER_AGENT, [GRANT_HEADER]: access.grant, ...authorization },
-      agent: upgradePool(url),
-      handshakeTimeout: OPEN_WITHIN_MS,
-      perMessageDeflate: false,
-    });
+  constructor(latest: () => Dial, application: Application) {
+    const { access } = latest();
+    const socket = dial(latest(), "verbatim");
+    const redeem = (ticket: string): WebSocket => dial(latest(), `ticket=${encodeURIComponent(ticket)}`);
     this.#socket = socket;
     this.ended = new Promise((resolve) => (this.#end = resolve));
     this.opened = new Promise((resolve) => {
@@ -51,7 +58,7 @@ export class Connection {
       spare: application.spare,
       send: (message) => socket.send(message),
       defer: setImmediate,
-      opened: (stream, head) => application.serve(stream, head),
+      opened: (stream, head) => application.serve(stream, head, redeem),
     });
     socket.on("open", () => (this.#pings = setInterval(() => this.#ping(), access.ping_ms)));
     socket.on("message", (data, isBinary) => this.#received(data as Buffer, isBinary));

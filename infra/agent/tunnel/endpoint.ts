@@ -1,60 +1,51 @@
 /** The headers that the agent sends to an endpoint, and those that it passes back. */
 import { isUtf8 } from "node:buffer";
-import { isIP } from "node:net";
-import { addressOf } from "../../../hub-core/base/network/endpoint-address.ts";
-import type { DurationMs } from "../../../hub-core/base/types.ts";
-import { HOP_BY_HOP } from "../../../lib/proxy/upstream-request.ts";
-import type { HeaderList, RequestHead, ResponseHead } from "../../../lib/tunnel/protocol.ts";
+import type { RequestHead, ResponseHead } from "../../../lib/tunnel/protocol.ts";
+import type { OriginOptions } from "../../http/connect.ts";
+import type { HeaderList } from "../../http/header-list.ts";
+import type { AnswerHead } from "../../http/messages.ts";
+import { listOf, pairsOf } from "../../http/tunnel-streams.ts";
 
 export interface Endpoint {
   readonly url: URL;
   /** Replaces the private origin in redirects. */
   readonly alias: string;
+  /** Logs why a request has failed. The reason may name the private address, so it stays in the agent. */
+  readonly report: (reason: string) => void;
 }
 
-export const CONNECT_WITHIN_MS: DurationMs = 3_000;
-
-/** The body is on its way whether the application expects it or not. */
-const NOT_SENT: ReadonlySet<string> = new Set([...HOP_BY_HOP, "host", "expect"]);
-const NOT_RETURNED: ReadonlySet<string> = new Set(HOP_BY_HOP);
-const BEYOND_ASCII = /[^\0-\x7f]/;
-
-/** Node writes each character of a header as one byte, whereas a Worker reads and writes headers as UTF-8. */
-const asBytes = (text: string): string => (BEYOND_ASCII.test(text) ? Buffer.from(text).toString("latin1") : text);
-
-function asText(bytes: string): string {
-  const buffer = BEYOND_ASCII.test(bytes) ? Buffer.from(bytes, "latin1") : null;
-  return buffer && isUtf8(buffer) ? buffer.toString() : bytes;
+export function originOptions({ servername, ca }: RequestHead, { url }: Endpoint): OriginOptions {
+  return { url: url.origin, servername, ca };
 }
 
-export function requestHeaders({ headers, host }: RequestHead, { url }: Endpoint): Record<string, string> {
-  const sent: Record<string, string> = { host: host ?? url.host };
-  for (const [name, value] of headers) if (!NOT_SENT.has(name)) sent[name] = asBytes(value);
+export function requestHeaders({ headers, host, verbatim }: RequestHead, { url }: Endpoint): HeaderList {
+  const sent = listOf([["Host", host ?? url.host], ...headers], !verbatim);
+  sent.delete("host", 1);
+  if (!/^\d+$/.test(sent.get("content-length") ?? "0")) throw new TypeError("Content-Length is not a number");
+  if (verbatim) return sent;
+  sent.deleteHopByHop();
+  // The body is on its way whether the application expects it or not.
+  sent.delete("expect");
   return sent;
 }
 
-/** The certificate must be the endpoint's. Node would otherwise expect one for the name in `Host`. */
-export function serverNameOf({ url }: Endpoint): string {
-  const { host } = addressOf(url.href);
-  return isIP(host) ? "" : host;
-}
-
-/** `raw` has names and values in turn, with one character for each byte. */
 export function responseHead(
-  status: number,
-  raw: readonly string[],
+  { status, reason, headers }: AnswerHead,
   asked: RequestHead,
   endpoint: Endpoint,
 ): ResponseHead {
-  const redirects = status === 201 || (status >= 300 && status < 400);
-  const headers: HeaderList = [];
-  for (let at = 0; at < raw.length; at += 2) {
-    const name = (raw[at] as string).toLowerCase();
-    const value = asText(raw[at + 1] as string);
-    if (NOT_RETURNED.has(name)) continue;
-    headers.push([name, redirects && name === "location" ? withoutAddress(value, asked.host, endpoint) : value]);
-  }
-  return { status, headers };
+  const location = status === 201 || (status >= 300 && status < 400) ? headers.get("location") : null;
+  if (location !== null) headers.set("location", withoutAddress(location, asked.host, endpoint));
+  if (asked.verbatim) return { status, reason, headers: pairsOf(headers) };
+  headers.deleteHopByHop();
+  headers.delete("trailer");
+  return { status, headers: pairsOf(headers).map(([name, value]) => [name.toLowerCase(), asText(value)]) };
+}
+
+/** A Worker writes headers as UTF-8. */
+function asText(bytes: string): string {
+  const buffer = /[^\0-\x7f]/.test(bytes) ? Buffer.from(bytes, "latin1") : null;
+  return buffer && isUtf8(buffer) ? buffer.toString() : bytes;
 }
 
 /** An application may redirect to its own address, or add its own port to the site's host, as nginx does. */

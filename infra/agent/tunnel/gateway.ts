@@ -83,7 +83,7 @@ export class Gateway {
   }
 
   async #dial(object: number): Promise<Connection> {
-    const connection = new Connection({ access: this.#access, token: this.#token, object }, this.#application);
+    const connection = new Connection(() => ({ access: this.#access, token: this.#token, object }), this.#application);
     const { signal } = this.#ending;
     const abandon = (): void => connection.close(CLOSED_BY_AGENT);
     signal.addEventListener("abort", abandon);

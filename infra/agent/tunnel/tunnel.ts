@@ -123,7 +123,7 @@ export class Tunnel {
   async #renew(edge: string, followed: Followed): Promise<DurationMs> {
     // Agents without a tunnel, and other commands, do not need its libraries in memory.
     const [{ Application }, { Gateway }] = await Promise.all([import("./application.ts"), import("./gateway.ts")]);
-    this.#application ??= new Application(this.#options.endpoints);
+    this.#application ??= new Application(this.#options.endpoints, this.#context.log);
     const token = await this.#context.token();
     const before = this.#gateways.get(followed.access?.gateway ?? "");
     const access = await this.#ask(edge, token, followed.ending.signal).catch((error: unknown) => {

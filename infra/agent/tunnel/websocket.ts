@@ -1,50 +1,133 @@
-/** Opens a WebSocket to an endpoint for a visitor. Unlike Node's own class, `ws` can pause, and shows the handshake. */
-import type { IncomingMessage } from "node:http";
+/** A WebSocket that comes through a Worker, which passes only whole messages. Unlike Node's own class, `ws` can pause. */
+import { once } from "node:events";
+import type { ClientRequestArgs, IncomingMessage } from "node:http";
 import WebSocket from "ws";
-import { MAX_MESSAGE_BYTES } from "../../../lib/tunnel/limits.ts";
-import type { RequestHead } from "../../../lib/tunnel/protocol.ts";
+import { reasonOf } from "../../../client/errors.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { FIRST_WINDOW, MAX_MESSAGE_BYTES, MAX_PLATFORM_MESSAGE_BYTES } from "../../../lib/tunnel/limits.ts";
+import type { RequestHead, ResponseHead } from "../../../lib/tunnel/protocol.ts";
 import { CLOSE, readMessages, writeMessage } from "../../../lib/tunnel/socket-messages.ts";
 import type { Stream } from "../../../lib/tunnel/stream.ts";
-import { type Endpoint, requestHeaders, responseHead, serverNameOf } from "./endpoint.ts";
+import { connectorOf } from "../../http/connect.ts";
+import { HeaderList } from "../../http/header-list.ts";
+import { pairsOf } from "../../http/tunnel-streams.ts";
+import { type Endpoint, originOptions, requestHeaders, responseHead } from "./endpoint.ts";
 
 /** The visitor and the agent each have a handshake of their own. Only the subprotocol concerns both. */
 const OF_HANDSHAKE = /^sec-websocket-(key|version|accept|extensions)$/;
+/** Routers and proxies drop a connection that is idle for a minute. */
+const PING_EVERY_MS: DurationMs = 25_000;
+const MAX_HEADER_BYTES = 128 * 1_024;
 
-export function forwardWebSocket(stream: Stream, head: RequestHead, endpoint: Endpoint): void {
+export const SOCKET_OPTIONS = {
+  perMessageDeflate: false,
+  maxPayload: MAX_PLATFORM_MESSAGE_BYTES,
+  // A close frame waits behind the messages that a slow reader has not taken yet.
+  closeTimeout: 300_000,
+};
+
+/** Opens the connection to the gateway that belongs to a ticket. */
+export type Redeem = (ticket: string) => WebSocket;
+
+export function forwardWebSocket(stream: Stream, head: RequestHead, endpoint: Endpoint, redeem: Redeem): void {
   const own = { ...head, headers: head.headers.filter(([name]) => !OF_HANDSHAKE.test(name)) };
-  const { "sec-websocket-protocol": offered, ...headers } = requestHeaders(own, endpoint);
-  const protocols = offered?.split(",").map((name) => name.trim()) ?? [];
   let isSent = false;
-  const options = {
-    headers,
-    servername: serverNameOf(endpoint),
-    perMessageDeflate: false,
-    maxPayload: MAX_MESSAGE_BYTES,
+  const options: ClientRequestArgs = {
+    ...SOCKET_OPTIONS,
+    headers: Object.fromEntries(pairsOf(requestHeaders(own, endpoint))),
+    maxHeaderSize: MAX_HEADER_BYTES,
+    createConnection: (_, done) =>
+      void connectorOf(originOptions(head, endpoint))("http/1.1").then(
+        (connection) => {
+          isSent = true;
+          done(null, connection);
+        },
+        (error: Error) => socket.emit("error", error),
+      ),
   };
-  const socket = new WebSocket(endpoint.url.origin + head.path, protocols, {
-    ...options,
-    finishRequest: (request) => request.end(() => (isSent = true)),
-  });
-  const respond = ({ statusCode = 0, rawHeaders }: IncomingMessage): void => {
-    const { status, headers: all } = responseHead(statusCode, rawHeaders, head, endpoint);
-    stream.respond({ status, headers: all.filter(([name]) => !OF_HANDSHAKE.test(name)) });
+  const socket = new WebSocket(endpoint.url.origin + head.path, options);
+  const headOf = ({ statusCode: status = 0, rawHeaders }: IncomingMessage): ResponseHead => {
+    const { headers } = responseHead({ status, reason: "", headers: new HeaderList(rawHeaders) }, head, endpoint);
+    return { status, headers: headers.filter(([name]) => !OF_HANDSHAKE.test(name)) };
   };
   stream.onFailure = () => socket.terminate();
-  socket.on("error", () => stream.reset(isSent ? "broken" : "refused"));
+  socket.on("error", (error) => {
+    const isLarge = (error as { code?: string }).code === "WS_ERR_UNSUPPORTED_MESSAGE_LENGTH";
+    if (!stream.isClosed) endpoint.report(isLarge ? tooLarge(MAX_PLATFORM_MESSAGE_BYTES) : reasonOf(error));
+    stream.reset(isSent ? "broken" : "refused");
+    socket.terminate();
+  });
+  const connect = async (upgrade: IncomingMessage): Promise<void> => {
+    const answer = headOf(upgrade);
+    const { ticket } = head;
+    socket.pause();
+    const visitor = ticket ? redeem(ticket).on("error", () => undefined) : null;
+    stream.onFailure = () => {
+      socket.terminate();
+      visitor?.terminate();
+    };
+    if (visitor) await once(visitor, "open").catch(() => undefined);
+    if (socket.readyState !== WebSocket.OPEN) {
+      visitor?.terminate();
+      return stream.reset();
+    }
+    const isJoined = ticket && visitor?.readyState === WebSocket.OPEN;
+    stream.respond(isJoined ? { ...answer, ticket } : answer);
+    socket.resume();
+    await (isJoined ? join(stream, socket, visitor) : carry(stream, socket, endpoint));
+  };
   socket.on("upgrade", (answer) => {
-    socket.on("open", () => {
-      respond(answer);
-      void carry(stream, socket);
-    });
+    // The visitor judges the subprotocol. `ws` reads it after this event, and would refuse one that it has not offered.
+    delete answer.headers["sec-websocket-protocol"];
+    socket.on("open", () => connect(answer).catch((error: unknown) => socket.emit("error", error)));
   });
   socket.on("unexpected-response", (_, answer) => {
-    respond(answer);
-    void relayBody(stream, answer).finally(() => socket.terminate());
+    void relayRefusal(stream, answer, headOf).finally(() => socket.terminate());
   });
 }
 
-async function relayBody(stream: Stream, answer: IncomingMessage): Promise<void> {
+const tooLarge = (limit: number): string => `a WebSocket message is too large, the limit is ${limit >> 20} MiB`;
+
+/** The stream carries no data, but stays open, so that limits, drains and revocations apply to the WebSocket. */
+async function join(stream: Stream, application: WebSocket, visitor: WebSocket): Promise<void> {
+  const pings = setInterval(() => visitor.ping(), PING_EVERY_MS);
+  await Promise.all([pass(application, visitor), pass(visitor, application)]);
+  clearInterval(pings);
+  await stream.finish();
+}
+
+/** Resolves when `from` has closed. */
+function pass(from: WebSocket, to: WebSocket): Promise<void> {
+  let unsent = 0;
+  let isBroken = false;
+  const sent = (): void => {
+    if (--unsent > 0) return;
+    if (isBroken) to.terminate();
+    else from.resume();
+  };
+  from.on("message", (bytes, binary) => {
+    unsent += 1;
+    to.send(bytes, { binary }, sent);
+    if (to.bufferedAmount > FIRST_WINDOW) from.pause();
+  });
+  return new Promise((resolve) =>
+    from.on("close", (code, reason) => {
+      isBroken = code === CLOSE.abnormal;
+      if (code === CLOSE.withoutCode) to.close();
+      else if (!isBroken) to.close(code, reason);
+      else if (unsent === 0) to.terminate();
+      resolve();
+    }),
+  );
+}
+
+async function relayRefusal(
+  stream: Stream,
+  answer: IncomingMessage,
+  headOf: (answer: IncomingMessage) => ResponseHead,
+): Promise<void> {
   try {
+    stream.respond(headOf(answer));
     for await (const bytes of answer) {
       stream.write(bytes as Buffer);
       await stream.drained();
@@ -55,8 +138,14 @@ async function relayBody(stream: Stream, answer: IncomingMessage): Promise<void>
   }
 }
 
-async function carry(stream: Stream, socket: WebSocket): Promise<void> {
+/** The stream carries the messages if the gateway is of version 0.1, or accepts no further connection. */
+async function carry(stream: Stream, socket: WebSocket, { report }: Endpoint): Promise<void> {
   socket.on("message", (bytes, isBinary) => {
+    if ((bytes as Buffer).length > MAX_MESSAGE_BYTES) {
+      report(`${tooLarge(MAX_MESSAGE_BYTES)} without a connection of its own to the gateway`);
+      stream.reset();
+      return socket.terminate();
+    }
     writeMessage(stream, { kind: isBinary ? "binary" : "text", bytes: bytes as Buffer });
     if (stream.backlog === 0 || socket.isPaused) return;
     socket.pause();
