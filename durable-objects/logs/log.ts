@@ -1,11 +1,7 @@
 /** Structured logging: one JSON object per line, filtered by level and rate-limited per event. */
-import {
-  LOG_LEVELS,
-  type Log,
-  type LogEvent,
-  type LogFields,
-  type LogLevel,
-} from "../../hub-core/base/telemetry/log-events.ts";
+
+import type { Log, LogEvent, LogFields, LogLevel } from "../../hub-core/base/telemetry/log-events.ts";
+import { LOG_LEVELS } from "../../hub-core/base/telemetry/log-levels.ts";
 import type { RecentLines } from "./recent-lines.ts";
 import { mayHaveSecret, redacted } from "./redacted.ts";
 import { Throttle } from "./throttle.ts";

@@ -3,7 +3,7 @@ import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import { hash32, Random } from "../../hub-core/base/random.ts";
-import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import type { Counters } from "../../hub-core/base/telemetry/metrics.ts";
 import { type ClusterId, invariant, type Millis } from "../../hub-core/base/types.ts";
 import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
 import {
@@ -69,6 +69,8 @@ export type Standing = "usable" | "failing" | "closed";
 const ROUTER_CONFIG = { maxGraphCacheSize: 20_000 };
 /** The most that the router's short ranking holds. */
 const CANDIDATES = 8;
+/** Nobody reads the router's metrics here, and their catalog would add 15 kB to the script. */
+const UNCOUNTED: Counters = { count: () => undefined, counter: () => () => undefined };
 const NONE: readonly never[] = [];
 
 export class SiteCatalog {
@@ -102,7 +104,7 @@ export class SiteCatalog {
     this.#router =
       previous && before?.hub_id === hub_id
         ? previous.#router
-        : new Router({ self, catalog, config: ROUTER_CONFIG, metrics: new Metrics(), random: new Random(seed()) });
+        : new Router({ self, catalog, config: ROUTER_CONFIG, metrics: UNCOUNTED, random: new Random(seed()) });
     this.#essence = previous && isSameSlice ? previous.#essence : null;
   }
 

@@ -1,6 +1,7 @@
 /** All log events, each with its fixed level and its meaning. Logging an unlisted event is a type error. */
+import { LOG_LEVELS } from "./log-levels.ts";
 
-export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const;
+export { LOG_LEVELS };
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
 const debug = (meaning: string) => ({ level: "debug", meaning }) as const;

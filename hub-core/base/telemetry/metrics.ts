@@ -213,3 +213,5 @@ export interface MetricsSnapshot {
   readonly gauges: readonly Sample[];
   readonly histograms: readonly HistogramSample[];
 }
+
+export type Counters = Pick<Metrics, "count" | "counter">;

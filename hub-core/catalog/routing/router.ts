@@ -3,7 +3,7 @@ import type { LimitsConfig } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { Random } from "../../base/random.ts";
-import type { Metrics } from "../../base/telemetry/metrics.ts";
+import type { Counters } from "../../base/telemetry/metrics.ts";
 import {
   type ClusterId,
   type DurationMs,
@@ -86,7 +86,7 @@ export interface RouterOptions {
   readonly self: HubIdentity;
   readonly catalog: CatalogView;
   readonly config: Pick<LimitsConfig, "maxGraphCacheSize">;
-  readonly metrics: Metrics;
+  readonly metrics: Counters;
   readonly random: Random;
 }
 

@@ -4,7 +4,7 @@
  * changes. A heartbeat therefore updates only one row. The cache is bounded by `max_graph_cache_size` and MAX_CELLS.
  */
 import type { CatalogView, HubView } from "../../base/machine/catalog-view.ts";
-import type { Metrics } from "../../base/telemetry/metrics.ts";
+import type { Counters } from "../../base/telemetry/metrics.ts";
 import type { Coordinates, HubId, Millis } from "../../base/types.ts";
 import { BoundedCache } from "./cache.ts";
 import type { CandidateTable } from "./candidate-table.ts";
@@ -58,7 +58,7 @@ type Cached =
 
 export class RoutingTables {
   readonly #view: CatalogView;
-  readonly #metrics: Metrics;
+  readonly #metrics: Counters;
   readonly #cache: BoundedCache<Cached>;
   readonly #explanations = new BoundedCache<Explanation>(MAX_EXPLANATIONS, MAX_EXPLAINED_ROWS);
   readonly #sites = new Map<string, Site>();
@@ -70,7 +70,7 @@ export class RoutingTables {
   #graph: HubGraph | null = null;
   #graphOf: LatencyModel | null = null;
 
-  constructor(view: CatalogView, maxEntries: number, metrics: Metrics) {
+  constructor(view: CatalogView, maxEntries: number, metrics: Counters) {
     this.#view = view;
     this.#metrics = metrics;
     this.#cache = new BoundedCache(maxEntries, MAX_CELLS);

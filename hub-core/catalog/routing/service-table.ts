@@ -1,6 +1,6 @@
 /** Keeps one service's candidate table in sync with the catalog by rewriting only the changed rows. */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
-import type { Metrics } from "../../base/telemetry/metrics.ts";
+import type { Counters } from "../../base/telemetry/metrics.ts";
 import {
   buildCandidateTable,
   type Candidate,
@@ -15,7 +15,7 @@ import type { LatencyModel, Site } from "./latency-model.ts";
 export class ServiceTable {
   readonly #view: CatalogView;
   readonly #service: string;
-  readonly #metrics: Metrics;
+  readonly #metrics: Counters;
   readonly #nextRevision: () => number;
   #table: CandidateTable | null = null;
   #version = -1;
@@ -24,7 +24,7 @@ export class ServiceTable {
   #lent = false;
   #sites: { readonly fingerprint: string; readonly sites: readonly Site[] } | null = null;
 
-  constructor(view: CatalogView, service: string, metrics: Metrics, nextRevision: () => number) {
+  constructor(view: CatalogView, service: string, metrics: Counters, nextRevision: () => number) {
     this.#nextRevision = nextRevision;
     this.#view = view;
     this.#service = service;
