@@ -401,3 +401,18 @@ describe("TRAFFIC-20: tracing a request", () => {
     expect(await plainPage(503, "a-1", "<p>{{ request_id }}</p>").text()).toBe("<p>a-1</p>");
   });
 });
+
+test("REG-150: an endpoint that fails its check gets no request, and loses its sessions", async () => {
+  const world = new World({ affinity: "cookie" });
+  const endpoints = ["x", "y"].map((name) => ({ url: `https://${name}.example`, weight: 1 }));
+  const fail = (index: number): void =>
+    world.put("a", { record: { endpoints, failingEndpoints: [{ index, reason: "" }] } });
+  world.put("b", { at: FAR });
+  fail(0);
+  const cookie = (await world.visit()).headers.get("set-cookie") ?? "";
+  for (let i = 0; i < 8; i++) expect(await world.read("/", { "user-agent": String(i) })).toBe("y");
+  fail(1);
+  await world.update();
+  const moved = await world.visit("/", { cookie });
+  expect([await moved.text(), moved.headers.has("set-cookie")]).toEqual(["x", true]);
+});
