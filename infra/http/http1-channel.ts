@@ -1,8 +1,7 @@
 /** A client's HTTP/1.1 connection. Its requests are handled one after the other. */
-import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { Body, NO_BYTES } from "./body.ts";
-import { type Channel, type Handler, Incoming } from "./incoming.ts";
+import { type Channel, type Handler, Incoming, STATUS_CODES } from "./incoming.ts";
 import { allowsBody, type Head, MalformedMessage, MessageReader, type MessageReceiver } from "./message-reader.ts";
 import { writeStreamed, writeWhole } from "./message-writer.ts";
 import type { AnswerHead, OriginAnswer } from "./messages.ts";

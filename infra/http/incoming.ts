@@ -1,10 +1,13 @@
 /** A request that a server has received, and the way to answer it, for any version of HTTP. */
-import { STATUS_CODES } from "node:http";
+import { createRequire } from "node:module";
 import type { Signal } from "../../lib/proxy/transport.ts";
 import { Body } from "./body.ts";
 import { HeaderList } from "./header-list.ts";
 import type { Head } from "./message-reader.ts";
 import type { AnswerHead, OriginAnswer } from "./messages.ts";
+
+/** An import would run the module's getters, which load all of `fetch`. */
+export const { STATUS_CODES } = createRequire(import.meta.url)("node:http") as typeof import("node:http");
 
 /** The connection or the stream on which a request has come. */
 export interface Channel {

@@ -15,8 +15,8 @@ export interface NodeSiteConfig
   readonly controlFd: number;
 }
 
-/** V8's defaults suit heaps above 1 GB. No flag caps the heap, so a large catalog still fits. */
-const V8_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=50"];
+/** V8's defaults suit heaps above 1 GB. No flag caps the heap, so a large catalog still fits. Each thread keeps memory. */
+const V8_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=50", "--v8-pool-size=1"];
 /** Where systems keep their authorities. The hub's checks trust them, whereas Node has only a list of its own. */
 const SYSTEM_AUTHORITIES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/cert.pem", "/etc/ssl/cert.pem"];
 

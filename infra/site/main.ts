@@ -1,34 +1,22 @@
 /** Entry point of a node's site process. It inherits its sockets and reports its start as workerd does. */
 
 import { writeSync } from "node:fs";
-import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { feedToken, isFeedToken } from "../../lib/http/feed-token.ts";
 import type { SiteEnv } from "../../workers/site/env.ts";
 import { ownAnswer } from "../http/incoming.ts";
 import { HttpServer } from "../http/server.ts";
-import { writeWhole } from "../runtime/files.ts";
 import type { NodeSiteConfig } from "../runtime/site-launch.ts";
-import { SITE_COPY_DIRECTORY, SUPERVISOR_SOCKET } from "../runtime/workerd-config.ts";
+import { SUPERVISOR_SOCKET } from "../runtime/workerd-config.ts";
 import { AccessLog } from "./access-log.ts";
+import { FETCH_REGION, SITE_COPY } from "./bindings.ts";
 import { SiteServer } from "./site-server.ts";
 
 const { controlFd, sockets, tunnels, publicClusters, trustedProxies, accessLog } = JSON.parse(
   process.argv[2] as string,
 ) as NodeSiteConfig;
 
-/** The same files as workerd keeps for a KV namespace, so that an update or a rollback starts from the stored copy. */
-const SITE_COPY = {
-  get: (key: string): Promise<ArrayBuffer | null> =>
-    readFile(join(SITE_COPY_DIRECTORY, key)).then(
-      (bytes) => new Uint8Array(bytes).buffer,
-      (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? null : Promise.reject(error)),
-    ),
-  put: (key: string, value: ArrayBuffer): Promise<void> =>
-    writeWhole(join(SITE_COPY_DIRECTORY, key), new Uint8Array(value)),
-};
-const env = { ...process.env, SITE_COPY } as unknown as SiteEnv;
+const env = { ...process.env, SITE_COPY, FETCH_REGION } as unknown as SiteEnv;
 const peerKeys = [env.MPREG_PEER_KEY, env.MPREG_PEER_KEY_PREVIOUS ?? []].flat();
 const gateway = tunnels && { ...tunnels, key: await feedToken(peerKeys) };
 const log = accessLog ? new AccessLog(accessLog) : undefined;

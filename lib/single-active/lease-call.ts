@@ -2,6 +2,7 @@
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Leases, ServiceName } from "../../hub-core/sites/active/lease.ts";
 import { feedToken } from "../http/feed-token.ts";
+import type { TextFetch } from "../http/text-fetch.ts";
 
 export const LEASES_PATH = "/peer/sites/leases";
 export const LEASE_CALL_MS: DurationMs = 1_500;
@@ -11,13 +12,18 @@ export interface Peer {
   readonly userAgent: string;
 }
 
-export async function fetchLeases(edge: string, { namespace, service }: ServiceName, peer: Peer): Promise<Leases> {
+export async function fetchLeases(
+  edge: string,
+  { namespace, service }: ServiceName,
+  peer: Peer,
+  send: TextFetch = fetch,
+): Promise<Leases> {
   const authorization = `Bearer ${await feedToken(peer.peerKeys)}`;
   // `AbortSignal.timeout` would keep the request open until it fires.
   const call = new AbortController();
   const timer = setTimeout(() => call.abort(), LEASE_CALL_MS);
   try {
-    const response = await fetch(`${edge}${LEASES_PATH}`, {
+    const response = await send(`${edge}${LEASES_PATH}`, {
       method: "POST",
       headers: { authorization, "content-type": "application/json", "user-agent": peer.userAgent },
       body: JSON.stringify({ namespace, service }),

@@ -1,6 +1,7 @@
 /** Bindings, variables and secrets of a site Worker. */
 import type { Env } from "../../durable-objects/deployment/env.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
+import type { TextFetch } from "../../lib/http/text-fetch.ts";
 
 type Shared =
   | "MPREG_PEER_KEY"
@@ -19,6 +20,8 @@ export interface SiteEnv extends Pick<Env, Shared> {
   readonly MPREG_RELAYS_CHECKS?: string;
   /** On Cloudflare, the first of the attached hosts, separated by commas. */
   readonly MPREG_SITE_HOSTS_0?: string;
+  /** On Node only: replaces `fetch` for the calls to regions. */
+  readonly FETCH_REGION?: TextFetch;
   /** Holds the stored copy of the catalog. */
   readonly SITE_COPY: Pick<KVNamespace, "get" | "put">;
   /**

@@ -302,7 +302,7 @@ export class Follower {
     const call = new AbortController();
     const timer = setTimeout(() => call.abort(new Error(`no answer within ${CALL_TIMEOUT_MS} ms`)), CALL_TIMEOUT_MS);
     try {
-      const response = await fetch(`${edgeUrl(url)}${FEED_PATH}`, {
+      const response = await (env.FETCH_REGION ?? fetch)(`${edgeUrl(url)}${FEED_PATH}`, {
         method: "POST",
         headers: { authorization, "content-type": "application/json", "user-agent": USER_AGENT },
         body: JSON.stringify(request),

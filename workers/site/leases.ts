@@ -19,7 +19,12 @@ export function leaseSourceOf({ namespace, rules }: Service, from: Coordinates, 
       const here = env.MPREG_SELF_HOSTED ? regions[0].coordinates : from;
       const km = ({ coordinates }: Region): number => greatCircleKm(here, coordinates);
       const { url } = regions.toSorted((a, b) => km(a) - km(b))[turn % regions.length] as Region;
-      return fetchLeases(edgeUrl(url) ?? url, name, { peerKeys: peerKeysOf(env), userAgent: USER_AGENT });
+      return fetchLeases(
+        edgeUrl(url) ?? url,
+        name,
+        { peerKeys: peerKeysOf(env), userAgent: USER_AGENT },
+        env.FETCH_REGION,
+      );
     },
     keep: (work) => ctx.waitUntil(work),
   };
