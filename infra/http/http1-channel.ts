@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 import { Body, NO_BYTES } from "./body.ts";
 import { type Channel, type Handler, Incoming, STATUS_CODES } from "./incoming.ts";
 import { allowsBody, type Head, MalformedMessage, MessageReader, type MessageReceiver } from "./message-reader.ts";
-import { writeStreamed, writeWhole } from "./message-writer.ts";
+import { batchWrites, writeStreamed, writeWhole } from "./message-writer.ts";
 import type { AnswerHead, OriginAnswer } from "./messages.ts";
 import { splice } from "./upgraded.ts";
 
@@ -124,6 +124,7 @@ export class Http1Channel implements Channel, MessageReceiver {
     const head = `${linesOf(answer)}${framing === "chunked" ? "Transfer-Encoding: chunked\r\n" : ""}${connection}\r\n`;
     const whole = hasBody ? body.whole : NO_BYTES;
     if (whole?.length === framing) {
+      batchWrites(socket);
       writeWhole(socket, head, whole);
       return this.#answered(isLast);
     }

@@ -4,7 +4,7 @@ import { Unsent } from "../../lib/proxy/transport.ts";
 import { Body } from "./body.ts";
 import type { Connect } from "./connect.ts";
 import type { Head, MessageReceiver } from "./message-reader.ts";
-import { writeStreamed, writeWhole } from "./message-writer.ts";
+import { batchWrites, writeStreamed, writeWhole } from "./message-writer.ts";
 import type { Exchange, OriginAnswer, OriginRequest } from "./messages.ts";
 import { Connection, type ConnectionUser, type Pool } from "./pool.ts";
 
@@ -63,6 +63,8 @@ export class Http1Exchange implements Exchange, ConnectionUser, MessageReceiver 
     else headers.delete("transfer-encoding");
     if (!(body instanceof Body) && (body || length !== null)) headers.set("Content-Length", String(body?.length ?? 0));
     const head = `${method} ${path} HTTP/1.1\r\n${headers.toLines()}\r\n`;
+    // A permission holds only for this moment.
+    if (!mayLeave && !(body instanceof Body)) batchWrites(socket);
     if (body === null) return void socket.write(head, "latin1");
     connection.outliveWriteErrors();
     if (!(body instanceof Body))

@@ -1,6 +1,6 @@
 /** A request that a server has received, and the way to answer it, for any version of HTTP. */
 import { createRequire } from "node:module";
-import type { Signal } from "../../lib/proxy/transport.ts";
+import { Abortable } from "./abortable.ts";
 import { Body } from "./body.ts";
 import { HeaderList } from "./header-list.ts";
 import type { Head } from "./message-reader.ts";
@@ -21,7 +21,7 @@ export interface Channel {
 export type Handler = (incoming: Incoming) => void | Promise<void>;
 
 /** As a signal, it aborts when the connection ends before the response is complete. */
-export class Incoming implements Signal {
+export class Incoming extends Abortable {
   readonly method: string;
   /** The path and the query, as the client wrote them. */
   readonly target: string;
@@ -32,13 +32,11 @@ export class Incoming implements Signal {
   readonly upgrade: string | null;
   /** True while the client holds its body back until it gets `100 Continue`. */
   awaitsContinue: boolean;
-  aborted = false;
   isAnswered = false;
   /** The response, once it has begun. */
   answer: OriginAnswer | null = null;
   readonly #channel: Channel;
   readonly #expectsContinue: boolean;
-  #onAbort: (() => void)[] = [];
   /** Null after the end. */
   #onDone: (() => void)[] | null = [];
 
@@ -47,6 +45,7 @@ export class Incoming implements Signal {
     body: Body | null,
     channel: Channel,
   ) {
+    super();
     const upgrade = headers.get("upgrade");
     this.method = method;
     this.target = target;
@@ -98,20 +97,11 @@ export class Incoming implements Signal {
     const listeners = this.#onDone;
     if (!listeners) return;
     this.#onDone = null;
-    this.aborted = !isComplete;
-    if (!isComplete) for (const listener of this.#onAbort) listener();
+    if (!isComplete) this.abort();
     for (const listener of listeners) listener();
     if (this.body?.isOver !== false) return;
     if (isComplete) this.body.discard();
     else this.body.fail(new Error("the client has left"));
-  }
-
-  addEventListener(_: "abort", listener: () => void): void {
-    this.#onAbort.push(listener);
-  }
-
-  removeEventListener(_: "abort", listener: () => void): void {
-    this.#onAbort = this.#onAbort.filter((other) => other !== listener);
   }
 }
 
@@ -119,6 +109,6 @@ export class Incoming implements Signal {
 export function ownAnswer(status: number, raw: readonly string[], text: string): OriginAnswer {
   const bytes = Buffer.from(text);
   const headers = new HeaderList(raw);
-  headers.set("content-length", String(bytes.length));
+  if (status !== 204) headers.set("content-length", String(bytes.length));
   return { status, reason: STATUS_CODES[status] ?? "", headers, body: Body.of(bytes), socket: null };
 }

@@ -5,6 +5,23 @@ import type { Body } from "./body.ts";
 /** Up to this size, copying a body is cheaper than a write of several buffers. */
 const COPIED_BYTES = 8_192;
 
+let held: Writable[] = [];
+
+/**
+ * Holds the socket's writes until this turn of the event loop has read all sockets. Each write can wake another process,
+ * and switching to it between any two requests would keep the processor's caches cold.
+ */
+export function batchWrites(socket: Writable): void {
+  socket.cork();
+  if (held.push(socket) === 1) setImmediate(flush);
+}
+
+function flush(): void {
+  const sockets = held;
+  held = [];
+  for (const socket of sockets) socket.uncork();
+}
+
 export function writeWhole(socket: Writable, before: string, bytes: Buffer, after = ""): boolean {
   if (bytes.length <= COPIED_BYTES) return socket.write(before + bytes.toString("latin1") + after, "latin1");
   socket.cork();

@@ -12,6 +12,7 @@ import {
 } from "../../lib/proxy/transport.ts";
 import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
 import type { Fence } from "../../lib/single-active/fence.ts";
+import { Abortable } from "./abortable.ts";
 import type { Body } from "./body.ts";
 import type { HeaderList } from "./header-list.ts";
 import type { Incoming } from "./incoming.ts";
@@ -107,6 +108,11 @@ export class NodeTransport implements Transport<ClusterAnswer> {
     signal.addEventListener("abort", () => (answer ?? exchange).cancel());
     answer = new ClusterAnswer(await exchange.answer, exchange);
     return answer;
+  }
+
+  /** The pipeline and `send` use only the members of `Signal`. */
+  control(): AbortController {
+    return new Abortable() as unknown as AbortController;
   }
 
   discard(answer: ClusterAnswer): void {

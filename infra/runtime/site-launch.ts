@@ -15,8 +15,17 @@ export interface NodeSiteConfig
   readonly controlFd: number;
 }
 
-/** V8's defaults suit heaps above 1 GB. No flag caps the heap, so a large catalog still fits. Each thread keeps memory. */
-const V8_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=50", "--v8-pool-size=1"];
+/** V8's defaults suit heaps above 1 GB. No flag caps the heap, so a large catalog still fits. */
+const V8_FLAGS = [
+  "--max-semi-space-size=4",
+  "--initial-old-space-size=24",
+  "--heap-growing-percent=30",
+  "--v8-pool-size=1",
+  // On a busy machine, the waiting jobs of this middle compiler take 20 MB and more.
+  "--no-maglev",
+];
+/** Makes glibc return the memory that the compiler's thread and large updates have used. */
+const MALLOC = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072", MALLOC_TRIM_THRESHOLD_: "2097152" };
 /** Where systems keep their authorities. The hub's checks trust them, whereas Node has only a list of its own. */
 const SYSTEM_AUTHORITIES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/cert.pem", "/etc/ssl/cert.pem"];
 
@@ -36,6 +45,11 @@ export async function prepareNode(options: SiteProcessesOptions, settings: SiteS
     trustedProxies,
     accessLog,
   };
-  const command = { file: process.execPath, args: [...V8_FLAGS, script, JSON.stringify(config)], cwd: home };
-  return (environment) => startRuntime(command, { ...environment, NODE_EXTRA_CA_CERTS: trusted }, output, sockets);
+  const command = {
+    file: process.execPath,
+    args: [...V8_FLAGS, script, JSON.stringify(config)],
+    cwd: home,
+  };
+  return (environment) =>
+    startRuntime(command, { ...environment, ...MALLOC, NODE_EXTRA_CA_CERTS: trusted }, output, sockets);
 }

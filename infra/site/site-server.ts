@@ -3,7 +3,7 @@
 import { CF_HEADER, SCHEME_HEADER } from "../../hub-core/base/network/site-hosts.ts";
 import { requestIdOf } from "../../lib/http/request-id.ts";
 import type { SiteEnv } from "../../workers/site/env.ts";
-import { plainPage } from "../../workers/site/pages.ts";
+import { type Page, plainPage } from "../../workers/site/pages.ts";
 import { visitFrom } from "../../workers/site/visit.ts";
 import type { Visitor } from "../../workers/site/visitor.ts";
 import { siteWorker } from "../../workers/site/worker.ts";
@@ -57,7 +57,7 @@ export class SiteServer {
     };
     const answer = await this.#worker.respond(visitorOf, this.#env, BACKGROUND);
     if (answer instanceof ClusterAnswer) answer.deliver(incoming);
-    else await showPage(incoming, answer);
+    else showPage(incoming, answer);
     if (this.#accessLog)
       incoming.whenDone(() => visitor && this.#accessLog?.add(incoming, visitor.visit, visitor.trail));
   }
@@ -69,6 +69,6 @@ export class SiteServer {
   }
 }
 
-async function showPage(incoming: Incoming, page: Response): Promise<void> {
-  incoming.respond(ownAnswer(page.status, [...page.headers].flat(), await page.text()));
+function showPage(incoming: Incoming, { status, headers, text }: Page): void {
+  incoming.respond(ownAnswer(status, Object.entries(headers).flat(), text));
 }

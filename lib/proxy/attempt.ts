@@ -27,9 +27,10 @@ export class Attempt<A extends Answer> {
   failure: Ending | null = null;
   error: unknown;
   endedAt: Millis | null = null;
-  readonly #control = new AbortController();
+  readonly #control: AbortController;
 
-  constructor(target: Target, send: Send<A>, now: Millis) {
+  constructor(target: Target, send: Send<A>, now: Millis, control = new AbortController()) {
+    this.#control = control;
     this.target = target;
     this.key = keyOf(target);
     this.askedAt = now;

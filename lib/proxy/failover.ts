@@ -99,7 +99,7 @@ export async function firstAnswer<A extends Answer>(
       running.length > 0 || asked.length - unsent >= maxAttempts - 1 ? asked.at(-1) : undefined,
     );
     asked.push(target.cluster_id);
-    const attempt = new Attempt(target, send, now());
+    const attempt = new Attempt(target, send, now(), transport.control?.());
     hedgeAfterMs = outliers.asked(attempt.key, attempt.askedAt) ?? hedgeAfterMs;
     void attempt.ended.then((ended) => {
       attempt.endedAt = now();

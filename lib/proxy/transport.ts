@@ -45,6 +45,8 @@ export const STALL_MS = 4_000;
 export interface Transport<A extends Answer> {
   /** Rejects with `Unsent` if the request has certainly not left. `signal` also ends a response that has begun. */
   send(target: Target, signal: AbortSignal, sending: Sending): Promise<A>;
+  /** Makes the controller of an attempt, if the runtime's own is expensive. */
+  control?(): AbortController;
   /** Frees a response that the client will not get. */
   discard(answer: A): void;
   /** Makes a WebSocket or a streamed response end with its lease. */

@@ -398,7 +398,7 @@ describe("TRAFFIC-20: tracing a request", () => {
   });
 
   test("a site's own page can show the id", async () => {
-    expect(await plainPage(503, "a-1", "<p>{{ request_id }}</p>").text()).toBe("<p>a-1</p>");
+    expect(plainPage(503, "a-1", "<p>{{ request_id }}</p>").text).toBe("<p>a-1</p>");
   });
 });
 

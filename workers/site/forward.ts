@@ -12,7 +12,7 @@ import { choiceFor, RECONSIDER_MS, type SiteChoice } from "./choice.ts";
 import type { Follower, Scope } from "./follower.ts";
 import { leaseSourceOf } from "./leases.ts";
 import { clusterHeaders, HOPS_HEADER, visitorAnswer } from "./messages.ts";
-import { plainPage } from "./pages.ts";
+import { type Page, plainPage } from "./pages.ts";
 import { Sampling } from "./sampling.ts";
 import type { Visit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
@@ -36,7 +36,7 @@ export function serve<A extends Answer>(
   site: ServedSite,
   follower: Follower,
   scope: Scope,
-): Response | Promise<A | Response> {
+): Page | Promise<A | Page> {
   const { visit, request, isUpgrade, gone } = visitor;
   const { method, scheme, position, origin } = visit;
   const below = longestPrefix(site.paths, visit.path);
@@ -61,7 +61,7 @@ export function serve<A extends Answer>(
     if (trouble) follower.traffic.troubled.add(trouble);
     follower.afterResponse(scope, position, now);
   };
-  const passage: Passage<A, A | Response> = {
+  const passage: Passage<A, A | Page> = {
     request,
     method,
     isSite: true,

@@ -8,7 +8,7 @@ import type { SiteEnv } from "./env.ts";
 import { FetchVisitor } from "./fetch-visitor.ts";
 import { Follower, type Scope } from "./follower.ts";
 import { serve } from "./forward.ts";
-import { plainPage } from "./pages.ts";
+import { Page, plainPage } from "./pages.ts";
 import { visitOf } from "./visit.ts";
 import type { Visitor } from "./visitor.ts";
 
@@ -17,7 +17,7 @@ type Background = Pick<ExecutionContext, "waitUntil">;
 export interface SiteWorker {
   fetch(request: Request, env: SiteEnv, ctx: Background): Promise<Response>;
   /** Serves a visitor on any runtime. The result is a cluster's response, or a page of our own. */
-  respond<A extends Answer>(visitorOf: () => Visitor<A>, env: SiteEnv, ctx: Background): Promise<A | Response>;
+  respond<A extends Answer>(visitorOf: () => Visitor<A>, env: SiteEnv, ctx: Background): Promise<A | Page>;
   /** Updates the catalog if that is due. A node calls it, so that the stored copy stays current without visitors. */
   scheduled(event: unknown, env: SiteEnv, ctx: Background): Promise<void>;
 }
@@ -48,7 +48,10 @@ export function siteWorker(): SiteWorker {
   };
   return {
     respond,
-    fetch: (request, env, ctx) => respond(() => new FetchVisitor(request, visitOf(request, env)), env, ctx),
+    async fetch(request, env, ctx) {
+      const answer = await respond(() => new FetchVisitor(request, visitOf(request, env)), env, ctx);
+      return answer instanceof Page ? answer.toResponse() : answer;
+    },
     async scheduled(_event, env, ctx) {
       await follower.keepFresh(scopeOf(env, ctx), null);
     },
