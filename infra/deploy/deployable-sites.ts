@@ -188,5 +188,5 @@ function endpointProblem(url: string, claimed: HostTable<string>): string | null
   if (site !== undefined)
     return `${host} matches the site ${site}. Its DNS record must not be proxied, or requests return to the site script`;
   if (hasProxiedPort(new URL(url))) return null;
-  return `the DNS record of ${host} must not be proxied, because Cloudflare would then ignore the port ${port}${url.startsWith("https:") ? ". Its certificate must then be from a public authority" : ""}`;
+  return `the DNS record of ${host} must not be proxied, because Cloudflare would then ignore the port ${port}${url.startsWith("https:") ? ". Outside the site's zone, its certificate must then be from a public authority" : ""}`;
 }

@@ -71,6 +71,10 @@ export async function proveOverrides(routing: Routing): Promise<Overrides> {
   for (const [name, { zone, relayHost }] of found) {
     const inZone = services.filter(({ hosts }) => hosts.some((host) => zones[host] === name));
     records[name] = await provedRecords(routing, zone, relayHost, inZone);
+    // A host without a record has no visitors, and its checks need a proxied one.
+    for (const host of step.takenOver.filter((each) => zones[each] === name && !isWildcardHost(each)))
+      if ((await recordsReaching(account, zone, host)).length === 0)
+        await create(routing, zone, { ...NOWHERE, name: host });
   }
   const waiting = routed.filter(({ checkHost }) => !(checkHost in zones));
   const substitutes = waiting.map(({ checkHost, hosts: [host = ""] }) => [checkHost, exampleOf(host)]);

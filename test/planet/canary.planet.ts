@@ -18,8 +18,8 @@ class Version {
   isBroken = false;
   requests = 0;
   failed = 0;
-  readonly server = createServer(({ url }, response) => {
-    const fails = url !== "/health" && ++this.requests % 5 === 0 && this.isBroken;
+  readonly server = createServer(({ headers }, response) => {
+    const fails = !headers["user-agent"]?.endsWith("health-check") && ++this.requests % 5 === 0 && this.isBroken;
     this.failed += Number(fails);
     response.writeHead(fails ? 500 : 200, { "x-age": this === old ? "old" : "new" }).end();
   });

@@ -18,8 +18,8 @@ class Copy {
   status = 200;
   url = "";
   readonly answered = { requests: 0, failed: 0 };
-  readonly server = createServer(({ url }, response) => {
-    if (url === "/health") return void response.end();
+  readonly server = createServer(({ headers }, response) => {
+    if (headers["user-agent"]?.endsWith("health-check")) return void response.end();
     this.answered.requests += 1;
     this.answered.failed += Number(this.status >= 500);
     response.writeHead(this.status).end();

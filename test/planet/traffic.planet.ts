@@ -19,8 +19,8 @@ const SAVED_AFTER_MS = 4_000;
 let planet: LocalPlanet;
 const received = { "web-Ashburn": 0, "web-Dublin": 0 };
 const servers = REGIONS.map((region) =>
-  createServer(async ({ url = "" }, response) => {
-    if (url !== "/health") received[`web-${PLACES[region]}`] += 1;
+  createServer(async ({ url = "", headers }, response) => {
+    if (!headers["user-agent"]?.endsWith("health-check")) received[`web-${PLACES[region]}`] += 1;
     if (url === "/slow") await sleep(300);
     response.writeHead(Number(url.slice(1)) || 200).end();
   }),

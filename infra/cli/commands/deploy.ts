@@ -183,7 +183,8 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   endSteps();
   const report = options.sitesOnly ? {} : reportOf(result, steps, workspace);
   const beforeMove = async (): Promise<void> => {
-    const mayStop = options.verify === true && claims.some((claim) => claim.isRouted && mayBeInUse(claim));
+    const mayStop =
+      options.verify === true && claims.some((claim) => claim.isRouted && claim.worker === null && mayBeInUse(claim));
     if (declaration && edges) return applyFirst(edges[0], declaration, mayStop);
     // Without an admin's token the copies cannot be asked, and a deployment needs none.
     const [edge] = sites ? (edges ?? (await edgesOf(deployable, options).catch(() => []))) : [];

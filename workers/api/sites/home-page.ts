@@ -85,7 +85,7 @@ async function refusalOf(page: HomePage, at: URL, { outcome, status }: Seen, ask
   const proved = `It works with host_header: ${other}`;
   if (isTls) {
     const remedy =
-      "Set host_header to a name in the certificate, or ca_file to its authority. On Cloudflare, an unproxied copy needs a public authority";
+      "Set host_header to a name in the certificate, or ca_file to its authority. On Cloudflare, a copy outside the zone needs a public authority";
     return { is_certain: true, reason: `no valid certificate for ${host} (${problem}). ${works ? proved : remedy}` };
   }
   // An API may have no home page, and a private site forbids it.
