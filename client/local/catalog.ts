@@ -1,4 +1,5 @@
 /** The caller's slice of the catalog, and the decisions that follow from it. It does no I/O. */
+import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import { covers } from "../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { Random } from "../../hub-core/base/random.ts";
@@ -45,6 +46,11 @@ export class LocalCatalog {
 
   get digests(): string[] {
     return this.#copy.digests;
+  }
+
+  endpointsOf(cluster: string): readonly { readonly url: string; readonly weight: number }[] {
+    const record = this.#copy.mirror.cluster(cluster)?.record;
+    return record ? usableEndpoints(record) : [];
   }
 
   /** Whether the slice was requested with the question's service and place. */

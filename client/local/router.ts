@@ -100,6 +100,10 @@ export class LocalRouter {
     return !own || own instanceof ProblemError ? null : own;
   }
 
+  endpointsOf(cluster: string): ReturnType<LocalCatalog["endpointsOf"]> {
+    return this.#catalog?.endpointsOf(cluster) ?? [];
+  }
+
   /** Updates the slice now and then periodically. A failure goes to `onStatus`. */
   update(): Promise<void> {
     this.#updating ??= this.#fetchSlice().then(

@@ -11,6 +11,8 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   detection: "the time until hubs notice a failed hub, simulated",
   "detection-real": "the time until hubs notice a failed hub, on workerd",
   edge: "routes and proxied requests per second, next to a minimal Worker",
+  ejections: "how rarely the hubs eject a copy that is not sick, simulated",
+  failures: "the requests that a sick copy harms, next to HAProxy",
   gossip: "the delay and traffic of gossip, simulated",
   "gossip-real": "the delay of gossip, on workerd",
   "hub-hours": "the billable work of idle hubs, next to the estimate of mpreg plan",

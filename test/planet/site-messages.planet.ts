@@ -276,3 +276,12 @@ test("a large upload goes to the next cluster if the first is dead, and gets whe
     expect([page.status, page.headers["retry-after"], String(page.body)]).toEqual([503, "10", "<h1>Back soon</h1>"]);
   }
 });
+
+test.each([{}, { "content-length": 8 }])(
+  "a sampled body with the headers %j that breaks off does not look whole",
+  async (headers) => {
+    respond = (incoming, response) =>
+      response.writeHead(200, headers).write("half", () => setTimeout(() => incoming.socket.destroy(), 50));
+    await expect(ask("based")).rejects.toThrow();
+  },
+);

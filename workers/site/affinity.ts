@@ -53,6 +53,11 @@ export class Affinity {
     return at < 0 ? undefined : cookies?.slice(at + start.length, at + start.length + 2 * SIGNATURE_LENGTH);
   }
 
+  /** False if the value's own endpoint is gone, so that `targetOf` gives another one of its cluster. */
+  isCurrent(value: string): boolean {
+    return this.#targets.has(value);
+  }
+
   targetOf(value: string): Target | undefined {
     return this.#targets.get(value) ?? this.#targets.get(value.slice(0, SIGNATURE_LENGTH));
   }

@@ -84,7 +84,7 @@ export function choiceFor(
     keepsFirst: kept !== null && decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: isRefusing() }),
     moves(target, ending) {
       const holdsSession = target === pinned;
-      const isKept = kept !== null && (holdsSession || mayKeep(kept, [target]));
+      const isKept = kept !== null && mayKeep(kept, [target]);
       return decide(DECISIONS.pin, {
         ending,
         holdsSession,

@@ -51,6 +51,7 @@ export function serve<A extends Answer>(
     isWholeSite: site.paths.length === 0,
     rewrite: (headers) => clusterHeaders(headers, visit, { secrets: rules.request_headers, stripped, hops }),
   };
+  const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
   let pinned: Target | undefined;
   let choice: SiteChoice;
   const transport = visitor.transport(outbound, scope);
@@ -80,7 +81,6 @@ export function serve<A extends Answer>(
     trail,
     async choose(active) {
       if (!active) {
-        const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
         if (value !== undefined) pinned = await pinnedBy(value, service, visit, follower, scope);
         if (rules.failover === "single_active")
           return { keeper: follower.leases, source: leaseSourceOf(service, position, scope) };
@@ -92,7 +92,7 @@ export function serve<A extends Answer>(
       return choice;
     },
     async answer(answer, { target, ending }) {
-      const moves = affinity && choice.moves(target, ending);
+      const moves = affinity && (target === pinned ? !affinity.isCurrent(value ?? "") : choice.moves(target, ending));
       const cookie = moves ? await affinity.cookieFor(target, scheme) : null;
       return visitorAnswer(answer, visitor, { endpoint: target.url, stripped, cookie });
     },

@@ -13,6 +13,7 @@ import {
 } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import type { Leases } from "../../hub-core/sites/active/lease.ts";
 import type { ServiceRules, Site } from "../../hub-core/sites/declaration/declaration.ts";
+import type { Judge } from "../../hub-core/sites/passive-health/judge.test-helper.ts";
 import type { FeedAnswer, FeedRequest, SiteRules } from "../../hub-core/sites/store/feed.ts";
 import { singleActiveNames } from "../../hub-core/sites/store/single-active.ts";
 import { TrafficInbox } from "../../hub-core/sites/traffic/batches.ts";
@@ -41,6 +42,7 @@ export class TestRegion {
   active: { cluster_id: string; epoch: number; endsAt?: number; is_planned?: boolean } | null = null;
   leaseMs = 4_000;
   readonly troubled: TroubledRequest[] = [];
+  judge: Judge | undefined;
   readonly reported: string[] = [];
   /** The traffic that site Workers have delivered. */
   readonly traffic = new TrafficTable();
@@ -81,6 +83,7 @@ export class TestRegion {
   answer({ protocol_version, rules_digest, digests, unreachable, traffic }: FeedRequest): FeedAnswer {
     for (const row of this.#inbox.accept(traffic)) this.traffic.add(row, 0);
     this.troubled.push(...(traffic?.requests ?? []));
+    this.judge?.report(traffic?.samples ?? [], Date.now());
     this.reported.push(...unreachable.map(({ cluster_id }) => cluster_id));
     const services = this.rules.flatMap((rules) => rules.services.map(({ name }) => name));
     const known = new Set(digests);
@@ -94,6 +97,7 @@ export class TestRegion {
       rules_digest: this.#digest,
       rules: rules_digest === this.#digest ? undefined : this.rules,
       splits: this.splits,
+      cautions: this.judge?.health.cautions(Date.now()),
       proxy: { max_attempts: 3, retry_budget: 0.1, private_endpoints: true },
       ...this.pace,
     };

@@ -8,7 +8,7 @@ import type { Decision } from "../../../client/typed.ts";
 import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { REQUEST_ID_HEADER, requestIdOf } from "../../../lib/http/request-id.ts";
-import type { Target } from "../../../lib/proxy/candidates.ts";
+import { type Target, withSiblings } from "../../../lib/proxy/candidates.ts";
 import { CONSTRAINT_HEADERS, readCall } from "../../../lib/proxy/constraints.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import { forward, type Leases } from "../../../lib/proxy/pipeline.ts";
@@ -60,7 +60,7 @@ export class LocalProxy {
     const others = async (tried: readonly string[]): Promise<Target[]> => {
       const further = this.#router.routeFromCopy({ ...query, exclude: [query.exclude ?? "", ...tried].join() });
       decision = further ?? decision;
-      return further ? targetsOf(further, settings) : [];
+      return further ? targetsOf(further, settings, this.#router) : [];
     };
     await forward({
       request: uploadOf(incoming),
@@ -80,7 +80,7 @@ export class LocalProxy {
       choose: async (active) => {
         if (!active || decision.chosen.cluster_id !== active) decision = await this.#router.route(query);
         if (!active && decision.active) return this.#leasesOf(namespace, service, query);
-        return { named: targetsOf(decision, settings), stats: statsOf(namespace, service), others };
+        return { named: targetsOf(decision, settings, this.#router), stats: statsOf(namespace, service), others };
       },
       answer(exchange, outcome) {
         const mapping = {
@@ -135,8 +135,8 @@ function queryOf(service: string, headers: HeaderList): RouteQuery {
 }
 
 /** An agent runs inside the private network, so it uses private addresses unless the federation forbids them. */
-function targetsOf({ chosen, alternatives }: Decision, { private_endpoints }: Settings): Target[] {
-  return [chosen, ...alternatives].filter(
+function targetsOf({ chosen, alternatives }: Decision, { private_endpoints }: Settings, router: LocalRouter): Target[] {
+  return withSiblings([chosen, ...alternatives], (id) => router.endpointsOf(id)).filter(
     ({ url }) => isHttp(url) && (private_endpoints !== false || endpointOf(url).isPublic),
   );
 }

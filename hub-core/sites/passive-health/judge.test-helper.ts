@@ -1,0 +1,55 @@
+/** Test fixture: one hub's judgement of the service `web`, whose clusters have the endpoints `https://ID.example`. */
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { Context } from "../../base/machine/outbox.ts";
+import type { Millis } from "../../base/types.ts";
+import type { Verdict } from "../../base/wire/verdict-records.ts";
+import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
+import { type Server, serversOf } from "../serving/serving.ts";
+import type { Sample } from "../traffic/samples.ts";
+import { PassiveHealth, type PassiveHealthOptions } from "./passive-health.ts";
+
+export class Judge {
+  readonly health: PassiveHealth;
+  rules: ReturnType<PassiveHealthOptions["rulesOf"]> = {};
+  /** Every record that the hub has published. */
+  readonly published: Verdict[][] = [];
+
+  constructor(catalog: CatalogView = twoCopies(), self = "hub") {
+    let known = { version: -1, servers: [] as Server[] };
+    this.health = new PassiveHealth({
+      self,
+      rulesOf: () => this.rules,
+      serversOf: () => {
+        if (known.version !== catalog.version)
+          known = {
+            version: catalog.version,
+            servers: serversOf({ catalog, splits: {}, activeOf: () => undefined }, "default", "web"),
+          };
+        return known.servers;
+      },
+      isPresent: () => true,
+      isSynced: () => true,
+      publish: (verdicts) => {
+        this.published.push(verdicts);
+        this.health.changed(self, verdicts);
+      },
+    });
+  }
+
+  report(samples: readonly Sample[], now: Millis): void {
+    this.health.sampled(samples, now);
+    this.health.review({ now } as Context);
+  }
+}
+
+function twoCopies(): CatalogView {
+  const catalog = new MemoryCatalog().putHub(hubView({ hubId: "hub", at: { latitude: 0, longitude: 0 } }));
+  for (const id of ["a", "b"])
+    catalog.putCluster(
+      clusterView(id, {
+        service: { name: "web" },
+        record: { endpoints: [{ url: `https://${id}.example`, weight: 1 }] },
+      }),
+    );
+  return catalog;
+}

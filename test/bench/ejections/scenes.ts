@@ -1,0 +1,101 @@
+/** Traffic that must eject nothing, and faults that must, as the hubs' judgement sees them. */
+import { hash32, Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { Judge } from "../../../hub-core/sites/passive-health/judge.test-helper.ts";
+import { type Sample, WAITING_MARKS_MS } from "../../../hub-core/sites/traffic/samples.ts";
+
+interface Asked {
+  readonly copy: string;
+  readonly page: number;
+  readonly visitor: number;
+  readonly at: Millis;
+  readonly random: Random;
+}
+
+/** Returns nothing for an ordinary response. */
+export type Scene = (asked: Asked) => Partial<Pick<Sample, "result" | "ms">> | false;
+
+export const DAY_MS = 86_400_000;
+const FAILED = { result: "failed" } as const;
+/** Five minutes in every six hours. */
+const isEpisode = (at: Millis): boolean => at % (DAY_MS / 4) > DAY_MS / 4 - 300_000;
+
+export const HARMLESS: Readonly<Record<string, Scene>> = {
+  "1 % of all requests fail": ({ random }) => random.float() < 0.01 && FAILED,
+  "long polls of up to 30 s": ({ page, random }) => page < 3 && { ms: random.below(30_000) },
+  "streams that pause": ({ page, random }) => page < 2 && random.float() < 0.5 && { result: "unanswered", ms: 4_050 },
+  "one copy is 600 ms further away": ({ copy, random }) => copy === "a" && { ms: 620 + random.below(900) },
+  "one page crashes, at one copy": ({ copy, page }) => copy === "a" && page === 0 && FAILED,
+  "one visitor's requests all fail": ({ copy, visitor }) => copy === "a" && visitor === 1 && FAILED,
+  "all copies fail, 4 times a day": ({ at }) => isEpisode(at) && FAILED,
+  "all copies fail half of the requests, 4 times a day": ({ at, random }) =>
+    isEpisode(at) && random.float() < 0.5 && FAILED,
+  "all copies take 10 s, 4 times a day": ({ at }) => isEpisode(at) && { ms: 10_000 },
+};
+
+export const CONTROL: Scene = ({ copy, at }) => copy === "a" && isEpisode(at) && FAILED;
+
+/**
+ * Forty visitors ask for eight pages. The copy `a` is nearer, half of the requests have a session, and a quarter of the
+ * sessions are at `b`. Reports and comparisons follow the rules of site Workers.
+ */
+export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, seed: number) {
+  const random = new Random(seed);
+  const judge = new Judge();
+  const counts = { suspicions: 0, ejections: 0 };
+  let pending: Sample[] = [];
+  let states = new Map<string, string>();
+  let [id, reportAt] = [0, 0];
+  const ask = (copy: string, page: number, visitor: number, at: Millis): Sample => {
+    const { result = "served", ms = 20 + random.below(200) } = scene({ copy, page, visitor, at, random }) || {};
+    const endpoint = hash32(`https://${copy}.example`);
+    const sample = {
+      namespace: "default",
+      service: "web",
+      cluster: copy,
+      endpoint,
+      id: id++,
+      at,
+      visitor,
+      page,
+      kind: page,
+      isDocument: false,
+      isRepeat: false,
+      result,
+      ms,
+    };
+    for (const mark of WAITING_MARKS_MS)
+      if (result === "served" && mark < ms) pending.push({ ...sample, result: "waiting", ms: mark });
+    pending.push(sample);
+    if (!isQuick(sample) || states.size > 0) reportAt = 0;
+    return sample;
+  };
+  for (let now = 0; now < lastsMs; now += Math.ceil((-Math.log(1 - random.float()) * 60_000) / perMinute)) {
+    if (now >= reportAt) {
+      judge.report(
+        pending.filter(({ at, ms }) => at + ms <= now),
+        now,
+      );
+      pending = pending.filter(({ at, ms }) => at + ms > now);
+      reportAt = pending.every(isQuick) ? now + 25_000 : 0;
+      const before = states;
+      states = new Map(judge.health.cautions(now).map(({ cluster, state }) => [cluster, state]));
+      for (const [copy, state] of states) {
+        if (state === "suspect" && !before.has(copy)) counts.suspicions += 1;
+        if (state === "ejected" && before.get(copy) !== state) counts.ejections += 1;
+      }
+    }
+    const [page, visitor] = [random.below(8), random.below(40)];
+    const own = visitor < 20 && visitor % 4 === 0 ? "b" : "a";
+    const leaves = states.get(own) === "ejected" || (visitor >= 20 && states.get(own) === "suspect");
+    const [copy, other] = (own === "a") !== leaves ? (["a", "b"] as const) : (["b", "a"] as const);
+    const sample = ask(copy, page, visitor, now);
+    if (states.has(isQuick(sample) ? other : copy))
+      ask(other, page, visitor, now + Math.min(sample.ms, WAITING_MARKS_MS[0]));
+  }
+  return counts;
+}
+
+function isQuick({ result, ms }: Sample): boolean {
+  return result === "served" && ms < WAITING_MARKS_MS[0];
+}

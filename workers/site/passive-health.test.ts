@@ -1,0 +1,153 @@
+import { expect, test } from "vitest";
+import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
+import { Judge } from "../../hub-core/sites/passive-health/judge.test-helper.ts";
+import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
+
+const fails = () => new Response("error", { status: 500 });
+const slow = () => new Promise<Response>((resolve) => setTimeout(() => resolve(new Response("a")), 10_000));
+const stalls = () => new Response(new ReadableStream(), { headers: { "content-length": "8" } });
+const breaks = () => new Response(new ReadableStream({ pull: (body) => body.error(new Error("reset")) }));
+
+/** The copy `a` is near and holds the sessions. `b` has had no request. */
+async function shop(rules: Partial<ServiceRules> = {}) {
+  const world = new World({ affinity: "cookie", ...rules });
+  const judge = new Judge(world.region.catalog);
+  judge.rules = rules;
+  Object.assign(world.region, {
+    judge,
+    pace: { wait_ms: 5_000, freshness_ms: null },
+    active: { cluster_id: "a", epoch: 1 },
+  });
+  world.put("b", { at: FAR });
+  const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0] ?? "";
+  let visitors = 0;
+  /** One request every 2 s. Returns the bodies that have arrived before the next one. */
+  const browse = async (
+    requests: number,
+    ask = (_: number): { path?: string; method?: string; isNew?: boolean; agent?: string } => ({}),
+  ) => {
+    const got: string[] = [];
+    for (let n = 0; n < requests; n++) {
+      const { path = "/page", method = "GET", isNew, agent = `browser ${visitors++}` } = ask(n);
+      let body = "nothing";
+      const answer = world.start(path, { "user-agent": agent, ...(!isNew && { cookie }) }, { method });
+      answer.then(async (response) => (body = await response.text())).catch(() => undefined);
+      for (const ms of [0, 1_000]) await world.pass(ms);
+      got.push(body);
+      await world.pass(1_000);
+    }
+    return got;
+  };
+  await browse(2);
+  return { world, judge, browse };
+}
+
+const mixed = (n: number) => ({ method: n % 2 ? "POST" : "GET", isNew: n % 4 > 1 });
+const harmed = (got: readonly string[]): number => got.filter((body) => body !== "a" && body !== "b").length;
+
+test.each([
+  ["answers 500", fails, 10],
+  ["takes 10 s", slow, 12],
+  ["hangs", hangs, 12],
+  ["stalls in each body", stalls, 13],
+  ["breaks each body off", breaks, 10],
+])("PASSIVE-1: all visitors leave a copy that %s, although its check passes", async (_, fault, most) => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fault;
+  const got = await browse(24, mixed);
+  expect(got.slice(-4)).toEqual(["b", "b", "b", "b"]);
+  expect(harmed(got)).toBeLessThanOrEqual(most);
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+});
+
+test.each([
+  ["all visitors have a session", {}],
+  ["all requests are writes", { method: "POST", isNew: true }],
+])("PASSIVE-4: a standby without traffic takes over if %s", async (_, request) => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fails;
+  expect(harmed(await browse(30, () => request))).toBeLessThanOrEqual(12);
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+});
+
+test("PASSIVE-6: a copy that works again gets its new visitors back gradually", async () => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fails;
+  await browse(14, mixed);
+  world.does.a = undefined;
+  for (let n = 0; n < 30 && judge.health.sick.length > 0; n++) await browse(1, () => ({ isNew: true }));
+  const got = await browse(35, () => ({ isNew: true }));
+  expect(got.slice(0, 6).filter((body) => body === "a").length).toBeLessThan(4);
+  expect(got.slice(-4)).toEqual(["a", "a", "a", "a"]);
+  expect(judge.published.map(([verdict]) => verdict?.state)).toEqual(["ejected", "returning"]);
+});
+
+test("PASSIVE-7: another hub takes a verdict over, and drops it when the key is turned off", async () => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fails;
+  await browse(14, mixed);
+  const other = new Judge(world.region.catalog, "other");
+  other.health.changed("hub", judge.published[0] ?? []);
+  other.report([], Date.now());
+  expect(other.health.sick).toMatchObject([{ clusterId: "a", hubId: "hub" }]);
+  judge.rules = { passive_health: false };
+  judge.report([], Date.now() + 1_000);
+  other.health.changed("hub", judge.published.at(-1) ?? []);
+  other.report([], Date.now());
+  expect([judge.health.sick, other.health.sick]).toEqual([[], []]);
+});
+
+test.each([
+  ["one page that crashes", () => Promise.reject(new Error("reset")), () => ({ path: "/export" })],
+  ["one visitor", stalls, (n: number) => ({ path: `/page/${n}`, agent: "the same" })],
+])("PASSIVE-3: %s moves nobody", async (_, fault, ask) => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fault;
+  await browse(15, ask);
+  world.does.a = undefined;
+  expect(await browse(2, (n) => ({ isNew: n === 0 }))).toEqual(["a", "a"]);
+  expect(judge.published).toEqual([]);
+});
+
+test("PASSIVE-2: long polls raise no suspicion, and are not repeated", async () => {
+  const { world, judge, browse } = await shop();
+  world.does.a = (request) => (request.url.includes("poll") ? slow() : new Response("a"));
+  await browse(24, (n) => ({ path: n % 8 === 7 ? "/page" : "/poll" }));
+  expect(world.calls).not.toContain("b");
+  expect(judge.published).toEqual([]);
+});
+
+test.each<[string, Partial<ServiceRules>, (world: World) => void]>([
+  ["a fault of all copies", {}, (world) => Object.assign(world.does, { b: stalls })],
+  ["the last copy", {}, (world) => world.put("b", { record: { state: "critical" } })],
+  ["single_active", { failover: "single_active" }, () => undefined],
+])("PASSIVE-5: %s gives an alert, and no ejection", async (_, rules, prepare) => {
+  const { world, judge, browse } = await shop(rules);
+  world.does.a = stalls;
+  prepare(world);
+  expect(await browse(22)).not.toContain("b");
+  expect(judge.health.sick[0]).toMatchObject({ clusterId: "a", isEjected: false });
+  expect(judge.published.flat().map(({ state }) => state)).not.toContain("ejected");
+});
+
+test("with passive_health: false, only checks decide", async () => {
+  const { world, browse } = await shop({ passive_health: false });
+  world.does.a = fails;
+  expect(harmed(await browse(16, mixed))).toBe(16);
+});
+
+test("answers from Cloudflare's cache do not hide a dead copy", async () => {
+  const { world } = await shop();
+  const cached = { headers: { "cf-cache-status": "HIT" } };
+  world.does.a = ({ method }) => new Response("a", method === "GET" ? cached : { status: 502 });
+  for (let n = 0; n < 6; n++) await world.read("/", {}, { method: n % 2 ? "POST" : "GET" });
+  expect(await world.read("/", {}, { method: "POST" })).toBe("b");
+});
+
+test("a cluster serves from its last endpoint that works", async () => {
+  const { world, browse } = await shop();
+  world.put("a", { record: { endpoints: ["a", "c", "d"].map((id) => ({ url: `https://${id}.example`, weight: 1 })) } });
+  await browse(10);
+  Object.assign(world.does, { a: refuses, c: refuses });
+  expect(new Set(await browse(8, mixed))).toEqual(new Set(["d"]));
+});
