@@ -109,6 +109,20 @@ test.each([
   expect(judge.published).toEqual([]);
 });
 
+test("PASSIVE-2: files that are still served do not hide pages that hang", async () => {
+  const { world, judge, browse } = await shop();
+  world.does.a = (request) => (request.url.endsWith(".css") ? new Response("a") : hangs(request));
+  await browse(30, (n) => ({ path: n % 2 ? "/style.css" : `/page/${n}` }));
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+});
+
+test("PASSIVE-2: pages that have always been slow raise no alert", async () => {
+  const { world, judge, browse } = await shop({ failover: "single_active" });
+  world.does.a = slow;
+  await browse(24, (n) => ({ path: `/${"abcde"[n % 5]}` }));
+  expect(judge.published).toEqual([]);
+});
+
 test("PASSIVE-2: long polls raise no suspicion, and are not repeated", async () => {
   const { world, judge, browse } = await shop();
   world.does.a = (request) => (request.url.includes("poll") ? slow() : new Response("a"));

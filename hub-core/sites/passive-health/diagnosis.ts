@@ -1,6 +1,7 @@
 /** Compares an endpoint's latest failures with its own past, and with the same requests at its peers. */
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Sample as Counts, evidenceOf, isConclusive } from "../canary/evidence.ts";
+import { WAITING_MARKS_MS } from "../traffic/samples.ts";
 import type { History, Judged } from "./history.ts";
 
 export interface Diagnosis {
@@ -27,6 +28,7 @@ const TESTS = { suspicion: 1, cleanly: 4, otherwise: 1e6 };
 export function diagnose(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
   const recent = own.recent(now);
   const run = runOf(recent);
+  if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
   if (!isBroad(run, bad, own)) return null;
   const [from, until] = [(bad[0] as Judged).at, (bad.at(-1) as Judged).at];
@@ -75,6 +77,8 @@ function isBroad(run: readonly Judged[], bad: readonly Judged[], own: History): 
     const [worst] = [...Map.groupBy(bad, (sample) => sample[field])].reduce((a, b) =>
       b[1].length > a[1].length ? b : a,
     );
+    // Many pages of a kind that used to work are more than one page.
+    if (field === "kind" && (own.usualMs(worst) ?? Infinity) < WAITING_MARKS_MS[0]) return true;
     const rest = countsOf(run.filter((sample) => sample[field] !== worst));
     return rest.requests === 0 || shareOf(rest) >= LEAST_SHARE / 2;
   });

@@ -1,8 +1,8 @@
 /** The recent samples of one endpoint, and what is usual for it (PASSIVE-2). */
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type Sample, WAITING_MARKS_MS } from "../traffic/samples.ts";
+import { type EndpointName, type Sample, WAITING_MARKS_MS } from "../traffic/samples.ts";
 
-export interface Judged extends Sample {
+export interface Judged extends Omit<Sample, keyof EndpointName | "isRepeat"> {
   readonly isBad: boolean;
   /** It is slow, but nothing is known about its kind. */
   readonly mayBePoll: boolean;
@@ -19,6 +19,10 @@ const TIMES_KEPT = 12;
 const SLOW_FACTOR = 3;
 /** The usual rate of failures reflects about this many samples. */
 const MEMORY = 300;
+
+export function hangs({ result, ms }: Pick<Sample, "result" | "ms">): boolean {
+  return result !== "served" && ms >= WAITING_MARKS_MS[1];
+}
 
 export class History {
   /** An endpoint without a past is assumed to have worked. */
@@ -52,8 +56,9 @@ export class History {
 
   /** `usualMs` may come from another endpoint. */
   add(sample: Sample, usualMs: DurationMs | undefined): void {
-    const { id, result, ms, visitor, isDocument } = sample;
-    this.#recent = this.#recent.filter((known) => known.id !== id);
+    const { id, at, result, ms, visitor, page, kind, isDocument } = sample;
+    const earlier = this.#recent.findIndex((known) => known.id === id);
+    if (earlier >= 0) this.#recent.splice(earlier, 1);
     const isBroken = result === "failed" || result === "cut";
     const isSlow = ms >= Math.max(result === "unanswered" ? 0 : WAITING_MARKS_MS[0], SLOW_FACTOR * (usualMs ?? 0));
     const isBad = isBroken || isSlow;
@@ -62,8 +67,8 @@ export class History {
       if (result === "unanswered") this.#learnTime(sample);
       return;
     }
-    const mayBePoll = isSlow && !isBroken && !isDocument && usualMs === undefined;
-    this.#recent.push({ ...sample, isBad, mayBePoll, isLearned: false });
+    const mayBePoll = isSlow && !isBroken && !(isDocument && hangs(sample)) && usualMs === undefined;
+    this.#recent.push({ id, at, result, ms, visitor, page, kind, isDocument, isBad, mayBePoll, isLearned: false });
     const own = this.#recent.filter((known) => known.visitor === visitor);
     if (own.length > MAX_OF_VISITOR) this.#recent.splice(this.#recent.indexOf(own[0] as Judged), 1);
     if (this.#recent.length > MAX_RECENT) this.#recent.shift();
@@ -72,7 +77,13 @@ export class History {
   /** A bad sample becomes usual only if a later request was served, so that the start of a fault does not. */
   learn(): void {
     const servedAt = this.#recent.reduce((latest, { at, isBad }) => (isBad ? latest : Math.max(latest, at)), 0);
-    for (const sample of this.#recent) if (sample.at <= servedAt) this.#learn(sample);
+    for (const sample of this.#recent) {
+      if (sample.isLearned || sample.at > servedAt) continue;
+      // Files that are still served do not excuse a page that used to be quick.
+      const wasQuick = sample.isBad && !sample.mayBePoll && (this.usualMs(sample.kind) ?? 0) < WAITING_MARKS_MS[0];
+      if (!wasQuick || this.#recent.some(({ kind, at, isBad }) => kind === sample.kind && at >= sample.at && !isBad))
+        this.#learn(sample);
+    }
   }
 
   /** Takes all recent samples as usual. */
@@ -92,13 +103,12 @@ export class History {
     past.requests = past.requests * weight + 1;
     past.bad = past.bad * weight + Number(sample.isBad && !sample.mayBePoll);
     if (sample.result === "failed" || sample.result === "cut") return;
-    // A document that hangs among quick files is no long poll, and must stay slow.
-    if (!(sample.isBad && sample.isDocument)) this.#learnTime(sample);
+    this.#learnTime(sample);
     if (this.#main.lead === 0) this.#main.page = sample.page;
     this.#main.lead = Math.min(MEMORY, this.#main.lead + (this.#main.page === sample.page ? 1 : -1));
   }
 
-  #learnTime({ kind, ms }: Sample): void {
+  #learnTime({ kind, ms }: Pick<Sample, "kind" | "ms">): void {
     const times = this.#times.get(kind) ?? [];
     if (times.push(ms) > TIMES_KEPT) times.shift();
     this.#times.delete(kind);

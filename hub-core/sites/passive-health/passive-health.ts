@@ -9,7 +9,7 @@ import type { ServiceRules } from "../declaration/declaration.ts";
 import type { Server } from "../serving/serving.ts";
 import { type Caution, type EndpointName, RETURN_MS, type Sample, SUSPICION_MS } from "../traffic/samples.ts";
 import { type Diagnosis, detailOf, diagnose } from "./diagnosis.ts";
-import { History, type Judged, WINDOW_MS } from "./history.ts";
+import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
 import type { SickEndpoint } from "./sick-endpoint.ts";
 
 export interface PassiveHealthOptions {
@@ -88,9 +88,11 @@ export class PassiveHealth {
       const endpoints = this.#endpointsOf(name);
       const histories = [...endpoints.keys()].flatMap((key) => this.#watched.get(key)?.history ?? []);
       const touched = new Set<Watched>();
+      let watched: Watched | undefined;
       for (const sample of ofService) {
-        if (!endpoints.has(keyOf(sample))) continue;
-        const watched = this.#watch(sample);
+        if (watched?.name.endpoint !== sample.endpoint || watched.name.cluster !== sample.cluster)
+          watched = endpoints.has(keyOf(sample)) ? this.#watch(sample) : undefined;
+        if (!watched) continue;
         const { history } = watched;
         const usualMs = histories.reduce((ms, other) => ms ?? other.usualMs(sample.kind), history.usualMs(sample.kind));
         // The sender's clock may be ahead.
@@ -171,9 +173,14 @@ export class PassiveHealth {
       return this.#decide({ ...finding, state: "ejected", ejections: ejections + 1 }, now);
     // While the peers may still prove better, an alert that all visitors are hurt would be false.
     const patienceMs = FAILING.afterMs * (found.peers === "unknown" && peers.length > 0 ? 2 : 1);
+    // A service may always have been slow.
+    const isItsPace =
+      certain.length === 0 &&
+      (found.peers === "alike" || peers.length === 0) &&
+      bad.some(({ result }) => result === "served");
     if (!isFailing && lastedMs >= patienceMs && failsAll(found))
       this.#decide({ ...finding, state: "failing", ejections }, now);
-    else if (!isFailing && lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples) {
+    else if (!isFailing && (isItsPace || (lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples))) {
       watched.doubtedSince = null;
       return history.acquit();
     }
@@ -236,7 +243,10 @@ export class PassiveHealth {
       const usable = isHealthy && rules.failover !== "single_active" ? usableEndpoints(cluster.record) : [];
       for (const { url } of cluster.record.endpoints) {
         const mayTakeOver = usable.some((each) => each.url === url);
-        endpoints.set(keyOf({ ...nameOf(name), cluster: id, endpoint: hash32(url) }), { url, mayTakeOver });
+        endpoints.set(keyOf({ namespace: name.namespace, service: name.service, cluster: id, endpoint: hash32(url) }), {
+          url,
+          mayTakeOver,
+        });
       }
     }
     return endpoints;
@@ -264,7 +274,7 @@ type Endpoints = Map<string, { readonly url: string; readonly mayTakeOver: boole
 /** Whether nearly all requests of the affected kinds fail. Files that are still served do not help their visitors. */
 function failsAll({ run, bad }: Diagnosis): boolean {
   const kinds = new Set(bad.map(({ kind }) => kind));
-  const certain = bad.filter(({ mayBePoll }) => !mayBePoll || kinds.size >= FAILING.leastBad / 2);
+  const certain = bad.filter((each) => !each.mayBePoll || (hangs(each) && kinds.size >= FAILING.leastBad / 2));
   const affected = run.filter(({ kind }) => kinds.has(kind));
   return certain.length >= FAILING.leastBad && bad.length >= FAILING.leastShare * affected.length;
 }

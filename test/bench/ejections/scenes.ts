@@ -16,6 +16,7 @@ interface Asked {
 export type Scene = (asked: Asked) => Partial<Pick<Sample, "result" | "ms">> | false;
 
 export const DAY_MS = 86_400_000;
+const [A, B] = [hash32("https://a.example"), hash32("https://b.example")];
 const FAILED = { result: "failed" } as const;
 /** Five minutes in every six hours. */
 const isEpisode = (at: Millis): boolean => at % (DAY_MS / 4) > DAY_MS / 4 - 300_000;
@@ -48,7 +49,7 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
   let [id, reportAt] = [0, 0];
   const ask = (copy: string, page: number, visitor: number, at: Millis): Sample => {
     const { result = "served", ms = 20 + random.below(200) } = scene({ copy, page, visitor, at, random }) || {};
-    const endpoint = hash32(`https://${copy}.example`);
+    const endpoint = copy === "a" ? A : B;
     const sample = {
       namespace: "default",
       service: "web",
