@@ -188,7 +188,11 @@ test("SITE-6: a host may give way to a similar one only until it has had a visit
   outbox.count({ ...served, origin: "DE" }, Date.now());
   const counts = { counters: [], histograms: [] };
   edge.ask({ kind: "edge-sync", counts, decisions: [], mirror: null, revokedDigest: null, traffic: outbox.next() });
-  expect(await apply(edge, named("shpo.test"))).toMatchObject({ status: 409, code: "site_unserved" });
+  expect(await apply(edge, named("shpo.test"))).toMatchObject({
+    status: 409,
+    code: "site_unserved",
+    detail: expect.stringMatching(/^shpo.test may be a typo. It replaces shop.test/),
+  });
   expect(await apply(edge, named("shpo.test"), { force: true })).toMatchObject({ version: 3 });
 });
 

@@ -1,4 +1,4 @@
-/** What hubs and agents assume about an agent that is silent. */
+/** The assumptions that hubs and agents share about a silent agent. */
 import type { DurationMs } from "../types.ts";
 
 /** Begins the reason of a cluster whose TTL has expired. */

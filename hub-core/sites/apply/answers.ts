@@ -21,6 +21,8 @@ export interface Unserved {
   readonly service: string;
   readonly hosts: readonly string[];
   readonly reasons: readonly string[];
+  /** Set if the cause is not a cluster, but a host with visitors that gives way to this one. */
+  readonly similar_host?: string | undefined;
 }
 
 /** A new or changed cluster whose check failed when the edge tried it. */

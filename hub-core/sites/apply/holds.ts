@@ -3,6 +3,7 @@
  * are stored under names, which an edit can change. A server is therefore recognised by its endpoints.
  */
 import { addressOf, isTunnel } from "../../base/network/endpoint-address.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import type { Revived } from "../declaration/declaration.ts";
 import type { Server } from "../serving/serving.ts";
@@ -13,6 +14,8 @@ export type Revival = Omit<Revived, "allowed">;
 
 /** A head must fit into one value, together with its list of versions. */
 const MAX_REMEMBERED_CHARACTERS = 16_000;
+/** A cluster that fails later than this after an apply has probably taken writes before. */
+const TYPO_FAILS_WITHIN_MS: DurationMs = 120_000;
 
 /** Different spellings of an address are equal. A tunnel has no address, so its cluster's id stands for it. */
 export function addressesOf({ clusterId, endpoints }: ClusterRecord): string[] {
@@ -39,14 +42,26 @@ export function marksOf(outlook: Outlook, singleActive: ReadonlySet<string>): Ma
   );
 }
 
-/** A removed active server becomes a former primary once another works in its place. Until then, a typo can be undone. */
-export function recalled(stored: readonly Mark[], now: Outlook, singleActive: ReadonlySet<string>): Mark[] {
+/**
+ * A removed active server becomes a former primary once another has worked in its place. Until then, a typo can be undone.
+ * `predecessorsOf` returns the services whose hosts the edit would send to an address, because every name may have changed.
+ */
+export function recalled(
+  stored: readonly Mark[],
+  now: Outlook,
+  singleActive: ReadonlySet<string>,
+  predecessorsOf: (address: string) => readonly string[],
+  appliedAt: Millis,
+): Mark[] {
   const byId = Map.groupBy([...now.values()].flat(), ({ id }) => id);
+  const hasWorked = ({ serves, hold, cluster }: Server): boolean =>
+    serves || (hold === null && cluster.record.stateSince > appliedAt + TYPO_FAILS_WITHIN_MS);
   return stored.map((mark) => {
     if (mark.role !== "active") return mark;
-    // The apply that moved the cluster may also have renamed its service, or ended `single_active`.
-    const servers = singleActive.has(mark.service) ? now.get(mark.service) : byId.get(mark.id);
-    return servers?.some((each) => each.serves && !isAt(each, mark.address)) ? { ...mark, role: "standby" } : mark;
+    const servers = singleActive.has(mark.service)
+      ? now.get(mark.service)
+      : (byId.get(mark.id) ?? predecessorsOf(mark.address).flatMap((service) => now.get(service) ?? []));
+    return servers?.some((each) => hasWorked(each) && !isAt(each, mark.address)) ? { ...mark, role: "standby" } : mark;
   });
 }
 

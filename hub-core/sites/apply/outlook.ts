@@ -1,4 +1,4 @@
-/** Who serves the hosts of one namespace, now or after an apply. A plan compares the two. */
+/** The clusters that serve the hosts of one namespace, now or after an apply. A plan compares the two. */
 
 import { canonical } from "../../base/json/canonical-json.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";

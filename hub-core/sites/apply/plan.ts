@@ -139,6 +139,7 @@ export function planOf(
     catalog,
     splits: hub.canaries.splits,
     remembered: head?.marks ?? [],
+    appliedAt: head ? Date.parse(head.versions[0].applied_at) : now,
     allow: asked.allow ?? [],
     isRollback: asked.wanted.kind === "rollback",
     decisionOf: (service) => hub.active.decisionOf({ namespace, service }, now),

@@ -123,9 +123,19 @@ describe("after a promotion from a to b", () => {
     accept(ROLLBACK);
   });
 
+  test("SITE-17: a rollback does not undo a move when the new server fails after it has worked", () => {
+    accept(file({ ...single("web", [{ ...b, endpoints: [{ url: "https://moved.example" }] }]), check: { path: "/" } }));
+    world.run(130_000);
+    world.answerCheck = () => ({ kind: "refused" });
+    world.run(20_000);
+    expect(objections(ROLLBACK)).toEqual(["b standby"]);
+  });
+
   test.each([
     ["a rename", (moved: DeclaredCluster) => single("shop", [a, moved])],
     ["the end of single_active", (moved: DeclaredCluster) => service("web", [moved])],
+    ["new names for everything", (moved: DeclaredCluster) => single("shop", [{ ...moved, id: "c" }])],
+    ["all of these", (moved: DeclaredCluster) => service("shop", [{ ...moved, id: "c" }])],
   ])("SITE-17: a rollback does not undo a move that came with %s", (_, edited) => {
     accept(file(edited({ ...b, endpoints: [{ url: "https://moved.example" }] })));
     world.run(6_000);

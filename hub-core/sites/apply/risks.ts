@@ -3,7 +3,7 @@
 import { nearestOf } from "../../base/config/edit-distance.ts";
 import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
-import type { ClusterId } from "../../base/types.ts";
+import type { ClusterId, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import { candidatesOf } from "../active/candidates.ts";
@@ -13,7 +13,7 @@ import { isServed, type Server, type ServingState } from "../serving/serving.ts"
 import type { Mark } from "../store/stored-form.ts";
 import type { Unserved } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
-import { exchangesOf, marksOf, type Revival, recalled, remembered, revivalsOf } from "./holds.ts";
+import { addressesOf, exchangesOf, marksOf, type Revival, recalled, remembered, revivalsOf } from "./holds.ts";
 import { inheritedBy } from "./inheritance.ts";
 import { catalogWith, type Flow, flowsOf, isUntried, type Outlook, outlookOf } from "./outlook.ts";
 
@@ -36,6 +36,8 @@ export interface Edit {
   readonly catalog: CatalogView;
   readonly splits: Splits;
   readonly remembered: readonly Mark[];
+  /** The time of the last apply. */
+  readonly appliedAt: Millis;
   readonly allow: readonly ClusterId[];
   readonly isRollback: boolean;
   decisionOf(service: string): Decision;
@@ -71,7 +73,7 @@ export function judge(edit: Edit): Judgement {
   const oldActives = activesOf(present.declaration, old, decisionOf, "cluster");
   const before = outlook(edit, old, oldActives);
   const now = outlook(edit, catalog, oldActives);
-  const earlier = recalled(edit.remembered, now, governed);
+  const earlier = recalled(edit.remembered, now, governed, predecessorsIn(wanted, flows), edit.appliedAt);
   const marks = [...marksOf(before, governed), ...earlier];
   const decisions = decisionsOf(edit, next, flows, marks, governed);
   const inherited = (service: string): Decision => decisions.get(service) as Decision;
@@ -112,6 +114,16 @@ export function judge(edit: Edit): Judgement {
     formerNames: formerNamesOf(edit, flows),
     remembered: remembered(marks, shown, lifted),
   };
+}
+
+/** Looks up the present services whose hosts would reach an address. */
+function predecessorsIn({ records }: Version, flows: readonly Flow[]): (address: string) => string[] {
+  const offers = records.flatMap((record) =>
+    addressesOf(record).map((at) => ({ at, service: record.services[0]?.name })),
+  );
+  const [byAddress, inflows] = [Map.groupBy(offers, ({ at }) => at), Map.groupBy(flows, ({ to }) => to)];
+  return (address) =>
+    (byAddress.get(address) ?? []).flatMap(({ service }) => inflows.get(service) ?? []).map(({ from }) => from);
 }
 
 /** It covers the services of both declarations, because routes and `/proxy` reach agents' clusters without one. */
@@ -203,7 +215,7 @@ function typosIn({ present, wanted }: Edit, dropped: readonly Flow[]): Unserved[
     .flatMap((host) => {
       const [similar, flow] = [nearestOf(host, added), dropped.find(({ hosts }) => hosts.has(host))];
       const reasons = [`its site has visitors, and the file has ${similar} instead`];
-      return similar && flow ? [{ service: flow.from, hosts: [host], reasons }] : [];
+      return similar && flow ? [{ service: flow.from, hosts: [host], reasons, similar_host: similar }] : [];
     });
   return typos.slice(0, MAX_TYPOS);
 }

@@ -122,10 +122,14 @@ function report(applied: Applied, { json, force = false }: ChangeOptions): void 
     changes.flatMap(failoverWarnings),
     failing.map(({ cluster_id, reason }) => `warning: ${cluster_id} fails its check: ${visibleLine(reason)}`),
     homePageWarnings(applied.home_pages),
-    unserved.flatMap(({ service, hosts, reasons }) => [
-      `warning: no healthy cluster of the service ${service} is left for ${hosts.join(", ")}`,
-      ...reasons.map((reason) => `  ${visibleLine(reason)}`),
-    ]),
+    unserved.flatMap(({ service, hosts, reasons, similar_host }) =>
+      similar_host
+        ? [`warning: ${similar_host} may be a typo, because it replaces ${hosts[0]}, which has visitors`]
+        : [
+            `warning: no healthy cluster of the service ${service} is left for ${hosts.join(", ")}`,
+            ...reasons.map((reason) => `  ${visibleLine(reason)}`),
+          ],
+    ),
     [
       `${summary(applied)}${wouldBeRefused ? `. Without ${missing.join(" and ")}, this change would be refused` : ""}`,
       ...(pending.length > 0 ? [`hubs are still updating these clusters: ${pending.join(", ")}`] : []),

@@ -177,9 +177,10 @@ function withheld(revived: readonly Revived[], { wanted }: Intent): Refusal {
 }
 
 function unsafe(unserved: readonly Unserved[]): Refusal {
-  const findings = unserved.map(
-    ({ service, hosts, reasons }) =>
-      `${named(hosts, ", ")} would have no healthy cluster of the service ${service} (${named(reasons, "; ")})`,
+  const findings = unserved.map(({ service, hosts, reasons, similar_host }) =>
+    similar_host
+      ? `${similar_host} may be a typo. It replaces ${hosts[0]}, whose visitors would get 404`
+      : `${named(hosts, ", ")} would have no healthy cluster of the service ${service} (${named(reasons, "; ")})`,
   );
   const detail = `${named(findings, ". ")}. Nothing was changed. Correct the file, or apply it with --force.`;
   return refused(409, "site_unserved", detail, { unserved });

@@ -64,7 +64,17 @@ export const appliedSchema = z
       .nullable()
       .openapi({ description: "Null unless this is a dry run that is small enough to simulate" }),
     unserved: z
-      .array(z.object({ service: z.string(), hosts: z.array(z.string()), reasons: z.array(z.string()) }))
+      .array(
+        z.object({
+          service: z.string(),
+          hosts: z.array(z.string()),
+          reasons: z.array(z.string()),
+          similar_host: z
+            .string()
+            .optional()
+            .openapi({ description: "A probable typo that replaces a host with visitors" }),
+        }),
+      )
       .openapi({ description: "The services that would leave a working site without a healthy cluster" }),
     revived: z
       .array(
