@@ -199,7 +199,7 @@ test("only replace=everything removes what came after the backup, and an older b
   await count(edge, "hits", 7);
   const taken = await backup();
   await count(edge, "later", 1);
-  await register(edge, "static");
+  await register(edge, "static", { services: [{ name: "another" }] });
   await register(edge, "beating", { ttl_ms: DAY });
   await drain(edge, "beating");
   const ballot = await propose(edge, "later");
@@ -215,7 +215,7 @@ test("only replace=everything removes what came after the backup, and an older b
   expect(await state()).toEqual(untouched);
   await count(edge, "hits", 100);
   await write(edge, "POST", `/admin/restore${REPLACE}`, taken);
-  expect(await state()).toEqual({ keys: [7], clusters: ["beating"], beating: "passing", ballot: "rejected" });
+  expect(await state()).toEqual({ keys: [7], clusters: ["beating"], beating: "draining", ballot: "rejected" });
 });
 
 /** An empty backup of a build that saved only strong keys. */

@@ -175,6 +175,56 @@ test("SITE-11: a restore that would serve a standby writes nothing, and a new fe
   expect(await apply(fresh, shop())).toMatchObject({ code: "cluster_withheld" });
 });
 
+const replaceBy = (taken: Backup) => send(edge, "/admin/restore?replace=everything", taken);
+const register = (cluster_id: string, version: string, more = {}) =>
+  send(edge, "/api/clusters", {
+    cluster_id,
+    endpoints: [{ url: `https://${cluster_id}.example` }],
+    services: [{ name: "web", version }],
+    ...more,
+  });
+
+test("SITE-11: a later drain stays, and an earlier one does not take the last cluster", async () => {
+  await apply(edge, shop());
+  await send(edge, "/api/clusters/a/drain", {});
+  const taken = await backup();
+  for (const path of ["a/undrain", "b/drain"]) await send(edge, `/api/clusters/${path}`, {});
+  expect(await replaceBy(taken)).toMatchObject({ clusters: { kept: 1 } });
+  expect((await send(edge, "/api/clusters")).clusters).toMatchObject([{ draining: false }, { draining: true }]);
+});
+
+test.each<[string, () => Promise<unknown>, object]>([
+  ["drain", () => send(edge, "/api/clusters/old/drain", {}), {}],
+  ["stop", () => send(edge, "/api/canaries/web/stop", { version: "1.0.0" }), {}],
+  [
+    "split",
+    async () =>
+      edge.send("/admin/config", {
+        method: "PUT",
+        role: "admin",
+        body: '{"routing":{"splits":{"web":[{"version":"2","share":1}]}}}',
+      }),
+    { kept_splits: ["web"] },
+  ],
+])("SITE-11: a restore finishes, and keeps a later %s with the cluster that serves since", async (_, decide, group) => {
+  await register("old", "1.0.0");
+  const taken = await backup();
+  await register("new", "2.0.0", { metadata: { routing: { priority: 1 } } });
+  await decide();
+  expect(await replaceBy(taken)).toMatchObject({ groups: [group], clusters: { deleted: 0 } });
+  expect(await send(edge, "/api/route?service=web&lat=0&lon=0")).toMatchObject({ chosen: { cluster_id: "new" } });
+});
+
+test("SITE-11: a restore whose declared cluster now belongs to an agent is refused before it writes", async () => {
+  await apply(edge, shop());
+  const taken = await backup();
+  await apply(edge, shop([a]));
+  await register("b", "1.0.0", { ttl_ms: 600_000 });
+  await edge.send("/api/state/later", { method: "PUT", role: "admin", body: "1" });
+  expect(await replaceBy(taken)).toMatchObject({ code: "id_taken" });
+  expect(await send(edge, "/api/state/later")).toMatchObject({ value: 1 });
+});
+
 test("SITE-6: a host may give way to a similar one only until it has had a visitor", async () => {
   // The hub's clock runs ahead, and this edge has no storage for the counts of a minute that has ended.
   vi.setSystemTime(Date.UTC(2026, 0, 1));

@@ -44,6 +44,8 @@ export interface PlanRequest {
     | ({ readonly kind: "restore" } & SavedDeclaration);
   /** The clusters that may get requests although a decision has kept them from clients. */
   readonly allow?: readonly ClusterId[] | undefined;
+  /** Ignores the hosts, ids and room of other namespaces, in the dry run of a restore that replaces those too. */
+  readonly isAlone?: boolean | undefined;
   /** The URLs of edges, in addition to the addresses of hubs. */
   readonly edges: readonly string[];
   /** Random. It is used if the namespace has none yet. */
@@ -232,7 +234,7 @@ function refusalOf(
 ): Refusal | null {
   const { declarations, registry } = hub;
   const { catalog } = registry;
-  const others = declarations.all().filter(({ head }) => head.namespace !== asked.namespace);
+  const others = declarations.all().filter(({ head }) => !asked.isAlone && head.namespace !== asked.namespace);
   const edges = [...asked.edges, ...[hub.self, ...hub.known()].map(({ address }) => address)];
   const visible = caller?.namespaces ?? null;
   // A restore must not fail because a region is gone, or because the hubs that had room are not back yet.

@@ -91,9 +91,13 @@ export function deviationsOf({ groups, clusters }: Restored): string[] {
       ? `${counted(proposals.votes_not_cast, "vote")} in ${group} could not be cast again, because the voters have changed or do not answer. Check mpreg proposals`
       : [],
   );
-  if (!clusters?.kept) return uncast;
-  return [
-    `kept the present registration of ${counted(clusters.kept, "cluster")}, which differs from the backup`,
-    ...uncast,
-  ];
+  const splits = groups
+    .flatMap(({ kept_splits = [] }) => kept_splits)
+    .map((service) => `kept the present split of ${service}. Change it with mpreg config set routing.splits`);
+  const kept = clusters?.kept
+    ? [
+        `kept the present registration, drain or window of ${counted(clusters.kept, "cluster")}, unlike the backup. Check mpreg clusters`,
+      ]
+    : [];
+  return [...kept, ...splits, ...uncast];
 }

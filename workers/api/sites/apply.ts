@@ -24,7 +24,7 @@ import { simulate } from "../routing/simulation.ts";
 import { gatherParts } from "../traffic/index.ts";
 import { Trials } from "./trials.ts";
 
-export interface Intent extends Pick<PlanRequest, "namespace" | "wanted" | "allow"> {
+export interface Intent extends Pick<PlanRequest, "namespace" | "wanted" | "allow" | "isAlone"> {
   readonly dryRun: boolean;
   readonly force: boolean;
   readonly visitsHomePages?: boolean;
@@ -58,13 +58,13 @@ export async function apply(c: HubContext, intent: Intent): Promise<Reply<Applie
 
 /** `request` makes a repetition harmless, also after another apply. */
 export async function applyHere(c: HubContext, intent: Intent, request: string): Promise<Reply<Applied>> {
-  const { namespace, wanted, allow, dryRun, force } = intent;
+  const { namespace, wanted, allow, isAlone, dryRun, force } = intent;
   const { deployment } = c.env;
   const members = membersHere(c);
   const withinMs = agreementWithin(deployment.federation.settings.consensus);
   const edges = [c.req.url, ...deployment.regionUrls.values()];
   const cookieKey = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(33))));
-  const question = { kind: "sites-plan", namespace, wanted, allow, edges, cookieKey, request } as const;
+  const question = { kind: "sites-plan", namespace, wanted, allow, isAlone, edges, cookieKey, request } as const;
   const trials = new Trials(c.env.checkEnv);
   for (let plans = 1; plans <= MAX_PLANS; plans++) {
     const planned = await onceStarted(() => askInTurn(c, members, question, { withinMs, effect: "read" }));

@@ -34,6 +34,8 @@ export const clusters: Section<ClusterBackup> = {
   current: (saved) =>
     saved.maintenance && Date.parse(saved.maintenance.ends_at) <= Date.now() ? { ...saved, maintenance: null } : saved,
   outcome,
+  applicable: withoutOutdatedDrains,
+  isHeld: (entry) => entry.draining || clusters.current(entry).maintenance !== null,
   isSame: (a, b) => isSameRegistration(a, b) && a.draining === b.draining && isSameWindow(a, b),
   write(c, entry) {
     const question = { ...restoring(entry), onlyIfSynced: true };
@@ -73,6 +75,31 @@ export async function holdDeclared(
   return writeAll(writes, clusters.atOnce);
 }
 
+/** Leaves out the saved drains that, together with later ones, would take all clusters of a service. */
+async function withoutOutdatedDrains(
+  c: HubContext,
+  entries: readonly ClusterBackup[],
+): Promise<Reply<readonly ClusterBackup[]>> {
+  const drained = new Set(entries.filter(({ draining }) => draining).map(clusters.idOf));
+  if (drained.size === 0) return answered(entries);
+  const servicesOf = ({ registration: { namespace, services } }: ClusterBackup): string[] =>
+    services.map(({ name }) => `${namespace}/${name}`);
+  const [served, drainedLater, inService] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  let cursor: string | undefined;
+  do {
+    const listed = await clusters.list(c, cursor);
+    if (!listed.ok) return listed;
+    for (const other of listed.value.entries.filter((entry) => !drained.has(clusters.idOf(entry))))
+      for (const service of servicesOf(other)) (other.draining ? drainedLater : served).add(service);
+    for (const entry of listed.value.entries) if (!entry.draining) inService.add(clusters.idOf(entry));
+    cursor = listed.value.next_cursor ?? undefined;
+  } while (cursor !== undefined);
+  const isNeeded = (entry: ClusterBackup): boolean =>
+    inService.has(clusters.idOf(entry)) &&
+    servicesOf(entry).some((service) => drainedLater.has(service) && !served.has(service));
+  return answered(entries.map((entry) => (isNeeded(entry) ? { ...entry, draining: false } : entry)));
+}
+
 export function restoring({ registration, draining, maintenance }: ClusterBackup): RequestOf<"cluster-register"> {
   const window = maintenance && {
     startsAt: Date.parse(maintenance.starts_at),
@@ -110,18 +137,20 @@ function outcome(
   present: ClusterBackup,
   replace: boolean,
 ): ClusterBackup | undefined | typeof CONFLICT {
-  if (saved === undefined) {
-    if (!replace) return present;
-    return returnsByItself(present) ? { ...present, draining: false, maintenance: null } : undefined;
-  }
-  // A cluster that registers itself or is declared never gets an older registration.
+  if (saved === undefined) return replace && !returnsByItself(present) ? undefined : present;
   const { registration } = present;
-  if (replace) return returnsByItself(present) ? { ...saved, registration } : saved;
+  // Only a person ends a drain or a window.
+  const draining = saved.draining || present.draining;
+  if (replace) {
+    const maintenance = clusters.current(present).maintenance ?? saved.maintenance;
+    // A cluster that registers itself or is declared never gets an older registration.
+    return { ...saved, draining, maintenance, ...(returnsByItself(present) && { registration }) };
+  }
   // Agents often register before the restore, and know the cluster better than the backup does.
   const losesWindow = saved.maintenance && present.maintenance && !isSameWindow(saved, present);
   if (losesWindow || saved.registration.namespace !== registration.namespace) return CONFLICT;
   const maintenance = saved.maintenance ?? present.maintenance;
-  return { registration, draining: saved.draining || present.draining, maintenance };
+  return { registration, draining, maintenance };
 }
 
 function returnsByItself({ registration, declared }: ClusterBackup): boolean {

@@ -56,15 +56,14 @@ async function applyAll(
     const intent = {
       namespace: saved.declaration.namespace,
       wanted: { kind: "restore", ...saved },
+      isAlone: replace && dryRun,
       dryRun,
       force: true,
     } as const;
     const request = crypto.randomUUID();
     const reply = await withRetries(() => applyHere(c, intent, request));
     if (reply.ok) continue;
-    // A dry run stumbles over the hosts and the room that the restore is about to free.
-    if (replace && dryRun && reply.problem.code !== "cluster_withheld") continue;
-    if (!replace || !["host_taken", "id_taken"].includes(reply.problem.code)) return reply;
+    if (!replace || dryRun || !["host_taken", "id_taken"].includes(reply.problem.code)) return reply;
     blocked.push(saved);
   }
   if (blocked.length === 0) return answered(null);

@@ -198,7 +198,7 @@ const countsSchema = z.object({
 export type RestoredDeclarations = z.output<typeof countsSchema>;
 
 const restoredEntriesSchema = countsSchema.extend({
-  kept: z.int().openapi({ description: "Number of clusters that were already registered differently, and stay so" }),
+  kept: z.int().openapi({ description: "Number of clusters that stay different from the backup" }),
 });
 export type RestoredEntries = z.output<typeof restoredEntriesSchema>;
 
@@ -213,6 +213,7 @@ const restoredGroupSchema = z.object({
   keys: z.int(),
   written: z.int().openapi({ description: "Number of keys written. The others already had the right value" }),
   deleted: z.int(),
+  kept_splits: z.array(z.string()).optional().openapi({ description: "The services whose present split stays" }),
   proposals: restoredProposalsSchema.optional(),
   declarations: countsSchema.optional().openapi({ description: "Counts namespaces with sites" }),
 });

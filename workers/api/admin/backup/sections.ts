@@ -26,8 +26,12 @@ export interface Section<Entry> {
   isSaved(entry: Entry): boolean;
   /** Removes what has ended since the backup. Returns the same object if nothing has. */
   current(saved: Entry): Entry;
+  /** Adapts the saved entries to decisions about other entries. */
+  applicable?(c: HubContext, saved: readonly Entry[]): Promise<Reply<readonly Entry[]>>;
   /** Returns what the restore must leave behind, which is undefined for nothing. */
   outcome(saved: Entry | undefined, present: Entry, replace: boolean): Entry | undefined | typeof CONFLICT;
+  /** True for an entry that an operator has taken out of service. */
+  isHeld?(entry: Entry): boolean;
   isSame(a: Entry, b: Entry): boolean;
   write(c: HubContext, entry: Entry): Write;
   remove(c: HubContext, id: string): Write;
@@ -72,7 +76,9 @@ export async function restorePage<Entry>(
   { replace, check }: RestoreOptions,
 ): Promise<Reply<RestoredEntries>> {
   const current = page.entries.map(section.current);
-  const missing = new Map(current.filter(section.isSaved).map((entry) => [section.idOf(entry), entry]));
+  const applicable = (await section.applicable?.(c, current)) ?? answered(current);
+  if (!applicable.ok) return applicable;
+  const missing = new Map(applicable.value.filter(section.isSaved).map((entry) => [section.idOf(entry), entry]));
   const changed: Entry[] = [];
   const surplus: string[] = [];
   const conflicts: string[] = [];
@@ -92,7 +98,7 @@ export async function restorePage<Entry>(
       else if (outcome === undefined) surplus.push(id);
       else {
         if (!section.isSame(outcome, present)) changed.push(outcome);
-        if (saved && !section.isSame(outcome, saved)) kept += 1;
+        if (saved ? !section.isSame(outcome, saved) : replace && section.isHeld?.(outcome)) kept += 1;
       }
     }
     cursor = listed.value.next_cursor;
@@ -100,12 +106,31 @@ export async function restorePage<Entry>(
   if (conflicts.length > 0)
     return notEmpty(`The federation has ${section.noun}`, conflicts, { entries: conflicts.length });
   const wanted = [...changed, ...missing.values()];
+  const spared = new Set<string>();
+  const removals = surplus.map((id) => unlessNeeded(section.remove(c, id), () => spared.add(id)));
   // Remove first, which frees capacity.
-  const steps = [surplus.map((id) => section.remove(c, id)), wanted.map((entry) => section.write(c, entry))];
+  const steps = [removals, wanted.map((entry) => section.write(c, entry))];
   for (const writes of check ? [] : steps) {
     const done = await writeAll(writes, section.atOnce);
     if (!done.ok) return done;
   }
   const ended = current.filter((entry, i) => entry !== page.entries[i]).length;
-  return answered({ entries: current.length, written: wanted.length, deleted: surplus.length, ended, kept });
+  return answered({
+    entries: current.length,
+    written: wanted.length,
+    deleted: surplus.length - spared.size,
+    ended,
+    kept: kept + spared.size,
+  });
+}
+
+/** A hub keeps a cluster on which a later decision depends. The restore continues, because it has already begun to write. */
+function unlessNeeded(removal: Write, onKept: () => void): Write {
+  const send = async (): Promise<Reply> => {
+    const reply = await removal.send();
+    if (reply.ok || reply.problem.code !== "cluster_withheld") return reply;
+    onKept();
+    return answered(null);
+  };
+  return { ...removal, send };
 }

@@ -1,4 +1,5 @@
 /** Restores the strong keys of one group, including the federation's decisions. */
+import { canonical } from "../../../../hub-core/base/json/canonical-json.ts";
 import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import type { GroupId, Json } from "../../../../hub-core/base/types.ts";
@@ -24,6 +25,11 @@ interface Plan {
   /** Keys to write, with their values as JSON text. */
   readonly missing: readonly (readonly [key: string, value: string])[];
   readonly surplus: readonly string[];
+  readonly keptSplits: string[];
+}
+
+interface Overrides {
+  readonly routing?: { readonly splits?: Readonly<Record<string, Json>> };
 }
 
 export async function restoreKeys(
@@ -37,8 +43,15 @@ export async function restoreKeys(
   if (!active.ok) return active;
   const done = check ? answered(null) : await applyPlan(c, plan.value, active.value);
   if (!done.ok) return done;
-  const { group, revision, keys, missing, surplus } = plan.value;
-  return answered({ group, revision, keys, written: missing.length, deleted: surplus.length });
+  const { group, revision, keys, missing, surplus, keptSplits } = plan.value;
+  return answered({
+    group,
+    revision,
+    keys,
+    written: missing.length,
+    deleted: surplus.length,
+    ...(keptSplits.length > 0 && { kept_splits: keptSplits }),
+  });
 }
 
 /** Computes the writes and deletions, or fails with 409 `not_empty`. */
@@ -59,9 +72,21 @@ async function planFor(c: HubContext, backup: GroupBackup, replace: boolean): Pr
     (key) => !wanted.has(key) && !isBalloted(key),
   );
   // Reset configuration overrides that the backup lacks. Removed regions stay removed, because they may be gone.
-  const undone = here.filter(([key]) => key === CONFIG_KEY && !wanted.has(key)).map(([key]) => [key, "{}"] as const);
-  const missing = [...wanted, ...undone].filter(([key, value]) => present.value.keys.get(key) !== value);
-  return answered({ group, revision, keys: wanted.size, missing, surplus });
+  const overrides = here.find(([key]) => key === CONFIG_KEY)?.[1];
+  const config = overrides === undefined ? null : withPresentSplits(wanted.get(CONFIG_KEY) ?? "{}", overrides);
+  const keys = wanted.size;
+  if (config) wanted.set(CONFIG_KEY, config.text);
+  const missing = [...wanted].filter(([key, value]) => present.value.keys.get(key) !== value);
+  return answered({ group, revision, keys, missing, surplus, keptSplits: config?.kept ?? [] });
+}
+
+/** A split may be all that keeps clients from a version, so a restore changes none. */
+function withPresentSplits(savedText: string, presentText: string): { text: string; kept: string[] } {
+  const saved = JSON.parse(savedText) as Overrides;
+  const [old, present] = [saved.routing?.splits ?? {}, (JSON.parse(presentText) as Overrides).routing?.splits ?? {}];
+  const kept = Object.keys(present).filter((name) => canonical(present[name] ?? null) !== canonical(old[name] ?? null));
+  const merged = { ...saved, routing: { ...saved.routing, splits: { ...old, ...present } } };
+  return { text: kept.length > 0 ? JSON.stringify(merged) : savedText, kept };
 }
 
 /** The hubs decide what becomes of these keys, because epochs must only rise and no lease may be overruled. */
