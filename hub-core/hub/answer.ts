@@ -21,7 +21,14 @@ import {
 } from "../catalog/routing/index.ts";
 import { type ConsensusRequest, isConsensusRequest, type Recheck } from "../protocols/consensus/index.ts";
 import { TEST_MESSAGE_TTL_MS } from "../protocols/gossip/index.ts";
-import { type ActiveWrite, isActiveWrite, leasesOf, listActive, writeActive } from "../sites/active/requests.ts";
+import {
+  type ActiveWrite,
+  isActiveWrite,
+  leasesOf,
+  listActive,
+  notePromoter,
+  writeActive,
+} from "../sites/active/requests.ts";
 import { answerLocally, askGlobalGroup, type GlobalRequest, needsGlobalGroup } from "../sites/apply/requests.ts";
 import { withheldFrom } from "../sites/apply/secrets.ts";
 import { isSingleActive } from "../sites/store/single-active.ts";
@@ -84,6 +91,7 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
     else {
       const reply = answerNow(hub, own, ctx);
       if (reply.ok && caller) noteToken(hub, own, caller, ctx);
+      if (own.kind === "active-list" && own.mayPromote && caller) notePromoter(hub, listActive(hub, own), caller, now);
       ctx.reply(id, isSynced ? reply : asFarAsKnown(hub.self.hubId, own, reply));
     }
   }

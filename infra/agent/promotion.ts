@@ -52,7 +52,8 @@ export class Promotions implements AgentPart {
   }
 
   async #list(): Promise<ActiveList> {
-    const query = new URLSearchParams({ namespace: this.#namespace });
+    // This agent reports its readiness itself, and only for its own cluster.
+    const query = new URLSearchParams({ namespace: this.#namespace, promotes: "false" });
     const response = await this.#edges.send(`/api/active?${query}`, { signal: this.#context.stop });
     if (!response.ok) throw new ProblemError(await problemOf(response));
     return (await response.json()) as ActiveList;

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import type { Caller } from "../../base/caller.ts";
 import type { Post } from "../../base/machine/outbox.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { Hub } from "../../hub/hub.ts";
@@ -399,15 +400,32 @@ test("ACTIVE-10: without an agent, even a forced change keeps the old cluster, a
   expect([state().change?.phase, state().refusal]).toEqual(["promoting", undefined]);
 });
 
-test.each([
-  [{ reportsReadiness: false }, "promoting"],
-  [{ reportsReadiness: true }, undefined],
-  [{}, undefined],
-])("ACTIVE-10: only an agent of an earlier release is promoted without a report (%o)", (agent, phase) => {
+function listAs(role: Caller["role"], subject: string, mayPromote = true): void {
+  const caller = { subject, role, tokenId: null, issuedAt: null, requestId: "r", trace: null };
+  answerOf(hubs.ask(at, { kind: "active-list", mayPromote }, caller));
+}
+
+test.each<[{ reportsReadiness?: boolean }, Parameters<typeof listAs>, string | null]>([
+  [{ reportsReadiness: false }, ["operator", "b"], null],
+  [{ reportsReadiness: false }, ["admin", "ada"], null],
+  [{ reportsReadiness: false }, ["operator", "a"], "a"],
+  [{ reportsReadiness: false }, ["operator", "ada", false], "a"],
+  [{ reportsReadiness: true }, ["operator", "b"], "a"],
+  [{}, ["operator", "script"], null],
+  [{}, ["admin", "ada"], "a"],
+])("ACTIVE-10: with the agent %o, a list by %j leaves %s active", (agent, lister, active) => {
   startAgents({ promotion: { type: "agent" } }, agent);
   promote("b");
-  activeAfter(5, "a", "b");
-  expect(state().change?.phase).toBe(phase);
+  listAs(...lister);
+  expect(activeAfter(5, "a", "b")).toBe(active);
+});
+
+test("ACTIVE-10: a script that only lists and reports results promotes a declared cluster after a failure", () => {
+  start(THREE_REGIONS, { promotion: { type: "agent" } });
+  failing.add("a");
+  for (let second = 0; second < 16; second += 2, world.run(2_000)) listAs("operator", "script");
+  const result = { cluster_id: "b", epoch: 2, attempt: 1, error: null };
+  expect(answerOf(hubs.ask(at, { kind: "active-report", ...DB, ...result })).cluster_id).toBe("b");
 });
 
 test("ACTIVE-10: a failed primary serves again if no standby has an agent, and otherwise that standby is promoted", () => {

@@ -53,3 +53,7 @@ export interface PromotionResult {
   /** Null means success. */
   readonly error: string | null;
 }
+
+export function awaitsReadiness({ promotion, change, cluster_id, lacks_quorum }: ActiveService): boolean {
+  return promotion?.type === "agent" && change?.phase === "waiting" && cluster_id !== null && !lacks_quorum;
+}

@@ -16,7 +16,7 @@ export interface Candidate {
   readonly fault: string | null;
   /** True if the fault may only mean that the cluster's agent or tunnel is not connected. */
   readonly isSilent: boolean;
-  /** As in the cluster's record. Only an agent that reports its readiness can run beside a declared cluster. */
+  /** As in the cluster's record. */
   readonly reportsReadiness: boolean | null;
 }
 
@@ -37,7 +37,7 @@ export function candidatesOf(
       const priority = entry || !view ? (entry?.priority ?? 0) : tierOf(view);
       const [isDeclared, fault] = [entry !== undefined, faultOf(view, service.name)];
       const isSilent = fault !== null && !isDeclared && (!view || lacksAgent(view));
-      const reportsReadiness = isDeclared || (view?.record.reportsReadiness ?? null);
+      const reportsReadiness = isDeclared ? null : (view?.record.reportsReadiness ?? null);
       return { id, priority, isDeclared, fault, isSilent, reportsReadiness };
     })
     .sort((a, b) => a.priority - b.priority);

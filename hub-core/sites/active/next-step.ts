@@ -101,8 +101,9 @@ function canPromote({ change, restored_from }: Changing, situation: Situation): 
   if (options.promotion?.type !== "agent" || change.skips_promotion || !canReportReadiness) return true;
   // The cluster that a restore replaces is not the primary, so it must not stay active.
   if (restored_from !== undefined || change.ready?.cluster_id === change.to) return true;
-  // After a failure there is little to lose, so a cluster whose agent is unknown is tried.
-  return !(candidates.find(({ id }) => id === change.to)?.reportsReadiness ?? !change.is_automatic);
+  // After a failure there is little to lose, so a cluster that an earlier agent or a script has registered is tried.
+  const target = candidates.find(({ id }) => id === change.to);
+  return change.is_automatic && !target?.isDeclared && !target?.reportsReadiness;
 }
 
 function withoutAgent(cluster: string): string {

@@ -8,7 +8,7 @@ import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
 import type { Declarations } from "../store/declarations.ts";
 import type { ActiveClusters, Governed } from "./active-clusters.ts";
-import type { ActiveList, ActiveService, PromotionResult } from "./answers.ts";
+import { type ActiveList, type ActiveService, awaitsReadiness, type PromotionResult } from "./answers.ts";
 import { faultIn } from "./candidates.ts";
 import {
   begun,
@@ -40,7 +40,12 @@ export type ActiveWrite = Promote | Report | Restore;
 export type ActiveRequest =
   | ActiveWrite
   | { readonly kind: "active-leases" }
-  | { readonly kind: "active-list"; readonly namespace?: string | undefined; readonly within?: Namespaces };
+  | {
+      readonly kind: "active-list";
+      readonly namespace?: string | undefined;
+      readonly within?: Namespaces;
+      readonly mayPromote?: boolean;
+    };
 
 export interface ActiveAnswers {
   "active-leases": Leases;
@@ -72,6 +77,29 @@ export function listActive(
     .map((governed) => active.describe(governed));
   const isUrgent = services.some(({ change }) => change !== null && change.error === null);
   return { services, poll_ms: isUrgent ? RETRY_MS : timingOf(config).leaseMs / 2 };
+}
+
+/**
+ * Agents and scripts that were written for 0.1.0 report no readiness. But they list the changes only if they can promote,
+ * so a list during the wait counts as their report (ACTIVE-10).
+ */
+export function notePromoter(
+  { active }: Parts,
+  { services }: ActiveList,
+  { role, subject }: Caller,
+  now: Millis,
+): void {
+  for (const listed of services.filter(awaitsReadiness)) {
+    const [governed, { decision, version }] = [active.services.get(serviceKey(listed)), active.store.of(listed)];
+    const candidates = governed ? active.candidatesOf(governed) : [];
+    const target = candidates.find(({ id }) => id === listed.change?.to);
+    if (!target || target.reportsReadiness || !active.store.isMember) continue;
+    // An admin is probably a person who watches. The subject of a server's token is usually its cluster.
+    const isProgram = role === "operator" || (role === "admin" && target.reportsReadiness === false);
+    if (!isProgram || candidates.some(({ id }) => id === subject && id !== target.id)) continue;
+    const next = readied(decision, { cluster_id: target.id, epoch: decision.epoch, attempt: 0, error: null }, version);
+    if (next !== decision) active.store.write(listed, next, version, now, () => undefined);
+  }
 }
 
 /** Replies in a later step. It starts again if the leader changes the decision in the meantime. */
@@ -174,7 +202,7 @@ function reported({ active, config }: Parts, present: Decision, report: Report, 
   return answered(isAwaited ? failed(present, error) : present);
 }
 
-function readied(present: Decision, { cluster_id, epoch, error }: Report, version: number): Decision {
+function readied(present: Decision, { cluster_id, epoch, error }: PromotionResult, version: number): Decision {
   const { change } = present;
   const isAwaited = change?.phase === "waiting" && change.to === cluster_id && present.epoch === epoch;
   if (!isAwaited || error !== null || change.ready?.cluster_id === cluster_id) return present;

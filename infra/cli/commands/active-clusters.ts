@@ -11,7 +11,7 @@ const TIMEOUT_MS = 5_000;
 
 /** The overview is still printed if the edge is too old or too slow to list them. */
 export async function activeServices(target: Target): Promise<readonly ActiveService[]> {
-  const asked = call(target, ({ api }) => api.active.$get({ query: {} }), { timeoutMs: TIMEOUT_MS });
+  const asked = call(target, ({ api }) => api.active.$get({ query: { promotes: "false" } }), { timeoutMs: TIMEOUT_MS });
   const list = await asked.catch((error: unknown) => {
     if (isTransient(error)) return null;
     throw error;

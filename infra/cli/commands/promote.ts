@@ -64,7 +64,9 @@ async function followed(
     if (shown !== last.change.phase) show(last);
     shown = last.change.phase;
     await sleep(POLL_MS);
-    const { services } = await callOk(target, ({ api }) => api.active.$get({ query: { namespace } }));
+    const { services } = await callOk(target, ({ api }) =>
+      api.active.$get({ query: { namespace, promotes: "false" } }),
+    );
     const found = services.find((each) => each.service === service);
     if (!found) break;
     const mayLag = found.epoch <= begun.epoch && found.change?.started_at !== begun.change?.started_at;

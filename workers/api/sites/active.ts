@@ -2,8 +2,13 @@
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
-import { type ActiveList, type ActiveService, CHANGE_PHASES } from "../../../hub-core/sites/active/answers.ts";
-import { askBroadest, askGroup, writeKey } from "../../hub-client/index.ts";
+import {
+  type ActiveList,
+  type ActiveService,
+  awaitsReadiness,
+  CHANGE_PHASES,
+} from "../../../hub-core/sites/active/answers.ts";
+import { askBroadest, askGroup, hostedMembers, writeKey } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
@@ -70,6 +75,12 @@ const activeServiceSchema = z
   })
   .openapi("ActiveService");
 
+const listQuerySchema = sitesQuerySchema.extend({
+  promotes: z.enum(["true", "false"]).optional().openapi({
+    description: "With false, this call is no sign that the caller will run a promotion that is about to begin",
+  }),
+});
+
 const listSchema = z.object({ services: z.array(activeServiceSchema), poll_ms: z.number() }).openapi("ActiveServices");
 
 const writing = { method: "post" as const, tags: ["Sites"], middleware: requires("operator", "namespace") };
@@ -82,7 +93,7 @@ const getActive = createRoute({
   tags: ["Sites"],
   summary: "List the services with a single active cluster, and the changes that are under way",
   middleware: requires("viewer", "agent"),
-  request: { query: sitesQuerySchema },
+  request: { query: listQuerySchema },
   responses: { 200: jsonOf<ActiveList>()(listSchema, "The services"), ...problems },
 });
 
@@ -107,7 +118,14 @@ const postReport = createRoute({
 
 export const activeRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getActive, async (c) => {
-    const reply = await askBroadest(c, { kind: "active-list", ...c.req.valid("query") });
+    const { namespace, promotes } = c.req.valid("query");
+    const mayPromote = promotes !== "false" && c.env.caller.role !== "viewer";
+    const question = { kind: "active-list", namespace, mayPromote } as const;
+    const reply = await askBroadest(c, question);
+    // Only a member of the global group can note that somebody is ready.
+    const isAwaited = mayPromote && reply.ok && reply.value.services.some(awaitsReadiness);
+    if (isAwaited && hostedMembers(GLOBAL_GROUP, c.env.deployment).length === 0)
+      await askGroup(c, GLOBAL_GROUP, question, { effect: "read" });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(postPromote, async (c) => {
