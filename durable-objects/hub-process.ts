@@ -107,6 +107,7 @@ export class HubProcess {
       maxAgents: AGENTS_PER_CLUSTER * config.limits.maxClusters,
       metrics,
       ask: async (question) => (await this.ask([question]))[0] as Reply,
+      addresses: () => this.#hub.known().map(({ address }) => address),
     });
     this.sessions = this.#openSessions(accept, mayHibernate);
     this.#timers = this.#openTimers();

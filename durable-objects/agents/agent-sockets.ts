@@ -14,6 +14,7 @@ import {
 import type { Caller, Question } from "../../hub-core/hub/index.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import { closeQuietly } from "../links/index.ts";
+import { edgeUrl } from "../links/peer-address.ts";
 
 /**
  * Internal URL that marks a request as an agent's. Peer requests never have this path, so only the edge in front of
@@ -21,6 +22,7 @@ import { closeQuietly } from "../links/index.ts";
  */
 const AGENT_URL = "https://hub/agent";
 const CALLER_HEADER = "x-mpreg-caller";
+const MAX_EDGES = 8;
 
 interface AgentCredentials {
   readonly caller: Caller;
@@ -38,6 +40,8 @@ export interface AgentSocketsOptions {
   readonly maxAgents: number;
   readonly metrics: Metrics;
   readonly ask: (question: Question) => Promise<Reply>;
+  /** The addresses of the other hubs. */
+  readonly addresses: () => readonly string[];
 }
 
 /** Builds the request with which an edge passes an authenticated agent to the hub. */
@@ -115,6 +119,13 @@ export class AgentSockets {
     this.#perform(this.#agentSessions.opened(agent, session));
   }
 
+  /** An agent whose only edge is down would look dead, so a registration's answer names others. */
+  #withEdges({ kind }: Question, reply: Reply): Reply {
+    if (kind !== "cluster-register" || !reply.ok) return reply;
+    const edges = [...new Set(this.#o.addresses().flatMap((address) => edgeUrl(address) ?? []))].slice(0, MAX_EDGES);
+    return { ...reply, value: { ...(reply.value as object), edges } };
+  }
+
   #perform(acts: readonly AgentAct[]): void {
     for (const act of acts) {
       const socket = this.#sockets.get(act.agent);
@@ -124,7 +135,7 @@ export class AgentSockets {
         case "ask":
           void this.#o
             .ask({ ...act.request, caller })
-            .then((reply) => this.#perform(this.#agentSessions.answered(act, reply)));
+            .then((reply) => this.#perform(this.#agentSessions.answered(act, this.#withEdges(act.request, reply))));
           break;
         case "send":
           if (!trySend(socket, act.text)) this.ended(socket);

@@ -14,6 +14,7 @@ import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket
 import type { AgentContext, AgentPart } from "./part.ts";
 import { hasChanged, inFlightOf, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
 import { SiteHosts } from "./site-hosts.ts";
+import { sparesAmong } from "./spare-edges.ts";
 import { standBy } from "./standby.ts";
 import { isSuperseded } from "./token-end.ts";
 import { Tunnel } from "./tunnel/tunnel.ts";
@@ -50,6 +51,7 @@ export class Agent implements AgentPart {
   readonly #siteHosts: SiteHosts;
   #socket: HubSocket | null = null;
   #socketToken: string | null = null;
+  #spares: readonly string[] = [];
   #edge = 0;
   #failures = 0;
   #sent: Sent | null = null;
@@ -70,6 +72,11 @@ export class Agent implements AgentPart {
   get isReady(): boolean {
     if (this.#isDeclared) return true;
     return this.#wasRegistered && this.#socket?.closing === null && this.#tunnel?.isOpen !== false;
+  }
+
+  /** The configured edges, followed by spare ones that a hub has named. */
+  get edges(): readonly string[] {
+    return [...this.#o.edges, ...this.#spares];
   }
 
   get #path(): string {
@@ -105,7 +112,9 @@ export class Agent implements AgentPart {
         log("replaced", `another agent has registered ${file.clusterId}, so this one is on standby`);
         this.#wasRegistered = false;
         await this.#tunnel?.close(file.drainTimeoutMs);
-        await standBy(this.#o, file.clusterId, async () => (await this.#probe()).some(({ healthy }) => healthy));
+        await standBy({ ...this.#o, edges: this.edges }, file.clusterId, async () =>
+          (await this.#probe()).some(({ healthy }) => healthy),
+        );
         await this.#untilReachable();
         continue;
       }
@@ -195,8 +204,9 @@ export class Agent implements AgentPart {
   }
 
   async #connect(): Promise<HubSocket | null> {
-    const { edges, file, token, log } = this.#o;
-    const edge = edges[this.#edge] as string;
+    const { file, token, log } = this.#o;
+    this.#edge %= this.edges.length;
+    const edge = this.edges[this.#edge] as string;
     const { latitude, longitude } = (file.registration.coordinates ?? {}) as { latitude?: number; longitude?: number };
     const where = latitude === undefined ? "" : `?lat=${latitude}&lon=${longitude}`;
     const path = `${this.#sent ? `/hubs/${encodeURIComponent(this.#sent.hub)}` : ""}/api/agent`;
@@ -219,7 +229,7 @@ export class Agent implements AgentPart {
 
   /** Registers with the present health, because a hub takes a registration as a sign of life. */
   async #register(socket: HubSocket, report: Report): Promise<boolean> {
-    const { file, edges, log } = this.#o;
+    const { file, log } = this.#o;
     const { redirects = 0 } = this.#sent ?? {};
     const message = { cluster: withHealth(file.registration, report), redirects };
     let answer = await socket.ask("register", { ...message, reports_readiness: true });
@@ -244,7 +254,10 @@ export class Agent implements AgentPart {
     this.#wasRegistered = true;
     this.#isFileAccepted = true;
     const hub = String(answer.body?.hub_id);
-    const edge = edges[this.#edge];
+    const edge = this.edges[this.#edge];
+    void sparesAmong((answer.body?.edges ?? []) as string[], this.#o).then((spares) => {
+      if (spares.length > 0) this.#spares = spares;
+    });
     log("registered", `${file.clusterId} is registered at ${hub}, by ${edge}`, { hub_id: hub, edge });
     if (beat.status >= 400) this.#refused(beat);
     return beat.status < 400;
@@ -267,13 +280,14 @@ export class Agent implements AgentPart {
   #failed(): void {
     this.#sent = null;
     this.#failures += 1;
-    this.#edge = (this.#edge + 1) % this.#o.edges.length;
+    this.#edge = (this.#edge + 1) % this.edges.length;
   }
 
   /** Waits before reconnecting: briefly after a redirect or while untried edges remain, otherwise with back-off. */
   async #pause(): Promise<void> {
-    const round = Math.floor(this.#failures / this.#o.edges.length);
-    const waitMs = this.#sent || round === 0 ? 100 : delayOf(RECONNECT, round);
+    const round = Math.floor(this.#failures / this.edges.length);
+    // The edges share a round's pause, so that each is still tried within the TTL.
+    const waitMs = this.#sent || round === 0 ? 100 : delayOf(RECONNECT, round) / this.edges.length;
     await sleep(withJitter(waitMs, Math.random()), null, { signal: this.#o.stop }).catch(() => null);
   }
 
@@ -329,7 +343,7 @@ export class Agent implements AgentPart {
   async #say(what: "drain" | "leave"): Promise<void> {
     const answer = await this.#socket?.ask(what).catch(() => null);
     if (answer && answer.status < 400) return;
-    const { edges, token } = this.#o;
+    const [{ edges }, { token }] = [this, this.#o];
     const [method, to] = what === "drain" ? ["POST", `${this.#path}/drain`] : ["DELETE", this.#path];
     const headers = { "idempotency-key": crypto.randomUUID() };
     const response = await new Edges({ edges, token, timeoutMs: LAST_WORDS_MS }).send(to, { method, headers });

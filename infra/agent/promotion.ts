@@ -25,17 +25,28 @@ export class Promotions implements AgentPart {
   readonly #context: AgentContext;
   readonly #file: ClusterFile;
   readonly #namespace: string;
-  readonly #edges: Edges;
+  readonly #agent: Pick<AgentContext, "edges">;
+  #known: { readonly urls: string; readonly edges: Edges } | null = null;
   /** The latest attempt of each service, and its run. */
   readonly #runs = new Map<string, { readonly attempt: string; readonly done: Promise<void> }>();
   /** When readiness was last reported, by service. */
   readonly #readyAt = new Map<string, number>();
 
-  constructor(context: AgentContext, file: ClusterFile) {
+  constructor(context: AgentContext, file: ClusterFile, agent: Pick<AgentContext, "edges">) {
     this.#context = context;
     this.#file = file;
     this.#namespace = file.registration.namespace ?? DEFAULT_NAMESPACE;
-    this.#edges = new Edges({ ...context, timeoutMs: EDGE_TIMEOUT_MS, attempts: context.edges.length });
+    this.#agent = agent;
+  }
+
+  /** A cluster that stays healthy through a spare edge must also be able to promote through it. */
+  get #edges(): Edges {
+    const { edges } = this.#agent;
+    if (this.#known?.urls !== edges.join()) {
+      const options = { ...this.#context, edges, timeoutMs: EDGE_TIMEOUT_MS, attempts: edges.length };
+      this.#known = { urls: edges.join(), edges: new Edges(options) };
+    }
+    return this.#known.edges;
   }
 
   async run(): Promise<void> {
@@ -104,9 +115,13 @@ export class Promotions implements AgentPart {
     if (error === null) log("promoted", `${service} is promoted`, fields);
     else log("promotion_failed", `the promotion of ${service} failed: ${error}`, { ...fields, error });
     // If the report is lost, the hubs start another attempt.
-    await this.#send(new Edges(this.#context), service, { cluster_id: to, epoch, attempt, error }).catch(
-      (fault: unknown) =>
-        log("promotion_unreported", `the hubs did not take the result: ${reasonOf(fault)}`, { service }),
+    await this.#send(new Edges({ ...this.#context, edges: this.#agent.edges }), service, {
+      cluster_id: to,
+      epoch,
+      attempt,
+      error,
+    }).catch((fault: unknown) =>
+      log("promotion_unreported", `the hubs did not take the result: ${reasonOf(fault)}`, { service }),
     );
   }
 

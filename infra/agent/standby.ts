@@ -3,7 +3,7 @@
 import type { Cluster } from "../../client/answers.ts";
 import { Edges } from "../../client/edges.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
-import { NO_HEARTBEAT, RECONNECTED_WITHIN_MS } from "../../hub-core/base/time/agent-silence.ts";
+import { AGENT_LEAVES, NO_HEARTBEAT, RECONNECTED_WITHIN_MS } from "../../hub-core/base/time/agent-silence.ts";
 import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
 import { pause } from "../runtime/pause.ts";
 import { HubSocket } from "./hub-socket.ts";
@@ -34,7 +34,7 @@ export async function standBy(context: AgentContext, id: ClusterId, isHealthy: (
 /** A successor that runs keeps the cluster even while it fails, or a short fault would bring the old release back. */
 async function isAbandoned({ edges, token }: AgentContext, cluster: Cluster): Promise<boolean> {
   const { cluster_id, hub_id, state, reason } = cluster;
-  if (state !== "critical") return false;
+  if (state !== "critical" && reason !== AGENT_LEAVES) return false;
   if (reason.startsWith(NO_HEARTBEAT)) return true;
   const bearer = await token().catch(() => null);
   for (const edge of edges) {

@@ -172,14 +172,16 @@ test("when its token expires, an agent reads the new one from the token file", a
   await named("renewed");
 });
 
-test("an agent reconnects when its region returns, and its cluster stays registered", async () => {
+test("an agent moves to an edge that its file does not name, and its cluster stays registered when its region returns", async () => {
   const service = await Service.start();
   const agent = await AgentProcess.beside(service, "waits");
   await us.stop();
   await agent.says("unreachable");
-  await us.start();
   const registrations = () => agent.told.filter(({ event }) => event === "registered");
-  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);
+  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000).finally(
+    () => us.start(),
+  );
+  for (const region of planet.regions) await everyoneAlive(region, ALL_HUBS.length);
   await named("waits");
 });
 
@@ -215,6 +217,19 @@ test("a standby agent takes over when its replacement crashes together with its 
   const registrations = () => first.told.filter(({ event }) => event === "registered");
   await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);
   await named("outlived");
+});
+
+test("a standby agent takes over when its replacement is killed while it drains", async () => {
+  const service = await Service.start();
+  const first = await AgentProcess.beside(service, "half-left");
+  const second = await AgentProcess.beside(service, "half-left");
+  await first.says("replaced");
+  second.kill("SIGTERM");
+  await second.says("draining");
+  second.kill("SIGKILL");
+  const registrations = () => first.told.filter(({ event }) => event === "registered");
+  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);
+  await named("half-left");
 });
 
 test("REG-141: a hub of another region repeats a failed check, and `clusters show` names both hubs", async () => {

@@ -513,3 +513,13 @@ test("ACTIVE-7: there are at most 100 such services and 500 decisions, and a for
     true,
   ]);
 });
+
+test("AGENT-3: a drain counts as the agent's own only while no operator has asked for it", () => {
+  startAgents();
+  const drain = (more = {}) => answerOf(hubs.ask(at, { kind: "cluster-drain", clusterId: "b", ...more })).reason;
+  expect([drain({ byAgent: true }), drain(), drain({ byAgent: true })]).toEqual([
+    "drained by its agent",
+    "drained by request",
+    "drained by request",
+  ]);
+});

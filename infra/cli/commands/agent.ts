@@ -127,8 +127,10 @@ export async function runAgent(file: ClusterFile | null, options: AgentCommandOp
   const isFixed = options.tokenFile === undefined && Boolean(options.token ?? file?.token);
   const hasMany = options.consul !== undefined || options.kubernetes !== undefined;
   const cluster = hasMany ? "PATTERN" : (file?.clusterId ?? null);
-  const parts: AgentPart[] = file === null ? [] : [new Agent({ ...context, file })];
-  if (file?.services.some(({ promote }) => promote !== undefined)) parts.push(new Promotions(context, file));
+  const agent = file && new Agent({ ...context, file });
+  const parts: AgentPart[] = agent ? [agent] : [];
+  if (agent && file?.services.some(({ promote }) => promote !== undefined))
+    parts.push(new Promotions(context, file, agent));
   parts.push(tokenWarnings(context, { isFixed, cluster }));
   try {
     await addParts(parts, context, options).catch(async (error: unknown) => {

@@ -3,7 +3,7 @@ import type { CheckOutcome } from "../../../base/checks/outcome.ts";
 import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
 import { canonical } from "../../../base/json/canonical-json.ts";
 import type { Random } from "../../../base/random.ts";
-import { NO_HEARTBEAT } from "../../../base/time/agent-silence.ts";
+import { AGENT_LEAVES, NO_HEARTBEAT } from "../../../base/time/agent-silence.ts";
 import { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState, OfferedService, Priority } from "../../../base/wire/catalog.ts";
@@ -67,6 +67,7 @@ export class OwnedCluster {
   #load: ClusterLoad;
   #services: readonly OfferedService[];
   #draining: boolean;
+  #isDrainedByAgent: boolean;
   /** A window is kept after its end, because the clock may be ahead. */
   #maintenance: Maintenance | null;
   #directedAt: Millis;
@@ -114,6 +115,7 @@ export class OwnedCluster {
     this.#services = record.services;
     // Records of the previous protocol version have no `draining` field, only the state.
     this.#draining = record.draining || record.state === "draining";
+    this.#isDrainedByAgent = record.reason === AGENT_LEAVES;
     this.#maintenance = record.maintenance;
     this.#directedAt = record.directedAt;
     this.#downtime = new Downtime(record.downMs);
@@ -197,7 +199,8 @@ export class OwnedCluster {
     for (const checker of this.checkers) checker.suspect(now);
   }
 
-  setDraining(draining: boolean, directedAt: Millis): void {
+  setDraining(draining: boolean, directedAt: Millis, byAgent: boolean): void {
+    this.#isDrainedByAgent = byAgent && (this.#isDrainedByAgent || !this.#draining);
     this.#draining = draining;
     this.#directedAt = directedAt;
   }
@@ -364,14 +367,16 @@ export class OwnedCluster {
     const changed = state === old.state ? null : { state, reason: wanted.reason, stateSince: now };
     const returns = changed && carries(state) && !carries(old.state);
     const rampUntil = returns ? { rampUntil: now + this.#config.rampUpMs } : null;
-    return { ...old, services, maintenance, ...changed, ...rampUntil };
+    const { reason } = state === "draining" ? wanted : old;
+    return { ...old, services, maintenance, reason, ...changed, ...rampUntil };
   }
 
   #wanted(verdict: Verdict, now: Millis): { readonly state: ClusterState; readonly reason: string } {
     const maintenance = this.#maintenance;
     if (maintenance && maintenance.startsAt <= now && now < maintenance.endsAt)
       return { state: "maintenance", reason: "maintenance by plan" };
-    if (this.#draining) return { state: "draining", reason: "drained by request" };
+    if (this.#draining)
+      return { state: "draining", reason: this.#isDrainedByAgent ? AGENT_LEAVES : "drained by request" };
     return verdict;
   }
 

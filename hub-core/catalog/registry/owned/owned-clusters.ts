@@ -135,8 +135,8 @@ export class OwnedClusters {
     this.#work(ctx);
   }
 
-  setDraining(id: ClusterId, draining: boolean, ctx: Context): void {
-    this.#change(id, ctx, (cluster) => cluster.setDraining(draining, this.#directionAt(id, ctx.now)));
+  setDraining(id: ClusterId, draining: boolean, ctx: Context, byAgent = false): void {
+    this.#change(id, ctx, (cluster) => cluster.setDraining(draining, this.#directionAt(id, ctx.now), byAgent));
   }
 
   setMaintenance(id: ClusterId, window: ClusterRecord["maintenance"], ctx: Context): void {

@@ -74,7 +74,7 @@ export function requestIn(message: AgentMessage, of: ClusterId): ClusterWrite {
     case "heartbeat":
       return { kind: "cluster-heartbeat", clusterId: of, ...reportOf(message) };
     case "drain":
-      return { kind: "cluster-drain", clusterId: of };
+      return { kind: "cluster-drain", clusterId: of, byAgent: true };
     case "undrain":
       return { kind: "cluster-undrain", clusterId: of };
     case "leave":

@@ -71,7 +71,7 @@ export class ClusterWrites {
         owned.suspect(clusterId, ctx);
         return answered(null, 202);
       case "cluster-drain":
-        owned.setDraining(clusterId, true, ctx);
+        owned.setDraining(clusterId, true, ctx, write.byAgent);
         return this.#show(write, now);
       case "cluster-undrain":
         owned.setDraining(clusterId, false, ctx);

@@ -54,7 +54,7 @@ export type ClusterWrite =
   | ({ readonly kind: "cluster-remove"; readonly isRestored?: true } & OfCluster & WriteOptions)
   /** Reports the cluster as unreachable. Its owner checks it immediately, and only the check can change its state. */
   | ({ readonly kind: "cluster-check" } & OfCluster & WriteOptions)
-  | ({ readonly kind: "cluster-drain" } & OfCluster & WriteOptions)
+  | ({ readonly kind: "cluster-drain"; readonly byAgent?: true } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-undrain" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-maintenance-end" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-maintenance"; readonly startsAt: Millis; readonly endsAt: Millis } & OfCluster &
