@@ -16,6 +16,8 @@ export interface Caller {
   readonly clusters?: readonly string[];
   /** The services that those clusters may offer. Absent if the token names none. */
   readonly services?: readonly string[];
+  /** Set if `require_agent_tokens` keeps this token from standing in for an agent's. */
+  readonly isNoAgent?: true;
   readonly requestId: string;
   /** W3C `traceparent`. */
   readonly trace: string | null;

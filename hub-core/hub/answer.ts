@@ -30,7 +30,7 @@ import {
   writeActive,
 } from "../sites/active/requests.ts";
 import { answerLocally, askGlobalGroup, type GlobalRequest, needsGlobalGroup } from "../sites/apply/requests.ts";
-import { withheldFrom } from "../sites/apply/secrets.ts";
+import { withheldFrom, withheldFromTunnel } from "../sites/apply/secrets.ts";
 import { isSingleActive } from "../sites/store/single-active.ts";
 import type { Asked } from "./contract.ts";
 import { setDraining } from "./draining.ts";
@@ -70,6 +70,9 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
       refusalFor(hub, asked, now) ??
       (request.kind === "cluster-register"
         ? withheldFrom(request.cluster, hub.declarations, hub.registry, caller)
+        : null) ??
+      (request.kind === "site-hosts" && request.tunnelIn
+        ? withheldFromTunnel(request.tunnelIn, hub.declarations, caller)
         : null) ??
       hub.storage.refusal(request, hub) ??
       (isSynced ? null : refusalWhileStarting(hub.self.hubId, request)) ??

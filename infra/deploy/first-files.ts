@@ -42,7 +42,10 @@ export function federationText({ name, copies }: Answers): string {
       parent_hub: "global-hub",
     })),
   ];
-  const security = { authentication: { service_token_expiry: YEAR_SECONDS }, authorization: { open: HARMLESS_PATHS } };
+  const security = {
+    authentication: { service_token_expiry: YEAR_SECONDS },
+    authorization: { open: HARMLESS_PATHS, require_agent_tokens: true },
+  };
   const file = new Document({ federation: { name, profile: "economy" }, regions, hubs, security });
   file.commentBefore =
     " Where MPREG itself runs: in three regions near your servers, of which any one may fail.\n You need not edit this file. Renaming anything in it after a deployment leaves data behind.";

@@ -258,3 +258,20 @@ test("the proxy counts a request that fails for lack of the active cluster, alth
   expect((await edge.send("/proxy/web/")).status).toBe(503);
   expect(served.mock.calls).toMatchObject([[{ service: "web", status: 503, tried: [] }]]);
 });
+
+test.each([
+  [false, [201, 501]],
+  [true, [403, 403]],
+])("SITE-20: with require_agent_tokens: %s, an operator's cluster and tunnel get %j", async (isSet, statuses) => {
+  edge = await startEdge(Date.now(), `{ authorization: { require_agent_tokens: ${isSet} } }`);
+  const join = async (role: Role, cluster_id: string, namespace = "default") => {
+    const body = JSON.stringify({ cluster_id, namespace, endpoints: a.endpoints, services: [{ name: "web" }] });
+    const registered = await edge.send("/api/clusters", { role, method: "POST", body });
+    return [registered.status, (await edge.send(`/api/tunnels/${cluster_id}?namespace=${namespace}`, { role })).status];
+  };
+  await apply(edge, shop([]));
+  expect(await join("operator", "x")).toEqual(statuses);
+  // This edge has no gateway, which it admits only to a caller who may open the tunnel.
+  expect(await join("admin", "y")).toEqual([201, 501]);
+  expect(await join("operator", "z", "other")).toEqual([201, 501]);
+});

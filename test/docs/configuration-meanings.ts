@@ -221,6 +221,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "security.authentication.clock_tolerance":
     "How far a token's `iat` and `nbf` may lie in the future. `exp` has no tolerance.",
   "security.authorization.rbac_enabled": "If false, every valid token has the role `admin`.",
+  "security.authorization.require_agent_tokens":
+    "If true, an operator's token adds no cluster or tunnel that would get [`request_headers`](../operation/SECURITY.md#secrets-of-sites).",
   "security.authorization.admin_roles": "Role names that count as `admin`.",
   "security.authorization.operator_roles": "Role names that count as `operator`.",
   "security.authorization.roles_claim":

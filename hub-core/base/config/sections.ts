@@ -256,6 +256,7 @@ const securitySection = z.strictObject({
   authorization: z
     .strictObject({
       rbac_enabled: z.boolean().optional(),
+      require_agent_tokens: z.boolean().optional(),
       admin_roles: z.array(role).min(1).max(32).optional(),
       operator_roles: z.array(role).min(1).max(32).optional(),
       roles_claim: z.string().min(1).max(255).optional(),

@@ -81,6 +81,7 @@ export interface SecurityConfig {
   readonly rolesClaim: string;
   /** For each role, the values of that claim that grant it. */
   readonly roleMapping: Readonly<Record<"admin" | "operator" | "viewer", readonly string[]>>;
+  readonly requiresAgentTokens: boolean;
   readonly open: readonly OpenPath[];
   /** Null disables cross-origin access. */
   readonly cors: CorsConfig | null;

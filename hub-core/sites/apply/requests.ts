@@ -23,7 +23,11 @@ import { withoutSecrets } from "./secrets.ts";
 /** Any hub answers these from what it knows, also without a quorum. */
 type LocalRequest =
   | { readonly kind: "sites-list"; readonly namespace?: string | undefined; readonly within?: Namespaces }
-  | { readonly kind: "site-hosts" }
+  | {
+      readonly kind: "site-hosts";
+      /** The namespace in which the caller wants to open a tunnel. */
+      readonly tunnelIn?: string;
+    }
   | { readonly kind: "sites-export"; readonly namespace: string }
   | { readonly kind: "service-hosts"; readonly namespace: string }
   | { readonly kind: "sites-versions"; readonly namespace: string }

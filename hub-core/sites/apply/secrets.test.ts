@@ -135,6 +135,7 @@ test.each([NEW, "https://New.test:443", "tunnel://endpoint-1"])(
   "SITE-20: a cluster that has left may return at %s",
   (url) => {
     expect([register("web", as("admin"), url), leave()]).toEqual(["ok", "ok"]);
+    api.apply("g", edited(STORED, "services.0.timeout_ms", 9_000));
     world.restart("g");
     world.run(60_000);
     expect(register("web", as("operator"), "https://moved.test")).toBe("secret_withheld");

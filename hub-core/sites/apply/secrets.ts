@@ -72,7 +72,9 @@ export function withEarlierSecrets(
     const declared = present.services.find((service) => service.name === name)?.clusters ?? [];
     const records = Array.from(catalog.clustersOffering(name), ({ record }) => record);
     const reached = urlsOf([...declared, ...records.filter(({ namespace }) => namespace === present.namespace)]);
-    return hasNew(clusters.length > 0 ? reached : urlsOf(declared), urlsOf(clusters)) ? [place] : [];
+    return hasNew(clusters.length > 0 || caller?.isNoAgent ? reached : urlsOf(declared), urlsOf(clusters))
+      ? [place]
+      : [];
   });
   return (
     withheld(moved, "Remove the clusters that the earlier version lacks, or use an admin's token") ?? answered(earlier)
@@ -99,12 +101,26 @@ export function withheldFrom(
   if (declared.isReturning(cluster)) return null;
   const moved = services.flatMap(({ name, clusters, request_headers }) => {
     const offers = (one: Pick<DeclaredService, "name">): boolean => one.name === name;
-    if (clusters.length === 0 || Object.keys(request_headers).length === 0 || !cluster.services.some(offers)) return [];
+    const isOpen = clusters.length === 0 && !caller?.isNoAgent;
+    if (isOpen || Object.keys(request_headers).length === 0 || !cluster.services.some(offers)) return [];
     const reached = record?.namespace === namespace && record.services.some(offers) ? [...clusters, record] : clusters;
     return hasNew(urlsOf([cluster]), urlsOf(reached)) ? [`services[${name}].request_headers`] : [];
   });
   const flags = `--cluster ${clusterId} --service ${cluster.services.map(({ name }) => name)} --namespace ${namespace}`;
   return withheld(moved, `Use the token that mpreg token issue --role agent ${flags} prints`);
+}
+
+/**
+ * A tunnel is a new address under an old name. It can be opened before its cluster is registered, so all services of the
+ * namespace count. Gateways close an open tunnel at the code `forbidden`.
+ */
+export function withheldFromTunnel(namespace: string, declarations: Declarations, caller?: Caller): Refusal | null {
+  if (!caller?.isNoAgent || mayReadSecrets(caller)) return null;
+  const services = declarations.of(namespace)?.declaration.services ?? [];
+  const service = services.find(({ request_headers }) => Object.keys(request_headers).length > 0);
+  if (!service) return null;
+  const detail = `A tunnel could get the request_headers of ${service.name}, which this token may not read. Use a token with the role agent.`;
+  return refused(403, "forbidden", detail);
 }
 
 /** Such a caller can take a backup. A request without a caller comes from a holder of the peer key. */

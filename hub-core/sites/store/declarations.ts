@@ -1,5 +1,6 @@
 /** The declarations that a hub knows from the logs of its groups. A coordinator also copies them into its region's log. */
 
+import { canonical } from "../../base/json/canonical-json.ts";
 import type { Check, ReplyContext } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, GroupId, Millis } from "../../base/types.ts";
@@ -115,6 +116,12 @@ export class Declarations {
       namespace: head.namespace,
       stamp: stampOf(head),
       clusters: clustersOf(declaration),
+      headers: new Map(
+        declaration.services.map(({ name, request_headers }) => [
+          name,
+          hash32(head.cookie_key + canonical(request_headers)),
+        ]),
+      ),
     }));
     registry.declared.set(sets, now);
     registry.selfRecords.setSitesStamp(registry.declared.stamp, now);

@@ -59,7 +59,7 @@ export const tunnelRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
   const foreign = caller.clusters && foreignName(caller.clusters, clusterId);
   if (foreign) return sendProblem(c, foreign.problem);
   // Only a hub knows whether the token is revoked.
-  const { reply } = await hubs.ask({ kind: "site-hosts" });
+  const { reply } = await hubs.ask({ kind: "site-hosts", tunnelIn: namespace });
   if (!reply.ok) return sendProblem(c, reply.problem);
   if (tunnelUrl === null) return sendProblem(c, TUNNELS_OFF);
   const { security, registry } = deployment.federation.settings;

@@ -37,6 +37,7 @@ export async function authorize(c: Call, role: Role, reach: Reach = "federation"
   const held = security.rbacEnabled || who.role === "agent" ? who.role : "admin";
   const lacking = missingPermission({ ...who, role: held }, role, reach);
   env.caller = identified(env.caller, { ...who, role: roleWithin(held, who.verbs) });
+  if (security.requiresAgentTokens && held !== "agent") env.caller = { ...env.caller, isNoAgent: true };
   if (!lacking) return null;
   if (role === "admin")
     await env.hubs.ask({ kind: "audit-note", action: "refused", target: `${req.method} ${req.path}` });

@@ -29,6 +29,8 @@ export interface DeclaredSet {
   readonly namespace: string;
   readonly stamp: number;
   readonly clusters: readonly ClusterRegistration[];
+  /** For each service, a number that changes with its `request_headers`, and that callers cannot predict. */
+  readonly headers: ReadonlyMap<string, number>;
 }
 
 export interface DeclaredClustersOptions {
@@ -59,6 +61,7 @@ export class DeclaredClusters {
   #stamps: ReadonlyMap<string, number> = new Map();
   #wanted: ReadonlyMap<ClusterId, Wanted> = new Map();
   #stamp = 0;
+  #headers: ReadonlyMap<string, DeclaredSet["headers"]> = new Map();
   /** The clusters whose record differs from the declarations, and since when. */
   readonly #open = new Map<ClusterId, Millis>();
   /** When the declarations last changed, or this hub became synced. */
@@ -79,14 +82,17 @@ export class DeclaredClusters {
   }
 
   /**
-   * Describes which addresses get the headers of which services, under the present version of the declaration. Empty if
-   * there is none, or if the text is too long. A short hash would let a caller find another address with the same one.
+   * Describes which addresses get which headers. Empty if the namespace declares nothing, or if the text is too long.
+   * A short hash would let a caller find another address with the same one.
    */
   offerOf({ namespace = DEFAULT_NAMESPACE, services, endpoints }: ClusterRegistration | ClusterRecord): string {
-    const stamp = this.#stamps.get(namespace);
-    const lists = [services.map(({ name }) => name).sort(), endpoints.map(({ url }) => url).sort()];
-    const offer = JSON.stringify([namespace, stamp, ...lists]);
-    return stamp && offer.length <= OFFER_CHARS ? offer : "";
+    const headers = this.#headers.get(namespace);
+    const lists = [
+      services.map(({ name }) => `${name} ${headers?.get(name) ?? ""}`).sort(),
+      endpoints.map(({ url }) => url).sort(),
+    ];
+    const offer = JSON.stringify([namespace, ...lists]);
+    return headers && offer.length <= OFFER_CHARS ? offer : "";
   }
 
   /** True if the cluster has left, and offered the same at that time. */
@@ -99,6 +105,7 @@ export class DeclaredClusters {
     const oldestFirst = sets.toSorted((a, b) => a.stamp - b.stamp);
     this.#stamp = oldestFirst.at(-1)?.stamp ?? 0;
     this.#stamps = new Map(sets.map(({ namespace, stamp }) => [namespace, stamp]));
+    this.#headers = new Map(sets.map(({ namespace, headers }) => [namespace, headers]));
     this.#wanted = new Map(
       oldestFirst.flatMap(({ clusters, stamp }) => clusters.map((cluster) => [cluster.clusterId, { cluster, stamp }])),
     );
