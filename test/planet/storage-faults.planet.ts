@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import { Tunnel } from "../../infra/agent/tunnel/tunnel.ts";
 import { objectIdOf } from "../../infra/runtime/hub-databases.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
@@ -56,9 +57,17 @@ async function openedTunnel(): Promise<Tunnel> {
   return tunnel;
 }
 
-test("a full disk allows reads and tunnels, and rejects writes until space is freed", async (context) => {
+test("a full disk allows reads, tunnels, a rollback, a drain and a promotion, and rejects other writes until space is freed", async (context) => {
   if (!hasDisk) context.skip("only root can mount a disk of its own");
   expect(await planet.call(null, "/api/state/before", write(1))).toMatchObject({ status: 201 });
+  const post = (path: string, body: object) => planet.call(null, path, { method: "POST", role: "operator", body });
+  const clusters = ["a", "b"].map((id) =>
+    cluster(id, "eu-west", { endpoints: [{ url: `${planet.state.url}/${id}` }] }),
+  );
+  for (const timeout_ms of [1_000, 2_000]) {
+    const db = service("db", clusters, { failover: "single_active", timeout_ms });
+    expect(await post("/api/sites/apply", { declaration: declaration([db]) })).toMatchObject({ status: 200 });
+  }
   const filler = join(planet.stateDir, "filler");
   fill(filler);
   // Also fill the space that the planet's reserve releases.
@@ -78,6 +87,9 @@ test("a full disk allows reads and tunnels, and rejects writes until space is fr
   }
   expect((await planet.mpreg("status")).stdout).toContain("the disk that holds this hub's data is full");
   await (await openedTunnel()).close(0);
+  expect(await planet.mpregJson("rollback")).toMatchObject({ version: 3 });
+  expect(await post("/api/services/db/promote", { cluster_id: "b" })).toMatchObject({ body: { change: { to: "b" } } });
+  expect(await post("/api/clusters/a/drain", {})).toMatchObject({ body: { state: "draining" } });
   rmSync(filler);
   await until(
     "writes are taken",
