@@ -1,13 +1,8 @@
 /** Opens connections to origins. */
 import { lookup } from "node:dns";
+import { existsSync, readFileSync } from "node:fs";
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
-import {
-  type ConnectionOptions,
-  connect as connectTls,
-  createSecureContext,
-  rootCertificates,
-  type SecureContext,
-} from "node:tls";
+import tls, { type ConnectionOptions, type SecureContext } from "node:tls";
 import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
 
 export interface OriginOptions {
@@ -15,7 +10,7 @@ export interface OriginOptions {
   readonly url: string;
   /** The SNI, for which the certificate must be valid. The default is the URL's host. */
   readonly servername?: string | null | undefined;
-  /** Authorities in PEM, which are trusted besides the public ones. */
+  /** Authorities in PEM, which are trusted besides Node's and the system's. */
   readonly ca?: string | undefined;
   /** Refuses private addresses, also behind a public name. */
   readonly isPublicOnly?: boolean;
@@ -30,7 +25,7 @@ export const CONNECT_WITHIN_MS = 3_000;
 const PER_ADDRESS_MS = 1_000;
 export const TCP_KEEP_ALIVE_MS = 60_000;
 const MAX_CONTEXTS = 64;
-const contexts = new Map<string, SecureContext>();
+const contexts = new Map<string | undefined, SecureContext>();
 
 export function connectorOf({ url, servername, ca, isPublicOnly, socketPath }: OriginOptions): Connect {
   const { protocol: scheme, hostname, port } = new URL(url);
@@ -45,13 +40,13 @@ export function connectorOf({ url, servername, ca, isPublicOnly, socketPath }: O
   const secured = (protocol: string): ConnectionOptions => ({
     ...address,
     ...(!isIP(name) && { servername: name }),
-    secureContext: contextOf(ca ?? ""),
+    secureContext: contextOf(ca),
     ALPNProtocols: [protocol],
   });
   return (protocol) =>
     new Promise((resolve, reject) => {
       if (isPublicOnly && !isPublicHost(hostname)) throw new Error(`${hostname} is not a public address`);
-      const socket = isSecure ? connectTls(secured(protocol)) : connect(address);
+      const socket = isSecure ? tls.connect(secured(protocol)) : connect(address);
       const giveUp = (): void => void socket.destroy(new Error(`cannot connect within ${CONNECT_WITHIN_MS} ms`));
       const timer = setTimeout(giveUp, CONNECT_WITHIN_MS).unref();
       socket.on("error", reject).once(isSecure ? "secureConnect" : "connect", () => {
@@ -61,13 +56,20 @@ export function connectorOf({ url, servername, ca, isPublicOnly, socketPath }: O
     });
 }
 
-function contextOf(ca: string): SecureContext {
+function contextOf(ca: string | undefined): SecureContext {
   const known = contexts.get(ca);
   if (known) return known;
   if (contexts.size >= MAX_CONTEXTS) contexts.clear();
-  const context = createSecureContext(ca === "" ? {} : { ca: [...rootCertificates, ca] });
+  const context = tls.createSecureContext(ca === undefined ? {} : { ca: [...new Set(usualAuthorities()), ca] });
   contexts.set(ca, context);
   return context;
+}
+
+/** A list of authorities replaces the default one. Node can name all of those only from version 22.15 on. */
+function usualAuthorities(): readonly string[] {
+  if (tls.getCACertificates) return [...tls.getCACertificates(), ...tls.getCACertificates("system")];
+  const extra = process.env.NODE_EXTRA_CA_CERTS ?? "";
+  return [...tls.rootCertificates, ...(existsSync(extra) ? [readFileSync(extra, "utf8")] : [])];
 }
 
 const publicLookup: LookupFunction = (name, options, done) => {

@@ -1,6 +1,7 @@
 /** A client's HTTP/1.1 connection. Its requests are handled one after the other. */
 import type { Socket } from "node:net";
 import { Body, NO_BYTES } from "./body.ts";
+import { breakOff } from "./break-off.ts";
 import { type Channel, type Handler, Incoming, STATUS_CODES } from "./incoming.ts";
 import { allowsBody, type Head, MalformedMessage, MessageReader, type MessageReceiver } from "./message-reader.ts";
 import { batchWrites, writeStreamed, writeWhole } from "./message-writer.ts";
@@ -14,6 +15,8 @@ const MAX_EARLY_BYTES = 65_536;
 export const KEEP_ALIVE_MS = 180_000;
 /** For a whole head, for a pause in a body, and for an upload that continues after its response. */
 const SLOW_MS = 60_000;
+/** A client that reads nothing holds a connection to the origin too. */
+export const UNREAD_MS = 120_000;
 /** When the server closes, a request may already be on its way. */
 const LAST_CALL_MS = 250;
 
@@ -35,6 +38,9 @@ export class Http1Channel implements Channel, MessageReceiver {
   #isUpgraded = false;
   /** Sweeps of the server add to this, so that a request needs no timer. */
   #waitedMs = 0;
+  /** For how long the client has taken nothing beyond these bytes. */
+  #unreadMs = 0;
+  #takenBytes = 0;
 
   constructor(socket: Socket, address: string, handler: Handler) {
     this.address = address;
@@ -132,7 +138,7 @@ export class Http1Channel implements Channel, MessageReceiver {
     writeStreamed(socket, head, body, framing, (error) => {
       if (!error) return this.#answered(isLast);
       // Only a reset shows that a body without framing is incomplete.
-      if (framing === "until-close" && socket.writable) socket.resetAndDestroy();
+      if (framing === "until-close") breakOff(socket);
       else this.breakOff();
     });
   }
@@ -177,9 +183,13 @@ export class Http1Channel implements Channel, MessageReceiver {
     this.#isLast = true;
   }
 
-  /** Enforces the timeouts. There is none while the origin or the client's reading is slow. */
+  /** Enforces the timeouts. There is none while the origin is slow. */
   sweep(passedMs: number): void {
     const socket = this.#socket;
+    const taken = socket.bytesWritten - socket.writableLength;
+    this.#unreadMs = socket.writableLength > 0 && taken === this.#takenBytes ? this.#unreadMs + passedMs : 0;
+    this.#takenBytes = taken;
+    if (this.#unreadMs > UNREAD_MS) return breakOff(socket);
     const isBusy = this.#incoming && (this.#incoming.isAnswered || !this.#upload || this.#upload.isPaused);
     this.#waitedMs = isBusy || socket.writableLength > 0 ? 0 : this.#waitedMs + passedMs;
     if (!socket.writableEnded && (this.#upload || this.#reader.headBytes > 0)) {

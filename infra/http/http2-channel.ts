@@ -1,7 +1,7 @@
 /** A client's HTTP/2 connection without TLS, as gRPC clients and proxies in front open it. */
 import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import { KEEP_ALIVE_MS, MAX_HEAD_BYTES } from "./http1-channel.ts";
+import { KEEP_ALIVE_MS, MAX_HEAD_BYTES, UNREAD_MS } from "./http1-channel.ts";
 import { bodyOf, END_STREAM, fromHttp2, toHttp2, writeBody } from "./http2-streams.ts";
 import { type Channel, type Handler, Incoming } from "./incoming.ts";
 import { allowsBody } from "./message-reader.ts";
@@ -16,7 +16,8 @@ const OPTIONS = {
 
 export class Http2Connection {
   #session: ServerHttp2Session | undefined;
-  #streams = 0;
+  /** For how long the client has read nothing of each open stream. */
+  readonly #unreadMs = new Map<ServerHttp2Stream, number>();
   #idleMs = 0;
 
   constructor(socket: Socket, address: string, handler: Handler) {
@@ -31,12 +32,13 @@ export class Http2Connection {
       if (headers.has("cookie")) headers.set("cookie", headers.get("cookie") as string);
       const body = flags & END_STREAM ? null : bodyOf(stream);
       const incoming = new Incoming({ method, target, headers }, body, channelOf(stream, method, address));
-      this.#streams += 1;
+      this.#unreadMs.set(stream, 0);
+      stream.on("drain", () => this.#unreadMs.set(stream, 0));
       this.#idleMs = 0;
       stream.on("error", () => undefined).on("aborted", () => incoming.finish(false));
       stream.on("finish", () => incoming.isAnswered && incoming.finish(true));
       stream.on("close", () => {
-        this.#streams -= 1;
+        this.#unreadMs.delete(stream);
         incoming.finish(incoming.isAnswered && !stream.rstCode);
       });
       void incoming.runWith(handler);
@@ -49,7 +51,11 @@ export class Http2Connection {
   }
 
   sweep(passedMs: number): void {
-    if (this.#streams === 0) this.#idleMs += passedMs;
+    for (const [stream, ms] of this.#unreadMs) {
+      this.#unreadMs.set(stream, stream.writableLength > 0 ? ms + passedMs : 0);
+      if (ms > UNREAD_MS) stream.destroy(new Error("the client reads nothing"));
+    }
+    if (this.#unreadMs.size === 0) this.#idleMs += passedMs;
     if (this.#idleMs > KEEP_ALIVE_MS) this.#session?.destroy();
   }
 }

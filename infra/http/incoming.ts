@@ -65,8 +65,13 @@ export class Incoming extends Abortable {
       await handler(this);
     } catch (error) {
       console.error(error);
-      if (this.#onDone) this.#channel.breakOff();
+      this.breakOff();
     }
+  }
+
+  /** Ends the exchange so that the client sees a failure. */
+  breakOff(): void {
+    if (this.#onDone) this.#channel.breakOff();
   }
 
   interim(head: AnswerHead): void {

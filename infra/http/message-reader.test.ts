@@ -1,3 +1,7 @@
+import { createServer } from "node:http";
+import { Duplex } from "node:stream";
+import { setImmediate as turn } from "node:timers/promises";
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { MalformedMessage, MessageReader } from "./message-reader.ts";
 
@@ -58,4 +62,63 @@ test.each([
   `${CHUNKED}0\r\n${"A: b\r\n".repeat(40)}`,
 ])("the request %j is refused", (text) => {
   for (const size of [1, text.length]) expect(() => parsed("request", text, size)).toThrow(MalformedMessage);
+});
+
+/** The complete requests before the first error, each as its target, its headers and its body. */
+function ours(bytes: Buffer): string[] {
+  const reader = new MessageReader("request", 16_384);
+  const requests: string[] = [];
+  try {
+    for (let rest: Buffer | null = bytes; rest; ) {
+      const parts: unknown[] = [];
+      rest = reader.read(rest, {
+        head: ({ target, headers }) => parts.push(target, headers.raw),
+        body: (piece) => parts.push(piece),
+      });
+      if (rest) requests.push(parts.join(""));
+    }
+  } catch (error) {
+    if (!(error instanceof MalformedMessage)) throw error;
+  }
+  return requests;
+}
+
+async function nodes(bytes: Buffer): Promise<string[]> {
+  const requests: string[] = [];
+  const socket = new Duplex({ read: () => undefined, write: (_, __, done) => done() });
+  const server = createServer({ requireHostHeader: false }, (request) => {
+    const parts: unknown[] = [request.url, request.rawHeaders];
+    request.on("data", (piece) => parts.push(piece)).on("end", () => requests.push(parts.join("")));
+  });
+  server.on("clientError", () => undefined).emit("connection", socket);
+  socket.push(bytes);
+  await turn();
+  socket.destroy();
+  return requests;
+}
+
+test("node:http finds the same requests in any input, as far as both accept it", async () => {
+  const inner = "GET /inner HTTP/1.1\r\n\r\n";
+  const request = fc.constantFrom(
+    "GET /a HTTP/1.1\r\nA: b\r\n\r\n",
+    `${POST}Content-Length: ${inner.length}\r\n\r\n${inner}`,
+    `${CHUNKED}${inner.length.toString(16)};a=b\r\n${inner}\r\n0\r\nA: b\r\n\r\n`,
+  );
+  const noise = fc.constantFrom(
+    "",
+    ..."\r\n\t :,;01",
+    "\r\n",
+    "\r\nContent-Length: 3",
+    "\r\nTransfer-Encoding: chunked",
+  );
+  const changes = fc.array(fc.tuple(fc.noBias(fc.nat(300)), fc.nat(1), noise), { maxLength: 2 });
+  let compared = 0;
+  const agree = fc.asyncProperty(fc.array(request, { minLength: 3, maxLength: 3 }), changes, async (parts, edits) => {
+    const text = edits.reduce((all, [at, cut, put]) => all.slice(0, at) + put + all.slice(at + cut), parts.join(""));
+    const [own, other] = [ours(Buffer.from(text)), await nodes(Buffer.from(text))];
+    expect(own.slice(0, other.length)).toEqual(other.slice(0, own.length));
+    compared += Math.min(own.length, other.length);
+  });
+  await fc.assert(agree, { numRuns: 500 });
+  expect(compared).toBeGreaterThan(500);
 });

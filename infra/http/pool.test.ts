@@ -4,7 +4,7 @@ import { Connection, Pool } from "./pool.ts";
 
 test("a write reuses a connection only well within the time for which the origin has kept one", () => {
   const pool = new Pool();
-  const connection = new Connection(new Socket(), pool);
+  const connection = new Connection(new Socket().setMaxListeners(0), pool);
   const reuses = (isRepeatable: boolean, idleMs: number): boolean => {
     pool.keep(connection, 80, 1);
     const taken = pool.take(isRepeatable, 1 + idleMs);

@@ -2,6 +2,8 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
+import { Body } from "./body.ts";
+import { HeaderList } from "./header-list.ts";
 import { type Handler, type Incoming, ownAnswer } from "./incoming.ts";
 import { HttpServer } from "./server.ts";
 
@@ -39,4 +41,17 @@ test("a long poll has no timeout, and is answered while the server closes", asyn
   incoming.respond(ownAnswer(200, [], "late"));
   expect(await received).toMatch(/Connection: close\r\n\r\nlate$/);
   await closed;
+});
+
+test("a client that reads nothing loses its connection", async () => {
+  const { promise, resolve } = Promise.withResolvers<Incoming>();
+  const { server, received } = await served("GET / HTTP/1.1\r\n\r\n", resolve);
+  const incoming = await promise;
+  const body = new Body(null);
+  incoming.respond({ status: 200, reason: "OK", headers: new HeaderList(), body, socket: null });
+  // The client is in this process, so it cannot read between these lines.
+  body.push(Buffer.alloc(32 * 2 ** 20));
+  for (let minutes = 0; minutes < 4; minutes++) server.sweep(60_000);
+  await received.catch(() => undefined);
+  await expect.poll(() => incoming.aborted).toBe(true);
 });

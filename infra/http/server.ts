@@ -34,6 +34,12 @@ export class HttpServer {
     });
   }
 
+  /** Neither the server nor its connections then keep the process alive. */
+  unref(): this {
+    this.#server.unref().on("connection", (socket) => socket.unref());
+    return this;
+  }
+
   /** Resolves to the port. `failed` gets later errors, such as a lack of file descriptors. */
   async listen(at: ListenOptions | { fd: number }, failed: (error: Error) => void = console.error): Promise<number> {
     await once(this.#server.listen(at, BACKLOG), "listening");

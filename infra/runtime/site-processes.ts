@@ -35,8 +35,6 @@ export interface SiteProcessesOptions {
   readonly count: number;
   /** The file descriptors of the listening sockets, by their names in `siteConfig`. */
   readonly sockets: Readonly<Record<string, number>>;
-  /** The servers that get a site's `Host`. */
-  readonly origins: readonly string[];
   readonly tunnels?: TunnelLink | undefined;
   /** The edges to follow, the nearest first. */
   readonly regions: () => readonly SiteRegion[];
@@ -73,10 +71,6 @@ export class SiteProcesses {
     });
   }
 
-  get origins(): readonly string[] {
-    return this.#options.origins;
-  }
-
   get pids(): number[] {
     return this.#processes.flatMap(({ process }) => process?.pid ?? []);
   }
@@ -99,7 +93,7 @@ export class SiteProcesses {
   }
 
   async #prepareWorkerd(): Promise<Launch> {
-    const { home, sockets, origins, tunnels } = this.#options;
+    const { home, sockets, tunnels } = this.#options;
     const [bundle, platform] = await Promise.all([bundleSite(home), loadPlatformSettings()]);
     const secrets = Object.keys(this.#environment());
     const { authorities, publicClusters, privateNetworks } = this.settings;
@@ -113,7 +107,6 @@ export class SiteProcesses {
         publicClusters,
         privateNetworks,
         hasSitePort,
-        origins,
         tunnels,
         // The relay applies no rules about addresses.
         relay: publicClusters ? undefined : await originRelay(authorities),

@@ -7,7 +7,6 @@ import { isDeepStrictEqual } from "node:util";
 import {
   allHosts,
   hostsAfter,
-  originsAfter,
   SITE_HOSTS_PATH,
   type SiteHosts,
   type SiteRegion,
@@ -34,7 +33,7 @@ export interface SitesOptions
   readonly changed?: () => void;
 }
 
-type Known = Omit<SiteHosts, "synced">;
+type Known = Omit<SiteHosts, "synced" | "origins">;
 
 const LOOPBACK = "127.0.0.1";
 const STEP_MS = 1_000;
@@ -67,7 +66,7 @@ export class Sites {
     return new Sites(
       options,
       { edge, ...(site && { site }) },
-      { hosts: stored?.hosts ?? {}, origins: stored?.origins ?? [], hubs: stored?.hubs ?? [] },
+      { hosts: stored?.hosts ?? {}, hubs: stored?.hubs ?? [] },
     );
   }
 
@@ -118,14 +117,11 @@ export class Sites {
   /** New processes start before the old ones stop, so no connection is refused. */
   async #run(settings: SiteSettings): Promise<void> {
     const { listen, regions, changed = () => undefined } = this.#options;
-    const { origins } = this.#known;
     const old = this.#running.at(-1);
-    const isAsNeeded = old
-      ? old.origins === origins && isDeepStrictEqual(old.settings, settings)
-      : !listen && !this.hasHosts;
+    const isAsNeeded = old ? isDeepStrictEqual(old.settings, settings) : !listen && !this.hasHosts;
     if (isAsNeeded || this.#ending.signal.aborted) return;
     const sockets = Object.fromEntries(Object.entries(this.#sockets).map(([name, { fd }]) => [name, fd]));
-    const options = { ...this.#options, sockets, changed, origins, regions: () => regions(this.#known.hubs) };
+    const options = { ...this.#options, sockets, changed, regions: () => regions(this.#known.hubs) };
     const next = new SiteProcesses(options, settings);
     this.#starting = next.start().then(() => void this.#running.push(next));
     await this.#starting;
@@ -142,12 +138,7 @@ export class Sites {
     const answer = JSON.parse(text) as SiteHosts;
     const before = this.#known;
     const hubs = answer.synced && answer.hubs.length > 0 ? answer.hubs : before.hubs;
-    // New origins wait while replaced processes drain, so that a stream of them cannot pile up processes.
-    const origins =
-      this.#running.length > 1 || this.#options.runtime === "node"
-        ? before.origins
-        : originsAfter(before.origins, answer.origins);
-    this.#known = { hosts: hostsAfter(before.hosts, answer), origins, hubs };
+    this.#known = { hosts: hostsAfter(before.hosts, answer), hubs };
     if (this.#known.hosts !== before.hosts) this.#options.changed?.();
   }
 

@@ -2,7 +2,6 @@
 import type { PrivateNetwork } from "../../hub-core/base/config/index.ts";
 import { bindingOf, networkVariables, overlap, rangeOf } from "../../hub-core/base/network/network-addresses.ts";
 import { CF_HEADER, type HostsByNamespace, SCHEME_HEADER } from "../../hub-core/base/network/site-hosts.ts";
-import { endpointOf } from "../../lib/proxy/endpoint.ts";
 
 export interface SiteLink {
   /** The port on 127.0.0.1 at which the site processes accept requests from edges. */
@@ -99,8 +98,6 @@ type SharedConfig = Pick<
 
 interface SiteConfig extends SharedConfig {
   readonly hasSitePort: boolean;
-  /** The servers that get a site's `Host`. See `SiteHosts.origins`. */
-  readonly origins: readonly string[];
 }
 
 interface GatewayConfig extends SharedConfig, Pick<WorkerdConfig, "keyPair"> {
@@ -138,24 +135,15 @@ export function workerdConfig(config: WorkerdConfig): string {
 
 /** The sockets `edge` and `site` have no address, because the process inherits them. */
 export function siteConfig(config: SiteConfig): string {
-  const origins = config.origins.filter((origin) => !config.publicClusters || endpointOf(origin).isPublic);
   return configOf(config, {
     worker: "site",
-    services: [
-      `(name = "copy", disk = (path = "${SITE_COPY_DIRECTORY}", writable = true))`,
-      ...origins.map(
-        (url) => `(name = ${text(url)}, external = (address = ${text(endpointOf(url).authority)}, http = ()))`,
-      ),
-    ],
+    services: [`(name = "copy", disk = (path = "${SITE_COPY_DIRECTORY}", writable = true))`],
     sockets: [
       `(name = "edge", ${FROM_EDGE}, service = "site")`,
       ...(config.hasSitePort ? [`(name = "site", http = (), service = "site")`] : []),
       `(name = "${SUPERVISOR_SOCKET}", address = "127.0.0.1:0", http = (), service = (name = "site", entrypoint = "supervisor"))`,
     ],
-    bindings: [
-      `(name = "SITE_COPY", kvNamespace = "copy")`,
-      ...origins.map((url) => `(name = ${text(url)}, service = ${text(url)})`),
-    ],
+    bindings: [`(name = "SITE_COPY", kvNamespace = "copy")`],
   });
 }
 

@@ -1,6 +1,6 @@
 /** One emulated TCP connection, with a delay queue per direction. Closes and resets are delayed like data. */
 import { Socket } from "node:net";
-import { breakOff } from "../runtime/break-off.ts";
+import { breakOff } from "../http/break-off.ts";
 import { DelayQueue } from "./delay-queue.ts";
 
 /** Maximum bytes buffered per direction. It is a typical bandwidth-delay product: 1 Gbit/s × 32 ms. */

@@ -75,7 +75,7 @@ async function program(title: string, args: readonly string[], config: string, a
 /** Requests go to all sites in turn. */
 async function site(title: string, count: number, affinity: "none" | "cookie"): Promise<Measured> {
   const { region, hosts } = regionWith(count, affinity, `http://${origin}`);
-  const { url, pid, stop } = await startSite(region, [], "node");
+  const { url, pid, stop } = await startSite(region, "node");
   running.push({ stop });
   // The first request waits for the catalog.
   await fetch(url);

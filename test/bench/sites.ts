@@ -63,7 +63,7 @@ try {
 /** Requests go to all sites in turn. */
 async function subject(title: string, count: number, affinity: "none" | "cookie"): Promise<Subject> {
   const { region, hosts } = regionWith(count, affinity, origin);
-  const site = await startSite(region, [origin]);
+  const site = await startSite(region);
   running.push(site);
   const visitors = [];
   for (const host of hosts)

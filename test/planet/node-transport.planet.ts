@@ -64,7 +64,7 @@ beforeAll(async () => {
   region.put("secure", (await listen(secure)).replace("http", "https"), ["secure", "misnamed", "untrusted"]);
   region.put("grpc", `http://127.0.0.1:${await bind(ServerCredentials.createInsecure())}`, ["grpc"]);
   region.put("grpcs", `https://127.0.0.1:${await bind(tls)}`, ["grpcs"]);
-  site = await startSite(region, [], "node");
+  site = await startSite(region, "node");
 });
 
 afterAll(async () => {
@@ -128,6 +128,15 @@ test("methods, URLs, repeated headers, interim responses and trailers pass uncha
     "HTTP/1.1 103 Early\r\nLink: </a>\r\n\r\nHTTP/1.1 401 Who\r\nWWW-Authenticate: A\r\nWWW-Authenticate: B\r\n";
   origin.send(`${answer}Connection: close\r\n${body}`);
   await Promise.all([visitor.gets(answer), visitor.gets(body)]);
+});
+
+test.each([
+  [4, "Content-Length: 4"],
+  [70_000, "Transfer-Encoding: chunked"],
+])("Connection removes neither our headers nor the framing of %i bytes", async (length, framing) => {
+  const fields = `Connection: content-length, x-forwarded-for, host\r\nContent-Length: ${length}`;
+  const { origin } = await exchange(`PUT / HTTP/1.1\r\nHost: raw.test\r\n${fields}\r\n\r\n${"x".repeat(length)}`);
+  for (const line of [framing, "x-forwarded-for: 127.0.0.1", "Host: raw.test"]) await origin.gets(`\r\n${line}\r\n`);
 });
 
 test("an upload that expects 100 Continue goes on, also if the origin sends none", async () => {

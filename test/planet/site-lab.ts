@@ -41,12 +41,7 @@ export function feedOf(region: TestRegion): Server {
   });
 }
 
-/** The servers at `origins` get the site's `Host`. */
-export async function startSite(
-  region: TestRegion,
-  origins: readonly string[],
-  runtime: "node" | "workerd" = "workerd",
-): Promise<SiteProcess> {
+export async function startSite(region: TestRegion, runtime: "node" | "workerd" = "workerd"): Promise<SiteProcess> {
   const feed = feedOf(region);
   const [url, home, edge, site] = await Promise.all([
     listen(feed),
@@ -60,7 +55,6 @@ export async function startSite(
       home,
       count: 1,
       sockets: { edge: edge.fd, site: site.fd },
-      origins,
       regions: () => [{ id: "region", url, coordinates: HERE }],
       output: console.error,
       log: console.error,

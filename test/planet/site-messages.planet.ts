@@ -1,4 +1,4 @@
-/** The requests and responses that pass through a site Worker on the real runtime. */
+/** The requests and responses that pass through a site Worker on the real runtime, and through a site process on Node. */
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import {
@@ -28,22 +28,22 @@ const digestOfBody: RequestListener = async (incoming, response) => {
   const body = await buffer(incoming).catch(() => null);
   response.end(body && sha(body));
 };
-const servers = ["bound", "unbound"].map(() =>
+const servers = ["first", "second"].map(() =>
   createServer((incoming, response) => {
     received = incoming;
     respond(incoming, response);
   }),
 );
 let site: SiteProcess;
-let unbound: string;
+/** Serves the site `node`. */
+let onNode: SiteProcess;
 
 beforeAll(async () => {
   const gone = createServer();
-  const [bound = "", other = "", dead = ""] = await Promise.all([...servers, gone].map(listen));
+  const [first = "", other = "", dead = ""] = await Promise.all([...servers, gone].map(listen));
   gone.close();
-  unbound = other;
   const region = new TestRegion();
-  const names = ["plain", "sticky", "unbound", "based", "fallback", "down"];
+  const names = ["plain", "sticky", "node", "based", "fallback", "down"];
   const sites = names.map((name) => ({
     hosts: [`${name}.localhost`],
     service: name,
@@ -54,16 +54,16 @@ beforeAll(async () => {
     sites,
     names.map((name) => ({ name, ...rules, affinity: name === "sticky" ? "cookie" : "none" })),
   );
-  region.put("bound", bound, ["plain", "sticky"]);
-  region.put("unbound", unbound, ["unbound"]);
-  region.put("based", `${bound}/base`, ["based"]);
+  region.put("first", first, ["plain", "sticky"]);
+  region.put("other", other, ["node"]);
+  region.put("based", `${first}/base`, ["based"]);
   region.put("dead", dead, ["fallback", "down"]);
-  region.put("backup", bound, ["fallback"], { record: { metadata: { routing: { priority: 1 } } } });
-  site = await startSite(region, [bound, dead]);
+  region.put("backup", first, ["fallback"], { record: { metadata: { routing: { priority: 1 } } } });
+  [site, onNode] = await Promise.all([startSite(region), startSite(region, "node")]);
 });
 
 afterAll(async () => {
-  await site?.stop();
+  await Promise.all([site?.stop(), onNode?.stop()]);
   for (const server of servers) server.close().closeAllConnections();
 });
 
@@ -76,7 +76,11 @@ interface Asking {
 }
 
 function open(name: string, { headers, body, ...options }: Asking = {}) {
-  const sent = request(site.url, { ...options, headers: { ...headers, host: `${name}.localhost:8080` }, agent: false });
+  const sent = request((name === "node" ? onNode : site).url, {
+    ...options,
+    headers: { ...headers, host: `${name}.localhost:8080` },
+    agent: false,
+  });
   if (Array.isArray(body)) Readable.from(body).pipe(sent);
   else sent.end(body);
   return sent;
@@ -87,8 +91,8 @@ async function ask(name: string, asking?: Asking) {
   return { status: response.statusCode, headers: response.headers, body: await buffer(response) };
 }
 
-/** A response is copied if it gets the affinity cookie, and a request takes another path without a binding. */
-describe.each(["plain", "sticky", "unbound"])("the site %s", (name) => {
+/** A response is copied if it gets the affinity cookie. */
+describe.each(["plain", "sticky", "node"])("the site %s", (name) => {
   test.each([
     "/a%2Fb/%41%c3%a9/;v=1?x=%20+y&&z=%2f&e=",
     "//double//slash/",
@@ -244,15 +248,12 @@ test("a long poll ends at the cluster when the visitor's connection is reset", a
   await closed;
 });
 
-test.each([undefined, "", "order"])(
-  "a server with a binding gets a query's apostrophes, with the body %j",
-  async (text) => {
-    respond = digestOfBody;
-    const [path, body] = ["/items?$filter=name%20eq%20'a'", Buffer.from(text ?? "")];
-    const answer = await ask("plain", text === undefined ? { path } : { path, method: "POST", body });
-    expect([received.url, received.headers, String(answer.body)]).toMatchObject([path, SECRET, sha(body)]);
-  },
-);
+test.each([undefined, "", "order"])("a server gets a query's apostrophes, with the body %j", async (text) => {
+  respond = digestOfBody;
+  const [path, body] = ["/items?$filter=name%20eq%20'a'", Buffer.from(text ?? "")];
+  const answer = await ask("plain", text === undefined ? { path } : { path, method: "POST", body });
+  expect([received.url, received.headers, String(answer.body)]).toMatchObject([path, SECRET, sha(body)]);
+});
 
 test("TRACE cannot read request_headers", async () => {
   expect((await ask("plain", { method: "TRACE" })).status).toBe(405);

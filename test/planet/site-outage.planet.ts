@@ -101,15 +101,19 @@ test("a new peer key replaces the site processes, and no read fails", async () =
   expect(Object.keys(outcomes).filter((outcome) => !(outcome in copies))).toEqual([]);
 });
 
-test("a server at a new address gets the site's Host from new site processes, and no read fails", async () => {
+test("a server at a new address gets the site's Host from the same site processes, and no read fails", async () => {
   const moved = await startCopy("Dublin");
   const old = await sitePids();
   const outcomes = await duringTraffic(async () => {
     const file = join(planet.stateDir, "sites.yaml");
     await writeFile(file, sitesFile({ ...copies, Dublin: moved }));
     await planet.mpregJson("apply", file);
-    await replaced(old);
+    await until("the new server is in use", PATIENCE_MS, async () => {
+      await visit(planet.region("eu-west").url, { path: "/moved" });
+      return moved.asked.has("/moved");
+    });
   });
+  expect(await sitePids()).toEqual(old);
   copies.Dublin.kill();
   copies.Dublin = moved;
   expect(Object.keys(outcomes).filter((outcome) => !(outcome in copies))).toEqual([]);

@@ -24,11 +24,6 @@ export interface SiteEnv extends Pick<Env, Shared> {
   readonly FETCH_REGION?: TextFetch;
   /** Holds the stored copy of the catalog. */
   readonly SITE_COPY: Pick<KVNamespace, "get" | "put">;
-  /**
-   * Self-hosted only: one binding for each origin such as `http://10.0.0.5:3000`. Only such a binding keeps the host of a
-   * request's URL as its `Host`. `CLUSTERS` sends the name of the server that it connects to.
-   */
-  readonly [origin: `http://${string}`]: Fetcher | undefined;
 }
 
 export interface Region {

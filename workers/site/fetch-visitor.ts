@@ -54,8 +54,6 @@ export class FetchVisitor implements Visitor<Response> {
           const url = `${scheme}://${host}${to.slice(origin.length)}`;
           // `fetch` escapes an apostrophe in the query of a text, but leaves the URL of a request as it is.
           const input = url.includes("'") && url === request.url ? request : url;
-          const server = env[origin as `http://${string}`];
-          if (server) return server.fetch(input, init);
           return env.ORIGINS ? relayed(env.ORIGINS, input, { origin, host, servername, ca }, init) : null;
         }
         const overrides = overridesOf(env);

@@ -9,7 +9,6 @@ export const CF_HEADER = "x-mpreg-cf";
 export const SCHEME_HEADER = "x-mpreg-scheme";
 
 export const MAX_SITE_PROCESSES = 256;
-export const MAX_SITE_ORIGINS = 2_048;
 
 /** An edge that site processes can follow. */
 export interface SiteRegion {
@@ -23,11 +22,8 @@ export type HostsByNamespace = Readonly<Record<string, readonly string[]>>;
 
 export interface SiteHosts {
   readonly hosts: HostsByNamespace;
-  /**
-   * The servers of sites that have no name of their own, such as `http://10.0.0.5:3000`. They get the site's `Host`, which
-   * workerd allows only for addresses that it knows at its start.
-   */
-  readonly origins: readonly string[];
+  /** The supervisor of version 0.1.0 expects a list here. */
+  readonly origins: readonly never[];
   /** The other hubs that the answering hub knows. */
   readonly hubs: readonly SiteRegion[];
   /** False while the hub may still lack something. */
@@ -55,10 +51,4 @@ export function hostsAfter(
 
 export function allHosts(hosts: HostsByNamespace): string[] {
   return Object.values(hosts).flat();
-}
-
-/** Returns `known` unless an origin is new, because every change replaces the site processes. */
-export function originsAfter(known: readonly string[], origins: readonly string[]): readonly string[] {
-  const all = new Set([...origins, ...known]);
-  return all.size === known.length ? known : [...all].slice(0, MAX_SITE_ORIGINS);
 }

@@ -16,7 +16,6 @@ import { type ServiceHost, serviceHostsOf } from "../serving/service-hosts.ts";
 import type { Exported, SiteList, SiteVersions } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
 import { listSites } from "./listing.ts";
-import { originsOf } from "./origins.ts";
 import { type Plan, type PlanParts, type PlanRequest, planOf, type SavedDeclaration, type SitesWrite } from "./plan.ts";
 import { withoutSecrets } from "./secrets.ts";
 
@@ -107,7 +106,7 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   if (request.kind === "site-hosts") {
     const hosts = Object.fromEntries(visible.map((declaration) => [declaration.namespace, hostsOf(declaration)]));
     const hubs = hub.known().map(({ hubId, address, coordinates }) => ({ id: hubId, url: address, coordinates }));
-    return answered({ hosts, origins: originsOf(visible, registry.catalog), hubs, synced: catchUp.done(now) });
+    return answered({ hosts, origins: [], hubs, synced: catchUp.done(now) });
   }
   if (request.kind === "sites-list") {
     const asked = visible.filter(({ namespace }) => namespace === (request.namespace ?? namespace));

@@ -1,7 +1,7 @@
 /** One client connection. Requests are handled in sequence, and each is routed to the currently best region. */
 import type { Socket } from "node:net";
+import { breakOff } from "../../http/break-off.ts";
 import { type Head, MalformedMessage, MessageReader, type MessageReceiver } from "../../http/message-reader.ts";
-import { breakOff } from "../../runtime/break-off.ts";
 import type { Edge } from "./edge.ts";
 import { Exchange, type ExchangeListener } from "./exchange.ts";
 import { Refusal } from "./refusal.ts";

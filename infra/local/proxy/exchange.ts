@@ -1,7 +1,7 @@
 /** Relays one request to an edge, and its response back to the client. */
 import type { Socket } from "node:net";
+import { breakOff } from "../../http/break-off.ts";
 import type { Head, MessageReceiver } from "../../http/message-reader.ts";
-import { breakOff } from "../../runtime/break-off.ts";
 import type { ConnectionUser, Edge, EdgeConnection } from "./edge.ts";
 import { Refusal } from "./refusal.ts";
 
