@@ -24,6 +24,8 @@ export interface IncidentMethods {
   incidents(filter?: IncidentFilter): Promise<{ incidents: readonly Incident[]; next_cursor: string | null }>;
   /** Throws `ProblemError` with `incident_unknown` if there is none with this id. */
   incident(id: string): Promise<Incident>;
+  /** Ends an incident and its alerts. Its lasting faults open no new one. */
+  endIncident(id: string): Promise<Incident>;
 }
 
 export function incidentMethods(call: Client["call"]): IncidentMethods {
@@ -33,6 +35,8 @@ export function incidentMethods(call: Client["call"]): IncidentMethods {
       const query = { ...rest, since: from, cluster_id: clusterId, limit: limit?.toString() };
       return call(({ api }) => api.incidents.$get({ query }));
     },
+    endIncident: (id) =>
+      call(({ api }) => api.incidents[":id"].end.$post({ param: { id: encodeURIComponent(id) }, header: {} })),
     incident: (id) => call(({ api }) => api.incidents[":id"].$get({ param: { id: encodeURIComponent(id) } })),
   };
 }

@@ -2,6 +2,7 @@
 
 import { connect } from "cloudflare:sockets";
 import type { AuditFilter, AuditPage } from "../hub-core/admin/audit/index.ts";
+import type { OutsideCheck } from "../hub-core/base/checks/outside.ts";
 import { type HubConfig, hubIdentity } from "../hub-core/base/config/index.ts";
 import type { Post, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import { answered, type Reply } from "../hub-core/base/problem.ts";
@@ -9,11 +10,12 @@ import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/base/types.ts";
 import { answerBytes, Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
 import type { Unstored } from "../hub-core/sites/traffic/parts.ts";
+import { endpointOf, mayFetch } from "../lib/proxy/endpoint.ts";
 import { type AcceptSocket, acceptAwake, acceptHibernating } from "./accept-socket.ts";
 import { AgentSockets } from "./agents/index.ts";
 import { AnswerPacer } from "./answer-pacer.ts";
 import { AwakeTime } from "./awake-time.ts";
-import { CheckQueue, httpCheck } from "./checks/index.ts";
+import { CheckQueue, checkByName, checkBySupervisor, httpCheck } from "./checks/index.ts";
 import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf, reachOf } from "./deployment/index.ts";
 import {
@@ -39,6 +41,8 @@ import { SOFTWARE_VERSION } from "./version.ts";
 const AGENTS_PER_CLUSTER = 2;
 /** Sockets allowed per configured connection. The extra ones may be in the handshake, being replaced or closing. */
 const SOCKETS_PER_CONNECTION = 4;
+/** The machine is measured when a timer fires anyway, at most this often. */
+const MEASURE_EVERY_MS = 10_000;
 
 export interface HubProcessOptions {
   readonly ctx: DurableObjectState;
@@ -73,6 +77,7 @@ export class HubProcess {
     start: (asked) => this.#runner.feed({ kind: "requests", asked }),
     refuse: (id, reply) => this.#reply(id, reply),
   });
+  #measuredAt: Millis = 0;
   #lastRequest = 0;
   #storageFailed = false;
 
@@ -89,7 +94,10 @@ export class HubProcess {
     const { protocolVersion } = options.deployment;
     const seed = freshSeed();
     const software = { softwareVersion: SOFTWARE_VERSION, build: options.env.MPREG_BUILD, protocolVersion };
-    this.#hub = new Hub({ config, stored, seed, crashed: before?.crash ?? null, ...software }, now);
+    this.#hub = new Hub(
+      { config, stored, seed, crashed: before?.crash ?? null, outside: outsideOf(options), ...software },
+      now,
+    );
     const { metrics } = this.#hub;
     this.#store.rowsWritten.onWrite((rows) => metrics.count("storage_rows_written_total", rows));
     this.#awake = new AwakeTime(
@@ -296,6 +304,7 @@ export class HubProcess {
       this.#o.alarmAt,
       (due) => {
         for (const { timer, token } of due) this.#runner.feed({ kind: "timer", timer, token });
+        void this.#measure();
       },
     );
   }
@@ -311,11 +320,32 @@ export class HubProcess {
       setTimer: (timer, at, token) => this.#timers.set(timer, at, token),
       timersSet: () => this.#timers.replan(),
       check: (check) => this.#checks.submit(check),
+      checkOutside: (check) => void this.#checkOutside(check),
       post: (post) => void this.#post(post),
       reply: (id, reply) => this.#reply(id, reply),
       log,
       crash: (cause) => this.#crash(cause),
     };
+  }
+
+  async #checkOutside(check: OutsideCheck): Promise<void> {
+    const { deployment, env } = this.#o;
+    const results = await this.#awake.during(
+      this.calls.check(async () => {
+        if (env.OUTSIDE) return checkBySupervisor(check, env.OUTSIDE);
+        return mayFetch(check.url, reachOf(deployment, null)) ? checkByName(check) : [];
+      }),
+    );
+    this.#runner.feed({ kind: "checked-outside", url: check.url, results });
+  }
+
+  async #measure(): Promise<void> {
+    const { MPREG_SELF_HOSTED, MPREG_CERTIFICATE = "null" } = this.#o.env;
+    if (!MPREG_SELF_HOSTED || Math.abs(Date.now() - this.#measuredAt) < MEASURE_EVERY_MS) return;
+    this.#measuredAt = Date.now();
+    const isDiskLow = await this.#freeSpace.isLow();
+    if (isDiskLow !== null)
+      this.#runner.feed({ kind: "measured", isDiskLow, certificate: JSON.parse(MPREG_CERTIFICATE) });
   }
 
   async #post(post: Post): Promise<void> {
@@ -370,6 +400,13 @@ export class HubProcess {
     this.#pending.delete(id);
     this.#pacer.answered(id);
   }
+}
+
+/** The local planet and `wrangler dev` check nothing, because the public names of their sites lead elsewhere. */
+function outsideOf({ env, deployment }: HubProcessOptions): "by-name" | "by-address" | undefined {
+  if (env.OUTSIDE) return "by-address";
+  const here = deployment.regionUrls.get(deployment.region.id);
+  return !env.CLUSTERS && here !== undefined && endpointOf(here).isPublic ? "by-name" : undefined;
 }
 
 /** Returns 48 random bits, which fit exactly in a double. */

@@ -26,6 +26,7 @@ function fixture(steps: Effect[][], world: Partial<World> = {}) {
       closeLink: (link) => done.push(`close ${link}`),
       setTimer: (timer) => done.push(`timer ${timer}`),
       timersSet: () => done.push("timers set"),
+      checkOutside: ({ url }) => done.push(`check ${url}`),
       post: ({ id }) => done.push(`post ${id}`),
       check: ({ clusterId }) => done.push(`check ${clusterId}`),
       reply: (id) => done.push(`reply ${id}`),

@@ -3,6 +3,7 @@
  * then externally visible effects, then timers.
  */
 
+import type { OutsideCheck } from "../hub-core/base/checks/outside.ts";
 import type { Check, Post, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
 import { type DurationMs, type HubIdentity, type Millis, unreachable } from "../hub-core/base/types.ts";
@@ -25,6 +26,7 @@ export interface World {
   /** Called once after a batch of `setTimer` calls. */
   timersSet(): void;
   check(check: Check): void;
+  checkOutside(check: OutsideCheck): void;
   post(post: Post): void;
   reply(id: string, reply: Reply): void;
   readonly log: Log;
@@ -90,6 +92,8 @@ export class Runner {
         return world.closeLink(effect.link, effect.code, effect.reason);
       case "check":
         return world.check(effect.check);
+      case "check-outside":
+        return world.checkOutside(effect.check);
       case "post":
         return world.post(effect.post);
       case "reply":

@@ -1,2 +1,3 @@
 export { CheckQueue } from "./check-queue.ts";
 export { type CheckEnv, httpCheck } from "./http-check.ts";
+export { checkByName, checkBySupervisor } from "./outside-check.ts";

@@ -24,6 +24,10 @@ export interface Env {
   readonly MPREG_SELF_HOSTED?: string;
   /** Self-hosted only: a writable directory on the hubs' storage disk, used by `storage/free-space.ts`. */
   readonly DISK?: Pick<Fetcher, "fetch">;
+  /** Nodes only: the supervisor, which makes the checks from outside. */
+  readonly OUTSIDE?: Pick<Fetcher, "fetch">;
+  /** Nodes only: the `Validity` of the node's own certificate, in JSON. */
+  readonly MPREG_CERTIFICATE?: string;
   /** The platform's per-client rate limiter. Without it, each isolate counts requests separately. */
   readonly CLIENT_RATE?: RateLimit;
   /** Static files of the web console. */

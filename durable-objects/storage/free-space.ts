@@ -16,6 +16,8 @@ const FULL_FROM = 0.95 * MAX_DATABASE_BYTES;
 const RESERVE = "http://disk/reserve";
 /** The supervisor keeps this file while the disk has gigabytes of free space. */
 const AMPLE = "http://disk/ample";
+/** The supervisor keeps this file while the disk is nearly full. */
+const LOW = "http://disk/low";
 const PROBE = "http://disk/probe";
 /** Size of the test write, which is larger than most transactions. */
 const PROBE_BYTES = 262_144;
@@ -51,6 +53,16 @@ export class FreeSpace {
     return this.#probe;
   }
 
+  /** Returns null if the disk did not answer. A full disk may lack the room for the marker, but its reserve is empty. */
+  async isLow(): Promise<boolean | null> {
+    const { disk } = this.#o;
+    if (!disk) return null;
+    return withDeadline(PROBE_TIMEOUT_MS, async (signal) => {
+      const head = (url: string): Promise<Response> => disk.fetch(url, { method: "HEAD", signal });
+      return (await head(LOW)).ok || isEmpty(await head(RESERVE));
+    }).catch(() => null);
+  }
+
   async #measure(): Promise<string | null> {
     const { databaseBytes, disk } = this.#o;
     if (databaseBytes() > FULL_FROM) return "this hub's database is close to its limit of 10 GB";
@@ -59,6 +71,8 @@ export class FreeSpace {
     return space === "none" ? "the disk that holds this hub's data is full" : null;
   }
 }
+
+const isEmpty = (file: Response): boolean => file.ok && file.headers.get("content-length") === "0";
 
 type Space = "none" | "some" | "ample";
 
@@ -70,7 +84,7 @@ async function spaceOn(disk: NonNullable<FreeSpaceOptions["disk"]>, signal: Abor
   };
   try {
     const reserve = await disk.fetch(RESERVE, { method: "HEAD", signal });
-    if (reserve.ok && reserve.headers.get("content-length") === "0") return "none";
+    if (isEmpty(reserve)) return "none";
     if (await isWritten(PROBE, new Uint8Array(PROBE_BYTES)))
       return (await disk.fetch(AMPLE, { method: "HEAD", signal })).ok ? "ample" : "some";
     // Release the reserve immediately, because the hub's next write may not fit.

@@ -125,7 +125,7 @@ function recheckOf(hub: Hub, asked: Asked): Recheck {
  */
 function withinNamespaces(request: Request, caller: Caller | undefined): Request {
   const within = caller?.namespaces ?? null;
-  if (request.kind === "incident-list" || request.kind === "incident-get")
+  if (request.kind === "incident-list" || request.kind === "incident-get" || request.kind === "incident-end")
     return { ...request, within, isAdmin: caller?.role === "admin" };
   if (within === null) return request;
   if (request.kind === "cluster-list" || request.kind === "lease-list") return { ...request, within };
@@ -196,6 +196,8 @@ export function answerNow(
       return hub.incidents.decision(request) ?? hub.decided.get(request.decisionId);
     case "decision-replay":
       return hub.incidents.decision(request) ?? hub.decided.replay(request.decisionId);
+    case "incident-end":
+      return hub.incidents.end(request, ctx);
     case "incident-list":
     case "incident-get":
       return hub.incidents.request(request);

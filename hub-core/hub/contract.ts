@@ -3,7 +3,7 @@
  *
  * For each batch of effects that `step` returns, the runner must do the following, in order:
  * 1. Store all `persist` effects atomically.
- * 2. Only then perform `send`, `reply`, `open-link`, `close-link`, `check` and `post`.
+ * 2. Only then perform `send`, `reply`, `open-link`, `close-link`, `check`, `check-outside` and `post`.
  * 3. Arm timers. `set-timer` replaces a timer of the same name. Firing late, early or twice is harmless.
  *
  * Each `open-link` results in one `link-opened` or `dial-failed`, unless a later one to the same peer supersedes it.
@@ -11,6 +11,7 @@
  */
 
 import type { Caller } from "../base/caller.ts";
+import type { OutsideCheck, OutsideResult } from "../base/checks/outside.ts";
 import type { HubConfig } from "../base/config/hub-config.ts";
 import type {
   Check,
@@ -29,6 +30,7 @@ import type { Reply } from "../base/problem.ts";
 import type { LogEvent, LogFields, LogLevel } from "../base/telemetry/log-events.ts";
 import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "../base/types.ts";
 import type { LinkId, Opened, PeerProof } from "../protocols/links/index.ts";
+import type { MachineState } from "../sites/incidents/index.ts";
 import type { PostOutcome } from "../sites/notifications/index.ts";
 import type { Request } from "./requests/requests.ts";
 
@@ -48,6 +50,9 @@ export type HubEvent =
   | { readonly kind: "checked"; readonly clusterId: ClusterId; readonly token: number; readonly outcome: CheckOutcome }
   /** Each `post` results in one of these. */
   | { readonly kind: "posted"; readonly id: string; readonly outcome: PostOutcome }
+  /** Each `check-outside` results in one of these. */
+  | { readonly kind: "checked-outside"; readonly url: string; readonly results: readonly OutsideResult[] }
+  | ({ readonly kind: "measured" } & MachineState)
   /** Provides addresses of other hubs from an external source, such as an operator. */
   | { readonly kind: "introduce"; readonly hubs: readonly HubIdentity[] }
   /** Reports free storage. `shortage` is null if there is space, otherwise a clause that starts the error message. */
@@ -70,6 +75,7 @@ export type Effect =
   | { readonly kind: "close-link"; readonly link: LinkId; readonly code: number; readonly reason: string }
   | { readonly kind: "set-timer"; readonly timer: TimerName; readonly at: Millis; readonly token: number }
   | { readonly kind: "check"; readonly check: Check }
+  | { readonly kind: "check-outside"; readonly check: OutsideCheck }
   | { readonly kind: "post"; readonly post: Post }
   | { readonly kind: "reply"; readonly id: string; readonly reply: Reply }
   | {
@@ -114,5 +120,7 @@ export interface HubOptions {
   readonly build?: string | undefined;
   /** Caps the wire protocol version during a rolling update. Defaults to the newest version. */
   readonly protocolVersion?: number;
+  /** How the runner checks sites from outside: by name on Cloudflare, by address on a node, and otherwise not at all. */
+  readonly outside?: "by-name" | "by-address" | undefined;
   readonly crashed?: Crash | null;
 }

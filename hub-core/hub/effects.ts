@@ -2,6 +2,7 @@
 
 import type { AuditTrail } from "../admin/audit/trail.ts";
 import type { Caller } from "../base/caller.ts";
+import type { OutsideCheck } from "../base/checks/outside.ts";
 import type { Check, Notice, Post, ReplyContext, StoredWrite } from "../base/machine/outbox.ts";
 import type { Reply } from "../base/problem.ts";
 import type { LevelOf, LogEvent, LogFields } from "../base/telemetry/log-events.ts";
@@ -122,6 +123,10 @@ export class StepContext implements ReplyContext, LinkContext {
   reply(id: string, reply: Reply): void {
     this.#audit?.answered(id, reply, this);
     this.#rest.push({ kind: "reply", id, reply });
+  }
+
+  checkOutside(check: OutsideCheck): void {
+    this.#rest.push({ kind: "check-outside", check });
   }
 
   post(post: Post): void {

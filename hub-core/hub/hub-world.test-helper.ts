@@ -1,6 +1,7 @@
 /** Runs a few hubs with reliable links on virtual time, for unit tests. */
 
 import { Storage } from "../../test/simulation/storage.ts";
+import type { OutsideCheck, OutsideResult } from "../base/checks/outside.ts";
 import { type Federation, hubConfigOf, parseFederationFile } from "../base/config/index.ts";
 import type { Post } from "../base/machine/outbox.ts";
 import type { HubId, HubIdentity, Millis, Tier } from "../base/types.ts";
@@ -55,16 +56,23 @@ export class HubWorld {
   /** Hubs that are partitioned from the rest. Not even link closures cross the partition. */
   island: ReadonlySet<HubId> = new Set();
   now: Millis = 1_000_000;
-  answerCheck: (clusterId: string) => CheckOutcome = () => ({ kind: "answered", status: 200, latencyMs: HOP_MS });
+  answerCheck: (clusterId: string, url: string) => CheckOutcome = () => ({
+    kind: "answered",
+    status: 200,
+    latencyMs: HOP_MS,
+  });
   /** Plays the receivers of notifications. */
   receive: (post: Post, from: HubId) => PostOutcome = () => ({ kind: "unreachable" });
+  answerOutside: (check: OutsideCheck, from: HubId) => readonly OutsideResult[] = () => [];
+  readonly #options: Partial<HubOptions>;
   readonly #federation: Federation;
   readonly #ends = new Map<LinkId, { readonly owner: HubId; readonly other: LinkId }>();
   #queue: Scheduled[] = [];
   #order = 0;
   #nextLink = 1;
 
-  constructor(hubs: readonly WorldHub[]) {
+  constructor(hubs: readonly WorldHub[], options: Partial<HubOptions> = {}) {
+    this.#options = options;
     this.#federation = federationOf(hubs);
     for (const { id } of hubs) this.boot(id, EMPTY);
   }
@@ -72,7 +80,10 @@ export class HubWorld {
   boot(id: HubId, stored: StoredState, seed = 7, more: Partial<HubOptions> = {}): Hub {
     const config = hubConfigOf(this.#federation, id, () => "http://hub.test");
     if (!config) throw new Error(`no hub ${id}`);
-    const hub = new Hub({ config, stored, seed: seed + this.hubs.size, softwareVersion: "test", ...more }, this.now);
+    const hub = new Hub(
+      { config, stored, seed: seed + this.hubs.size, softwareVersion: "test", ...this.#options, ...more },
+      this.now,
+    );
     this.hubs.set(id, hub);
     this.#schedule(0, id, { kind: "start" });
     return hub;
@@ -169,7 +180,13 @@ export class HubWorld {
           kind: "checked",
           clusterId: effect.check.clusterId,
           token: effect.check.token,
-          outcome: this.answerCheck(effect.check.clusterId),
+          outcome: this.answerCheck(effect.check.clusterId, effect.check.url),
+        });
+      case "check-outside":
+        return this.#schedule(HOP_MS, id, {
+          kind: "checked-outside",
+          url: effect.check.url,
+          results: this.answerOutside(effect.check, id),
         });
       case "post":
         return this.#schedule(HOP_MS, id, {

@@ -257,9 +257,9 @@ export class Hub {
       random,
       metrics: this.metrics,
     });
-    this.incidents = openIncidents(this);
+    this.incidents = openIncidents(this, options.outside);
     const { registry, eventual, tests, latencyProber, agreement, audit, incidents, waits } = this;
-    this.#machines = [registry, eventual, tests, latencyProber, agreement, audit, incidents, waits];
+    this.#machines = [registry, eventual, tests, latencyProber, agreement, audit, incidents, incidents.outside, waits];
   }
 
   get incarnation(): number {
@@ -365,6 +365,10 @@ export class Hub {
       case "posted":
         this.active.posted(event.id, event.outcome);
         return this.notifications.posted(event.id, event.outcome, ctx);
+      case "checked-outside":
+        return this.incidents.checkedOutside(event.url, event.results, now);
+      case "measured":
+        return this.incidents.measured(event, now);
       case "introduce":
         this.#founding.introduced(event.hubs);
         introduce(this, event.hubs, ctx);
@@ -412,10 +416,12 @@ export class Hub {
     this.actingCoordinator.tick(ctx);
     followDecisions(this, ctx);
     this.declarations.review(ctx);
+    this.incidents.declared(this.declarations.rules);
     this.active.review(ctx);
     if (this.active.services.size > 0) this.incidents.decided(this.active.store.all);
     this.canaries.review(ctx);
     this.passiveHealth.review(ctx);
+    this.incidents.judged(this.passiveHealth.sick);
     this.lossWatch.review(ctx);
     this.notifications.review(ctx);
     this.#settle(ctx);

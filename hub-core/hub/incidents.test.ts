@@ -1,12 +1,16 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Caller } from "../base/caller.ts";
+import type { OutsideResult } from "../base/checks/outside.ts";
 import type { HubId } from "../base/types.ts";
 import { INCIDENTS_SINCE } from "../base/wire/versions.ts";
 import { MAX_RECORD_BYTES } from "../catalog/registry/limits.ts";
 import type { ClusterRegistration } from "../catalog/registry/owned/registration.ts";
 import { readStored } from "../catalog/registry/records/own-log.ts";
 import { Applier, answerOf, declaration, service } from "../sites/apply/sites.test-helper.ts";
+import type { Site } from "../sites/declaration/declaration.ts";
 import type { IncidentAnswer } from "../sites/incidents/index.ts";
+import type { HubOptions } from "./contract.ts";
+import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
 import type { Request } from "./requests/requests.ts";
 
@@ -25,8 +29,8 @@ class Lab {
   readonly dead = new Set<string>();
   readonly messages: { readonly id: string; readonly type: string; readonly text: string }[] = [];
 
-  constructor(hubs = TWO) {
-    this.world = new HubWorld(hubs);
+  constructor(hubs = TWO, options: Partial<HubOptions> = {}) {
+    this.world = new HubWorld(hubs, options);
     this.api = new Applier(this.world);
     this.world.answerCheck = (id) =>
       this.dead.has(id) ? { kind: "refused" } : { kind: "answered", status: 200, latencyMs: 5 };
@@ -36,10 +40,19 @@ class Lab {
       return { kind: "answered", status: 200, retryAfterMs: 0, text: "" };
     };
     this.world.run(4_000);
-    const hook = { name: "hook", type: "webhook", url: "https://hook.example/", secret: "hush".repeat(8) } as const;
-    this.api.apply("east", { ...declaration([service("web", [])]), notifications: [hook] }, ADMIN);
+    this.declare();
     for (const region of new Set(hubs.map((hub) => hub.region))) this.register(region, `web-${region}`);
     this.world.run(1_500);
+  }
+
+  declare(site: Partial<Site> = {}): void {
+    const hook = { name: "hook", type: "webhook", url: "https://hook.example/", secret: "hush".repeat(8) } as const;
+    const file = declaration([service("web", [])]);
+    this.api.apply(
+      "east",
+      { ...file, sites: file.sites.map((each) => ({ ...each, ...site })), notifications: [hook] },
+      ADMIN,
+    );
   }
 
   register(region: string, clusterId: string, more: Partial<ClusterRegistration> = {}): void {
@@ -150,6 +163,8 @@ test("INC-3: a hub that returns with an old alarm opens no second incident, but 
   lab.serve(3, "east", { "web-west": 5 });
   lab.world.kill("east");
   lab.world.run(70_000);
+  expect(errors()).toMatchObject([{ state: "open" }]);
+  lab.serve(3, "west", { "web-west": 0 });
   lab.world.restart("east");
   lab.world.run(10_000);
   expect(lab.list()).toMatchObject([
@@ -173,7 +188,7 @@ test("INC-1, INC-6: the loss of the last cluster is announced as an outage, also
   lab.dead.add("web-east");
   lab.world.run(3_000);
   expect(faultsOf(lab.list()[0])).toEqual(["cluster web-east", "service web"]);
-  expect(lab.messages.map(({ id }) => id === lab.messages[0]?.id)).toEqual([true, true, false]);
+  expect(lab.messages.map(({ id }) => id === lab.messages[0]?.id)).toEqual([true, true, true, false]);
 });
 
 test("INC-4, INC-5, INC-10: the loss of the recorder's region with forty clusters and the quorum is one incident", () => {
@@ -213,7 +228,7 @@ test("INC-1: a group that loses its quorum is an incident although its region li
   lab.world.kill("west-2");
   lab.world.run(5_000);
   expect(lab.texts).toEqual([
-    "The group west lost its quorum (1 of the 2 required votes, no answer from west-1, west-2). Visitors notice nothing, but changes that need a quorum are refused.",
+    "The group west lost its quorum (1 of the 2 required votes, no answer from west-1, west-2). No cluster is affected, but changes that need a quorum are refused.",
   ]);
 });
 
@@ -314,5 +329,156 @@ test("INC-11: a tenant sees a lost region without the other tenants' things, and
     all[0]?.id,
     all[1]?.id,
     null,
+  ]);
+});
+
+test("INC-6: the return of visitors is announced, and so is each further outage of the same incident", () => {
+  const lab = new Lab();
+  lab.dead.add("web-west");
+  lab.world.run(3_000);
+  for (const kind of ["cluster-drain", "cluster-undrain", "cluster-drain"] as const) {
+    lab.do("east", { kind, clusterId: "web-east" });
+    lab.world.run(1_000);
+    expect(lab.list()).toMatchObject([{ severity: kind === "cluster-drain" ? "critical" : "warning" }]);
+  }
+  expect(lab.messages.map(({ type }) => type)).toEqual([
+    "incident.opened",
+    "incident.worsened",
+    "notice",
+    "incident.worsened",
+  ]);
+  expect(lab.texts[2]).toMatch(/^No longer critical: Cluster web-west failed .* served by web-east\.$/);
+});
+
+test("INC-14: an outage outlasts the removal of its last cluster and a restart, until another cluster serves", () => {
+  const lab = new Lab(TWO.slice(0, 1));
+  lab.dead.add("web-east");
+  lab.world.run(4_000);
+  lab.do("east", { kind: "cluster-remove", clusterId: "web-east" });
+  lab.world.restart("east");
+  lab.world.run(10_000);
+  expect(lab.list("east")).toMatchObject([{ state: "open", severity: "critical" }]);
+  lab.register("east", "web-new");
+  lab.world.run(4_000);
+  expect(lab.texts.slice(1)).toEqual([expect.stringMatching(/^Service web recovered after/)]);
+});
+
+test("INC-15: a person ends an incident at any hub, and only a new failure opens another", () => {
+  const lab = new Lab();
+  lab.dead.add("web-west");
+  lab.world.run(3_000);
+  const end = { kind: "incident-end", incidentId: lab.list()[0]?.id as string } as const;
+  expect(lab.api.ask("west", end, { ...ADMIN, namespaces: ["team"] })).toMatchObject({ problem: { status: 404 } });
+  expect(lab.do("west", end)).toMatchObject({ state: "ended", faults: [{ outcome: "dismissed" }] });
+  expect(lab.do("west", end)).toMatchObject({ state: "ended" });
+  lab.world.run(1_000);
+  lab.world.restart("east");
+  lab.world.run(5_000);
+  expect(lab.texts.slice(1)).toEqual([expect.stringMatching(/^An operator ended .* MPREG has not seen it recover\.$/)]);
+  lab.dead.clear();
+  lab.world.run(5_000);
+  lab.dead.add("web-west");
+  lab.world.run(4_000);
+  expect(lab.list().map(({ state }) => state)).toEqual(["open", "ended"]);
+  lab.world.kill("east");
+  lab.world.run(5_000);
+  const shared = { ...end, incidentId: lab.list()[0]?.id as string };
+  expect(lab.api.ask("west", shared, { ...ADMIN, namespaces: ["default"] })).toMatchObject({
+    problem: { status: 403 },
+  });
+});
+
+test("INC-13: a sick endpoint is critical while it keeps its visitors, and a warning once it is ejected", () => {
+  const lab = new Lab();
+  const { passiveHealth } = lab.world.hubs.get("east") as Hub;
+  const sick = vi.spyOn(passiveHealth, "sick", "get");
+  const name = { namespace: "default", service: "web", clusterId: "web-west", url: "https://web-west.example" };
+  const verdict = { ...name, since: lab.world.now, hubId: "west", detail: "7 requests hung" };
+  for (const states of [[false], [true], []]) {
+    sick.mockReturnValue(states.map((isEjected) => ({ ...verdict, isEjected })));
+    lab.world.run(4_000);
+  }
+  expect(lab.texts).toEqual([
+    expect.stringMatching(/at cluster web-west \(7 requests hung.* Some visitors of web get errors\.$/),
+    expect.stringMatching(/^No longer critical: An endpoint of cluster web-west .* served by web-east\.$/),
+    expect.stringMatching(/^Cluster web-west recovered/),
+  ]);
+});
+
+test("INC-1: an endpoint that fails its check beside a working one is a warning", () => {
+  const lab = new Lab();
+  lab.register("west", "web-west", {
+    endpoints: ["web-west", "second"].map((id) => ({ url: `https://${id}.example` })),
+  });
+  const { answerCheck } = lab.world;
+  lab.world.answerCheck = (id, url) => (url.includes("second") ? { kind: "refused" } : answerCheck(id, url));
+  lab.world.run(6_000);
+  expect(lab.list()).toMatchObject([
+    { kind: "endpoint", severity: "warning", summary: expect.stringContaining("second") },
+  ]);
+  lab.world.answerCheck = answerCheck;
+  lab.world.run(10_000);
+  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened", "incident.ended"]);
+});
+
+const SHOP = { outside_check: "https://web.default.test" };
+const result = (address: string, isServed: boolean, more: Partial<OutsideResult> = {}): OutsideResult => ({
+  ...{ address, state: isServed ? "served" : "failing", detail: isServed ? "" : "refused", certificate: null },
+  ...more,
+});
+
+test("INC-16: an address that two regions cannot reach is critical, but only once the site has served", () => {
+  const lab = new Lab(TWO, { outside: "by-address" });
+  const play = (seconds: number, serves: (address: string, from: HubId) => boolean) => {
+    lab.world.answerOutside = (_, from) => ["a", "b"].map((address) => result(address, serves(address, from)));
+    lab.world.run(seconds * 1_000);
+    const [site] = answerOf(lab.api.ask("west", { kind: "sites-list" })).sites;
+    return [site?.state, ...(site?.outside ?? []).map(({ state }) => state), lab.messages.length].join(" ");
+  };
+  expect(play(1, () => false)).toBe("up 0");
+  lab.declare(SHOP);
+  expect(play(16, () => false)).toBe("up pending pending 0");
+  expect(play(6, () => true)).toBe("up up up 0");
+  expect(play(11, (address, from) => address === "a" || from === "east")).toBe("up up unconfirmed 0");
+  expect(play(11, (address) => address === "a")).toBe("degraded up down 1");
+  for (const id of ["east", "west"]) lab.world.restart(id);
+  expect(play(8, () => false)).toBe("down down down 1");
+  expect(play(9, () => true)).toBe("up up up 2");
+  expect(lab.texts).toEqual([
+    "Site web.default.test failed the check from outside (b: refused). Visitors of web.default.test whom DNS sends to a failing address do not get through.",
+    expect.stringMatching(/^Site web.default.test recovered .* Visitors who could not reach MPREG are not counted\.$/),
+  ]);
+});
+
+test("INC-16: a firewall's page instead of the site is only a warning, which ends when the check is turned off", () => {
+  const lab = new Lab(TWO.slice(0, 1), { outside: "by-name" });
+  lab.world.answerOutside = () => [result("", true)];
+  lab.declare(SHOP);
+  lab.world.run(1_000);
+  lab.world.answerOutside = () => [result("", false, { state: "other", detail: "HTTP 403" })];
+  lab.world.run(135_000);
+  expect(lab.list("east")).toMatchObject([{ kind: "address", state: "open", severity: "warning" }]);
+  lab.declare({ outside_check: false });
+  lab.world.run(3_000);
+  expect(lab.list("east")).toMatchObject([{ state: "ended" }]);
+});
+
+test("INC-17: certificates and a disk are warnings of their own, which end with the remedy", () => {
+  const lab = new Lab(TWO.slice(0, 1), { outside: "by-address" });
+  lab.declare(SHOP);
+  for (const daysLeft of [15, 13, 89]) {
+    const certificate = { from: (daysLeft - 90) * DAY, until: daysLeft * DAY };
+    lab.world.answerOutside = () => [result("a", true, { certificate })];
+    lab.world.act("east", (hub, { now }) => hub.incidents.measured({ isDiskLow: daysLeft === 13, certificate }, now));
+    lab.world.run(10_000);
+  }
+  expect(lab.list("east").map(({ severity }) => severity)).toEqual(["warning", "warning", "warning"]);
+  expect(lab.texts.map((text) => text.split(". ")[0]).sort()).toEqual([
+    "The certificate of east is about to expire (valid until 1970-01-14T00:00:00Z)",
+    "The certificate of east was renewed",
+    "The certificate of web.default.test is about to expire (a: valid until 1970-01-14T00:00:00Z)",
+    "The certificate of web.default.test was renewed",
+    "The disk of east has room again",
+    "The disk of hub east is nearly full (it holds the state directory)",
   ]);
 });

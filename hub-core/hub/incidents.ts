@@ -3,20 +3,32 @@ import type { TrafficRow } from "../base/machine/traffic-rows.ts";
 import type { Millis } from "../base/types.ts";
 import { type Counted, Incidents } from "../sites/incidents/index.ts";
 import { errorsOf, isCurrent, requestsOf } from "../sites/traffic/figures.ts";
+import type { HubOptions } from "./contract.ts";
 import type { Hub } from "./hub.ts";
 
 type IncidentParts = Pick<
   Hub,
-  "active" | "agreement" | "canaries" | "catchUp" | "config" | "notifications" | "registry" | "self" | "startedAt"
+  | "active"
+  | "agreement"
+  | "canaries"
+  | "catchUp"
+  | "config"
+  | "declarations"
+  | "notifications"
+  | "passiveHealth"
+  | "registry"
+  | "self"
+  | "startedAt"
 >;
 
-export function openIncidents(hub: IncidentParts): Incidents {
+export function openIncidents(hub: IncidentParts, outside: HubOptions["outside"]): Incidents {
   const { self, startedAt, config, registry } = hub;
   const { catalog, audits } = registry;
   return new Incidents({
     self,
     startedAt,
-    config: config.registry,
+    config,
+    outside,
     store: {
       publish: (key, body, ctx) => registry.publish(key, body, "normal", null, ctx),
       isCrowded: () => registry.isCrowdedWithIncidents,
@@ -26,6 +38,8 @@ export function openIncidents(hub: IncidentParts): Incidents {
       audited: () =>
         [...audits.hubs()].flatMap((hubId) => [...audits.of(hubId)].map((record) => [hubId, record] as const)),
       splits: () => hub.canaries.splits,
+      sick: () => hub.passiveHealth.sick,
+      declarations: () => hub.declarations.all().map(({ declaration }) => declaration),
       active: (namespace, service) => hub.active.of(namespace, service),
     },
     isSynced: (now) => hub.catchUp.done(now),

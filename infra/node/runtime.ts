@@ -1,5 +1,6 @@
 /** One run of a node's workerd process, from its configuration to its orderly end. */
 
+import { X509Certificate } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { type Federation, hostAndPort, isWildcard, type NodeFile } from "../../hub-core/base/config/index.ts";
@@ -17,6 +18,7 @@ import { PLAIN_SOCKET, type WorkerdConfig, workerdConfig } from "../runtime/work
 import { listening, startWorkerd, type WorkerdProcess } from "../runtime/workerd-process.ts";
 import type { Certificates } from "./certificates.ts";
 import type { NodeLog, TopicLog } from "./node-log.ts";
+import { serveOutsideChecks, validityOf } from "./outside-checks.ts";
 import { mayAskPrivately } from "./private-clusters.ts";
 
 export interface RuntimeOptions {
@@ -68,11 +70,19 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
       `data of ${hubId} was lost (${join(home, "damaged")}), so it founds no new group. If no other hub has the data, see "A damaged database" in docs/operation/RUNBOOKS.md`,
     );
   const configFile = join(home, "workerd.capnp");
-  await writeWhole(configFile, await configOf(options, certificates, storage.key, lost));
+  const outside = await serveOutsideChecks({ ...certificates, mayBePrivate: mayAskPrivately(node) });
   const reserve = new DiskReserve(home, [join(home, "storage")], warn);
-  await reserve.start();
-  const workerd = await startWorkerd(configFile, secrets, (line) => log.fromRuntime(line));
+  const start = async (): Promise<WorkerdProcess> => {
+    await writeWhole(configFile, await configOf(options, certificates, storage.key, lost, outside.port));
+    await reserve.start();
+    return startWorkerd(configFile, secrets, (line) => log.fromRuntime(line));
+  };
+  const workerd = await start().catch((error: unknown) => {
+    outside.close();
+    throw error;
+  });
   const ended = workerd.exited.then(async (how) => {
+    outside.close();
     await Promise.all([takeInventory(storage), reserve.stop()]).catch((error: unknown) => warn(String(error)));
     return how;
   });
@@ -98,6 +108,7 @@ async function configOf(
   certificates: Certificates,
   storageKey: string,
   lost: readonly string[],
+  outsidePort: number,
 ): Promise<string> {
   const { hub, listenHost, ports, settings } = node;
   const listen = [ports.listen, ports.gossip, ports.membership, ports.consensus].filter((port) => port !== null);
@@ -105,6 +116,7 @@ async function configOf(
     ...build,
     ...certificates,
     storageKey,
+    outsidePort,
     storageDirectory: "storage",
     diskDirectory: relative(home, diskDirectory(home)),
     relay: await originRelay(certificates.authorities),
@@ -119,6 +131,9 @@ async function configOf(
       MPREG_FEDERATION: JSON.stringify(federationOf(node)),
       MPREG_HUBS: hub.hubId,
       ...(seedUrls.length > 0 && { MPREG_SEED_URLS: seedUrls.join(" ") }),
+      ...(certificates.keyPair && {
+        MPREG_CERTIFICATE: JSON.stringify(validityOf(new X509Certificate(certificates.keyPair.cert))),
+      }),
       MPREG_SELF_HOSTED: "1",
       MPREG_LOG_LEVEL: settings.monitoring.logLevel,
       ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),

@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm, stat, statfs, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { DiskReserve } from "./disk-reserve.ts";
+import { DiskReserve, isNearlyFull } from "./disk-reserve.ts";
 
 vi.mock("node:fs/promises", async (original) => {
   const real = await original<typeof import("node:fs/promises")>();
@@ -88,3 +88,12 @@ test.runIf(process.platform === "linux")(
     ]);
   },
 );
+
+test.each([
+  [0.9, 10, false, true],
+  [1.1, 10, false, false],
+  [1.1, 10, true, true],
+  [50, 1_000, false, false],
+])("INC-17: with %f of %i GiB free and an earlier warning of %s, nearly full is %s", (free, size, was, is) => {
+  expect(isNearlyFull(free * 2 ** 30, size * 2 ** 30, was)).toBe(is);
+});

@@ -15,6 +15,7 @@ const LEAST_FREE = 4 * MIB;
 const ENOUGH_FREE = 16 * MIB;
 /** With this much free space, the disk is unlikely to fill within seconds, so hubs probe it less often. */
 const AMPLE_FREE = 4_096 * MIB;
+const LOW_FREE = 2_048 * MIB;
 const POLL_MS = 250;
 /** Database preallocation runs once per this many disk checks. */
 const CHECKS_PER_ROUND = 4;
@@ -25,6 +26,11 @@ const ZEROS = Buffer.alloc(MIB);
  * binding to detect a full disk.
  */
 export const diskDirectory = (home: string): string => join(home, "disk");
+
+/** The warning ends only well above its start, so that it does not flap. */
+export function isNearlyFull(free: number, size: number, wasNearlyFull: boolean): boolean {
+  return free < Math.min(size / 10, LOW_FREE) * (wasNearlyFull ? 1.5 : 1);
+}
 
 export class DiskReserve {
   readonly #directory: string;
@@ -37,7 +43,8 @@ export class DiskReserve {
   #timer: NodeJS.Timeout | null = null;
   #checking: Promise<void> = Promise.resolve();
   #isFull = false;
-  #isAmple = false;
+  #size = 0;
+  readonly #marks = { ample: false, low: false };
 
   /** `databases` lists the directories that contain the hubs' SQLite files. */
   constructor(home: string, databases: readonly string[], log: (line: string) => void) {
@@ -88,7 +95,8 @@ export class DiskReserve {
     let held = await this.#held();
     if (held > 0 && free < LEAST_FREE) await this.#empty();
     else if (held === 0 && free >= this.#bytes + ENOUGH_FREE) await this.#fill();
-    await this.#markAmple(free >= AMPLE_FREE);
+    await this.#mark("ample", free >= AMPLE_FREE);
+    await this.#mark("low", isNearlyFull(free, this.#size, this.#marks.low));
     held = await this.#held();
     if (this.#isFull === (held === 0)) return;
     this.#isFull = held === 0;
@@ -110,17 +118,18 @@ export class DiskReserve {
     this.#preallocates &&= await preallocate(this.#databases, free, ENOUGH_FREE);
   }
 
-  async #markAmple(isAmple: boolean): Promise<void> {
-    if (isAmple === this.#isAmple) return;
-    this.#isAmple = isAmple;
-    const marker = join(this.#directory, "ample");
-    // A quota can prevent the marker, and then hubs rightly keep probing often.
-    if (isAmple) await writeFile(marker, "", { mode: 0o600 }).catch(() => undefined);
+  async #mark(name: "ample" | "low", isSet: boolean): Promise<void> {
+    if (isSet === this.#marks[name]) return;
+    this.#marks[name] = isSet;
+    const marker = join(this.#directory, name);
+    // A quota can prevent a marker. Hubs then rightly keep probing often, and see the empty reserve.
+    if (isSet) await writeFile(marker, "", { mode: 0o600 }).catch(() => undefined);
     else await rm(marker, { force: true });
   }
 
   async #free(): Promise<number> {
-    const { bavail, bsize } = await statfs(this.#directory);
+    const { bavail, blocks, bsize } = await statfs(this.#directory);
+    this.#size = blocks * bsize;
     return bavail * bsize;
   }
 

@@ -38,6 +38,8 @@ export interface WorkerdConfig {
   readonly storageDirectory: string;
   /** A directory on the storage disk, through which hubs detect that the disk is full. */
   readonly diskDirectory?: string;
+  /** The port on 127.0.0.1 at which a node's supervisor makes checks from outside. */
+  readonly outsidePort?: number;
   /** Directory of the static files that the Worker serves. */
   readonly assets?: string;
   readonly compatibilityDate: string;
@@ -123,6 +125,7 @@ export function workerdConfig(config: WorkerdConfig): string {
     bindings.push(`(name = "${name}", service = "${name.toLowerCase()}")`);
   };
   if (assets !== undefined) bind("ASSETS", `disk = (path = ${text(assets)})`);
+  if (config.outsidePort) bind("OUTSIDE", `external = (address = "127.0.0.1:${config.outsidePort}", http = ())`);
   if (diskDirectory !== undefined) bind("DISK", `disk = (path = ${text(diskDirectory)}, writable = true)`);
   if (sites) {
     bind("SITES", `external = (address = "127.0.0.1:${sites.port}", ${FROM_EDGE})`);

@@ -1,6 +1,7 @@
 /** Caddy in front of a node, configured as docs/operation/OWN-SITES.md says. For `.localhost`, Caddy issues certificates itself. */
 import { createHash, X509Certificate } from "node:crypto";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { chromium } from "playwright-core";
@@ -12,16 +13,18 @@ import { documented } from "./documented.ts";
 import { describeWith, freePort, Sandbox } from "./programs.ts";
 
 const PAGE = "../../operation/OWN-SITES.md";
+const AUTHORITY = "caddy/pki/authorities/local/root.crt";
 const WITHIN_MS = 60_000;
 
 describeWith(["caddy", "curl"], "a site behind Caddy", () => {
   const sandbox = new Sandbox();
   let copy: Copy;
   let port: number;
+  let caddy: ReturnType<Sandbox["start"]>;
 
   /** Verifies the certificate with Caddy's own authority. */
   async function curl(...flags: readonly string[]): Promise<Echo & { readonly version: string }> {
-    const authority = join(sandbox.folder, "caddy/pki/authorities/local/root.crt");
+    const authority = join(sandbox.folder, AUTHORITY);
     const { stdout, stderr } = await sandbox.run("curl", [
       ...["--silent", "--show-error", "--fail", "--cacert", authority, "--write-out", "\n%{http_version}"],
       ...["--resolve", `${SHOP}:${port}:127.0.0.1`, ...flags, `https://${SHOP}:${port}/cart`],
@@ -37,9 +40,9 @@ describeWith(["caddy", "curl"], "a site behind Caddy", () => {
     const [api, sites] = [await freePort(), await freePort()];
     const node = `
 node: { id: hub-1, region: eu-west, hub_tier: global, coordinates: { latitude: 53.35, longitude: -6.26 } }
+profile: responsive
 monitoring: { metrics_enabled: false }
 ${documented(PAGE, "yaml", { "8000": String(sites) })}`;
-    sandbox.start("mpreg", ["start-node", "--config", sandbox.write("node.yaml", node), "--listen-port", String(api)]);
     const onThisMachine = `{
       admin off
       skip_install_trust
@@ -48,8 +51,14 @@ ${documented(PAGE, "yaml", { "8000": String(sites) })}`;
       storage file_system caddy
     }\n`;
     const site = documented(PAGE, "caddyfile", { "www.shop.example": `${SHOP}:${port}`, ":8000": `:${sites}` });
-    sandbox.start("caddy", ["run", "--config", sandbox.write("Caddyfile", onThisMachine + site)]);
-    const apply = ["apply", sandbox.write("sites.yaml", sitesFile({ Dublin: copy }))];
+    caddy = sandbox.start("caddy", ["run", "--config", sandbox.write("Caddyfile", onThisMachine + site)]);
+    await until("Caddy has its authority", WITHIN_MS, async () => existsSync(join(sandbox.folder, AUTHORITY)));
+    sandbox.start("mpreg", ["start-node", "--config", sandbox.write("node.yaml", node), "--listen-port", String(api)], {
+      NODE_EXTRA_CA_CERTS: join(sandbox.folder, AUTHORITY),
+    });
+    const file = JSON.parse(sitesFile({ Dublin: copy }));
+    file.sites[0].outside_check = `https://${SHOP}:${port}`;
+    const apply = ["apply", sandbox.write("sites.yaml", JSON.stringify(file))];
     await until("the site is applied", WITHIN_MS, async () => (await sandbox.run("mpreg", apply)).code === 0);
     await until("the site answers", WITHIN_MS, curl);
   }, 2 * WITHIN_MS);
@@ -89,6 +98,25 @@ ${documented(PAGE, "yaml", { "8000": String(sites) })}`;
       await browser.close();
     }
   });
+
+  test(
+    "the check from outside shows the site as down once Caddy has stopped, and a person can end its incident",
+    async () => {
+      const json = async (...words: string[]) => JSON.parse((await sandbox.run("mpreg", [...words, "--json"])).stdout);
+      const site = async () => (await json("sites")).sites[0];
+      const poll = { timeout: WITHIN_MS, interval: 1_000 };
+      await expect.poll(site, poll).toMatchObject({ state: "up", outside: [{ address: "127.0.0.1", state: "up" }] });
+      await caddy.stop();
+      await expect
+        .poll(() => json("incidents"), poll)
+        .toMatchObject({ incidents: [{ kind: "site", severity: "critical" }] });
+      expect((await sandbox.run("mpreg", ["sites"])).stdout).toMatch(/127\.0\.0\.1 +down +eu-west/);
+      const [{ id }] = (await json("incidents")).incidents;
+      expect(await json("incidents", id, "--end")).toMatchObject({ state: "ended" });
+      expect(await site()).toMatchObject({ state: "down" });
+    },
+    3 * WITHIN_MS,
+  );
 });
 
 /** The form in which Chromium is told to accept one certificate. */

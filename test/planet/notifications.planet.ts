@@ -64,14 +64,15 @@ afterAll(async () => {
 test("every service accepts the test message, also after the export was applied", async () => {
   expect(await mpreg(0, "apply", await saved(await mpreg(0, "export")))).toContain("nothing changed");
   expect(await mpreg(0, "notifications", "test")).toBe(RECEIVER_TYPES.map((type) => `${type}: delivered\n`).join(""));
-  expect(typesReceived()).toEqual(RECEIVER_TYPES.toSorted());
+  // The second message to PagerDuty resolves the alert of the test.
+  await expect.poll(typesReceived, { timeout: PATIENCE_MS }).toEqual([...RECEIVER_TYPES, "pagerduty"].sort());
   for (const { text } of receivers.received) expect(text).toContain("This is a test");
 });
 
 test("messages that are sent together stay within every rate limit", async () => {
   await Promise.all([1, 2, 3].map(() => client().testNotifications()));
   expect(receivers.refusals).toEqual([]);
-  expect(receivers.received).toHaveLength(3 * RECEIVER_TYPES.length);
+  await expect.poll(typesReceived, { timeout: PATIENCE_MS }).toHaveLength(3 * (RECEIVER_TYPES.length + 1));
 });
 
 test("a revoked URL fails the test command, and is listed with its reason", async () => {

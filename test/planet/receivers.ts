@@ -72,6 +72,10 @@ const pagerDutyEvent = z.object({
     timestamp: z.iso.datetime(),
   }),
 });
+const pagerDutyChange = z.object({
+  routing_key: z.literal(ROUTING_KEY),
+  payload: pagerDutyEvent.shape.payload.omit({ severity: true }),
+});
 
 const SERVICES: Readonly<Record<Type, Service>> = {
   webhook: {
@@ -118,7 +122,8 @@ const SERVICES: Readonly<Record<Type, Service>> = {
     invalid: [400, '{"status": "invalid event"}'],
     limited: [429, '{"status": "throttle exceeded"}'],
     revoked: [400, "Invalid routing key"],
-    read: (body) => pagerDutyEvent.parse(JSON.parse(body)).payload.summary,
+    read: (body, { url }) =>
+      (url?.endsWith("/change/enqueue") ? pagerDutyChange : pagerDutyEvent).parse(JSON.parse(body)).payload.summary,
   },
 };
 
@@ -138,7 +143,8 @@ export class Receivers {
     await once(this.#server.listen(0, "127.0.0.1"), "listening");
     const { port } = this.#server.address() as AddressInfo;
     const secrets: Partial<Record<Type, string>> = { webhook: SIGNING_SECRET, pagerduty: ROUTING_KEY };
-    const urlOf = (type: Type): string => `http://127.0.0.1:${port}/${type}/${TOKEN}`;
+    const urlOf = (type: Type): string =>
+      `http://127.0.0.1:${port}/${type}/${TOKEN}${type === "pagerduty" ? "/v2/enqueue" : ""}`;
     return RECEIVER_TYPES.map((type) => ({ name: type, type, url: urlOf(type), secret: secrets[type] }));
   }
 

@@ -14,6 +14,7 @@ export const realHubs: MachineKind<Hub> = {
         config: options.config,
         stored: options.stored,
         seed: options.seed,
+        outside: "by-address",
         softwareVersion: options.softwareVersion,
         ...(options.protocolVersion === null ? {} : { protocolVersion: options.protocolVersion }),
       },

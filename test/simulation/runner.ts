@@ -115,6 +115,10 @@ export function describeEvent(event: HubEvent): string | number {
       return `${event.clusterId} ${event.outcome.kind}`;
     case "posted":
       return `${event.id} ${event.outcome.kind}`;
+    case "checked-outside":
+      return `${event.url} ${event.results.map(({ state }) => state)}`;
+    case "measured":
+      return "";
     case "introduce":
       return event.hubs.length;
     case "storage":
@@ -139,6 +143,8 @@ export function describeDeparture(effect: Departure): string | number {
       return `${effect.link} ${effect.reason}`;
     case "check":
       return effect.check.clusterId;
+    case "check-outside":
+      return effect.check.url;
     case "post":
       return effect.post.id;
     case "reply":

@@ -15,6 +15,7 @@ import type { Machine, MachineKind } from "./machine.ts";
 import { CLEAN } from "./network/paths.ts";
 import { asNodes, introduceSeeds, replaceDisks } from "./nodes.ts";
 import { Operator } from "./operator/operator.ts";
+import { type Episode, Outages } from "./outages/outages.ts";
 import { SingleActive } from "./single-active/single-active.ts";
 import type { Topology } from "./topology.ts";
 import { Trace } from "./trace.ts";
@@ -31,6 +32,7 @@ const POLL_MS: DurationMs = 250;
 const STATE_WRITES_PER_MINUTE = 60;
 const STRONG_CLIENTS = 3;
 const RECOVERED_MS: DurationMs = 3_000;
+const LAST_EPISODE_MS: DurationMs = 240_000;
 const DAY_WORK_MS: DurationMs = 15_000;
 
 export interface SimulationOptions {
@@ -53,6 +55,8 @@ export interface SimulationOptions {
   readonly singleActive?: boolean;
   /** The actions with which an operator changes sites that have visitors. */
   readonly operator?: readonly string[] | null;
+  /** Outages of sites, whose incidents are compared with what visitors get. No other clusters or clients run. */
+  readonly outages?: readonly Episode[] | null;
   /** An operator starts and stops canaries. */
   readonly canaries?: boolean;
   /** Hubs are nodes that find each other through seeds, and their disks are replaced. */
@@ -135,11 +139,11 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
       hub.relieve(world.clock.now);
     });
   }
-  const population = populate(world, options.clusters ?? Math.max(4, world.hubs.length));
+  const population = populate(world, options.outages ? 0 : (options.clusters ?? Math.max(4, world.hubs.length)));
   const demand = options.demand === undefined ? null : new Demand(world, options.demand);
   stage.demand = demand;
-  const clients = options.clients ?? STRONG_CLIENTS;
-  const consultation = consult(world, groups, clients, clients > 0 || !options.operator);
+  const clients = options.outages ? 0 : (options.clients ?? STRONG_CLIENTS);
+  const consultation = consult(world, groups, clients, clients > 0 || !(options.operator || options.outages));
   stage.consultation = consultation;
   const told = teller(world, options);
   awaitAgreement(world, "formation", bound, () => told("formation", 0));
@@ -152,6 +156,8 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const awaitOperator = (): DurationMs =>
     awaitQuiet(world, "visitors-are-served", bound, () => operator?.complaint() ?? null);
   awaitOperator();
+  const outages = options.outages ? new Outages(world) : null;
+  awaitQuiet(world, "visitors-are-served", bound, () => outages?.complaint() ?? null);
   const writers = writeState(world, options.stateWritesPerMinute ?? STATE_WRITES_PER_MINUTE);
   const hasOtherClusters = options.clusters !== 0 || !operator;
   const registrations = world.livesForMonths && hasOtherClusters ? new Registrations(world) : null;
@@ -161,6 +167,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const trouble = options.minutes * 60_000;
   if (options.nodes) replaceDisks(theatre, trouble);
   operator?.begin(theatre);
+  outages?.begin(theatre, options.outages ?? []);
   demand?.begin();
   demand?.loseRegions(theatre, trouble);
   for (let done = 0; done < trouble; done += POLL_MS) {
@@ -176,9 +183,11 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   singleActive?.rest();
   rollouts?.rest();
   operator?.rest();
+  outages?.rest();
   theatre.healAll();
   world.network.paths.frames = CLEAN;
   invariant(theatre.active === 0, "all faults end at the healing");
+  awaitQuiet(world, "alerts-are-closed", bound + LAST_EPISODE_MS, () => outages?.complaint() ?? null);
   const converged = awaitConvergence(world, bound, () => told("convergence", 1));
   awaitQuiet(world, "tenants-are-served", bound, () => population.complaint());
   awaitQuiet(world, "clients-are-served", bound, () => demand?.complaint() ?? null);

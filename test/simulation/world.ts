@@ -1,6 +1,7 @@
 /** A whole federation in one process on virtual time: hubs, network, storage and faults. */
 
 import { CheckQueue } from "../../durable-objects/checks/check-queue.ts";
+import type { OutsideResult } from "../../hub-core/base/checks/outside.ts";
 import type { Check, Post, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
 import type { Reply } from "../../hub-core/base/problem.ts";
 import { hash32, Random } from "../../hub-core/base/random.ts";
@@ -55,6 +56,8 @@ export class World<M extends Machine = Machine> implements Surroundings {
     after: 1,
     outcome: { kind: "refused" },
   });
+  /** Plays the public addresses of sites. */
+  answerOutside: () => readonly OutsideResult[] = () => [];
   /** Plays the receivers of webhooks. */
   answerPost: (post: Post) => { after: DurationMs; outcome: PostOutcome } = () => {
     throw new Error("this workload declares no webhook");
@@ -314,6 +317,11 @@ export class World<M extends Machine = Machine> implements Surroundings {
         return this.network.close(hub, effect.link);
       case "check":
         return hub.checks?.submit(effect.check);
+      case "check-outside": {
+        const [{ run }, { url }, results] = [hub, effect.check, this.answerOutside()];
+        this.clock.after(50, () => this.deliver(hub, run, { kind: "checked-outside", url, results }));
+        return;
+      }
       case "post": {
         const [{ run }, { after, outcome }] = [hub, this.answerPost(effect.post)];
         this.clock.after(after, () => this.deliver(hub, run, { kind: "posted", id: effect.post.id, outcome }));

@@ -1,4 +1,4 @@
-/** Routes that list incidents. Every hub has all of them, so no other region is asked. */
+/** Routes that list and end incidents. Every hub has all of them, so no other region is asked. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { FAULT_KINDS, FAULT_OUTCOMES } from "../../hub-core/base/wire/incident-records.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
@@ -7,6 +7,7 @@ import { requires } from "../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
 import {
   cursorSchema,
+  idempotencyHeader,
   idSchema,
   jsonOf,
   limitSchema,
@@ -21,7 +22,7 @@ const described = (description: string) => z.string().openapi({ description });
 
 const faultSchema = z.looseObject({
   kind: z.enum(FAULT_KINDS),
-  name: described("The region, group or cluster. For `errors` and `service`, the service"),
+  name: described("The region, group, cluster, host or hub. For `errors` and `service`, the service"),
   namespace: z.string().nullable(),
   region: z.string().nullable(),
   cluster_id: z.string().nullable(),
@@ -62,7 +63,9 @@ const incidentSchema = z
     id: z.string(),
     state: stateSchema,
     kind: z.enum(FAULT_KINDS).openapi({ description: "The kind of the fault that explains the others" }),
-    severity: z.enum(["critical", "warning"]).openapi({ description: "`critical` if visitors got errors at any time" }),
+    severity: z
+      .enum(["critical", "warning"])
+      .openapi({ description: "`critical` while visitors are harmed, and after the end if they ever were" }),
     visitors_affected: z.boolean().openapi({ description: "True while visitors get errors" }),
     summary: described("One sentence about the failure"),
     impact: described("One sentence about its effect on visitors"),
@@ -121,10 +124,25 @@ const getIncident = createRoute({
   responses: { 200: jsonOf<AnswerTo<"incident-get">>()(incidentSchema, "The incident"), ...problems },
 });
 
+const endIncident = createRoute({
+  operationId: "endIncident",
+  method: "post",
+  path: "/api/incidents/{id}/end",
+  tags: ["Sites"],
+  summary: "End an incident and its alerts, although its faults may last",
+  middleware: requires("operator", "namespace"),
+  request: { headers: idempotencyHeader, params: z.object({ id: idSchema }) },
+  responses: { 200: jsonOf<AnswerTo<"incident-end">>()(incidentSchema, "The ended incident"), ...problems },
+});
+
 export const incidentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(listIncidents, async (c) => {
     const { cluster_id: clusterId, ...filter } = c.req.valid("query");
     const reply = await askSynced(c, { kind: "incident-list", ...filter, clusterId });
+    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+  })
+  .openapi(endIncident, async (c) => {
+    const reply = await askSynced(c, { kind: "incident-end", incidentId: c.req.valid("param").id.toLowerCase() });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(getIncident, async (c) => {

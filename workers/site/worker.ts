@@ -1,6 +1,7 @@
 /** The handlers of a site Worker, around the state of one isolate. */
 
 import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
+import { OUTSIDE_HEADER } from "../../hub-core/base/checks/outside.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
@@ -36,6 +37,12 @@ export function siteWorker(): SiteWorker {
       const visitor = visitorOf();
       const { visit } = visitor;
       id = visit.id;
+      if (visit.headers.get(OUTSIDE_HEADER) !== null) {
+        // A check is no visit. It reaches no application, and costs no update of the catalog.
+        const known = follower.catalog?.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
+        if (known)
+          return new Response(null, { headers: { [OUTSIDE_HEADER]: "1", "cache-control": "no-store" }, status: 204 });
+      }
       const site = follower.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
       follower.updateSoon(scope, visit.position);
       if (site) return await serve(visitor, site, follower, scope);

@@ -1,5 +1,19 @@
 /** The records with which hubs share incidents, and the faults that only one hub can see. */
-import { type Decoded, list, nullable, oneOf, type StructOf, struct, text, uint, variant } from "./codec.ts";
+import {
+  bool,
+  type Codec,
+  type Decoded,
+  list,
+  nullable,
+  oneOf,
+  type StructOf,
+  since,
+  struct,
+  text,
+  uint,
+  variant,
+} from "./codec.ts";
+import { OUTSIDE_SINCE } from "./versions.ts";
 
 /** Number of incidents in one hub's log. */
 export const INCIDENT_SLOTS = 512;
@@ -9,26 +23,52 @@ export const DETAIL_BYTES = 256;
 export const KEPT_DECISIONS_BYTES = 8_192;
 export const MAX_ERROR_ALARMS = 32;
 export const MAX_TALLY_ROWS = 24;
+export const MAX_OUTSIDE_URLS = 256;
+export const MAX_ADDRESSES = 16;
+export const ADDRESS_BYTES = 64;
 
 /** The catalog's `id`, which cannot be imported here because the catalog imports this file. */
 const id = text(128);
 
 /** Causes come before their consequences. */
-export const FAULT_KINDS = ["region", "quorum", "cluster", "errors", "service"] as const;
-/** `failed_over` ends the errors of a cluster that has failed its check, and therefore gets no more requests. */
-export const FAULT_OUTCOMES = ["recovered", "removed", "drained", "failed_over"] as const;
+export const FAULT_KINDS = [
+  "region",
+  "quorum",
+  "cluster",
+  "errors",
+  "service",
+  "endpoint",
+  "site",
+  "address",
+  "certificate",
+  "disk",
+] as const;
+/** `failed_over` ends the errors of a cluster that has failed its check, and therefore gets no more requests. A person causes `dismissed`. */
+export const FAULT_OUTCOMES = ["recovered", "removed", "drained", "failed_over", "dismissed"] as const;
+
+/** An older version gets a value that it knows, because it would otherwise reject the frame. */
+function extended<T extends string>(values: readonly T[], older: Partial<Record<NoInfer<T>, NoInfer<T>>>): Codec<T> {
+  const { read, write } = oneOf(values);
+  return { read, write: (w, value) => write(w, (w.version < OUTSIDE_SINCE && older[value]) || value) };
+}
 
 export const fault = struct({
-  kind: oneOf(FAULT_KINDS),
-  /** The name of the region, group or cluster. For `errors` and `service`, the name of the service. */
+  kind: extended(FAULT_KINDS, {
+    endpoint: "cluster",
+    site: "service",
+    address: "cluster",
+    certificate: "cluster",
+    disk: "cluster",
+  }),
+  /** The name of the region, group, cluster, host or hub. For `errors` and `service`, the name of the service. */
   name: id,
-  /** Null for a region or a group, which concern all namespaces. */
+  /** Null for a region, a group or a hub, which concern all namespaces. */
   namespace: nullable(id),
   region: nullable(id),
   clusterId: nullable(id),
   services: list(id, MAX_LISTED),
   since: uint,
-  end: nullable(struct({ at: uint, outcome: oneOf(FAULT_OUTCOMES) })),
+  end: nullable(struct({ at: uint, outcome: extended(FAULT_OUTCOMES, { dismissed: "removed" }) })),
   seen: list(struct({ hubId: id, region: id, detail: text(DETAIL_BYTES) }), 2),
 });
 export type Fault = Decoded<typeof fault>;
@@ -74,6 +114,8 @@ const report = struct({
   services: list(affectedService, MAX_LISTED),
   changes: list(priorChange, MAX_LISTED),
   kept: nullable(keptDecisions),
+  /** True on nodes, where DNS sends visitors to a server even if it is dead. */
+  onOwnServers: since(OUTSIDE_SINCE, bool, false),
 });
 export type Report = Decoded<typeof report>;
 
@@ -104,6 +146,38 @@ export type ErrorAlarm = Decoded<typeof errorAlarm>;
 const quorumAlarm = struct({ group: id, term: uint, have: uint, need: uint, missing: list(id, MAX_LISTED) });
 export type QuorumAlarm = Decoded<typeof quorumAlarm>;
 
+/** Whether the latest requests for a service were served. */
+const answering = struct({ namespace: id, service: id, isServed: bool });
+export type Answering = Decoded<typeof answering>;
+
+/** `other` means that something else than the site has answered, without an error. */
+export const OUTSIDE_STATES = ["served", "failing", "other"] as const;
+
+const outsideAddress = struct({
+  /** Empty if the name has no address, or if the runtime hides it. */
+  address: text(ADDRESS_BYTES),
+  state: oneOf(OUTSIDE_STATES),
+  detail: text(ADDRESS_BYTES),
+  since: uint,
+  hasServed: bool,
+  /** Set if the certificate expires soon. */
+  expiresAt: nullable(uint),
+});
+export type OutsideAddress = Decoded<typeof outsideAddress>;
+
+/** One hub's checks of one URL. `hasServed` stays true once any address has served the site. */
+export const outsideView = struct({ url: text(300), hasServed: bool, addresses: list(outsideAddress, MAX_ADDRESSES) });
+export type OutsideView = Decoded<typeof outsideView>;
+
+const machineWarning = struct({ kind: oneOf(["disk", "certificate"]), since: uint, detail: text(DETAIL_BYTES) });
+export type MachineWarning = Decoded<typeof machineWarning>;
+
 /** The faults that a hub sees now, and that the catalog does not show. A hub is in two groups at most. */
-export const alarmsRecord = variant(15, { errors: list(errorAlarm, MAX_ERROR_ALARMS), quorums: list(quorumAlarm, 2) });
+export const alarmsRecord = variant(15, {
+  errors: list(errorAlarm, MAX_ERROR_ALARMS),
+  quorums: list(quorumAlarm, 2),
+  answering: since(OUTSIDE_SINCE, list(answering, MAX_ERROR_ALARMS), []),
+  outside: since(OUTSIDE_SINCE, list(outsideView, MAX_OUTSIDE_URLS), []),
+  machine: since(OUTSIDE_SINCE, list(machineWarning, 2), []),
+});
 export type Alarms = StructOf<typeof alarmsRecord.fields>;

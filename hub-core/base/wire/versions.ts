@@ -18,6 +18,7 @@
  *    Adds the records `usage` and `standings`, from which hubs announce weak spots.
  * 11: Adds the role `agent` to audit records, and a cluster's `expiringToken`.
  *    Adds a cluster's `failingEndpoints`.
+ *    Adds checks from outside to `alarms`, and further kinds and outcomes of faults.
  *    Adds the versions that a canary has `replaced`.
  *    Adds a cluster's `reportsReadiness`, and the condition `own-room` to the log.
  *    Adds the record `verdicts`, about endpoints that fail their visitors.
@@ -41,6 +42,7 @@ export const STAND_IN_SINCE = 2;
 export const NOTIFICATIONS_SINCE = 9;
 export const CANARIES_SINCE = 10;
 export const INCIDENTS_SINCE = 9;
+export const OUTSIDE_SINCE = 11;
 export const ACTIVE_SINCE = 10;
 export const VERDICTS_SINCE = 11;
 export const REPLACED_SINCE = 11;

@@ -135,6 +135,9 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
         ? null
         : outside(`this is about the namespace ${namespace}`, limit);
     }
+    // The hub compares the incident's faults with the namespaces.
+    case "incident-end":
+      return null;
     // The hub leaves other namespaces out of the answer.
     case "cluster-list":
     case "incident-get":

@@ -86,6 +86,7 @@ const CHANGES: Changes = {
   "gossip-stats": null,
   "group-log-get": null,
   health: null,
+  "incident-end": ({ incidentId }) => ({ action: "incident.end", target: incidentId }),
   "incident-get": null,
   "incident-list": null,
   "lease-get": null,

@@ -18,7 +18,7 @@ import type { StateAnswers, StateRequest } from "../../protocols/state/index.ts"
 import type { ActiveAnswers, ActiveRequest } from "../../sites/active/requests.ts";
 import type { SitesAnswers, SitesRequest } from "../../sites/apply/requests.ts";
 import type { CanaryAnswers, CanaryRequest } from "../../sites/canary/index.ts";
-import type { IncidentAnswers, IncidentRequest } from "../../sites/incidents/index.ts";
+import type { IncidentAnswers, IncidentEnd, IncidentRequest } from "../../sites/incidents/index.ts";
 import type { NotificationAnswers, NotificationRequest } from "../../sites/notifications/index.ts";
 import type { TrafficPart, TrafficQuery } from "../../sites/traffic/parts.ts";
 import type { RequestQuery, RequestsPart } from "../../sites/traffic/request-list.ts";
@@ -36,6 +36,7 @@ export type Request =
   | CanaryRequest
   | ConsensusRequest
   | GossipRequest
+  | IncidentEnd
   | IncidentRequest
   | LogRepairRequest
   | NotificationRequest

@@ -60,6 +60,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "canary-export": false,
   "canary-list": false,
   "incident-list": false,
+  "incident-end": true,
   "incident-get": false,
   "group-log-get": false,
   "group-log-export": false,

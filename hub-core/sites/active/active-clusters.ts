@@ -13,7 +13,7 @@ import { ACTIVE_PREFIX, type Change, type Decision, epochByClock, isChanging, UN
 import { DecisionStore, type Stored } from "./decision-store.ts";
 import { HubLeases } from "./hub-leases.ts";
 import { type ServiceName, serviceKey } from "./lease.ts";
-import { announcementsOf, errorOf, promotionPost } from "./messages.ts";
+import { abandonmentOf, announcementsOf, errorOf, promotionPost } from "./messages.ts";
 import { nextStep, type Situation } from "./next-step.ts";
 import { Silence } from "./silence.ts";
 import { LeaseWait, timingOf } from "./timing.ts";
@@ -160,7 +160,13 @@ export class ActiveClusters {
     if (ctx.now < this.#nextAt && inputs.every((each, i) => each === this.#reviewed[i])) return;
     this.#reviewed = inputs;
     this.#nextAt = NEVER;
-    for (const key of this.#progress.keys()) if (!services.has(key)) this.#progress.delete(key);
+    for (const key of this.#progress.keys()) {
+      if (services.has(key)) continue;
+      this.#progress.delete(key);
+      const [namespace = "", service = ""] = key.split("/");
+      const name = { namespace, service };
+      for (const event of abandonmentOf(name, store.of(name).decision)) this.#hub.notifications.announce(event, ctx);
+    }
     for (const governed of services.values()) {
       const candidates = this.candidatesOf(governed);
       // Followers count too, so that a new leader does not start the times again.

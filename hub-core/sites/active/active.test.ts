@@ -239,6 +239,17 @@ test("ACTIVE-5: a failed promotion is shown, announced and retried, also after a
   expect(messages()).toEqual([expect.stringContaining("promotion of b"), expect.stringContaining("b is now")]);
 });
 
+test("NOTIFY-7: the alert about a failed promotion ends when its service is no longer single_active", () => {
+  start(ALONE, { promotion: WEBHOOK });
+  hookStatus = 500;
+  promote("b");
+  world.run(9_000);
+  hubs.allow = ["a", "b"];
+  declare({ failover: undefined });
+  world.run(1_000);
+  expect(messages().at(-1)).toContain("The promotion of b is no longer retried.");
+});
+
 test("ACTIVE-5: a new leader repeats the attempt that the old one left open", () => {
   start(THREE_REGIONS, { promotion: WEBHOOK });
   const { receive } = world;

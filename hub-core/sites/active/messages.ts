@@ -31,6 +31,15 @@ export function errorOf(outcome: PostOutcome): string | null {
   return outcome.status >= 200 && outcome.status < 300 ? null : `the webhook answered with status ${outcome.status}`;
 }
 
+/** Ends the alert about a failed promotion, once its service was removed, renamed or has no active cluster any more. */
+export function abandonmentOf({ namespace, service }: ServiceName, { change, stuck_in }: Decision): Announcement[] {
+  if (!change || stuck_in === null) return [];
+  const about = { namespace, id: `promotion/${stuck_in}/${service}`, subject: `service/${service}/active` };
+  const summary = `The promotion of ${change.to} is no longer retried.`;
+  const impact = `The sites file no longer has a single_active service named ${service}.`;
+  return [{ ...about, phase: "ended", severity: "critical", summary, impact, path: "/console/" }];
+}
+
 export function announcementsOf(name: ServiceName, decision: Decision, now: Millis): Announcement[] {
   const { namespace, service } = name;
   const { cluster_id, previous, epoch, since, reason, change, stuck_in } = decision;

@@ -5,6 +5,7 @@ import type { ClusterId, RegionId } from "../../base/types.ts";
 import type { ClusterState } from "../../base/wire/catalog.ts";
 import type { ActiveService } from "../active/answers.ts";
 import type { Declaration, Revived, ServiceRules, Site, SiteVersion } from "../declaration/declaration.ts";
+import type { AddressVerdict, Observation } from "../outside/verdict.ts";
 import type { Consequences } from "../what-if/index.ts";
 
 export interface Change {
@@ -91,7 +92,24 @@ export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | 
   readonly active?: ActiveService | undefined;
 }
 
+/** One public address of a site, as the checks from outside see it. */
+export interface ListedAddress {
+  readonly url: string;
+  /** Null if the name has no address, and on Cloudflare. */
+  readonly address: string | null;
+  readonly state: AddressVerdict["verdict"];
+  readonly seen: readonly {
+    readonly region: RegionId;
+    readonly state: Observation["state"];
+    readonly detail: string;
+  }[];
+}
+
 export interface SiteList {
-  readonly sites: readonly (Omit<Site, "when_down"> & { readonly namespace: string; readonly state: SiteState })[];
+  readonly sites: readonly (Omit<Site, "when_down" | "outside_check"> & {
+    readonly namespace: string;
+    readonly state: SiteState;
+    readonly outside?: readonly ListedAddress[] | undefined;
+  })[];
   readonly services: readonly ListedService[];
 }

@@ -5,9 +5,11 @@ import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ActiveService } from "../active/answers.ts";
 import type { Declaration, DeclaredService } from "../declaration/declaration.ts";
+import { urlsOf } from "../outside/targets.ts";
+import type { AddressVerdict } from "../outside/verdict.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { isServed, serversOf } from "../serving/serving.ts";
-import type { ListedService, SiteList, SiteState } from "./answers.ts";
+import type { ListedAddress, ListedService, SiteList, SiteState } from "./answers.ts";
 
 type ActiveOf = (namespace: string, service: string) => ActiveService | undefined;
 
@@ -31,6 +33,25 @@ export function listSites(
     return { sites: withStates, services: [...listed.values()] };
   });
   return { sites: lists.flatMap(({ sites }) => sites), services: lists.flatMap(({ services }) => services) };
+}
+
+/** Adds the checks from outside. A site is only as healthy as its public addresses. */
+export function withAddresses(list: SiteList, files: readonly Declaration[], all: readonly AddressVerdict[]): SiteList {
+  const byUrl = Map.groupBy(all, ({ target }) => target.url);
+  const urls = new Map(files.flatMap(({ sites }) => sites.map((site) => [site.hosts[0], urlsOf(site)] as const)));
+  const sites = list.sites.map((site) => {
+    const outside = (urls.get(site.hosts[0]) ?? []).flatMap((url) => byUrl.get(url) ?? []).map(listAddress);
+    const known = outside.filter(({ state }) => state !== "pending");
+    const down = known.filter(({ state }) => state === "down").length;
+    const state = down === 0 || site.state === "down" ? site.state : down === known.length ? "down" : "degraded";
+    return outside.length === 0 ? site : { ...site, state, outside };
+  });
+  return { ...list, sites };
+}
+
+function listAddress({ target, address, verdict, seen }: AddressVerdict): ListedAddress {
+  const regions = seen.map(({ hub, state, detail }) => ({ region: hub.region, state, detail }));
+  return { url: target.url, address: address || null, state: verdict, seen: regions };
 }
 
 function listService(

@@ -11,11 +11,12 @@ import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
 import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { emptyDeclaration } from "../declaration/declaration.ts";
+import type { Incidents } from "../incidents/index.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { type ServiceHost, serviceHostsOf } from "../serving/service-hosts.ts";
 import type { Exported, SiteList, SiteVersions } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
-import { listSites } from "./listing.ts";
+import { listSites, withAddresses } from "./listing.ts";
 import { type Plan, type PlanParts, type PlanRequest, planOf, type SavedDeclaration, type SitesWrite } from "./plan.ts";
 import { withoutSecrets } from "./secrets.ts";
 
@@ -56,10 +57,11 @@ export interface SitesAnswers {
   "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
 }
 
-type SitesParts = PlanParts & { readonly passiveHealth: { readonly sick: readonly SickEndpoint[] } } & Pick<
-    HubParts,
-    "agreement" | "catchUp" | "now"
-  >;
+type SitesParts = PlanParts &
+  Pick<HubParts, "agreement" | "catchUp" | "now"> & {
+    readonly passiveHealth: { readonly sick: readonly SickEndpoint[] };
+    readonly incidents: Pick<Incidents, "addresses">;
+  };
 
 export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
   return request.kind === "sites-plan" || request.kind === "sites-write" || request.kind === "sites-backup";
@@ -110,15 +112,14 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   }
   if (request.kind === "sites-list") {
     const asked = visible.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
-    return answered(
-      listSites(
-        asked,
-        registry.catalog,
-        hub.canaries.splits,
-        (namespace, service) => hub.active.of(namespace, service),
-        hub.passiveHealth.sick,
-      ),
+    const list = listSites(
+      asked,
+      registry.catalog,
+      hub.canaries.splits,
+      (namespace, service) => hub.active.of(namespace, service),
+      hub.passiveHealth.sick,
     );
+    return answered(withAddresses(list, asked, hub.incidents.addresses()));
   }
   const { namespace } = request;
   const { head, declaration = emptyDeclaration(namespace) } = declarations.of(namespace) ?? {};

@@ -6,6 +6,7 @@ import type { Path } from "../../base/config/schema-walk.ts";
 import { isHttp } from "../../base/network/endpoint-address.ts";
 import type { Declaration, DeclaredCheck, DeclaredCluster, DeclaredService, Site } from "./declaration.ts";
 import { failoverContradictions } from "./failover.ts";
+import { HostTable, hostName } from "./hosts.ts";
 import { receiverContradictions } from "./receivers.ts";
 
 type Named = readonly [name: string, path: Path];
@@ -24,6 +25,7 @@ export function declarationContradictions(declaration: Omit<Declaration, "pages"
     ...repeated("service", names, "list all its clusters in one entry"),
     ...repeated("cluster", ids, "give it another id, also if one server runs both services"),
     ...sites.flatMap((site, i) => siteContradictions(site, ["sites", i], known)),
+    ...sites.flatMap((site, i) => outsideContradictions(site, ["sites", i, "outside_check"])),
     ...services.flatMap((service, i) => serviceContradictions(service, ["services", i])),
     ...services.flatMap((service, i) => failoverContradictions(service, ["services", i])),
     ...repeated("receiver", receivers, "give it another name"),
@@ -56,6 +58,15 @@ function siteContradictions({ service, paths }: Site, at: Path, known: ReadonlyS
       nearest: () => nearestOf(name, [...known]),
     }));
   return [...repeated("prefix", prefixes, "a prefix leads to one service"), ...unknown];
+}
+
+function outsideContradictions({ hosts, outside_check: url }: Site, path: Path): Contradiction[] {
+  if (typeof url !== "string" || !URL.canParse(url)) return [];
+  const { hostname, origin, href } = new URL(url);
+  const isOwn = new HostTable(hosts.map((host) => [host, true])).find(hostName(hostname));
+  if (isOwn && /^[^*]{1,253}$/.test(hostname) && href === `${origin}/`) return [];
+  const expected = "a URL with one of the site's hosts, and without a path";
+  return [{ path, expected, message: `outside_check needs ${expected}. A service's check tests the application` }];
 }
 
 function serviceContradictions({ check, clusters }: DeclaredService, at: Path): Contradiction[] {

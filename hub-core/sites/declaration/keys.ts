@@ -203,6 +203,11 @@ export const SITE = {
   }),
   service: plain(idSchema, "The service that gets every request which no entry of `paths` matches.", EDGES),
   paths: plain(z.array(path).max(100).default([]), "Prefixes for other services. The longest one wins.", EDGES),
+  outside_check: plain(
+    z.union([z.boolean(), httpUrlSchema], "false, or the site's URL, such as https://www.shop.example:8443").optional(),
+    "The URL of the [check from outside](../guides/INCIDENTS.md#checks-from-outside), for a wildcard or another port. `false` turns the check off.",
+    { otherwise: "each host" },
+  ),
   when_down: plain(whenDown.optional(), "Sent with 503 when no cluster can answer, instead of a plain page.", EDGES),
 };
 

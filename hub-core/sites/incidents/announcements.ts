@@ -2,7 +2,7 @@
 import type { Report } from "../../base/wire/incident-records.ts";
 import type { Announcement } from "../notifications/index.ts";
 import { visibleTo } from "./answers.ts";
-import { subjectOf } from "./faults.ts";
+import { hurtsVisitors, subjectOf } from "./faults.ts";
 import type { Incident } from "./ledger.ts";
 import { causeOf, impactOf, resolutionOf, severityOf, summaryOf } from "./wording.ts";
 
@@ -29,8 +29,16 @@ export function announcementsOf(incident: Incident, before: Report | null): Anno
     if (report.endedAt !== null) return [{ ...announcement, phase: "ended" }];
     const earlier = before && visibleTo({ ...incident, report: before }, mayRead)?.report;
     if (!earlier) return [{ ...announcement, phase: "opened" }];
-    if (severity === "critical" && severityOf(earlier) !== severity) return [{ ...announcement, phase: "worsened" }];
-    const isRegionNew = cause.kind === "region" && causeOf(earlier).kind !== "region";
-    return isRegionNew ? [{ ...announcement, phase: "notice" }] : [];
+    // The first harm has the same id on both sides of a partition. Later changes are told apart by their revision.
+    const again = { ...announcement, ...(earlier.faults.some(hurtsVisitors) && { round: report.revision }) };
+    if (severity !== severityOf(earlier)) {
+      if (severity === "critical") return [{ ...again, phase: "worsened" }];
+      const faults = report.faults.filter(({ end }) => !end);
+      const summary = faults.length > 0 && `No longer critical: ${summaryOf({ ...report, faults })}`;
+      return summary ? [{ ...again, phase: "notice", summary }] : [];
+    }
+    const { kind } = causeOf(earlier);
+    const hasSpread = cause.kind !== kind && (cause.kind === "region" || kind === "endpoint");
+    return hasSpread ? [{ ...announcement, phase: "notice" }] : [];
   });
 }

@@ -31,7 +31,10 @@ export type IncidentRequest =
   | ({ readonly kind: "incident-list" } & IncidentFilter & Reader)
   | ({ readonly kind: "incident-get"; readonly incidentId: string } & Reader);
 
+export type IncidentEnd = { readonly kind: "incident-end"; readonly incidentId: string } & Reader;
+
 export interface IncidentAnswers {
+  "incident-end": IncidentAnswer;
   "incident-list": { readonly incidents: readonly IncidentAnswer[]; readonly next_cursor: string | null };
   "incident-get": IncidentAnswer;
 }

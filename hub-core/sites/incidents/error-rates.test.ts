@@ -17,6 +17,7 @@ class Traffic {
   readonly rates = new ErrorRates(this.#catalog, () => ({
     catalog: this.#catalog,
     splits: {},
+    sick: [],
     activeOf: () => this.active,
   }));
   readonly #random: Random;

@@ -6,8 +6,8 @@
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { type ErrorAlarm, MAX_ERROR_ALARMS } from "../../base/wire/incident-records.ts";
-import type { ServingState } from "../serving/serving.ts";
 import { isUnexplained } from "./faults.ts";
+import type { Serving } from "./scene.ts";
 
 /** Requests since the last report. `clusterId` is null if no cluster answered, and `failed` counts visitors' 5xx. */
 export interface Counted {
@@ -66,11 +66,11 @@ const NO_REQUESTS: Run = { since: 0, requests: 0, failed: 0 };
 
 export class ErrorRates {
   readonly #catalog: CatalogView;
-  readonly #serving: () => ServingState;
+  readonly #serving: () => Serving;
   readonly #series = new Map<string, Series>();
   readonly #raised = new Set<Series>();
 
-  constructor(catalog: CatalogView, serving: () => ServingState) {
+  constructor(catalog: CatalogView, serving: () => Serving) {
     this.#serving = serving;
     this.#catalog = catalog;
   }

@@ -6,17 +6,24 @@ import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.t
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { AuditRecord } from "../../base/wire/audit-records.ts";
 import { type AffectedService, DETAIL_BYTES, type Fault, type PriorChange } from "../../base/wire/incident-records.ts";
+import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { MadeDecision } from "../../catalog/replay/index.ts";
 import { onItsSide } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { ActiveService } from "../active/answers.ts";
+import { type Declaration, singleActiveIn } from "../declaration/declaration.ts";
+import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { type ServingState, serversOf } from "../serving/serving.ts";
+import { isEjected } from "./faults.ts";
+import type { Serving } from "./scene.ts";
 
 export interface Sources {
   readonly catalog: CatalogView;
   /** The latest audit records of all hubs. */
   audited(): Iterable<readonly [HubId, AuditRecord]>;
   splits(): Splits;
+  sick(): readonly SickEndpoint[];
+  declarations(): readonly Declaration[];
   /** Undefined unless the service is `single_active`. */
   active(namespace: string, service: string): ActiveService | undefined;
 }
@@ -47,8 +54,8 @@ const OF_SITES: Readonly<Record<string, string>> = {
   "sites.restore": "The sites were restored",
 };
 
-/** Returns the services that the faults name, followed by those with a cluster in a lost region. */
-export function servicesOf(faults: readonly Fault[], catalog: CatalogView): Service[] {
+/** Returns the services that the faults name, followed by those that need a lost quorum or have a cluster in a lost region. */
+export function servicesOf(faults: readonly Fault[], { catalog, declarations }: Sources): Service[] {
   const named = faults.flatMap(({ namespace, services }) =>
     services.map((name) => ({ namespace: namespace ?? "", name })),
   );
@@ -57,17 +64,24 @@ export function servicesOf(faults: readonly Fault[], catalog: CatalogView): Serv
     regions.length === 0 ? [] : [...catalog.clusters()].filter(({ record }) => regions.includes(record.region));
   return [
     ...named,
+    ...(lacksQuorum(faults) ? declarations() : []).flatMap((file) =>
+      singleActiveIn(file).map(({ name }) => ({ namespace: file.namespace, name })),
+    ),
     ...clusters.flatMap(({ record: { namespace, services } }) => services.map(({ name }) => ({ namespace, name }))),
   ];
 }
 
+function lacksQuorum(faults: readonly Fault[]): boolean {
+  return faults.some(({ kind, name, end }) => kind === "quorum" && name === GLOBAL_GROUP && !end);
+}
+
 /** A change of the active cluster counts as done unless its promotion fails, because requests wait for it. */
-export function servingIn({ catalog, splits, active }: Sources): ServingState {
+export function servingIn({ catalog, splits, active, sick }: Sources): Serving {
   const activeOf: ServingState["activeOf"] = (namespace, service) => {
     const { change, cluster_id } = active(namespace, service) ?? {};
     return change?.error === null ? change.to : cluster_id;
   };
-  return { catalog, splits: splits(), activeOf };
+  return { catalog, splits: splits(), activeOf, sick: sick() };
 }
 
 export function withRemaining(
@@ -76,8 +90,12 @@ export function withRemaining(
   sources: Sources,
 ): AffectedService {
   const isAutomatic = sources.active(namespace, name)?.automatic_failover;
-  const remaining = serversOf(servingIn(sources), namespace, name)
-    .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, faults))
+  // Without a quorum, no lease for an active cluster is renewed.
+  if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };
+  const serving = servingIn(sources);
+  const lasting = faults.filter(({ kind, end }) => kind !== "endpoint" && !end);
+  const remaining = serversOf(serving, namespace, name)
+    .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isEjected(cluster, name, serving))
     .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
     .map(({ id }) => id);
   return { namespace, name, remaining: remaining.sort().slice(0, 3) };

@@ -1,36 +1,15 @@
 /** Derives the current faults from the catalog and the hubs' alarms. Hubs with equal records find equal faults. */
 
-import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
-import { type DurationMs, type HubId, type HubIdentity, type Millis, TIERS } from "../../base/types.ts";
+import { isHttp } from "../../base/network/endpoint-address.ts";
+import { NO_HEARTBEAT } from "../../base/time/agent-silence.ts";
+import { type DurationMs, type HubId, type Millis, TIERS } from "../../base/types.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
-import {
-  type Alarms,
-  DETAIL_BYTES,
-  type ErrorAlarm,
-  FAULT_KINDS,
-  type Fault,
-  type QuorumAlarm,
-} from "../../base/wire/incident-records.ts";
+import { type ErrorAlarm, FAULT_KINDS, type Fault, type QuorumAlarm } from "../../base/wire/incident-records.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
-import { isServed, type ServingState, serversOf } from "../serving/serving.ts";
-
-export interface Found extends Fault {
-  /** Distinguishes this occurrence from earlier ones, and is the same on every hub that sees it. */
-  readonly occurrence: number;
-  /** The fault opens no incident before this time, because it may belong to a normal start. */
-  readonly notBefore: Millis;
-}
-
-export interface Scene {
-  readonly self: HubIdentity;
-  readonly startedAt: Millis;
-  readonly now: Millis;
-  readonly catalog: CatalogView;
-  readonly serving: ServingState;
-  readonly alarms: ReadonlyMap<HubId, Alarms>;
-  isSettled(alarm: ErrorAlarm): boolean;
-}
+import { isServed, serversOf } from "../serving/serving.ts";
+import { outsideFaults, outsideOutcome } from "./outside-faults.ts";
+import { type Found, NOWHERE, type Outcome, type Scene, type Serving, seenBy } from "./scene.ts";
 
 /** Time for a new cluster to pass its first check, and for the other hubs to start after this one. */
 const START_GRACE_MS: DurationMs = 60_000;
@@ -38,7 +17,13 @@ const START_GRACE_MS: DurationMs = 60_000;
 const ALARMS_OUTLIVE_MS: DurationMs = 30_000;
 const MAX_SERVICES_NAMED = 8;
 const HOUR_MS: DurationMs = 3_600_000;
-const NOWHERE = { namespace: null, region: null, clusterId: null, services: [], end: null, notBefore: 0 } as const;
+/** Time for the checks to see that a cluster was restarted during its drain. */
+const RETURN_GRACE_MS: DurationMs = 10_000;
+/** Time for the other hubs to report that visitors are still served. */
+const EVIDENCE_MS: DurationMs = 1_000;
+/** Reasons of failed checks at which the application runs, and may well serve its pages. */
+const STILL_ANSWERS = /^check: (HTTP (?!50[24]|5[23]\d)|.*the required text$)/;
+const OUTSIDE_KINDS: readonly Fault["kind"][] = ["site", "address", "certificate", "disk"];
 
 /** Names the thing that fails, without the time. */
 export function subjectOf({ kind, namespace, name, clusterId }: Fault): string {
@@ -52,7 +37,7 @@ export function causesFirst(a: Fault, b: Fault): number {
 }
 
 export function hurtsVisitors({ kind }: Fault): boolean {
-  return kind === "errors" || kind === "service";
+  return kind === "errors" || kind === "service" || kind === "site";
 }
 
 /** False for a cluster that is drained or in maintenance, whatever its checks say. */
@@ -64,27 +49,40 @@ export function isTroubled({ state, services }: ClusterRecord): boolean {
 export function isUnexplained(
   catalog: CatalogView,
   { namespace, service, clusterId }: Pick<ErrorAlarm, "namespace" | "service" | "clusterId">,
-  serving: ServingState,
+  serving: Serving,
 ): boolean {
+  const servers = serversOf(serving, namespace, service);
   if (clusterId !== null) {
     const cluster = catalog.cluster(clusterId);
-    return cluster !== undefined && isHealthy(cluster, service);
+    if (servers.some(({ id, hold, serves }) => id === clusterId && hold !== null && !serves)) return false;
+    return cluster !== undefined && isHealthy(cluster, service) && !isEjected(cluster, service, serving);
   }
-  const servers = serversOf(serving, namespace, service);
   if (servers.length === 0) return true;
   // Without a troubled cluster, the service gets no fault of its own, and only its errors show the outage.
   const hasFault = !isServed(servers) && servers.some(({ cluster }) => isTroubled(cluster.record));
   return !hasFault && servers.some((server) => server.isHealthy);
 }
 
-/** Returns one fault for each subject, with causes first. */
-export function findFaults(scene: Scene): Found[] {
+export function isEjected({ record }: ClusterView, service: string, { sick }: Serving): boolean {
+  const own = sick.filter((each) => each.isEjected && each.clusterId === record.clusterId && each.service === service);
+  return own.length > 0 && record.endpoints.every(({ url }) => own.some((each) => each.url === url));
+}
+
+/** Returns one fault for each subject, with causes first. `recorded` are the faults of the open incidents. */
+export function findFaults(scene: Scene, recorded: readonly Fault[]): Found[] {
   const troubled = [...scene.catalog.clusters()].filter(({ record }) => isTroubled(record));
   const all = [
     ...lostRegions(scene),
     ...troubled.filter(({ record }) => record.state === "critical").map((cluster) => failedCluster(cluster, scene)),
-    ...downServices(troubled, scene),
+    ...[...downServices(scene)].flatMap(({ mayServe, ...fault }) =>
+      mayServe && isAnswering(fault, scene) ? [] : fault,
+    ),
+    ...recorded.flatMap((fault) => orphanedServices(fault, scene)),
     ...raisedAlarms(scene),
+    // An older hub that became the recorder would end these faults.
+    ...[...endpointFaults(scene), ...outsideFaults(scene)].map((fault) =>
+      scene.hasOldHub ? { ...fault, notBefore: Number.POSITIVE_INFINITY } : fault,
+    ),
   ];
   const bySubject = new Map<string, Found>();
   for (const fault of all.sort(causesFirst)) {
@@ -94,8 +92,31 @@ export function findFaults(scene: Scene): Found[] {
   return [...bySubject.values()];
 }
 
-/** Explains why a fault is no longer found. Returns null if the records that would show it are merely missing. */
-export function outcomeOf(fault: Fault, catalog: CatalogView): NonNullable<Fault["end"]>["outcome"] | null {
+/** Explains why a fault is no longer found. Returns null while nothing shows that it is over. */
+export function outcomeOf(fault: Fault, scene: Scene): Outcome | null {
+  if (OUTSIDE_KINDS.includes(fault.kind)) return outsideOutcome(fault, scene);
+  const outcome = outcomeInCatalog(fault, scene);
+  const { kind, namespace, name } = fault;
+  if (outcome === null || namespace === null || !hurtsVisitors(fault) || !scene.hasSite(namespace, name))
+    return outcome;
+  // A site stays down when its dead cluster is drained or deregistered, and when its visitors stay away (INC-14).
+  if (!isServed(serversOf(scene.serving, namespace, name))) return isAnswering(fault, scene) ? "recovered" : null;
+  const needsSuccess = kind === "errors" && outcome === "recovered" && !scene.hasOldHub;
+  return needsSuccess && !latestAnswers(fault, scene).includes(true) ? null : outcome;
+}
+
+function latestAnswers({ namespace, name }: Fault, { alarms, catalog }: Scene): boolean[] {
+  return [...alarms]
+    .flatMap(([hubId, { answering }]) => (isGone(catalog.hub(hubId)?.state ?? "left") ? [] : answering))
+    .flatMap((each) => (each.namespace === namespace && each.service === name ? each.isServed : []));
+}
+
+function isAnswering(fault: Fault, scene: Scene): boolean {
+  const answers = latestAnswers(fault, scene);
+  return answers.length > 0 && !answers.includes(false);
+}
+
+function outcomeInCatalog(fault: Fault, { catalog, serving }: Scene): Outcome | null {
   const hubs = [...catalog.hubs()];
   if (fault.kind === "quorum") return "recovered";
   if (fault.kind === "region")
@@ -110,6 +131,7 @@ export function outcomeOf(fault: Fault, catalog: CatalogView): NonNullable<Fault
     const holders = owner ? [owner] : hubs.filter(({ region }) => region === fault.region);
     return holders.some(({ state, record }) => state !== "left" && record === null) ? null : "removed";
   }
+  if (clusters.every((cluster) => isEjected(cluster, fault.name, serving))) return "failed_over";
   const states = clusters.map(({ record }) => record.state);
   if (states.some((state) => state === "passing" || state === "warning")) return "recovered";
   return states.includes("critical") ? "failed_over" : "drained";
@@ -150,13 +172,37 @@ function failedCluster(cluster: ClusterView, { catalog, now }: Scene): Found {
       ? checkViews.map(({ hubId, region, detail }) => ({ hubId, region, detail }))
       : [seenBy(cluster.owner, cluster.record.reason, catalog)],
     occurrence: stateSince,
-    notBefore: afterRegistration(cluster.record, now),
+    notBefore: Math.max(afterRegistration(cluster.record, now), afterReturn(cluster.record, now)),
   };
 }
 
-function* downServices(troubled: readonly ClusterView[], { catalog, serving, now }: Scene): Iterable<Found> {
+function* endpointFaults({ catalog, serving, now }: Scene): Iterable<Found> {
+  const about = (record: ClusterRecord): Omit<Found, "services" | "since" | "seen"> => {
+    const { clusterId, namespace, region, stateSince: occurrence } = record;
+    const notBefore = afterReturn(record, now);
+    return { kind: "endpoint", name: clusterId, namespace, region, clusterId, end: null, occurrence, notBefore };
+  };
+  for (const { owner, record } of catalog.clusters()) {
+    if (record.failingEndpoints.length === 0 || (record.state !== "passing" && record.state !== "warning")) continue;
+    const services = record.services.slice(0, MAX_SERVICES_NAMED).map(({ name }) => name);
+    const seen = record.failingEndpoints.slice(0, 2).map(({ reason }) => seenBy(owner, reason, catalog));
+    // The record has no time of the failure. The recorder keeps the time at which it first found it.
+    yield { ...about(record), services, since: now, seen };
+  }
+  for (const { clusterId, service, url, since, hubId, detail, isEjected } of serving.sick) {
+    const cluster = catalog.cluster(clusterId);
+    if (!cluster || !isHealthy(cluster, service)) continue;
+    const seen = [seenBy(hubId, `${detail} at ${url.split("?")[0]}`, catalog)];
+    const fault = { ...about(cluster.record), services: [service], since, seen, occurrence: since };
+    yield isEjected ? fault : { ...fault, kind: "errors", name: service };
+  }
+}
+
+/** The services without a healthy cluster. `mayServe` is true if a failing cluster may still answer a site's visitors. */
+export function* downServices({ catalog, serving, now, hasSite }: Scene): Iterable<Found & { mayServe: boolean }> {
   const visited = new Set<string>();
-  for (const { record } of troubled) {
+  for (const { record } of catalog.clusters()) {
+    if (!isTroubled(record)) continue;
     for (const { name } of record.services) {
       const { namespace } = record;
       if (visited.has(`${namespace}/${name}`)) continue;
@@ -167,6 +213,7 @@ function* downServices(troubled: readonly ClusterView[], { catalog, serving, now
       const since = Math.max(...clusters.map((cluster) => cluster.record.stateSince));
       const failing = clusters.filter((cluster) => isTroubled(cluster.record));
       const last = failing.reduce((a, b) => (b.record.stateSince > a.record.stateSince ? b : a));
+      const mayServe = hasSite(namespace, name) && failing.some((cluster) => mayStillAnswer(cluster.record));
       yield {
         ...NOWHERE,
         kind: "service",
@@ -177,10 +224,26 @@ function* downServices(troubled: readonly ClusterView[], { catalog, serving, now
         since,
         seen: [seenBy(last.owner, `${last.record.clusterId}: ${last.record.reason}`, catalog)],
         occurrence: since,
-        notBefore: Math.min(...failing.map((cluster) => afterRegistration(cluster.record, now))),
+        mayServe,
+        notBefore: Math.max(
+          Math.min(...failing.map((cluster) => afterRegistration(cluster.record, now))),
+          ...failing.map((cluster) => afterReturn(cluster.record, now)),
+          mayServe && Math.abs(now - since) < EVIDENCE_MS ? since + EVIDENCE_MS : 0,
+        ),
       };
     }
   }
+}
+
+/** A failed cluster may have served a site until it was deregistered. The catalog then shows nothing wrong. */
+function orphanedServices(fault: Fault, scene: Scene): Found[] {
+  const { kind, namespace, region, services, seen, end } = fault;
+  if (kind !== "cluster" || namespace === null || outcomeInCatalog(fault, scene) !== "removed") return [];
+  const since = end?.at ?? scene.now;
+  const common = { ...NOWHERE, kind: "service", namespace, region, since, seen, occurrence: fault.since } as const;
+  return services
+    .filter((name) => scene.hasSite(namespace, name) && serversOf(scene.serving, namespace, name).length === 0)
+    .map((name) => ({ ...common, name, services: [name] }));
 }
 
 function* raisedAlarms(scene: Scene): Iterable<Found> {
@@ -241,10 +304,19 @@ function afterRegistration({ stateSince, registeredAt }: ClusterRecord, now: Mil
   return isNew && Math.abs(now - stateSince) < START_GRACE_MS ? stateSince + START_GRACE_MS : 0;
 }
 
-function byRank(a: HubView, b: HubView): number {
-  return TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1);
+/** A cluster that is critical from the end of its drain or window may only have failed a check while it restarted. */
+function afterReturn({ stateSince, directedAt, registeredAt, maintenance, ttlMs }: ClusterRecord, now: Millis): Millis {
+  const isUndrained = directedAt > registeredAt && stateSince <= directedAt && directedAt - stateSince < 1_000;
+  const hasReturned = isUndrained || (maintenance !== null && Math.abs(stateSince - maintenance.endsAt) < 1_000);
+  const graceMs = Math.min(START_GRACE_MS, RETURN_GRACE_MS + (ttlMs ?? 0));
+  return hasReturned && Math.abs(now - stateSince) < graceMs ? stateSince + graceMs : 0;
 }
 
-function seenBy(hubId: HubId, detail: string, catalog: CatalogView): Fault["seen"][number] {
-  return { hubId, region: catalog.hub(hubId)?.region ?? "", detail: cutToBytes(detail, DETAIL_BYTES) };
+/** An application outlives its agent, unless the agent carries its traffic. */
+function mayStillAnswer({ reason, endpoints }: ClusterRecord): boolean {
+  return STILL_ANSWERS.test(reason) || (reason.startsWith(NO_HEARTBEAT) && endpoints.some(({ url }) => isHttp(url)));
+}
+
+function byRank(a: HubView, b: HubView): number {
+  return TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1);
 }

@@ -5,6 +5,11 @@ import { hurtsVisitors, subjectOf } from "./faults.ts";
 
 /** The clusters of a lost region are found dead only after their adoption, and one by one. */
 const REGION_REACH_MS: DurationMs = 300_000;
+/** Sites and machines are checked up to this far apart. */
+const OUTSIDE_REACH_MS: DurationMs = 60_000;
+
+const isOutside = ({ kind }: Fault): boolean => kind === "site" || kind === "address";
+const isForecast = ({ kind }: Fault): boolean => kind === "certificate" || kind === "disk";
 
 /**
  * True if `fault` belongs to the open incident. Faults that begin within `windowMs` of each other count as
@@ -16,13 +21,24 @@ export function belongsTo(fault: Fault, incident: Pick<Report, "beganAt" | "faul
   return incident.faults.some((known) => {
     const isCurrent = known.end === null || fault.since <= known.end.at + windowMs;
     if (subjectOf(known) === subjectOf(fault)) return isCurrent;
+    // A warning of days must not hide an outage, nor keep its incident open.
+    if (isForecast(fault) || isForecast(known))
+      return (
+        known.kind === fault.kind &&
+        known.namespace === fault.namespace &&
+        Math.abs(fault.since - incident.beganAt) <= OUTSIDE_REACH_MS
+      );
     // A lost region never hides in an incident that was announced as something smaller.
     if (fault.namespace === null) return known.namespace === null && isSimultaneous;
     if (known.kind === "region") {
       const isSoonAfter = fault.since >= known.since - windowMs && fault.since <= known.since + REGION_REACH_MS;
+      if (isOutside(fault)) return known.end === null && isSoonAfter;
       return fault.region === known.name && (known.end === null ? isSoonAfter : isCurrent || isSoonAfter);
     }
     if (known.namespace !== fault.namespace || !isCurrent) return false;
+    if (isOutside(fault) !== isOutside(known)) return false;
+    if (isOutside(fault))
+      return fault.name === known.name || Math.abs(fault.since - incident.beganAt) <= OUTSIDE_REACH_MS;
     if (fault.clusterId !== null && fault.clusterId === known.clusterId) return true;
     const sharesService = fault.services.some((name) => known.services.includes(name));
     const sharesRegion = fault.region === known.region;
@@ -32,6 +48,8 @@ export function belongsTo(fault: Fault, incident: Pick<Report, "beganAt" | "faul
       case "cluster":
         if (known.kind === "service") return sharesService && known.end === null;
         return known.kind === "cluster" && isSimultaneous && (sharesService || sharesRegion);
+      case "endpoint":
+        return known.kind === "endpoint" && isSimultaneous && sharesService;
       default:
         // Errors of one cluster are not explained by the failure of another.
         if (fault.clusterId !== null) return sharesService && known.kind === "errors" && isSimultaneous;

@@ -1,28 +1,53 @@
 /** The state machine of incidents. Every hub raises alarms, counts requests and answers. One hub also records. */
-import type { RegistryConfig } from "../../base/config/hub-config.ts";
+
+import { expiresSoon, type OutsideResult, type Validity } from "../../base/checks/outside.ts";
+import type { HubConfig } from "../../base/config/hub-config.ts";
 import type { Context, Notice } from "../../base/machine/outbox.ts";
-import { answered, type Reply } from "../../base/problem.ts";
+import { covers } from "../../base/namespaces.ts";
+import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { DurationMs, GroupId, HubId, HubIdentity, Millis } from "../../base/types.ts";
-import { isGone, type RecordBody, recordKeys } from "../../base/wire/catalog.ts";
-import type { ErrorAlarm, QuorumAlarm } from "../../base/wire/incident-records.ts";
-import { INCIDENTS_SINCE } from "../../base/wire/versions.ts";
+import { isGone, type RecordBody, recordBody, recordKeys } from "../../base/wire/catalog.ts";
+import { encode } from "../../base/wire/codec.ts";
+import {
+  type ErrorAlarm,
+  type MachineWarning,
+  type OutsideView,
+  outsideView,
+  type QuorumAlarm,
+} from "../../base/wire/incident-records.ts";
+import { INCIDENTS_SINCE, NEWEST_VERSION, OUTSIDE_SINCE } from "../../base/wire/versions.ts";
 import { describeKept, replayKept } from "../../catalog/replay/index.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
 import type { Announcement } from "../notifications/index.ts";
+import { OutsideChecks } from "../outside/outside-checks.ts";
+import { observersOf, type Target, targetsOf } from "../outside/targets.ts";
+import { type AddressVerdict, verdictsOf } from "../outside/verdict.ts";
 import { announcementsOf } from "./announcements.ts";
-import { answerIncidents, type IncidentRequest } from "./answers.ts";
+import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
 import { type Sources, servingIn } from "./evidence.ts";
-import { isTroubled } from "./faults.ts";
+import { downServices, isTroubled } from "./faults.ts";
+import { type Doubt, LatestAnswers } from "./latest-answers.ts";
 import { Ledger, type LedgerStore } from "./ledger.ts";
-import { Recorder, type Revision } from "./recorder.ts";
+import { expiryText } from "./outside-faults.ts";
+import { fitting, Recorder, type Revision } from "./recorder.ts";
+import type { Scene } from "./scene.ts";
 import { Tallies } from "./tallies.ts";
-import { summaryOf } from "./wording.ts";
+import { severityOf, summaryOf } from "./wording.ts";
+
+/** The runner's facts about the machine of its hub. */
+export interface MachineState {
+  readonly isDiskLow: boolean;
+  /** The certificate with which the hub serves its API and its peers. */
+  readonly certificate: Validity | null;
+}
 
 export interface IncidentsOptions {
   readonly self: HubIdentity;
   readonly startedAt: Millis;
-  readonly config: Pick<RegistryConfig, "healthCheckIntervalMs">;
+  readonly config: HubConfig;
+  /** See `HubOptions.outside`. */
+  readonly outside: "by-name" | "by-address" | undefined;
   readonly store: LedgerStore;
   readonly sources: Sources;
   isSynced(now: Millis): boolean;
@@ -42,8 +67,11 @@ interface Voters {
 const REVIEW_EVERY_MS: DurationMs = 200;
 const LEAST_WINDOW_MS: DurationMs = 10_000;
 const SYNC_POLL_MS: DurationMs = 1_000;
+/** The results of checks from outside fill the record of alarms up to this size, so that it fits into a frame. */
+const ALARMS_BYTES = 22_000;
 
 export class Incidents {
+  readonly outside: OutsideChecks;
   readonly #o: IncidentsOptions;
   readonly #ledger: Ledger;
   readonly #errors: ErrorRates;
@@ -52,6 +80,14 @@ export class Incidents {
   /** The incidents that were open at the last review. */
   #open: readonly string[] = [];
   #decisions: unknown;
+  readonly #answers = new LatestAnswers();
+  #machine: readonly MachineWarning[] = [];
+  #rules: unknown;
+  #sick: unknown;
+  #hasDeclarations = false;
+  #targets: ReadonlyMap<string, Target> = new Map();
+  /** Each `namespace/service` to which a site sends visitors. */
+  #visited: ReadonlySet<string> = new Set();
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
@@ -62,13 +98,20 @@ export class Incidents {
     this.#errors = new ErrorRates(sources.catalog, () => servingIn(sources));
     this.#tallies = new Tallies(sources.catalog, this.#ledger);
     // Checks of clusters that fail together are up to an interval apart, and each is repeated.
-    const windowMs = (): DurationMs => Math.max(LEAST_WINDOW_MS, 2 * config.healthCheckIntervalMs);
-    this.#recorder = new Recorder({ ledger: this.#ledger, sources, windowMs });
+    const windowMs = (): DurationMs => Math.max(LEAST_WINDOW_MS, 2 * config.registry.healthCheckIntervalMs);
+    this.#recorder = new Recorder({
+      ledger: this.#ledger,
+      sources,
+      windowMs,
+      onOwnServers: options.outside === "by-address",
+    });
+    this.outside = new OutsideChecks(config);
   }
 
   /** Call after the registry has restored this hub's records. */
   start(now: Millis): void {
     this.#errors.restore(this.#ledger.alarms.get(this.#o.self.hubId)?.errors ?? [], now);
+    this.#machine = this.#ledger.alarms.get(this.#o.self.hubId)?.machine ?? [];
   }
 
   /** Receives every change of a record of incidents or alarms. */
@@ -87,13 +130,85 @@ export class Incidents {
     this.#decisions = decisions;
   }
 
+  /** `rules` stays the same until a declaration changes. */
+  declared(rules: unknown): void {
+    if (rules === this.#rules) return;
+    this.#rules = rules;
+    const all = this.#o.sources.declarations();
+    this.#hasDeclarations = all.length > 0;
+    this.#targets = targetsOf(all);
+    this.#visited = new Set(
+      all.flatMap(({ namespace, sites }) =>
+        sites.flatMap((site) => [site, ...site.paths].map(({ service }) => `${namespace}/${service}`)),
+      ),
+    );
+    this.#isStale = true;
+  }
+
+  /** `sick` stays the same until a verdict changes. */
+  judged(sick: unknown): void {
+    this.#isStale ||= sick !== this.#sick;
+    this.#sick = sick;
+  }
+
+  checkedOutside(url: string, results: readonly OutsideResult[], now: Millis): void {
+    if (this.outside.checked(url, results, now)) this.#isStale = true;
+  }
+
+  measured({ isDiskLow, certificate }: MachineState, now: Millis): void {
+    const before = this.#machine;
+    const warning = (kind: MachineWarning["kind"], detail: string): MachineWarning[] => [
+      before.find((each) => each.detail === detail) ?? { kind, since: now, detail },
+    ];
+    this.#machine = [
+      ...(isDiskLow ? warning("disk", "it holds the state directory") : []),
+      ...(certificate && expiresSoon(certificate, now) ? warning("certificate", expiryText(certificate.until)) : []),
+    ];
+    this.#isStale ||= JSON.stringify(before) !== JSON.stringify(this.#machine);
+  }
+
+  /** The results of all regions' checks from outside, for each address. */
+  addresses(): AddressVerdict[] {
+    return verdictsOf(this.#targets, this.#ledger.alarms, this.#o.sources.catalog);
+  }
+
   counted(rows: readonly Counted[], now: Millis): void {
     if (this.#errors.count(rows, now)) this.#isStale = true;
+    if (this.#answers.count(rows, now)) this.#isStale = true;
     this.#tallies.count(rows, now);
   }
 
   request(request: IncidentRequest): Reply {
     return answerIncidents(this.#ledger, request);
+  }
+
+  /** Any hub can do this without a quorum, because an ended report outranks all open ones. */
+  end(request: IncidentEnd, ctx: Context): Reply {
+    const { incidentId: id, within = null } = request;
+    const show = (): Reply => this.request({ ...request, kind: "incident-get" });
+    const before = this.#ledger.get(id)?.report;
+    if (before?.endedAt !== null || !show().ok) return show();
+    if (within !== null && before.faults.some(({ namespace }) => namespace === null || !covers(within, namespace)))
+      return refused(
+        403,
+        "forbidden",
+        `Incident ${id} also concerns others. Use a token that is not limited to namespaces.`,
+      );
+    if (this.#hasOldHub)
+      return refused(
+        503,
+        "hub_outdated",
+        "A hub of an older version would open the incident again. Update all hubs first.",
+      );
+    const at = Math.max(ctx.now, before.beganAt);
+    const faults = before.faults.map((fault) => ({
+      ...fault,
+      end: fault.end ?? ({ at, outcome: "dismissed" } as const),
+    }));
+    this.#ledger.write(id, { report: { ...before, faults, endedAt: at, revision: before.revision + 1 } }, ctx);
+    this.#announce({ id, before }, ctx);
+    this.#isStale = true;
+    return show();
   }
 
   /** Returns null unless an incident keeps this decision. */
@@ -105,25 +220,31 @@ export class Incidents {
   }
 
   nextDeadline(): Millis {
-    const due = Math.min(this.#errors.nextDeadline(), this.#tallies.nextDeadline(), this.#recorder.nextDeadline());
+    const due = Math.min(
+      this.#errors.nextDeadline(),
+      this.#tallies.nextDeadline(),
+      this.#recorder.nextDeadline(),
+      this.#answers.nextDeadline(),
+    );
     return Math.max(this.#nextReviewAt, this.#isStale ? 0 : due);
   }
 
   tick(ctx: Context): void {
     const { self, startedAt, sources, isSynced } = this.#o;
     const { now } = ctx;
+    // The hub reads its declarations later in its first step.
+    if (this.#rules === undefined) return;
     // An incomplete catalog would end incidents that go on.
     this.#isStale = !isSynced(now);
     this.#nextReviewAt = now + (this.#isStale ? SYNC_POLL_MS : REVIEW_EVERY_MS);
     if (this.#isStale) return;
     const isSettled = (alarm: ErrorAlarm): boolean => this.#ledger.isSettled(alarm, now);
     this.#errors.withdraw(isSettled);
-    this.#publishAlarms(ctx);
     const { catalog } = sources;
     const recorders = bySeniority(catalog.hubs(), INCIDENTS_SINCE);
     const isRecorder = recorders[0]?.hubId === self.hubId;
     if (!isRecorder) this.#recorder.rest();
-    const scene = {
+    const scene: Scene = {
       self,
       startedAt,
       now,
@@ -131,11 +252,23 @@ export class Incidents {
       serving: servingIn(sources),
       alarms: this.#ledger.alarms,
       isSettled,
+      targets: this.#targets,
+      outside: [],
+      hasOldHub: this.#hasOldHub,
+      hasSite: (namespace, service) => this.#visited.has(`${namespace}/${service}`),
     };
-    const revisions = isRecorder ? this.#recorder.review(scene, ctx) : [];
+    this.#publishAlarms(scene, ctx);
+    const revisions = isRecorder ? this.#recorder.review({ ...scene, outside: this.addresses() }, ctx) : [];
+    // The services in doubt follow from the open incidents.
+    if (revisions.length > 0) this.#publishAlarms(scene, ctx);
     this.#tallies.review(ctx);
     for (const revision of revisions) this.#announce(revision, ctx);
     this.#copyEnded(recorders, ctx);
+  }
+
+  get #hasOldHub(): boolean {
+    const hubs = [...this.#o.sources.catalog.hubs()];
+    return hubs.some(({ state, record }) => !isGone(state) && record !== null && record.protocol < OUTSIDE_SINCE);
   }
 
   #mayChangeFaults(notice: Notice): boolean {
@@ -143,16 +276,48 @@ export class Incidents {
       return notice.kind === "member-changed" || notice.kind === "coordinator-changed";
     const { body } = notice.rumor;
     if (body.kind === "hub-state" || (body.kind === "hub" && notice.from !== null)) return true;
-    if (body.kind === "cluster" && isTroubled(body)) return true;
+    if (body.kind === "cluster" && (isTroubled(body) || body.failingEndpoints.length > 0)) return true;
     const isAboutCluster = body.kind === "cluster" || body.kind === "tombstone" || body.kind === "withdrawn";
-    return isAboutCluster && (this.#ledger.hasOpen || this.#errors.isRaised);
+    return (
+      isAboutCluster &&
+      (this.#ledger.hasOpen || this.#errors.isRaised || this.#answers.hasDoubts || this.#recorder.followsEndpoints)
+    );
   }
 
-  #publishAlarms(ctx: Context): void {
-    const alarms = { errors: this.#errors.review(ctx.now), quorums: this.#lostQuorums(ctx.now) };
-    const { errors = [], quorums = [] } = this.#ledger.alarms.get(this.#o.self.hubId) ?? {};
-    if (JSON.stringify(alarms) !== JSON.stringify({ errors, quorums }))
-      this.#o.store.publish(recordKeys.alarms, { kind: "alarms", ...alarms }, ctx);
+  #publishAlarms(scene: Scene, ctx: Context): void {
+    const errors = this.#errors.review(ctx.now);
+    const answering = this.#answers.review(this.#doubts(scene), ctx.now);
+    const none = { kind: "alarms", errors: [], quorums: [], answering: [], outside: [], machine: [] } as const;
+    const rest = { ...none, errors, quorums: this.#lostQuorums(ctx.now), answering, machine: this.#machine };
+    const bytesOf = (body: RecordBody): Uint8Array => encode(recordBody, body, NEWEST_VERSION);
+    const alarms = { ...rest, outside: fitting(this.#views(scene), outsideView, ALARMS_BYTES - bytesOf(rest).length) };
+    const published = { ...none, ...scene.alarms.get(scene.self.hubId) };
+    if (bytesOf(alarms).join() !== bytesOf(published).join()) this.#o.store.publish(recordKeys.alarms, alarms, ctx);
+  }
+
+  /** The services whose checks fail although they may answer, and those whose errors no hub reports any more. */
+  #doubts(scene: Scene): Doubt[] {
+    if (this.#visited.size === 0) return [];
+    const { catalog, alarms } = scene;
+    const raised = [...alarms].flatMap(([hubId, { errors }]) =>
+      isGone(catalog.hub(hubId)?.state ?? "left") ? [] : errors,
+    );
+    const silent = this.#ledger
+      .open()
+      .flatMap(({ report }) => report.faults.filter(({ kind, end }) => kind === "errors" && !end))
+      .filter(({ name, clusterId }) => !raised.some((each) => each.service === name && each.clusterId === clusterId));
+    const doubted = [...[...downServices(scene)].filter(({ mayServe }) => mayServe), ...silent];
+    return doubted.map(({ namespace, name, since }) => ({ namespace: namespace ?? "", service: name, since }));
+  }
+
+  #views({ self, catalog, alarms, targets }: Scene): readonly OutsideView[] {
+    const viewsOf = (hubId: HubId): readonly OutsideView[] => alarms.get(hubId)?.outside ?? [];
+    // A hub that has not read its declarations yet must not forget which sites have served.
+    if (!this.#o.outside || !this.#hasDeclarations) return viewsOf(self.hubId);
+    const isObserver = observersOf(catalog.hubs()).some(({ hubId }) => hubId === self.hubId);
+    const neighbours = (): HubId[] => [...alarms.keys()].filter((hubId) => catalog.hub(hubId)?.region === self.region);
+    this.outside.follow(targets, isObserver, () => [self.hubId, ...(isObserver ? neighbours() : [])].flatMap(viewsOf));
+    return this.outside.views;
   }
 
   /** Only voters raise this alarm, which limits the number of records in a large group. */
@@ -184,6 +349,9 @@ export class Incidents {
     for (const { id, report, recorder } of ledger.all()) {
       const own = ledger.own(id)?.report;
       if (report.endedAt === null || (own ? own.endedAt !== null : !this.#open.includes(id))) continue;
+      // The other hub may not have known of the alert that this one has opened.
+      if (own && severityOf(own) === "critical" && severityOf(report) !== "critical")
+        this.#announce({ id, before: own }, ctx);
       const deputy = recorders.find(({ region }) => region !== sources.catalog.hub(recorder)?.region);
       // The lower revision leaves the incident with the hub that ended it.
       if (own || deputy?.hubId === self.hubId)

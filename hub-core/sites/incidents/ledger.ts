@@ -75,6 +75,14 @@ export class Ledger {
     return [...this.all()].some(({ report }) => report.faults.some(settles));
   }
 
+  /** Returns the faults that a person has ended, by subject. */
+  dismissed(): ReadonlyMap<string, readonly Fault[]> {
+    const faults = [...this.all()].flatMap(({ report }) =>
+      report.faults.filter(({ end }) => end?.outcome === "dismissed"),
+    );
+    return Map.groupBy(faults, subjectOf);
+  }
+
   own(id: string): IncidentRecord | undefined {
     return this.#parts.get(id)?.get(this.#self);
   }

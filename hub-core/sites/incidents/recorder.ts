@@ -17,13 +17,15 @@ import {
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { keepDecisions } from "../../catalog/replay/index.ts";
 import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemaining } from "./evidence.ts";
-import { causesFirst, type Found, findFaults, hurtsVisitors, outcomeOf, type Scene, subjectOf } from "./faults.ts";
+import { causesFirst, findFaults, hurtsVisitors, outcomeOf, subjectOf } from "./faults.ts";
 import { belongsTo } from "./grouping.ts";
 import type { Ledger } from "./ledger.ts";
+import type { Found, Scene } from "./scene.ts";
 
 export interface RecorderOptions {
   readonly ledger: Ledger;
   readonly sources: Sources;
+  readonly onOwnServers: boolean;
   /** Faults that begin within this time of each other count as simultaneous. */
   windowMs(): DurationMs;
 }
@@ -63,10 +65,17 @@ export class Recorder {
   #gatheringSince: Millis | null = null;
   /** Since when each open incident has had no fault. */
   #faultlessSince = new Map<string, Millis>();
+  /** When each current fault of an endpoint was first found. */
+  #endpointsSince = new Map<string, Millis>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(options: RecorderOptions) {
     this.#o = options;
+  }
+
+  /** True while a review must see the recovery of an endpoint, even if its incident was dismissed. */
+  get followsEndpoints(): boolean {
+    return this.#endpointsSince.size > 0;
   }
 
   nextDeadline(): Millis {
@@ -77,12 +86,13 @@ export class Recorder {
   rest(): void {
     this.#gatheringSince = null;
     this.#faultlessSince.clear();
+    this.#endpointsSince.clear();
     this.#dueAt = Number.POSITIVE_INFINITY;
   }
 
   review(scene: Scene, ctx: Context): Revision[] {
     this.#dueAt = Number.POSITIVE_INFINITY;
-    const drafts = this.#draft(findFaults(scene), scene);
+    const drafts = this.#draft(this.#find(scene), scene);
     const faultlessSince = this.#faultlessSince;
     this.#faultlessSince = new Map();
     return drafts.filter((draft) => {
@@ -91,6 +101,24 @@ export class Recorder {
       this.#o.ledger.write(draft.id, { report: { ...report, revision: report.revision + 1 } }, ctx);
       return true;
     });
+  }
+
+  /** Leaves out the faults that have lasted since a person ended their incident (INC-15). */
+  #find(scene: Scene): Found[] {
+    const recorded = this.#o.ledger.open().flatMap(({ report }) => report.faults);
+    const found = findFaults(scene, recorded).map((fault) => ({
+      ...fault,
+      since: this.#endpointsSince.get(subjectOf(fault)) ?? fault.since,
+    }));
+    this.#endpointsSince = new Map(
+      found.filter(({ kind }) => kind === "endpoint").map((fault) => [subjectOf(fault), fault.since]),
+    );
+    if (found.length === 0) return found;
+    const dismissed = this.#o.ledger.dismissed();
+    // An end in the future is from a wrong clock, and would hide new faults.
+    const covers = ({ since, end }: Fault, fault: Fault): boolean =>
+      fault.since === since || (end !== null && fault.since <= end.at && end.at <= scene.now);
+    return found.filter((fault) => !dismissed.get(subjectOf(fault))?.some((each) => covers(each, fault)));
   }
 
   /** Assigns each fault to an open incident, or to a new one once the faults are gathered. */
@@ -160,19 +188,20 @@ export class Recorder {
     }
   }
 
-  #reportOf(draft: Draft, faultlessSince: Millis, { catalog, now, self }: Scene): Report {
+  #reportOf(draft: Draft, faultlessSince: Millis, scene: Scene): Report {
+    const { catalog, now, self } = scene;
     const { id, before, beganAt, current } = draft;
     const { sources } = this.#o;
     const at = Math.max(now, beganAt);
     const all = draft.faults.map((fault) => {
-      const outcome = fault.end || current.has(subjectOf(fault)) ? null : outcomeOf(fault, catalog);
+      const outcome = fault.end || current.has(subjectOf(fault)) ? null : outcomeOf(fault, scene);
       return outcome ? { ...fault, end: { at, outcome } } : fault;
     });
     const faults = fitting(all.toSorted(weightiestFirst(all)), faultCodec, BYTES.faults);
     const listed = new Set(faults.map(subjectOf));
     const unlisted = Math.max(before?.unlisted ?? 0, [...current].filter((subject) => !listed.has(subject)).length);
     const hasGrown = all.length > (before?.faults.length ?? 0);
-    const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(faults, catalog) : [])];
+    const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(faults, sources) : [])];
     const distinct = [...new Map(named.map((service) => [`${service.namespace}/${service.name}`, service])).values()];
     const affected = distinct.slice(0, MAX_DRAFTED).map((service) => withRemaining(service, faults, sources));
     const services = fitting(affected, affectedService, BYTES.services);
@@ -186,6 +215,7 @@ export class Recorder {
     // The evidence is collected once, because later changes replace it.
     const evidence = before ?? {
       revision: 0,
+      onOwnServers: this.#o.onOwnServers,
       changes: fitting(changesBefore(beganAt, services, sources), priorChange, BYTES.changes),
       kept: keepDecisions(catalog, self.hubId, sampleQuestions(id, faults, services, sources), now),
     };
@@ -231,7 +261,7 @@ function weightiestFirst(faults: readonly Fault[]): (a: Fault, b: Fault) => numb
 }
 
 /** Returns the longest start of the list that takes at most `bytes`. */
-function fitting<T>(items: readonly T[], codec: Codec<T>, bytes: number): T[] {
+export function fitting<T>(items: readonly T[], codec: Codec<T>, bytes: number): T[] {
   let room = bytes;
   const count = items.findIndex((item) => {
     room -= encode(codec, item, NEWEST_VERSION).length;

@@ -14,6 +14,7 @@ const ENDINGS = {
   removed: "was removed",
   drained: "was drained",
   failed_over: "was taken out of service",
+  dismissed: "was dismissed",
 } as const;
 
 /** Returns the fault that explains the others. */
@@ -49,15 +50,30 @@ export function summaryOf(report: Report): string {
       return `Errors of the service ${cause.name} rose${cause.clusterId ? ` at cluster ${cause.clusterId}` : ""}${evidence}.`;
     case "service":
       return `${titled("Service", named("service"))} had no healthy cluster left${evidence}.`;
+    case "endpoint":
+      return `An endpoint of ${titled("cluster", named("endpoint"))} was taken out of service${evidence}.`;
+    case "site":
+      return `${titled("Site", named("site"))} failed the check from outside${evidence}.`;
+    case "address":
+      return `${titled("Site", named("address"))} did not answer the check from ${listed(cause.seen.map(({ region }) => region))}${evidence}.`;
+    case "certificate":
+      return `The certificate of ${listed(named("certificate"))} is about to expire${evidence}.`;
+    case "disk":
+      return `The disk of ${titled("hub", named("disk"))} is nearly full${evidence}.`;
   }
 }
 
 /** Describes what visitors notice now, or for an ended incident what they have noticed. */
-export function impactOf({ faults, services, endedAt }: Report, tally: readonly TallyRow[]): string {
+export function impactOf({ faults, services, endedAt, onOwnServers }: Report, tally: readonly TallyRow[]): string {
   if (endedAt !== null) {
+    if (faults.some(isDismissed)) return "MPREG has not seen it recover.";
+    if (faults.every(({ kind }) => kind === "certificate" || kind === "disk")) return "Nothing is left to do.";
+    const isPartial = faults.some(({ kind }) => kind === "region" || kind === "site" || kind === "address");
     const { requests, failed } = totalOf(tally);
-    if (requests === 0) return "No requests were counted during that time.";
-    return `${failed === 0 ? "None" : failed.toLocaleString("en")} of ${requests.toLocaleString("en")} requests failed during that time.`;
+    const share = `${failed === 0 ? "None" : failed.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
+    const counted =
+      requests === 0 ? "No requests were counted" : `${share} ${isPartial ? "counted " : ""}requests failed`;
+    return `${counted} during that time.${isPartial ? " Visitors who could not reach MPREG are not counted." : ""}`;
   }
   const current = (kind: Fault["kind"]): string[] =>
     faults.filter((fault) => fault.kind === kind && !fault.end).map(({ name }) => name);
@@ -65,27 +81,55 @@ export function impactOf({ faults, services, endedAt }: Report, tally: readonly 
   if (current("service").length > 0)
     return `Visitors of ${listed(current("service"))} get errors, because no healthy cluster is left to serve them.`;
   if (current("errors").length > 0) return `Some visitors of ${listed(current("errors"))} get errors.`;
+  const unreached = faults.find(({ kind, end }) => kind === "site" && !end);
+  if (unreached) {
+    const evidence = unreached === causeOf({ faults }) ? "" : ` (${unreached.seen[0]?.detail})`;
+    return `Visitors of ${listed(current("site"))} ${onOwnServers ? "whom DNS sends to a failing address " : ""}do not get through${evidence}.`;
+  }
+  if (current("address").length > 0) return "MPREG cannot tell whether visitors get through.";
+  if (current("certificate").length > 0) return "Connections fail from then on, unless it is renewed.";
+  if (current("disk").length > 0) return "A hub with a full disk refuses changes.";
+  const lacksQuorum = current("quorum").length > 0;
   const stranded = services.filter(({ remaining }) => remaining.length === 0);
   if (stranded.length > 0)
-    return `Visitors of ${names(stranded)} may get errors, because no other cluster can take over.`;
-  const refusal = current("quorum").length > 0 ? ", but changes that need a quorum are refused" : "";
-  if (services.length === 0) return `Visitors notice nothing${refusal}.`;
+    return `Visitors of ${names(stranded)} may get errors, because no other cluster can take over${lacksQuorum ? ", or be active without a quorum" : ""}.`;
+  const refusal = lacksQuorum ? ", but changes that need a quorum are refused" : "";
+  const hasDeadServer = onOwnServers && (lacksQuorum || current("region").length > 0);
+  const reservation = hasDeadServer ? " Visitors whom DNS sends to a dead server do not get through." : "";
+  if (services.length === 0) return `No cluster is affected${refusal}.${reservation}`;
   const others = services.length === 1 ? listed(services[0]?.remaining ?? [], "or") : "other clusters";
-  return `Visitors of ${names(services)} can be served by ${others}${refusal}.`;
+  return `Visitors of ${names(services)} can be served by ${others}${refusal}.${reservation}`;
 }
 
 export function resolutionOf(report: Report): string | null {
   if (report.endedAt === null) return null;
-  const { kind, name, clusterId, end } = causeOf(report);
+  // A removal or an ejection does not end an incident. The return of the service or endpoint does.
+  const cause = causeOf(report);
+  const returned = report.faults.find(
+    ({ kind, end }) => (kind === "service" || kind === "endpoint") && end?.outcome === "recovered",
+  );
+  const { kind, name, clusterId, end } = (cause.end?.outcome !== "recovered" && returned) || cause;
   const after = `after ${spoken(report.endedAt - report.beganAt)}`;
   const outcome = end?.outcome ?? "recovered";
   const peers = report.faults.filter((fault) => fault.kind === kind);
+  if (report.faults.some(isDismissed)) return `An operator ended the incident about ${name} ${after}.`;
+  if (kind === "certificate" || kind === "disk") {
+    const remedy = outcome === "removed" ? "is no longer checked" : kind === "disk" ? "has room again" : "was renewed";
+    return `The ${kind} of ${listed(peers.map((fault) => fault.name))} ${remedy}.`;
+  }
   if (kind === "quorum") return `The group ${name} regained its quorum ${after}.`;
   if (kind === "errors") {
     const reason = outcome !== "recovered" && clusterId ? `, when cluster ${clusterId} ${ENDINGS[outcome]}` : "";
     return `The errors of the service ${name} ended ${after}${reason}.`;
   }
-  const noun = { region: "Region", cluster: "Cluster", service: "Service" }[kind];
+  const noun = {
+    region: "Region",
+    cluster: "Cluster",
+    service: "Service",
+    endpoint: "Cluster",
+    site: "Site",
+    address: "Site",
+  }[kind];
   if (peers.length === 1) return `${noun} ${name} ${ENDINGS[outcome]} ${after}.`;
   const haveRecovered = peers.every((fault) => fault.end?.outcome === "recovered");
   const all = titled(
@@ -95,8 +139,18 @@ export function resolutionOf(report: Report): string | null {
   return `${all} ${haveRecovered ? "recovered" : "recovered or were taken out of service"} ${after}.`;
 }
 
-export function severityOf({ faults }: Pick<Report, "faults">): "critical" | "warning" {
-  return faults.some(hurtsVisitors) ? "critical" : "warning";
+/** An open incident is critical while visitors are harmed. An ended one is critical if they ever were. */
+export function severityOf({ faults, endedAt }: Pick<Report, "faults" | "endedAt">): "critical" | "warning" {
+  // In the moment before its end, an incident keeps the severity of its last faults.
+  const endOf = ({ end }: Fault): number => end?.at ?? Number.POSITIVE_INFINITY;
+  const last = Math.max(...faults.map(endOf));
+  return faults.some((fault) => hurtsVisitors(fault) && (endedAt !== null || endOf(fault) === last))
+    ? "critical"
+    : "warning";
+}
+
+function isDismissed({ end }: Fault): boolean {
+  return end?.outcome === "dismissed";
 }
 
 export function totalOf(rows: readonly TallyRow[]): Pick<TallyRow, "requests" | "failed" | "failovers"> {

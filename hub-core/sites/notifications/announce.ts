@@ -13,6 +13,8 @@ export interface Announcement {
   readonly namespace: string | null;
   /** A notice needs no end. With the id of an open incident, it is further news about that incident. */
   readonly phase: Notification["phase"];
+  /** Tells repetitions of a phase apart, as when an incident becomes critical again. */
+  readonly round?: number;
   /** Stays the same when the same thing fails again, such as `cluster/web-london`. */
   readonly subject: string;
   /** Critical means that visitors get errors. */
@@ -72,7 +74,7 @@ export function eventsFor({ type }: Receiver, event: Announcement, earlier: read
 
 function notificationOf(event: Announcement, to: Addressee, now: Millis): Notification {
   const { phase, severity } = event;
-  const identity = [to.namespace, to.receiver, phase, event.id].join(" ");
+  const identity = [to.namespace, to.receiver, phase, event.id, ...(event.round ? [event.round] : [])].join(" ");
   return {
     id: `msg_${[1, 2, 3].map((salt) => hash32(identity, salt).toString(16).padStart(8, "0")).join("")}`,
     eventId: cutToBytes(event.id, LABEL_BYTES),

@@ -62,3 +62,10 @@ test.each([
   const result = afterAttempt(notification("a"), type, { kind: "answered", status, retryAfterMs: 0, text });
   expect(result).toMatchObject({ state, waitMs, attempts: 1 });
 });
+
+test("NOTIFY-7: PagerDuty gets a notice as a change event, which opens no alert", () => {
+  const notice = { ...notification("a"), phase: "notice" } as const;
+  const { url, body } = postOf(notice, { name: "pager", type: "pagerduty", secret: "key" }, "https://edge.example");
+  expect(url).toBe("https://events.pagerduty.com/v2/change/enqueue");
+  expect(Object.keys(JSON.parse(body))).toEqual(["routing_key", "payload", "links"]);
+});

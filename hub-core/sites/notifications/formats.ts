@@ -81,15 +81,20 @@ export const FORMATS: Readonly<Record<Receiver["type"], Format>> = {
   pagerduty: {
     gapMs: 0,
     // Two sentences stay below the 1,024 characters of a summary.
-    body: ({ phase, at, eventId, namespace, subject, severity, text, link }, { secret }) => ({
-      routing_key: secret,
-      event_action: phase === "ended" ? "resolve" : "trigger",
-      dedup_key: `${eventId}/${namespace}`.slice(0, 255),
-      payload: { summary: text, source: subject, severity, timestamp: isoTime(at), group: namespace },
-      client: "MPREG",
-      client_url: link,
-      links: [{ href: link, text: LINK_TEXT }],
-    }),
+    body({ phase, at, eventId, namespace, subject, severity, text, link }, { secret }) {
+      const payload = { summary: text, source: subject, timestamp: isoTime(at) };
+      const change = { routing_key: secret, payload, links: [{ href: link, text: LINK_TEXT }] };
+      // A notice has no end, so an alert for it would stay open. It is sent as a change event.
+      if (phase === "notice") return change;
+      return {
+        ...change,
+        event_action: phase === "ended" ? "resolve" : "trigger",
+        dedup_key: `${eventId}/${namespace}`.slice(0, 255),
+        payload: { ...payload, severity, group: namespace },
+        client: "MPREG",
+        client_url: link,
+      };
+    },
   },
 };
 
@@ -99,6 +104,8 @@ export function postOf(notification: Notification, receiver: Receiver, address: 
   const since = flaps ? ` It failed ${flaps} more ${flaps === 1 ? "time" : "times"} since the last message.` : "";
   const message = { ...notification, text: `${summary} ${impact}${since}`, link: address.replace(/\/+$/, "") + path };
   const url = new URL(receiver.url ?? PAGERDUTY_URL);
+  if (receiver.type === "pagerduty" && notification.phase === "notice")
+    url.pathname = url.pathname.replace(/\/enqueue\/?$/, "/change/enqueue");
   // Without this, Discord reports success before it has stored the message.
   if (receiver.type === "discord") url.searchParams.set("wait", "true");
   return {

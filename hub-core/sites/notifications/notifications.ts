@@ -107,6 +107,11 @@ export class Notifications {
     this.#freeAt.set(queueOf(sent), ctx.now + FORMATS[type].gapMs);
     this.#publish(result, ctx);
     const { namespace, receiver, state, detail } = result;
+    if (type === "pagerduty" && sent.phase === "test" && state === "delivered") {
+      const end = { ...sent, id: sent.eventId, phase: "ended" } as const;
+      for (const each of announced(end, { namespace, receiver, stamp: sent.stamp }, [], ctx.now))
+        this.#publish(each, ctx);
+    }
     this.#o.metrics.count("notifications_attempts_total", 1, { result: state === "pending" ? "retried" : state });
     if (state === "delivered") ctx.log("info", "notification_delivered", { id, namespace, receiver });
     else ctx.log("warn", "notification_failed", { id, namespace, receiver, detail, is_retried: state === "pending" });
@@ -148,7 +153,10 @@ export class Notifications {
     const text = { summary, impact: "Nothing has failed, and visitors notice nothing.", path: "/console/" };
     this.#announceTo({ ...audience, receivers }, { ...event, ...text }, ctx);
     const all = receivers.flatMap((each) => this.#queue(namespace, each));
-    return answered({ event_id: eventId, deliveries: all.filter((each) => each.eventId === eventId).map(deliveryOf) });
+    return answered({
+      event_id: eventId,
+      deliveries: all.filter((each) => each.eventId === eventId && each.phase === "test").map(deliveryOf),
+    });
   }
 
   get #copies(): Copies {

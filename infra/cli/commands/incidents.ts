@@ -1,7 +1,8 @@
-/** `mpreg incidents`: lists incidents, or shows the evidence of one. */
+/** `mpreg incidents`: lists incidents, shows the evidence of one, or ends it. */
 import type { Command } from "commander";
 import type { Incident } from "../../../client/answers.ts";
 import { callOk, segment } from "../../base/api.ts";
+import { usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { print, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
@@ -12,6 +13,7 @@ import { namespaceOption } from "./sites.ts";
 
 interface IncidentsOptions extends TargetOptions {
   readonly since: string;
+  readonly end?: boolean;
   readonly open?: boolean;
   readonly namespace?: string;
   readonly service?: string;
@@ -22,6 +24,7 @@ interface IncidentsOptions extends TargetOptions {
 export function incidentsCommand(command: Command): Command {
   command
     .argument("[id]", "show this incident with its evidence")
+    .option("--end", "end this incident and its alerts, although its faults may last")
     .option("--since <when>", "a time as in 2026-05-01T12:00Z, or how long ago: 30m, 12h, 90d", "7d")
     .option("--open", "only incidents that have not ended")
     .addOption(namespaceOption("only this namespace"))
@@ -29,7 +32,7 @@ export function incidentsCommand(command: Command): Command {
     .option("--cluster <id>", "only incidents of this cluster")
     .option("--limit <n>", "the most incidents to list", "100");
   return withTarget(command).action((id: string | undefined, options: IncidentsOptions) =>
-    id === undefined ? list(options) : show(id, options),
+    options.end ? end(id, options) : id === undefined ? list(options) : show(id, options),
   );
 }
 
@@ -54,6 +57,14 @@ async function show(id: string, options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const incident = await callOk(target, ({ api }) => api.incidents[":id"].$get({ param: { id: segment(id.trim()) } }));
   print(options.json, incident, () => evidenceOf(incident));
+}
+
+async function end(id: string | undefined, options: TargetOptions): Promise<void> {
+  if (id === undefined) throw usageError("--end needs the id of an incident. mpreg incidents --open lists them");
+  const target = await resolveTarget(options, "operator");
+  const param = { id: segment(id.trim()) };
+  const incident = await callOk(target, ({ api }) => api.incidents[":id"].end.$post({ param, header: {} }));
+  print(options.json, incident, () => overviewOf(incident));
 }
 
 function overviewOf(incident: Incident): string {

@@ -1,7 +1,7 @@
 /** `mpreg sites` and `mpreg export`: show what is applied. */
 import { type Command, Option } from "commander";
 import { idSchema } from "../../../hub-core/base/input/schemas.ts";
-import type { ListedService, SiteList, SiteVersions } from "../../../hub-core/sites/apply/answers.ts";
+import type { ListedAddress, ListedService, SiteList, SiteVersions } from "../../../hub-core/sites/apply/answers.ts";
 import { writeSitesFile } from "../../../hub-core/sites/files/sites-export.ts";
 import { callOk } from "../../base/api.ts";
 import { usageError } from "../../base/errors.ts";
@@ -94,12 +94,28 @@ function listText({ sites, services }: SiteList, incidents: readonly string[]): 
       width,
     ),
     ...activeParagraph(services.flatMap(({ active }) => active ?? [])),
+    addressesText(
+      sites.flatMap(({ outside = [] }) => outside),
+      width,
+    ),
     ...incidents,
     // An agent's cluster can offer several services, and is named once.
     [...new Set(faults)].join("\n"),
   ]
     .filter((part) => part !== "")
     .join("\n\n");
+}
+
+function addressesText(addresses: readonly ListedAddress[], width: number): string {
+  const seenOf = ({ seen }: ListedAddress): string =>
+    seen.map(({ region, detail }) => (detail ? `${region} (${detail})` : region)).join(", ");
+  const columns: Column<ListedAddress>[] = [
+    { title: "from outside", value: ({ url }) => url },
+    { title: "address", value: ({ address }) => address },
+    { title: "state", value: ({ state }) => state },
+    { title: "seen from", value: seenOf },
+  ];
+  return addresses.length === 0 ? "" : table(columns, addresses, width);
 }
 
 function versionsText({ namespace, versions }: SiteVersions): string {

@@ -152,6 +152,7 @@ async function incidents(api: Recorder): Promise<void> {
     } = await api.call<{ incidents: { id: string }[] }>("listIncidents", { since: "7d", cluster_id });
     if (!first) continue;
     await api.call("getIncident", { id: first.id });
+    await api.call("endIncident", { id: first.id });
     return void (await api.call("removeCluster", { id: cluster_id }));
   }
 }

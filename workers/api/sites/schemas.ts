@@ -1,9 +1,12 @@
 /** The requests and answers of the routes under /api/sites. */
+
 import { z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
+import { OUTSIDE_STATES } from "../../../hub-core/base/wire/incident-records.ts";
 import { SITE_STATES } from "../../../hub-core/sites/apply/answers.ts";
 import { HOLDS } from "../../../hub-core/sites/declaration/declaration.ts";
 import { declarationSchema } from "../../../hub-core/sites/declaration/declaration-schema.ts";
+import { ADDRESS_VERDICTS } from "../../../hub-core/sites/outside/verdict.ts";
 import { idSchema } from "../../pipeline/http/index.ts";
 import { consequencesSchema } from "../routing/what-if.ts";
 
@@ -149,7 +152,14 @@ export const versionsSchema = z
 
 const state = z.enum(SITE_STATES).openapi({
   description:
-    "`degraded`: only some clusters or endpoints are healthy. `down`: none is. A site is `down` if its main service is",
+    "`degraded`: only some clusters or endpoints are healthy. `down`: none is. A site is `down` if its main service is, or all its public addresses",
+});
+
+const addressSchema = z.looseObject({
+  url: z.string(),
+  address: z.string().nullable(),
+  state: z.enum(ADDRESS_VERDICTS),
+  seen: z.array(z.looseObject({ region: z.string(), state: z.enum(OUTSIDE_STATES), detail: z.string() })),
 });
 
 export const siteListSchema = z
@@ -161,6 +171,10 @@ export const siteListSchema = z
         service: z.string(),
         paths: z.array(z.unknown()),
         state,
+        outside: z
+          .array(addressSchema)
+          .optional()
+          .openapi({ description: "The checks from outside, for each address" }),
       }),
     ),
     services: z.array(

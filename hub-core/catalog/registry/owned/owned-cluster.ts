@@ -244,6 +244,9 @@ export class OwnedCluster {
     this.#verified ||= best?.secondOpinion?.isHolding === false && !best.results?.undecided;
     const verdict = clusterVerdict(this.#verdictOfChecks(), this.#missedHeartbeat, this.#services);
     const shown = this.#show(verdict, now);
+    // The last check may have met a restart during the drain, and the next one may be half a minute away.
+    const hasReturned = shown !== null && !isHealthState(this.record.state) && isHealthState(shown.state);
+    if (hasReturned && (shown.state === "critical" || this.#endpointFaults().size > 0)) this.suspect(now);
     const failingEndpoints = this.#failing.next(shown ?? this.record, () => this.#endpointFaults(), now);
     this.#countDowntime(this.#wanted(verdict, now).state === "critical" && mayDeregister(this.record), now);
     this.#settledAt = now;

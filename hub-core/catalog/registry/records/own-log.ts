@@ -226,7 +226,7 @@ function limitedKindOf(rumor: Rumor | undefined): RecordBody["kind"] | null {
  */
 function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Uint8Array<ArrayBuffer> } {
   const { body } = rumor;
-  const hasNewerFields = ["cluster", "tombstone", "audit", "canary"].includes(body.kind);
+  const hasNewerFields = ["cluster", "tombstone", "audit", "canary", "incident", "alarms"].includes(body.kind);
   const version = hasNewerFields ? versionFor(body) : Math.max(SECOND_VERSION, sinceOf(body));
   if (version > SECOND_VERSION) return { bytes: storedBytes(rumor, version - 1), newest: storedBytes(rumor, version) };
   const bytes = storedBytes(rumor, STORED_VERSION);

@@ -25,6 +25,11 @@ const FAULTS: Readonly<Record<Fault["kind"], string>> = {
   cluster: "cluster down",
   errors: "errors",
   service: "no healthy cluster",
+  endpoint: "endpoint down",
+  site: "unreachable",
+  address: "check unanswered",
+  certificate: "certificate expires",
+  disk: "disk nearly full",
 };
 
 const timeOf = (iso: string): string => clockTime(Date.parse(iso));

@@ -1,0 +1,69 @@
+/**
+ * Remembers whether the latest requests that this hub's edges reported were served. Checks cannot tell that, because
+ * clusters that fail their checks still get requests if no other is left. Silence cannot tell it either (INC-14).
+ */
+import type { DurationMs, Millis } from "../../base/types.ts";
+import { type Answering, MAX_ERROR_ALARMS } from "../../base/wire/incident-records.ts";
+import { type Counted, MAX_SERIES, QUIET_MS } from "./error-rates.ts";
+
+/** A service whose visitors may be harmed since that time. */
+export interface Doubt {
+  readonly namespace: string;
+  readonly service: string;
+  readonly since: Millis;
+}
+
+/** Requests are reported late, so a success counts only this long unless it is clearly newer than the doubt. */
+const REPORTED_WITHIN_MS: DurationMs = 15_000;
+/** Each request halves the weight of the earlier ones. Two failures in a row exceed this share, and one does not. */
+const MOST_FAILED = 0.55;
+
+const keyOf = ({ namespace, service }: Omit<Doubt, "since">): string => `${namespace}/${service}`;
+
+export class LatestAnswers {
+  readonly #latest = new Map<string, { readonly at: Millis; readonly failed: number }>();
+  /** The result of the last review for each doubted service. */
+  #reviewed = new Map<string, boolean | null>();
+  #dueAt: Millis = Number.POSITIVE_INFINITY;
+
+  /** Returns true if a review is needed. */
+  count(rows: readonly Counted[], now: Millis): boolean {
+    let hasChanged = false;
+    for (const [key, own] of Map.groupBy(rows, keyOf)) {
+      const requests = own.reduce((sum, row) => sum + row.requests, 0);
+      if (requests === 0) continue;
+      const share = own.reduce((sum, row) => sum + row.failed, 0) / requests;
+      const failed = share + 0.5 ** requests * ((this.#latest.get(key)?.failed ?? share) - share);
+      this.#latest.delete(key);
+      this.#latest.set(key, { at: now, failed });
+      const [oldest] = this.#latest.keys();
+      if (this.#latest.size > MAX_SERIES) this.#latest.delete(oldest as string);
+      hasChanged ||= this.#reviewed.has(key) && this.#reviewed.get(key) !== failed <= MOST_FAILED;
+    }
+    return hasChanged;
+  }
+
+  get hasDoubts(): boolean {
+    return this.#reviewed.size > 0;
+  }
+
+  nextDeadline(): Millis {
+    return this.#dueAt;
+  }
+
+  review(doubts: readonly Doubt[], now: Millis): Answering[] {
+    this.#dueAt = Number.POSITIVE_INFINITY;
+    this.#reviewed = new Map();
+    const known = doubts.flatMap(({ since, ...name }) => {
+      if (this.#reviewed.has(keyOf(name))) return [];
+      const { at, failed } = this.#latest.get(keyOf(name)) ?? { at: Number.NEGATIVE_INFINITY, failed: 1 };
+      const isServed = failed <= MOST_FAILED;
+      const until = at + (at > since + REPORTED_WITHIN_MS ? QUIET_MS : REPORTED_WITHIN_MS);
+      this.#reviewed.set(keyOf(name), now < until ? isServed : null);
+      if (now >= until) return [];
+      this.#dueAt = Math.min(this.#dueAt, until);
+      return [{ ...name, isServed }];
+    });
+    return known.slice(0, MAX_ERROR_ALARMS);
+  }
+}

@@ -1,0 +1,51 @@
+/** The replicated records from which faults are derived, and the parts that all faults share. */
+import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { HubId, HubIdentity, Millis } from "../../base/types.ts";
+import { type Alarms, DETAIL_BYTES, type ErrorAlarm, type Fault } from "../../base/wire/incident-records.ts";
+import type { Target } from "../outside/targets.ts";
+import type { AddressVerdict } from "../outside/verdict.ts";
+import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import type { ServingState } from "../serving/serving.ts";
+
+export interface Found extends Fault {
+  /** Distinguishes this occurrence from earlier ones, and is the same on every hub that sees it. */
+  readonly occurrence: number;
+  /** The fault opens no incident before this time, because it may belong to a normal start. */
+  readonly notBefore: Millis;
+}
+
+export interface Serving extends ServingState {
+  readonly sick: readonly SickEndpoint[];
+}
+
+export interface Scene {
+  readonly self: HubIdentity;
+  readonly startedAt: Millis;
+  readonly now: Millis;
+  readonly catalog: CatalogView;
+  readonly serving: Serving;
+  readonly alarms: ReadonlyMap<HubId, Alarms>;
+  readonly targets: ReadonlyMap<string, Target>;
+  readonly outside: readonly AddressVerdict[];
+  /** True while a live hub lacks the newer kinds of faults and alarms. */
+  readonly hasOldHub: boolean;
+  isSettled(alarm: ErrorAlarm): boolean;
+  /** True if a site sends its visitors to this service. */
+  hasSite(namespace: string, service: string): boolean;
+}
+
+export type Outcome = NonNullable<Fault["end"]>["outcome"];
+
+export const NOWHERE = {
+  namespace: null,
+  region: null,
+  clusterId: null,
+  services: [],
+  end: null,
+  notBefore: 0,
+} as const;
+
+export function seenBy(hubId: HubId, detail: string, catalog: CatalogView): Fault["seen"][number] {
+  return { hubId, region: catalog.hub(hubId)?.region ?? "", detail: cutToBytes(detail, DETAIL_BYTES) };
+}
