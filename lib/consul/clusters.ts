@@ -28,7 +28,7 @@ export interface Cluster {
   readonly region: string;
   readonly coordinates: Coordinates;
   readonly endpoints: readonly { readonly url: string; readonly weight: number }[];
-  readonly failing_endpoints?: readonly FailingEndpoint[];
+  readonly failing_endpoints?: readonly FailingEndpoint[] | undefined;
   readonly services: readonly {
     readonly name: string;
     readonly version: string | null;

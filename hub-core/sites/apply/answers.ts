@@ -85,7 +85,7 @@ export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | 
     readonly healthy: boolean;
     /** True if some visitors get this cluster first. */
     readonly serving: boolean;
-    readonly failing_endpoints?: readonly FailingEndpoint[];
+    readonly failing_endpoints?: readonly FailingEndpoint[] | undefined;
     readonly declared: boolean;
   }[];
   /** Set for a `single_active` service, which is down unless its active cluster is healthy and a quorum confirms it. */

@@ -56,7 +56,7 @@ export interface ClusterAnswer {
   readonly coordinates: Coordinates;
   readonly endpoints: readonly { readonly url: string; readonly weight: number }[];
   /** The endpoints that get no clients, while others do. */
-  readonly failing_endpoints?: readonly FailingEndpoint[];
+  readonly failing_endpoints?: readonly FailingEndpoint[] | undefined;
   readonly services: readonly {
     readonly name: string;
     readonly version: string | null;
