@@ -103,6 +103,8 @@ export class History {
     past.requests = past.requests * weight + 1;
     past.bad = past.bad * weight + Number(sample.isBad && !sample.mayBePoll);
     if (sample.result === "failed" || sample.result === "cut") return;
+    // The request will take longer than it has waited so far.
+    if (sample.result === "waiting" && sample.ms < WAITING_MARKS_MS[2]) return;
     this.#learnTime(sample);
     if (this.#main.lead === 0) this.#main.page = sample.page;
     this.#main.lead = Math.min(MEMORY, this.#main.lead + (this.#main.page === sample.page ? 1 : -1));
