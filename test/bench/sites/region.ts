@@ -13,7 +13,8 @@ export function regionWith(
   const sites = names.map((service) => ({ hosts: [`www.${service}.example`], service }));
   region.apply(
     sites,
-    names.map((name) => ({ name, affinity })),
+    // With the site's host, workerd would send each request through the relay.
+    names.map((name) => ({ name, affinity, host_header: "endpoint" })),
   );
   for (const name of names) for (const copy of ["a", "b"]) region.put(`${name}-${copy}`, origin, [name]);
   return { region, hosts: sites.flatMap(({ hosts }) => hosts) };
