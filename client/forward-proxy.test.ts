@@ -14,10 +14,11 @@ import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { check } from "../infra/agent/check.ts";
 import { HubSocket } from "../infra/agent/hub-socket.ts";
 import { requestTo } from "../infra/agent/outgoing-request.ts";
-import { transportOf } from "../infra/agent/routing/exchange.ts";
+import { routeTo } from "../infra/agent/routing/route.ts";
 import { Application } from "../infra/agent/tunnel/application.ts";
 import { Connection } from "../infra/agent/tunnel/connection.ts";
 import { call, type Target } from "../infra/base/api.ts";
+import { HeaderList } from "../infra/http/header-list.ts";
 import { listen } from "../infra/runtime/listen.ts";
 import { CertificateAuthority } from "../test/hubs/certificates.ts";
 import { reasonOf } from "./errors.ts";
@@ -156,13 +157,14 @@ test("a tunnel uses the proxy", async () => {
 test("the agent reaches other clusters through the proxy, and runs health checks without it", async () => {
   const [response] = await once(requestTo("https://edge.test/a", {}).end(), "response");
   expect(await text(response)).toBe("/a undefined");
-  const transport = transportOf({ prefix: "", rest: "", search: "" }, new Headers(), { req: {} } as ServerResponse);
-  const target = { cluster_id: "second", hub_id: "hub", url: "https://second.test" };
-  const sending = { payload: { kind: "none" }, fence: undefined, needsProof: false } as const;
-  expect((await transport.send(target, new AbortController().signal, sending)).status).toBe(200);
+  for (const address of ["https://second.test", "http://second.test"]) {
+    const { sender, host, path } = routeTo(address, { prefix: "", rest: "b", search: "" });
+    const { answer } = sender.send({ method: "GET", path, headers: new HeaderList(["Host", host]), body: null });
+    expect((await answer).status).toBe(200);
+  }
   // A label of 64 characters is invalid, so no DNS server is asked.
   expect((await check(`http://${"a".repeat(64)}.test/`)).problem).not.toBeNull();
-  expect(asked).toEqual(["CONNECT edge.test:443", "CONNECT second.test:443"]);
+  expect(asked).toEqual(["CONNECT edge.test:443", "CONNECT second.test:443", "GET http://second.test/b"]);
 });
 
 test.each([
