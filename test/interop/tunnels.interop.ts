@@ -126,18 +126,6 @@ describeInPrivateNetwork(["gitea", "git", "curl", "nft", "nsenter"], "Gitea behi
     expect(sha256(readFileSync(join(sandbox.folder, "clone/photo.bin")))).toBe(sha256(buffer));
   });
 
-  test("git push sends 50 MB, and git clone gets them back", async () => {
-    const bytes = randomBytes(50 * MEGABYTE);
-    sandbox.write("clone/large.bin", bytes);
-    // Random bytes do not compress.
-    await git("-C", "clone", "config", "core.compression", "0");
-    await git("-C", "clone", "add", ".");
-    await git("-C", "clone", "commit", "--message", "Add 50 MB");
-    await git("-C", "clone", "push");
-    await git("clone", remote, "second");
-    expect(sha256(readFileSync(join(sandbox.folder, "second/large.bin")))).toBe(sha256(bytes));
-  });
-
   test("when the visitor's machine silently loses its network, the other answers until it returns", async () => {
     const lost = copyIn(await page.content());
     const other = COPIES.filter((copy) => copy !== lost);

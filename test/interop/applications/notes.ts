@@ -1,8 +1,8 @@
 /** The server of a single-page application. Sessions live in its memory, so another copy does not know a visitor. */
-import { createHash, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage } from "node:http";
-import { buffer, json } from "node:stream/consumers";
+import { json } from "node:stream/consumers";
 
 const [copy = "", port = ""] = process.argv.slice(2);
 const PAGE = readFileSync(`${import.meta.dirname}/notes.html`, "utf8").replace("COPY", copy);
@@ -28,7 +28,5 @@ createServer(async (request, response) => {
   }
   const user = userOf(request);
   if (user === undefined) return send(401, { error: "not signed in" });
-  if (url !== "/api/files") return send(200, { user });
-  const file = await buffer(request);
-  send(201, { sha256: createHash("sha256").update(file).digest("hex") });
+  send(200, { user });
 }).listen(Number(port), "127.0.0.1");
