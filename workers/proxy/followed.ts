@@ -4,8 +4,11 @@ import { type BodyEnd, STALL_MS } from "../../lib/proxy/transport.ts";
 /** Each chunk costs CPU time, so the runtime passes on the rest of a larger body. */
 const MOST_BYTES = 2 * 1_024 * 1_024;
 
-/** The response's body must still have its encoding. */
-export function followed(answer: Response, ended: (end: BodyEnd) => void): Response {
+/**
+ * The response's body must still have its encoding. `isOwn` marks one that already passes a stream of this Worker, because
+ * the runtime cannot pipe one such stream into another.
+ */
+export function followed(answer: Response, ended: (end: BodyEnd) => void, isOwn = false): Response {
   const { status, statusText, headers, body } = answer;
   const said = headers.has("transfer-encoding") ? null : headers.get("content-length");
   if (!body || said === "0") {
@@ -16,7 +19,7 @@ export function followed(answer: Response, ended: (end: BodyEnd) => void): Respo
   // Only a stream of fixed length keeps Content-Length.
   const { readable, writable } = length === null ? new IdentityTransformStream() : new FixedLengthStream(length);
   // The client sees a failure in its body.
-  pump(body, writable, length, ended).catch(() => undefined);
+  pump(body, writable, length, isOwn ? Infinity : MOST_BYTES, ended).catch(() => undefined);
   return new Response(readable, { status, statusText, headers, encodeBody: "manual" });
 }
 
@@ -24,6 +27,7 @@ async function pump(
   from: ReadableStream<Uint8Array>,
   to: WritableStream,
   length: number | null,
+  mostBytes: number,
   ended: (end: BodyEnd) => void,
 ): Promise<void> {
   const [reader, writer] = [from.getReader(), to.getWriter()];
@@ -42,7 +46,7 @@ async function pump(
   };
   let clock = setTimeout(check, STALL_MS);
   try {
-    for (let bytes = 0; bytes < MOST_BYTES; ) {
+    for (let bytes = 0; bytes < mostBytes; ) {
       readingSince = Date.now();
       const { done, value } = await reader.read();
       if (done && bytes < (length ?? 0)) throw new Error("the body ended before its length");

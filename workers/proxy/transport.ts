@@ -10,8 +10,9 @@ import { type Ending, endingOfStatus } from "../../lib/proxy/ending.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
 import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
-import { type Sending, type Transport, Unsent } from "../../lib/proxy/transport.ts";
+import { type BodyEnd, type Sending, type Transport, Unsent, type Watch } from "../../lib/proxy/transport.ts";
 import { upstreamUrl } from "../../lib/proxy/upstream-request.ts";
+import type { Fence } from "../../lib/single-active/fence.ts";
 import { discardBody } from "../pipeline/http/discard-body.ts";
 import { sendThroughTunnel, type Tunnels } from "../tunnel/send.ts";
 import { fenced } from "./fenced.ts";
@@ -41,10 +42,9 @@ export interface Outgoing {
 }
 
 export class FetchTransport implements Transport<Response> {
-  readonly tie: Transport<Response>["tie"] = (answer, watch, fence) => fenced(answer, watch, fence, this.#outgoing.log);
-  readonly follow = followed;
   readonly #outgoing: Outgoing;
   #hasBroken = false;
+  #isTied = false;
 
   constructor(outgoing: Outgoing) {
     this.#outgoing = outgoing;
@@ -100,6 +100,15 @@ export class FetchTransport implements Transport<Response> {
       return endingOfStatus(answer.status) === "unsent";
     }).catch((error: unknown) => error instanceof Unsent);
     if (isUnsent) throw new Unsent();
+  }
+
+  tie(answer: Response, watch: Watch, fence: Fence): Response {
+    this.#isTied = true;
+    return fenced(answer, watch, fence, this.#outgoing.log);
+  }
+
+  follow(answer: Response, ended: (end: BodyEnd) => void): Response {
+    return followed(answer, ended, this.#isTied);
   }
 
   discard({ body }: Response): void {
