@@ -25,13 +25,18 @@ export async function exchange(
   const asked = headOf(request, call);
   const ticket = asked.kind === "websocket" ? sockets.issue() : null;
   const stream = streams.open(ticket ? { ...asked, ticket } : asked);
-  request.signal.addEventListener("abort", () => stream.reset());
+  const leave = (): void => stream.reset();
+  request.signal.addEventListener("abort", leave);
   const uploading = asked.kind === "body" ? upload(request.body as ReadableStream, stream) : null;
   try {
     const { status, headers: given, ticket: used } = await stream.head();
     const headers = given.filter(isApplications);
-    if (status === SWITCHING_PROTOCOLS && ticket)
-      return new Response(null, { status, headers, webSocket: await sockets.open(stream, used && ticket) });
+    if (status === SWITCHING_PROTOCOLS && ticket) {
+      const webSocket = await sockets.open(stream, used && ticket);
+      // The last messages of a visitor who has closed may still be on their way.
+      request.signal.removeEventListener("abort", leave);
+      return new Response(null, { status, headers, webSocket });
+    }
     const isEmpty = asked.method === "HEAD" || WITHOUT_BODY.has(status);
     const whole = stream.rest();
     if (whole) stream.close();

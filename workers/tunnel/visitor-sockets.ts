@@ -92,17 +92,21 @@ function bridge(stream: Stream, report: (reason: string) => void): WebSocket {
     else if (stream.backlog > MAX_MESSAGE_BYTES) cut(CLOSE.overloaded, "too many messages are unread");
     else writeMessage(stream, { kind: isText ? "text" : "binary", bytes });
   });
+  // A reset after the visitor's close would discard the messages before it.
+  let hasLeft = false;
   server.addEventListener("close", ({ code, reason }) => {
+    hasLeft = true;
     writeMessage(stream, { kind: "close", code, reason });
   });
-  server.addEventListener("error", () => stream.reset());
+  server.addEventListener("error", () => hasLeft || stream.reset());
+  const isBehind = (): boolean => server.bufferedAmount > MAX_WINDOW && !hasLeft && !stream.isClosed;
   const pump = async (): Promise<void> => {
     for await (const message of readMessages(stream)) {
       if (message.kind === "close") return close(message.code, message.reason);
+      if (hasLeft) continue;
       server.send(message.kind === "text" ? textOf(message.bytes) : message.bytes);
       // No event says that the visitor has caught up.
-      for (let ms = 1; server.bufferedAmount > MAX_WINDOW && !stream.isClosed; ms = Math.min(2 * ms, LONGEST_POLL_MS))
-        await sleep(ms);
+      for (let ms = 1; isBehind(); ms = Math.min(2 * ms, LONGEST_POLL_MS)) await sleep(ms);
     }
   };
   void pump()
