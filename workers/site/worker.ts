@@ -40,8 +40,7 @@ export function siteWorker(): SiteWorker {
       if (visit.headers.get(OUTSIDE_HEADER) !== null) {
         // A check is no visit. It reaches no application, and costs no update of the catalog.
         const known = follower.catalog?.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
-        if (known)
-          return new Response(null, { headers: { [OUTSIDE_HEADER]: "1", "cache-control": "no-store" }, status: 204 });
+        if (known) return new Page(204, { [OUTSIDE_HEADER]: "1", "cache-control": "no-store" });
       }
       const site = follower.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
       follower.updateSoon(scope, visit.position);
