@@ -56,7 +56,7 @@ export function connectorOf({ url, servername, ca, isPublicOnly, socketPath }: O
     });
 }
 
-function contextOf(ca: string | undefined): SecureContext {
+export function contextOf(ca: string | undefined): SecureContext {
   const known = contexts.get(ca);
   if (known) return known;
   if (contexts.size >= MAX_CONTEXTS) contexts.clear();

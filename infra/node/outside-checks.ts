@@ -5,16 +5,11 @@ import { createServer, type IncomingMessage, request } from "node:http";
 import { type AddressInfo, isIP, connect as plainConnect } from "node:net";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import {
-  createSecureContext,
-  rootCertificates,
-  type SecureContext,
-  connect as secureConnect,
-  TLSSocket,
-} from "node:tls";
+import { type SecureContext, connect as secureConnect, TLSSocket } from "node:tls";
 import { USER_AGENT } from "../../client/user-agent.ts";
 import {
   judgeOutside,
+  MAX_ADDRESSES,
   OUTSIDE_HEADER,
   OUTSIDE_HEADERS,
   OUTSIDE_PATH,
@@ -24,7 +19,7 @@ import {
   type Validity,
 } from "../../hub-core/base/checks/outside.ts";
 import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
-import { MAX_ADDRESSES } from "../../hub-core/base/wire/incident-records.ts";
+import { contextOf } from "../http/connect.ts";
 
 interface Surroundings {
   readonly authorities: readonly string[];
@@ -47,9 +42,8 @@ const OWN_FAULTS: ReadonlySet<string | undefined> = new Set(["ENETUNREACH", "EAD
 /** Listens on loopback for the hub's binding `OUTSIDE`. */
 export async function serveOutsideChecks(around: Surroundings): Promise<{ port: number; close(): void }> {
   const { authorities, mayBePrivate, resolve = addressesOf } = around;
-  let trust: SecureContext | undefined;
   const run = async (check: OutsideCheck): Promise<OutsideResult[]> => {
-    trust ??= createSecureContext(authorities.length > 0 ? { ca: [...rootCertificates, ...authorities] } : {});
+    const trust = contextOf(authorities.join("\n") || undefined);
     const found = await resolve(bare(new URL(check.url).hostname));
     const allowed = [...new Set(found)].filter((address) => mayBePrivate || isPublicHost(address));
     const chosen = allowed.sort().slice(0, MAX_ADDRESSES);
@@ -78,7 +72,7 @@ async function addressesOf(host: string): Promise<string[]> {
   return found.map(({ address }) => address);
 }
 
-async function visit(check: OutsideCheck, address: string, secureContext?: SecureContext): Promise<OutsideResult[]> {
+async function visit(check: OutsideCheck, address: string, secureContext: SecureContext): Promise<OutsideResult[]> {
   const { protocol, host, hostname, port } = new URL(check.url);
   const isSite = check.certificateOf === undefined;
   const name = bare(check.certificateOf ?? hostname);

@@ -117,6 +117,14 @@ ${documented(PAGE, "yaml", { "8000": String(sites) })}`;
     },
     3 * WITHIN_MS,
   );
+
+  test("the supervisor's marker of a nearly full disk opens an incident", async () => {
+    sandbox.write(".mpreg/node-state/hub-1/disk/low", "");
+    const listed = async () => (await sandbox.run("mpreg", ["incidents", "--open"])).stdout;
+    await expect
+      .poll(listed, { timeout: WITHIN_MS, interval: 1_000 })
+      .toContain("The disk of hub hub-1 is nearly full");
+  });
 });
 
 /** The form in which Chromium is told to accept one certificate. */

@@ -2,6 +2,8 @@
 import type { DurationMs, Millis } from "../types.ts";
 import type { OutsideAddress } from "../wire/incident-records.ts";
 
+export { MAX_ADDRESSES } from "../wire/incident-records.ts";
+
 /** A site Worker answers a request with this header itself, and repeats the header. */
 export const OUTSIDE_HEADER = "x-mpreg-outside-check";
 export const OUTSIDE_HEADERS = { [OUTSIDE_HEADER]: "1", "cache-control": "no-cache" } as const;

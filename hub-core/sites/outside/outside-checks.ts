@@ -139,8 +139,9 @@ function update(watched: Watched, results: readonly OutsideResult[], now: Millis
     if (!isConfirmed) return known && view.hasServed ? [known] : [];
     const expiring = certificate && expiresSoon(certificate, now) ? certificate.until : null;
     const expiresAt = certificate ? expiring : (known?.expiresAt ?? null);
-    // The reason of a lasting failure may vary, and each change would be a billed write.
-    if (known?.state === state && known.expiresAt === expiresAt) return [known];
+    // The reason of a lasting failure may vary, and each change would be a billed write. During the set-up, it helps.
+    if (known?.state === state && known.expiresAt === expiresAt && (hasServed || known.detail === detail))
+      return [known];
     const found = { address, state, detail: cutToBytes(detail, ADDRESS_BYTES), since: now, expiresAt };
     return [{ ...found, hasServed: state === "served" || known?.hasServed === true }];
   });
