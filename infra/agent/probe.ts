@@ -3,8 +3,8 @@ import { checkedUrls, type FailingEndpoint } from "../../hub-core/base/checks/en
 import type { HttpCheck } from "../../hub-core/base/checks/outcome.ts";
 import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import type { Registration } from "../../hub-core/sites/declaration/registrations.ts";
+import { type ServiceHosts, visitorOf } from "../../hub-core/sites/declaration/service-hosts.ts";
 import type { ClusterFile, OfferedService } from "../../hub-core/sites/files/cluster-file.ts";
-import { type ServiceHosts, visitorOf } from "../../hub-core/sites/serving/service-hosts.ts";
 import { check, checkConnection } from "./check.ts";
 
 export interface Probe {

@@ -6,10 +6,9 @@ import { dirname, join } from "node:path";
 import { type Federation, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
-import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
-import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
-import { exampleOf } from "../../hub-core/sites/serving/service-hosts.ts";
+import { exampleOf } from "../../hub-core/sites/declaration/service-hosts.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import { endpointsIn } from "../../lib/proxy/fed-endpoints.ts";
 import { hasProxiedPort, NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";
 import { relayHostOf } from "../../lib/proxy/relays.ts";
 import { type Account, type Zone, zoneOf } from "./account.ts";
@@ -82,12 +81,9 @@ export async function proveOverrides(routing: Routing): Promise<Overrides> {
 }
 
 async function withRunning(routed: readonly RoutedService[], federation: Federation): Promise<Service[]> {
-  const copy = new SliceCopy();
-  copy.apply(await feedOf(federation, peerKeys()));
+  const endpointsOf = endpointsIn(await feedOf(federation, peerKeys()));
   return routed.map((service) => {
-    const urls = clustersServing(copy.mirror, service.namespace, service.name).flatMap(({ record }) =>
-      record.endpoints.map(({ url }) => url),
-    );
+    const urls = endpointsOf(service.namespace, service.name);
     return {
       ...service,
       running: urls.filter((url) => needsRecord(url, service.rule, federation) && hasProxiedPort(new URL(url))),

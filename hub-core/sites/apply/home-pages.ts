@@ -4,7 +4,7 @@ import { isHttp } from "../../base/network/endpoint-address.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { Declaration } from "../declaration/declaration.ts";
-import { type ServiceHost, serviceHostsOf } from "../serving/service-hosts.ts";
+import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
 
 export interface HomePage extends ServiceHost {
   readonly cluster_id: ClusterId;

@@ -16,7 +16,7 @@ import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { serviceKey } from "../active/lease.ts";
 import type { Canaries } from "../canary/index.ts";
 import { type Declaration, emptyDeclaration, type Revived, singleActiveIn } from "../declaration/declaration.ts";
-import { type ServiceHost, serviceHostsOf } from "../serving/service-hosts.ts";
+import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
 import { clustersOf, type Declarations } from "../store/declarations.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "../store/stored-form.ts";
 import type { Active, Supposition } from "../what-if/index.ts";

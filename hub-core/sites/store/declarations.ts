@@ -13,8 +13,8 @@ import type { Declaration } from "../declaration/declaration.ts";
 import { atEdges } from "../declaration/key.ts";
 import { SERVICE, SITE, TOP_LEVEL } from "../declaration/keys.ts";
 import { registrationsOf } from "../declaration/registrations.ts";
+import { asVisitor, serviceHostsOf } from "../declaration/service-hosts.ts";
 import type { Audience } from "../notifications/index.ts";
-import { asVisitor, serviceHostsOf } from "../serving/service-hosts.ts";
 import type { SiteRules } from "./feed.ts";
 import { type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
 

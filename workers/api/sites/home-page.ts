@@ -6,7 +6,7 @@ import { sentHost } from "../../../hub-core/base/network/host-header.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { HomePageFault } from "../../../hub-core/sites/apply/answers.ts";
 import type { HomePage } from "../../../hub-core/sites/apply/home-pages.ts";
-import { exampleOf } from "../../../hub-core/sites/serving/service-hosts.ts";
+import { exampleOf } from "../../../hub-core/sites/declaration/service-hosts.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import { upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 

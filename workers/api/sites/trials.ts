@@ -9,7 +9,7 @@ import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import type { Risk } from "../../../hub-core/hub/index.ts";
 import type { Failing, HomePageFault, Unserved } from "../../../hub-core/sites/apply/answers.ts";
 import type { HomePage } from "../../../hub-core/sites/apply/home-pages.ts";
-import { asVisitor, type ServiceHosts } from "../../../hub-core/sites/serving/service-hosts.ts";
+import { asVisitor, type ServiceHosts } from "../../../hub-core/sites/declaration/service-hosts.ts";
 import { Turns } from "../../base/turns.ts";
 import { type Ask, homePageFault } from "./home-page.ts";
 

@@ -2,7 +2,7 @@
 import type { HttpCheck } from "../../base/checks/outcome.ts";
 import { isHttp, tunnelUrl } from "../../base/network/endpoint-address.ts";
 import { sentHost } from "../../base/network/host-header.ts";
-import type { ServiceRules, Site } from "../declaration/declaration.ts";
+import type { ServiceRules, Site } from "./declaration.ts";
 
 export interface ServiceHost {
   readonly service: string;

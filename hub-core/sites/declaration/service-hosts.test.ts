@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { declarationSchema } from "../declaration/declaration-schema.ts";
+import { declarationSchema } from "./declaration-schema.ts";
 import { serviceHostsOf, visitorOf } from "./service-hosts.ts";
 
 test.each([
