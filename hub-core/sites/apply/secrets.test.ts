@@ -76,6 +76,8 @@ test.each<[string, unknown]>([
   ["services.0.clusters.1", cluster("new", "east")],
   ["services.0.clusters", []],
   ["services.0.public", true],
+  ["services.0.host_header", "new.test"],
+  ["services.1.host_header", "new.test"],
   ["services.1.check.path", "/echo"],
   ["services.1.check.host", "new.test"],
   ["services.1.clusters.0.endpoints.0.url", NEW],

@@ -129,21 +129,32 @@ function mayReadSecrets(caller: Caller | undefined): boolean {
 }
 
 /** Whole URLs count, because one host can serve several owners under different paths. */
-function addressesOf({ sentTo, holders: [holder, above] }: Secret): string[] {
+function addressesOf({ sentTo, holders }: Secret): string[] {
+  const [holder, above] = holders;
+  // A platform that several owners share chooses among them by the `Host`.
+  const names = holders.flatMap(({ host_header: name = "site" }) =>
+    name === "site" || name === "endpoint" ? [] : [`host ${name}`],
+  );
   switch (sentTo) {
     case "its own URL":
       return [];
     case "the service's clusters": {
       const { clusters, public: isPublic } = holder as DeclaredService;
-      return [...(clusters.length > 0 ? urlsOf(clusters) : ["registered clusters"]), ...(isPublic ? ["/proxy"] : [])];
+      return [
+        ...(clusters.length > 0 ? urlsOf(clusters) : ["registered clusters"]),
+        ...(isPublic ? ["/proxy"] : []),
+        ...names,
+      ];
     }
     case "the checked URLs": {
       const owner = above as DeclaredService | DeclaredCluster;
       const checked = "clusters" in owner ? owner.clusters.filter(({ check }) => !check) : [owner];
-      return checked.flatMap((cluster) => {
-        const { url, host = "" } = healthCheckOf(holder, urlsOf([cluster]));
-        return Array.from(checkedUrls(url, urlsOf([cluster])).keys(), (each) => `${new URL(each).href} ${host}`);
-      });
+      return checked
+        .flatMap((cluster) => {
+          const { url, host = "" } = healthCheckOf(holder, urlsOf([cluster]));
+          return Array.from(checkedUrls(url, urlsOf([cluster])).keys(), (each) => `${new URL(each).href} ${host}`);
+        })
+        .concat(names);
     }
     case undefined:
       return [
