@@ -122,6 +122,10 @@ test("a cluster that passes its check and answers 500 is named in the banner, an
       .waitFor();
     await banner.getByRole("definition").getByText("The errors come from web-dublin.").waitFor();
     await rowOf("Sites", SHOP).getByText("failing").waitFor();
+    await page
+      .getByText(/web-dublin at http.+: answered 500/)
+      .first()
+      .waitFor();
     await visitor.findsItGood();
     await banner.getByRole("definition").getByRole("link").first().click();
     await page.getByRole("region", { name: "Who saw what" }).waitFor();
@@ -131,6 +135,8 @@ test("a cluster that passes its check and answers 500 is named in the banner, an
   }
   await visitor.open("cluster?id=web-dublin");
   await visitor.sees("answers visitors with 5xx");
+  await page.getByLabel("Request id").fill("none");
+  await visitor.sees("No recent request with this id");
   await (await preview("Drain", "web near eu-west web-ashburn")).getByRole("button", { name: "Drain" }).click();
   await expect.poll(() => visitFrom("eu-west"), { timeout: 20_000 }).toBe("Ashburn");
   isDublinBroken = false;
