@@ -149,7 +149,7 @@ test("the WebSockets of the agent and of the client use the proxy", async () => 
 
 test("a tunnel uses the proxy", async () => {
   const access = { gateway: "http://gateway.test", grant: "a", ping_ms: 60_000, edges: [], ask_again_ms: 60_000 };
-  const connection = new Connection(() => ({ access, token: null, object: 0 }), new Application([]));
+  const connection = new Connection(() => ({ access, token: null, object: 0 }), new Application([], () => undefined));
   expect([await connection.opened, asked]).toEqual([true, ["CONNECT gateway.test:80"]]);
   connection.close("the test has ended");
 });

@@ -6,6 +6,7 @@ export type HeaderReader = Pick<Headers, "get">;
 /** `names` are in lower case. */
 export interface NamedHeaders extends HeaderReader {
   readonly names: readonly string[];
+  has(name: string): boolean;
 }
 
 export type HeaderEditor = Pick<Headers, "get" | "set" | "append" | "delete">;

@@ -9,13 +9,14 @@ import { join } from "node:path";
 import { until } from "../planet/local-planet.ts";
 import { startSite } from "../planet/site-lab.ts";
 import { freePort } from "../ports.ts";
-import { alternate, describe, overall, ROUNDS_TEXT, ratioRow, type Subject } from "./edge/rounds.ts";
+import { alternate, describe, IS_QUICK, overall, ratioRow, type Subject, scheduleText } from "./edge/rounds.ts";
 import { cpuMsOf } from "./edge/runtime.ts";
 import { cookieOf, regionWith } from "./sites/region.ts";
 import { printReport, thisMachine } from "./table.ts";
 
 type Measured = Subject & { readonly pid: number };
 
+const SCHEDULE = { warmUpSeconds: IS_QUICK ? 3 : 15, rounds: IS_QUICK ? 3 : 9, roundSeconds: 2 };
 const PATH = `${process.env.PATH}:/usr/sbin`;
 const missing = ["wrk", "nginx", "caddy", "haproxy"].filter((name) => spawnSync(name, ["-v"], { env: { PATH } }).error);
 if (missing.length > 0) {
@@ -42,10 +43,10 @@ try {
     await site("MPREG, 1,000 sites", 1_000, "none"),
     await site("MPREG, 1,000 sites with affinity", 1_000, "cookie"),
   ];
-  await alternate(all);
+  await alternate(all, SCHEDULE);
   printReport(
     {
-      title: `Proxies with one thread and responses of 1 KB: ${ROUNDS_TEXT}`,
+      title: `Proxies with one thread and responses of 1 KB: ${scheduleText(SCHEDULE)}`,
       machine: thisMachine(),
       columns: ["proxy", "of Caddy's rate, median (range)", "CPU time of a request", "peak memory"],
       rows: await Promise.all(all.map((proxy) => rowOf(proxy, caddy))),
