@@ -123,7 +123,8 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     inFlight: known?.inFlight ?? 0,
     checkRttMs: known?.checkRttMs ?? null,
     maintenance: former?.maintenance ?? null,
-    draining: former?.draining ?? false,
+    // A record that has passed a link of protocol version 1 shows its drain only in its state.
+    draining: former?.draining === true || former?.state === "draining",
     directedAt: context.directedAt,
     updatedAt: now,
     verified: true,
