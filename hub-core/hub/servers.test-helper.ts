@@ -32,14 +32,24 @@ export class Servers {
     this.world.run(0);
   }
 
+  setSeeds(id: HubId, seeds: readonly HubId[]): this {
+    this.#configs.set(id, { ...(this.#configs.get(id) as HubConfig), seedUrls: seeds.map(urlOf) });
+    return this;
+  }
+
   start(...ids: HubId[]): this {
+    return this.boot(...ids).cutOff(...this.world.island);
+  }
+
+  /** Unlike `start`, lets no time pass. */
+  boot(...ids: HubId[]): this {
     const { world } = this;
     for (const id of ids) {
       const steps = world.trace.slice(this.#diskSince.get(id)).filter(({ hub }) => hub === id);
       const config = this.#configs.get(id) as HubConfig;
       world.boot(id, storedAfter(steps.flatMap(({ effects }) => effects)), world.now, { config });
     }
-    return this.cutOff(...world.island);
+    return this;
   }
 
   /** Separates these hubs from the rest, introduces the seeds that can be reached, and lets the hubs settle. */
@@ -62,7 +72,14 @@ export class Servers {
 
   loseDisks(...ids: HubId[]): this {
     this.stop(...ids);
-    for (const id of ids) this.#diskSince.set(id, this.world.trace.length);
+    for (const id of ids) this.swapDisk(id);
+    return this;
+  }
+
+  /** Unlike `loseDisks`, lets no time pass. */
+  swapDisk(id: HubId): this {
+    this.world.kill(id);
+    this.#diskSince.set(id, this.world.trace.length);
     return this;
   }
 

@@ -59,10 +59,7 @@ function joinAdvice({ hub }: Pick<NodeFile, "hub">, status: HubStatus, findings:
 }
 
 function foundingAdvice({ checks }: HubStatus): string[] {
-  const remedy =
-    "Any of them may hold its data, so start them all. If a seed is gone for good, take it out of network.seeds and restart this node";
-  const faults = checks.consensus_manager.details.split("; ").filter((fault) => fault.includes("not formed"));
-  return faults.map((fault) => `${fault}. ${remedy}`);
+  return checks.consensus_manager.details.split("; ").filter((fault) => fault.includes("not formed"));
 }
 
 function isLocal(url: string): boolean {

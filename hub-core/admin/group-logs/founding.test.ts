@@ -25,8 +25,8 @@ test.each(["a", "ab"])("RAFT-36: the new disks of %s wait for the seed that has 
   expect(servers.lineage("a")).toBe(lost === "a" ? servers.lineage("c") : 0);
 });
 
-function refusalsAt({ api }: Servers, id: string): string[] {
-  const key = { group: "global", key: "k" };
+function refusalsAt({ api }: Servers, id: string, group = "global"): string[] {
+  const key = { group, key: "k" };
   const write = api.ask(id, { kind: "state-put", ...key, value: 1 });
   const read = api.ask(id, { kind: "state-get", ...key, consistency: "linearizable" });
   return [write, read].map((reply) => (reply.ok ? "" : reply.problem.detail));
@@ -93,6 +93,30 @@ test("RAFT-78: a newer log with writes stops, and stays stopped after a restart 
     .start("a")
     .cutOff();
   expect([servers.get("a", "new"), servers.health("a")]).toEqual([503, expect.stringMatching(/^unhealthy/)]);
+});
+
+test("RAFT-78: a regional node stops its new log when local hubs return that every hub had forgotten", () => {
+  const local = { id: "l", region: "west", tier: "local", parent: "b" } as const;
+  const servers = new Servers([...THREE_SERVERS, local, { ...local, id: "m" }]).start(...SEEDS, "l", "m");
+  expect(servers.put("b", "old", "west")).toBe(201);
+  servers
+    .stop(...SEEDS, "l", "m")
+    .loseDisks("b")
+    .start(...SEEDS);
+  expect(servers.put("b", "new", "west")).toBe(201);
+  servers.start("l");
+  expect([servers.get("b", "new", "west"), servers.put("b", "more", "west")]).toEqual([503, 503]);
+  expect(servers.health("b")).toMatch(/^unhealthy.*west: two logs \(the older at l, the newer at b\)/);
+  expect(servers.start("m").get("l", "old", "west")).toBe(200);
+});
+
+test("RAFT-36: a new region that waits for a stale seed says how to go on, and that works", () => {
+  const servers = new Servers(THREE_SERVERS).setSeeds("b", ["a", "gone"]).start(...SEEDS);
+  for (const text of [servers.health("b"), ...refusalsAt(servers, "b", "west")])
+    expect(text).toMatch(
+      /west: not formed yet, waiting for http:\/\/gone.test.* out of network.seeds of b and restart/,
+    );
+  expect(servers.stop("b").setSeeds("b", ["a"]).start("b").put("b", "k", "west")).toBe(201);
 });
 
 const dated = (year: number): number => newLineage(Date.UTC(year), new Random(year));

@@ -166,7 +166,11 @@ export class Consensus {
       .flatMap(({ hubId, lineage, state }) => (lineage && !isGone(state) ? hubId : []));
     if (holders.length > 0) return `this hub has no log yet, and waits for that of ${holders.join(", ")}. ${RUNBOOK}`;
     const { awaited } = this;
-    return awaited.length === 0 ? "not formed yet" : `not formed yet, waiting for ${awaited.join(", ")}`;
+    if (awaited.length === 0) return "not formed yet";
+    const remedy = awaited.some((name) => name.includes("://"))
+      ? `If a seed is gone for good, take it out of network.seeds of ${this.options.parent} and restart that node`
+      : RUNBOOK;
+    return `not formed yet, waiting for ${awaited.join(", ")}. Any of them may hold its data, so start them all. ${remedy}`;
   }
 
   /** True while this replica takes no part in its log, because the group has another one. */
