@@ -66,6 +66,15 @@ test("SITE-17: force does not give a standby requests, allow does, and a rename 
   });
 });
 
+test("SITE-17: a backup remembers a standby that the sites file no longer has", async () => {
+  await apply(edge, declaration([service("web", [a, b], { failover: "single_active" })]));
+  expect(await apply(edge, shop([a]))).toMatchObject({ version: 2 });
+  const taken = await backup();
+  const fresh = await startEdge(Date.now());
+  expect(await send(fresh, "/admin/restore", taken)).toHaveProperty("groups");
+  expect(await apply(fresh, shop([a, { ...b, id: "renamed" }]))).toMatchObject({ code: "cluster_withheld" });
+});
+
 test("SITE-5: Consul's API shows no declaration, and cannot replace a declared cluster", async () => {
   const body = JSON.stringify({ ID: "web-1", Name: "web", Address: "other.example", Port: 80 });
   const put = async (path: string) =>

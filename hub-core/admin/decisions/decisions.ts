@@ -93,7 +93,8 @@ export class Decisions {
     const region = key.slice(REGIONS.length);
     const { hub, seeds } = this.#o.config;
     const hubs = [hub, ...seeds, ...this.#o.hub.known()];
-    const regions = [...new Set([...hubs.map((one) => one.region), ...this.#decidedOn])].sort();
+    const remembered = this.#o.hub.registry.regions.all;
+    const regions = [...new Set([...hubs.map((one) => one.region), ...remembered, ...this.#decidedOn])].sort();
     if (regions.includes(region)) return null;
     const detail = `no region ${region} is known here; regions: ${regions.join(", ")}`;
     return refused(422, "region_unknown", detail, { regions, errors: [{ path: "key", message: detail }] });

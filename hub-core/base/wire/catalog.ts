@@ -45,6 +45,7 @@ import {
   LEAVING_SINCE,
   NOTIFICATIONS_SINCE,
   READINESS_SINCE,
+  REGIONS_SINCE,
   SITES_SINCE,
   VERDICTS_SINCE,
   WEAK_SPOTS_SINCE,
@@ -321,6 +322,11 @@ const stateGraves = variant(11, {
 /** Declares the origin's records with sequence numbers in this range void, if `isCompacted` holds for their keys. */
 const compactionRecord = variant(13, { from: uint, upTo: uint, at: uint });
 
+export const MAX_REMEMBERED_REGIONS = 256;
+
+/** The regions that must not be forgotten while none of their hubs runs (REG-103). */
+const regionsRecord = variant(40, { regions: list(id, MAX_REMEMBERED_REGIONS) });
+
 const newestBody = union({
   hub: hubRecord,
   cluster: clusterRecord,
@@ -335,6 +341,7 @@ const newestBody = union({
   "state-graves": stateGraves,
   audit: auditRecord,
   compaction: compactionRecord,
+  regions: regionsRecord,
   incident: incidentRecord,
   alarms: alarmsRecord,
   notification: notificationRecord,
@@ -364,6 +371,7 @@ export function sinceOf({ kind }: RecordBody): number {
   if (kind === "notification") return NOTIFICATIONS_SINCE;
   if (kind === "incident" || kind === "alarms") return INCIDENTS_SINCE;
   if (kind === "usage" || kind === "standings") return WEAK_SPOTS_SINCE;
+  if (kind === "regions") return REGIONS_SINCE;
   if (kind === "audit") return AUDIT_SINCE;
   if (kind === "compaction") return COMPACTION_SINCE;
   return kind === "state" || kind === "state-graves" ? STATE_SINCE : 0;
@@ -415,6 +423,7 @@ export const recordKeys = {
   links: "links",
   summary: "summary",
   compaction: "compaction",
+  regions: "regions",
   cluster: (clusterId: ClusterId): string => `cluster/${clusterId}`,
   hubState: (hubId: HubId): string => `hub-state/${hubId}`,
   latency: (from: string, to: string): string => `latency/${from}/${to}`,

@@ -19,7 +19,7 @@
  * 11: Adds the role `agent` to audit records, and a cluster's `expiringToken`.
  *    Adds a cluster's `failingEndpoints`.
  *    Adds checks from outside to `alarms`, and further kinds and outcomes of faults.
- *    Adds the versions that a canary has `replaced`.
+ *    Adds the versions that a canary has `replaced`, and the record `regions`.
  *    Adds a cluster's `reportsReadiness`, and the condition `own-room` to the log.
  *    Adds the record `verdicts`, about endpoints that fail their visitors.
  *
@@ -49,6 +49,7 @@ export const REPLACED_SINCE = 11;
 export const READINESS_SINCE = 11;
 export const ENDPOINT_HEALTH_SINCE = 11;
 export const OWN_ROOM_SINCE = 11;
+export const REGIONS_SINCE = 11;
 
 export interface VersionRange {
   readonly oldest: number;

@@ -60,6 +60,7 @@ import type { Withheld } from "./owned/maintenance-safety.ts";
 import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
 import { isLoaded, withoutLoad } from "./owned/owned-cluster.ts";
 import { OwnedClusters } from "./owned/owned-clusters.ts";
+import { RememberedRegions } from "./owned/remembered-regions.ts";
 import { SelfRecords } from "./owned/self-records.ts";
 import { Succession } from "./owned/succession.ts";
 import { AuditRecords } from "./records/audit-records.ts";
@@ -119,6 +120,7 @@ export class Registry {
   readonly #owned: OwnedClusters;
   /** The records that this hub publishes about itself. */
   readonly selfRecords: SelfRecords;
+  readonly regions: RememberedRegions;
   readonly audits: AuditRecords;
   readonly confirmations: Confirmations;
   readonly notifications: NotificationRecords;
@@ -169,6 +171,7 @@ export class Registry {
       evicted: (now) => this.#compaction.hasten(now),
     });
     this.#log = log;
+    this.regions = new RememberedRegions(self, catalog.directory, log);
     this.audits = new AuditRecords(store, log);
     this.notifications = new NotificationRecords(log);
     const succession = new Succession(self, catalog);
@@ -237,7 +240,7 @@ export class Registry {
       owned,
       withdrawnTtlMs: tombstoneTtlMs,
       recoveryMs,
-      ended: (now) => this.#compaction.hasten(now),
+      compaction: this.#compaction,
     });
     const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining });
     this.declared = declared;
@@ -312,6 +315,8 @@ export class Registry {
     }
     this.#tombstones.start(ctx);
     this.#compaction.start(now);
+    // Peers have the new log by now, so their requests would not start the interrupted recovery again.
+    if (this.#compaction.isHeld) this.#recovery.remembered();
     this.#hubStatePublisher.start(now);
     this.#settle(ctx);
   }
@@ -541,6 +546,7 @@ export class Registry {
     if (key === recordKeys.verdicts) this.#o.verdictsChanged?.(origin, body);
     if (isCanaryKey(key)) this.#o.canaryChanged?.(origin, key, body);
     if (key === recordKeys.usage || key === recordKeys.standings) this.#o.watchChanged?.(origin, key, body);
+    if (key === recordKeys.regions) this.regions.received(body);
     if (isNotificationKey(key)) this.notifications.changed(origin, key, body);
     if (isClusterKey(key)) this.#tombstones.changed(origin, key, this.#store.newest(origin, key), now);
   }
@@ -553,7 +559,9 @@ export class Registry {
       this.#seenDirectory = this.#catalog.directory.version;
       this.confirmations.censusChanged(now);
       this.#owned.hubsChanged(ctx);
+      this.regions.hubsChanged();
     }
+    this.regions.store(ctx);
     this.#upkeep.review(ctx);
     this.#hubStatePublisher.review(ctx);
     this.#orphanProber.review(ctx);

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Applier, answerOf } from "../../sites/apply/sites.test-helper.ts";
 import { HubWorld } from "../hub-world.test-helper.ts";
+import { Servers, THREE_SERVERS } from "../servers.test-helper.ts";
 
 test("the group of a hub that joined and died is still listed after a week, and after a restart", () => {
   const world = new HubWorld([{ id: "g", region: "east", tier: "global", parent: null }]);
@@ -17,4 +18,15 @@ test("the group of a hub that joined and died is still listed after a week, and 
   expect(groups()).toEqual(["south"]);
   world.restart("g");
   expect(groups()).toEqual(["south"]);
+});
+
+test.each(["left", "failed"])("REG-103: a region whose only node has %s outlasts restarts and new disks", (how) => {
+  const servers = new Servers(THREE_SERVERS).start("a", "b", "c");
+  const groupsAt = (id: string) => answerOf(servers.api.ask(id, { kind: "group-list" })).groups;
+  if (how === "left") answerOf(servers.api.ask("c", { kind: "shutdown" }));
+  servers.stop("c").cutOff().stop("a", "b").start("b");
+  expect(groupsAt("b")).toEqual(["south", "west"]);
+  servers.start("a").loseDisks("b").start("b").stop("a", "b").start("b");
+  expect(groupsAt("b")).toEqual(["south", "west"]);
+  expect(servers.world.hubs.get("b")?.decisions.unknown("mpreg/regions/south")).toBeNull();
 });

@@ -101,7 +101,7 @@ export class Merge {
     for (const { identity, state, since } of [...roster.all()]) {
       if (isLive(state) || since >= before || contacts.isPinned(identity.hubId)) continue;
       roster.forget(identity.hubId);
-      // After a restart, nothing else would show that a dead region exists, and a backup would leave its keys out.
+      // A dead region has data, so its hub must be listed as failed after a restart too.
       if (identity.tier !== "regional") ctx.persist({ table: "peer", hubId: identity.hubId, value: null });
       ctx.log("info", "member_forgotten", { group: options.group, hub_id: identity.hubId, age_ms: ctx.now - since });
     }

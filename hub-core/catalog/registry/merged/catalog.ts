@@ -223,6 +223,7 @@ export class Catalog implements CatalogView {
       case "usage":
       case "standings":
       case "verdicts":
+      case "regions":
       case "audit":
       case "compaction":
         return;

@@ -21,6 +21,7 @@ const ROUND_MS: DurationMs = 100;
 
 export class Compaction {
   readonly #o: CompactionOptions;
+  #isHeld = false;
   #dueAt: Millis = Number.POSITIVE_INFINITY;
   /** The keys that remain to be published, and the last sequence number from before the first of them. */
   #running: { readonly keys: string[]; readonly upTo: number } | null = null;
@@ -33,6 +34,24 @@ export class Compaction {
     const last = this.#o.log.newest(recordKeys.compaction)?.body;
     const lastAt = last?.kind === "compaction" ? last.at : this.#o.firstStartedAt;
     this.#dueAt = Math.min(lastAt, now) + COMPACT_EVERY_MS;
+    this.#isHeld = last?.kind === "compaction" && last.upTo === 0;
+  }
+
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  /** Keeps the records that only peers have from becoming void. An empty range stores this state for the next start. */
+  hold(ctx: Context): void {
+    if (this.#isHeld) return;
+    this.#isHeld = true;
+    this.#running = null;
+    this.#declareVoid(0, ctx);
+  }
+
+  release(now: Millis): void {
+    this.#isHeld = false;
+    this.hasten(now);
   }
 
   /** Compacts early, because peers keep the records that this hub has evicted. */
@@ -41,13 +60,13 @@ export class Compaction {
   }
 
   nextDeadline(): Millis {
-    return this.#dueAt;
+    return this.#isHeld ? Number.POSITIVE_INFINITY : this.#dueAt;
   }
 
   /** Returns true when a compaction has ended. */
   tick(ctx: Context): boolean {
     const { now } = ctx;
-    if (this.#dueAt > now) return false;
+    if (this.nextDeadline() > now) return false;
     const { log } = this.#o;
     // A key that changes meanwhile is published too, because a change of load leaves the stored record's number as it is.
     this.#running ??= { keys: log.rumors().flatMap(({ key }) => (isCompacted(key) ? [key] : [])), upTo: log.lastSeq };
@@ -56,9 +75,14 @@ export class Compaction {
     this.#dueAt = now + (keys.length > 0 ? ROUND_MS : COMPACT_EVERY_MS);
     if (keys.length > 0) return false;
     this.#running = null;
-    const body = { kind: "compaction", from: log.firstSeq, upTo, at: now } as const;
-    log.publish({ key: recordKeys.compaction, body, priority: "normal", expiresAt: null, durable: true }, ctx);
+    this.#declareVoid(upTo, ctx);
     return true;
+  }
+
+  #declareVoid(upTo: number, ctx: Context): void {
+    const { log } = this.#o;
+    const body = { kind: "compaction", from: log.firstSeq, upTo, at: ctx.now } as const;
+    log.publish({ key: recordKeys.compaction, body, priority: "normal", expiresAt: null, durable: true }, ctx);
   }
 
   #republish(key: string, ctx: Context): void {

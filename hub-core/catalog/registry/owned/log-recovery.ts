@@ -9,6 +9,7 @@ import { CANARY_STATES } from "../../../base/wire/canary-records.ts";
 import { type CanaryRecord, isUncarried, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { isDurable, type OwnLog } from "../records/own-log.ts";
 import type { RecordStore } from "../records/record-store.ts";
+import type { Compaction } from "./compaction.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 
 export interface LogRecoveryOptions {
@@ -21,8 +22,7 @@ export interface LogRecoveryOptions {
   readonly withdrawnTtlMs: DurationMs;
   /** How long the hub requests its own log from its peers. */
   readonly recoveryMs: DurationMs;
-  /** Called when that time is over. */
-  ended(now: Millis): void;
+  readonly compaction: Compaction;
 }
 
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
@@ -43,6 +43,9 @@ export class LogRecovery {
   #dueAt: Millis = Number.POSITIVE_INFINITY;
   #vouchAt: Millis = Number.POSITIVE_INFINITY;
   #expectedUntil: Millis = 0;
+  #isAsking = false;
+  /** Whether a peer has sent its whole copy of the lost log. */
+  #isAnswered = false;
 
   constructor(options: LogRecoveryOptions) {
     this.#o = options;
@@ -76,6 +79,7 @@ export class LogRecovery {
 
   /** Called when a peer has this hub's own log up to sequence number `upTo`. */
   numbered(upTo: number): void {
+    this.#isAnswered ||= this.#isAsking && upTo >= this.#o.log.firstSeq;
     if (this.#o.log.jump(upTo) && this.#dueAt === Number.POSITIVE_INFINITY) this.#dueAt = 0;
   }
 
@@ -87,15 +91,25 @@ export class LogRecovery {
     // After a freeze or a jump of the clock, the peers have not had their time to send the records.
     const wasInterrupted = now - this.#vouchAt > this.#o.recoveryMs;
     if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {
-      this.#vouchAt = now + this.#o.recoveryMs;
       this.#expectedUntil = now + FIRST_BATCH_WITHIN_MS;
-      this.#o.store.vouchForOwn(false);
+      this.#isAnswered = false;
+      this.#o.compaction.hold(ctx);
+      this.#setAsking(true, now + this.#o.recoveryMs);
+    } else if (this.#vouchAt <= now && this.#isAnswered) {
+      if (this.#echoes.size > 0) this.#recover(ctx);
+      this.#setAsking(false, Number.POSITIVE_INFINITY);
+      this.#o.compaction.release(now);
     } else if (this.#vouchAt <= now) {
-      this.#vouchAt = Number.POSITIVE_INFINITY;
-      this.#o.store.vouchForOwn(true);
-      this.#o.ended(now);
+      // Peers can fetch the new log only while the hub does not ask, and may have nothing else to answer with.
+      this.#setAsking(!this.#isAsking, now + this.#o.recoveryMs);
     }
     return restored;
+  }
+
+  #setAsking(isAsking: boolean, until: Millis): void {
+    this.#isAsking = isAsking;
+    this.#vouchAt = until;
+    this.#o.store.vouchForOwn(!isAsking);
   }
 
   #recover(ctx: Context): void {
@@ -155,6 +169,7 @@ export class LogRecovery {
       case "hub-state":
       case "standings":
       case "verdicts":
+      case "regions":
       case "audit":
         log.publish({ key, body, priority: "urgent", expiresAt, durable: true }, ctx);
         return;

@@ -76,6 +76,8 @@ export class RecordStore implements RumorStore {
   #nextExpiry: Millis = Number.POSITIVE_INFINITY;
   #vouchesForOwn = true;
   #firstOwn = 0;
+  /** How far the pages of a peer's copy of our lost log have arrived without a gap. */
+  #fetchedOwn = 0;
 
   constructor(options: StoreOptions) {
     this.#o = options;
@@ -98,7 +100,7 @@ export class RecordStore implements RumorStore {
   }
 
   completeTo(origin: HubId): number {
-    if (origin === this.#o.self && !this.#vouchesForOwn) return 0;
+    if (origin === this.#o.self && !this.#vouchesForOwn) return this.#fetchedOwn;
     return this.#logs.get(origin)?.completeUpTo ?? 0;
   }
 
@@ -209,7 +211,11 @@ export class RecordStore implements RumorStore {
   }
 
   completeUpTo(origin: HubId, upTo: number): void {
-    if (origin === this.#o.self) return this.#o.listener.numbered(upTo);
+    if (origin === this.#o.self) {
+      // After the last page, the next peer's copy begins.
+      this.#fetchedOwn = upTo < this.#firstOwn ? upTo : 0;
+      return this.#o.listener.numbered(upTo);
+    }
     const log = this.#logs.get(origin) ?? this.#admit();
     if (log) this.#complete(origin, log, upTo);
   }
@@ -240,6 +246,7 @@ export class RecordStore implements RumorStore {
   vouchForOwn(vouches: boolean): void {
     if (vouches === this.#vouchesForOwn) return;
     this.#vouchesForOwn = vouches;
+    this.#fetchedOwn = 0;
     const { completeUpTo } = this.#log(this.#o.self);
     if (vouches) this.#digest.moved(this.#o.self, 0, completeUpTo);
     else this.#digest.moved(this.#o.self, completeUpTo, 0);
@@ -422,6 +429,7 @@ function isKeyOf(key: string, body: RecordBody): boolean {
     case "usage":
     case "standings":
     case "verdicts":
+    case "regions":
     case "compaction":
     case "alarms":
       return key === recordKeys[body.kind];

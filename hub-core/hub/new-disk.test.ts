@@ -1,0 +1,105 @@
+/** What a hub gets back from its peers after its disk was replaced. */
+import { expect, test } from "vitest";
+import { readStored } from "../catalog/registry/index.ts";
+import { answerOf, cluster, declaration, service } from "../sites/apply/sites.test-helper.ts";
+import type { Hub } from "./hub.ts";
+import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
+
+const WEB = { namespace: "default", service: "web" } as const;
+const DAY_MS = 86_400_000;
+
+function withSite(): Servers {
+  const servers = new Servers(THREE_SERVERS).start("a", "b", "c");
+  const clusters = [cluster("old", "west", { version: "1.0.0" }), cluster("new", "west", { version: "2.0.0" })];
+  servers.api.apply(
+    "a",
+    declaration([service("web", clusters), service("other", [cluster("other", "south", { version: "1.0.0" })])]),
+  );
+  return servers;
+}
+
+/** Replaces the disk of b before any hub adopts its clusters, and runs until b has noticed the loss. */
+function beginRecovery(servers: Servers): void {
+  const { world } = servers;
+  servers.swapDisk("b").boot("b");
+  world.introduce("b", (world.hubs.get("a") as Hub).self);
+  const store = (world.hubs.get("b") as Hub).registry.storeFor(null);
+  world.run(1);
+  for (let waited = 0; waited < 20_000 && store.completeTo("b") > 0; waited++) world.run(1);
+  expect(store.completeTo("b")).toBe(0);
+}
+
+test("REG-12: a new disk does not undrain a declared cluster", () => {
+  const servers = withSite();
+  answerOf(servers.api.ask("b", { kind: "cluster-drain", clusterId: "old" }));
+  servers.world.run(1_000);
+  beginRecovery(servers);
+  const states = new Set<string | undefined>();
+  for (let poll = 0; poll < 200; poll++) {
+    servers.world.run(100);
+    states.add(servers.world.hubs.get("a")?.registry.catalog.cluster("old")?.record.state);
+  }
+  expect([...states]).toEqual(["draining"]);
+});
+
+test("REG-12: a new disk does not store a stopped canary as running", () => {
+  const servers = withSite();
+  const { api, world } = servers;
+  const plan = { version: "2.0.0", steps: [50, 100], everyMs: DAY_MS, minRequests: 10, slowMs: null };
+  // A cleared canary keeps the first slot of the old disk, so the new disk stores the next one in another slot.
+  const other = { ...WEB, service: "other" };
+  answerOf(api.ask("b", { kind: "canary-start", id: "other", ...other, ...plan }));
+  answerOf(api.ask("b", { kind: "canary-stop", id: "stop other", ...other }));
+  answerOf(api.ask("b", { kind: "canary-clear", ...other }));
+  answerOf(api.ask("b", { kind: "canary-start", id: "first", ...WEB, ...plan }));
+  world.run(1_000);
+  world.kill("b");
+  answerOf(api.ask("a", { kind: "canary-stop", id: "stop", ...WEB }));
+  const since = world.trace.length;
+  beginRecovery(servers);
+  world.run(20_000);
+  const states = world.trace.slice(since).flatMap(({ hub, effects }) =>
+    effects.flatMap((effect) => {
+      if (hub !== "b" || effect.kind !== "persist" || effect.write.table !== "record") return [];
+      const stored = effect.write.newest && readStored(effect.write.newest);
+      return stored && "body" in stored && stored.body.kind === "canary" && stored.body.run.service === "web"
+        ? [stored.body.run.state]
+        : [];
+    }),
+  );
+  expect([...new Set(states)]).toEqual(["stopped"]);
+});
+
+test.each(["restart", "partition"])("REG-101: a %s during the recovery costs no registration", (fault) => {
+  const servers = new Servers(THREE_SERVERS).start("a", "b", "c");
+  const { api, world } = servers;
+  const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
+  answerOf(api.ask("b", { kind: "cluster-register", cluster: { clusterId: "manual", region: "west", ...offer } }));
+  // Hubs that drain adopt nothing, so only b can save the cluster.
+  for (const id of "ac") answerOf(api.ask(id, { kind: "drain" }));
+  world.run(1_000);
+  beginRecovery(servers);
+  world.run(50);
+  if (fault === "restart") servers.stop("b").start("b");
+  else servers.cutOff("b").cutOff("b");
+  world.island = new Set();
+  world.run(60_000);
+  world.stepClock(2 * DAY_MS);
+  world.run(5_000);
+  for (const { registry } of world.hubs.values()) expect(registry.catalog.cluster("manual")?.owner).toBe("b");
+});
+
+test("REG-12: the recovery of a log of many pages ends", () => {
+  const servers = new Servers(THREE_SERVERS).start("a", "b", "c");
+  for (let i = 0; i < 40; i++) {
+    const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
+    const large = { clusterId: `c${i}`, region: "west", metadata: { text: "x".repeat(4_000) }, ...offer };
+    answerOf(servers.api.ask("b", { kind: "cluster-register", cluster: large }));
+  }
+  servers.world.run(5_000);
+  beginRecovery(servers);
+  servers.world.run(60_000);
+  const { registry } = servers.world.hubs.get("b") as Hub;
+  const compaction = registry.storeFor(null).newest("b", "compaction")?.body;
+  expect([registry.clustersOwned, compaction?.kind === "compaction" && compaction.upTo > 0]).toEqual([40, true]);
+});
