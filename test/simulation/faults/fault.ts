@@ -20,11 +20,6 @@ export class Theatre {
   isInLongFault = false;
   /** The protocol of a hub that is rolled back. */
   oldVersion: number = OLDEST_VERSION;
-  /**
-   * Disks that may not have their records back yet. The other hubs hold those only in memory, so they must not all
-   * restart meanwhile (docs/operation/RUNBOOKS.md, "A lost disk").
-   */
-  emptyDisks = 0;
   /** Ends of faults under way, so that all can be called off at once. */
   readonly #endings = new Set<() => void>();
 

@@ -50,7 +50,6 @@ const clockStep: Fault = {
   name: "clock-step",
   strike: (theatre) => {
     const { world, random } = theatre;
-    if (theatre.emptyDisks > 0) return false;
     const byMs = logUniform(theatre, 10_000, 365 * DAY_MS);
     if (random.below(3) === 0) {
       world.stepClocks(-byMs);
@@ -82,7 +81,6 @@ function longFault(
       const hubs = targetsOf(theatre);
       // Overlapping faults of this size would leave the clients no time to work.
       if (theatre.isInLongFault || !hubs[0]) return false;
-      if (name === "long-stop" && theatre.emptyDisks > 0) return false;
       theatre.isInLongFault = true;
       const spanMs = theatre.between(1, 1.5) * failoverBound(hubs[0].config);
       const leapMs = Math.ceil(logUniform(theatre, HOUR_MS, 60 * DAY_MS) / LEAPS_AT.length);

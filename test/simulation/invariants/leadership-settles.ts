@@ -17,6 +17,8 @@ export function leadershipSettles(): Invariant {
       if (isForgotten(step)) return;
       for (const effect of step.effects) {
         if (effect.kind !== "log" || effect.event !== "consensus_transfer" || effect.fields.begun !== true) continue;
+        // A draining leader must repeat its transfer until one succeeds. That is no return, and has no back-off.
+        if (world.inspect(step.hub)?.catalog.hub(step.hub.id)?.record?.draining) continue;
         const group = effect.fields.group as GroupId;
         const { electionMs } = timingOf(step.hub.config.membership.probeIntervalMs);
         const { now } = world.clock;

@@ -91,7 +91,18 @@ export class StateLedger {
 
   /** All hubs read the key alike: what was promised until now is with all of them. */
   isEverywhere(key: string): void {
-    const places = [
+    // A hub that is down was not queried, and may hold writes that no other hub has received.
+    for (const place of this.#placesOf(key))
+      if (place?.hub.alive && place.hub.storage.epoch === place.epoch) place.isEverywhere = true;
+  }
+
+  excuseLostDisks(): void {
+    for (const place of this.keys.flatMap((key) => this.#placesOf(key)))
+      if (place && place.hub.storage.epoch !== place.epoch) place.isEverywhere = false;
+  }
+
+  #placesOf(key: string): (Place | null)[] {
+    return [
       ...(this.#counters.get(key) ?? []).map(({ answered }) => answered),
       ...[...(this.#sets.get(key)?.values() ?? [])].flatMap(({ added, removed, contest }) => [
         added,
@@ -100,9 +111,6 @@ export class StateLedger {
       ]),
       ...[...(this.#registers.get(key)?.answered.values() ?? [])].map(({ place }) => place),
     ];
-    // A hub that is down was not queried, and may hold writes that no other hub has received.
-    for (const place of places)
-      if (place?.hub.alive && place.hub.storage.epoch === place.epoch) place.isEverywhere = true;
   }
 
   /** Describes an acknowledged write that the hub's keys do not reflect, or returns null. */

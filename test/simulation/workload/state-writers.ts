@@ -25,6 +25,8 @@ const MANY_KEYS = 40;
 export interface StateWriters {
   /** Stops all writers. */
   rest(): void;
+  /** Stops expecting the writes that were acknowledged by a disk that is now lost. */
+  excuseLostDisks(): void;
   /** Describes a lost write or a difference between hubs, or returns null. */
   complaint(): string | null;
 }
@@ -54,7 +56,11 @@ export function writeState(world: World, perMinute: number): StateWriters {
     });
   };
   if (perMinute > 0) look();
-  return { rest: () => writers.rest(), complaint: () => writers.complaint() };
+  return {
+    rest: () => writers.rest(),
+    excuseLostDisks: () => writers.excuseLostDisks(),
+    complaint: () => writers.complaint(),
+  };
 }
 
 class Writers {
@@ -71,6 +77,10 @@ class Writers {
 
   rest(): void {
     this.resting = true;
+  }
+
+  excuseLostDisks(): void {
+    this.#ledger.excuseLostDisks();
   }
 
   act(): void {
