@@ -66,10 +66,12 @@ export function replaceDisks(theatre: Theatre, span: DurationMs): void {
 export function watchLastCopies(world: World, lost: () => void): void {
   for (const hub of world.hubs) {
     const peers = world.hubs.filter(({ identity }) => hub.config.seedUrls?.includes(identity.address));
+    // A peer has none if it has been cut off since its own restart.
+    const hasCopy = (peer: SimHub): boolean => Boolean(world.inspect(peer)?.store.completeTo(hub.id));
     let { epoch } = hub.storage;
     let holders: { readonly peer: SimHub; readonly run: number }[] | null = null;
     world.watchers.push(() => {
-      if (epoch !== hub.storage.epoch) holders = peers.map((peer) => ({ peer, run: peer.run }));
+      if (epoch !== hub.storage.epoch) holders = peers.filter(hasCopy).map((peer) => ({ peer, run: peer.run }));
       epoch = hub.storage.epoch;
       if (!holders) return;
       holders = holders.filter(({ peer, run }) => peer.alive && peer.run === run);

@@ -29,8 +29,8 @@ export function noRegression(): Invariant {
       }
       for (const origin of changed) {
         const upTo = insight.store.completeTo(origin);
-        // A hub that lost its storage reports 0 for its own log until it has recovered the log from its peers.
-        if (origin === hub.id && upTo === 0) continue;
+        // A hub that lost its storage leaves its own log out of its vector until it has recovered the log from its peers.
+        if (origin === hub.id && !insight.store.vector().has(origin)) continue;
         const before = seen.vector.get(origin) ?? 0;
         if (upTo < before) throw new Violation(name, `${hub.id} knew ${origin} up to ${before}, now up to ${upTo}`);
         seen.vector.set(origin, upTo);
