@@ -123,7 +123,7 @@ export class Agreement {
   receive(from: HubId, message: ConsensusMessage, ctx: ReplyContext): void {
     const consensus = this.of(message.group);
     const { identity, registry } = this.#o;
-    if (message.to !== 0 && message.to !== identity.replica) registry.selfRecords.correctReplicaId(ctx.now);
+    if (message.to !== 0 && message.to !== identity.replica) registry.mistakenForFormerReplica(ctx.now);
     consensus?.receive(from, message, this.#contextFor(consensus, ctx));
     this.#publishChanges(ctx);
   }

@@ -332,6 +332,12 @@ export class Registry {
     this.#settle(ctx);
   }
 
+  /** Call when a peer addresses the replica that this hub was before it lost its storage. */
+  mistakenForFormerReplica(now: Millis): void {
+    this.selfRecords.correctReplicaId(now);
+    this.#recovery.mistaken(now);
+  }
+
   setRemovedRegions(removed: ReadonlySet<RegionId>, now: Millis): void {
     this.#catalog.directory.setRemovedRegions(removed, now);
   }

@@ -28,6 +28,8 @@ export interface LogRecoveryOptions {
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
 const MAX_ECHOES = 8_192;
 const GATHER_MS = 500;
+/** Time for a corrected hub record to reach the peers. */
+const CORRECTED_WITHIN_MS: DurationMs = 10_000;
 /** Peers may have no record to send, so the wait for the first batch is short. */
 const FIRST_BATCH_WITHIN_MS: DurationMs = 10_000;
 /**
@@ -43,6 +45,7 @@ export class LogRecovery {
   #dueAt: Millis = Number.POSITIVE_INFINITY;
   #vouchAt: Millis = Number.POSITIVE_INFINITY;
   #expectedUntil: Millis = 0;
+  #mistakenSince: Millis | null = null;
   #isAsking = false;
   /** Whether a peer has sent its whole copy of the lost log. */
   #isAnswered = false;
@@ -54,6 +57,15 @@ export class LogRecovery {
   /** Starts the recovery, because a peer has records from before this hub lost its storage. */
   remembered(): void {
     if (this.#vouchAt === Number.POSITIVE_INFINITY) this.#vouchAt = START_AT_NEXT_TICK;
+  }
+
+  /**
+   * Starts the recovery if peers keep using the lost replica id. After a step back of the clock, their old records
+   * outrank the new ones. If these lie beyond a gap, no version vector shows that.
+   */
+  mistaken(now: Millis): void {
+    this.#mistakenSince ??= now;
+    if (!this.#isAnswered && now - this.#mistakenSince >= CORRECTED_WITHIN_MS) this.remembered();
   }
 
   /** Until this time, a cluster that is missing may be about to return from the lost log, with its drain. */
