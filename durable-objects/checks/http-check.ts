@@ -18,7 +18,7 @@ import { type Connect, faultInNetwork, faultOf } from "./connection-fault.ts";
 import { requestOverSocket } from "./socket-request.ts";
 
 /** The Worker's own `env`, which also has the bindings of private networks. */
-export type CheckEnv = Pick<Env, "CLUSTERS" | "ORIGINS" | "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">;
+export type CheckEnv = Partial<Pick<Env, "CLUSTERS" | "ORIGINS" | "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">>;
 
 /** Never rejects; failures are returned as outcomes. The check's timeout includes diagnosing a failure. */
 export async function httpCheck(

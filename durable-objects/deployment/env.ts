@@ -63,7 +63,7 @@ export interface Env {
  * Returns the peer keys, newest first. Without a key the deployment cannot connect to peers. The verbatim keys precede
  * the trimmed ones, because hubs of the first release do not trim keys and verify only the first two signatures.
  */
-export function peerKeysOf(env: Pick<Env, "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">): readonly string[] {
+export function peerKeysOf(env: Partial<Pick<Env, "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">>): readonly string[] {
   const written = [env.MPREG_PEER_KEY, env.MPREG_PEER_KEY_PREVIOUS].filter((key): key is string => Boolean(key));
   return [...new Set([...written, ...written.map(bareKey)])];
 }

@@ -22,7 +22,11 @@ async function payloadOf(incoming: Incoming, maxBytes: number, now: () => Millis
   if (incoming.awaitsContinue) setTimeout(() => incoming.interim(CONTINUE), CONTINUE_AFTER_MS);
   else if (length !== null && length <= MOST_KEPT_BYTES) {
     const bytes = body.whole ?? (await body.collect().catch(() => null));
-    return bytes === null ? "incomplete" : bytes.length === 0 ? NO_BODY : { kind: "kept", bytes };
+    return bytes === null
+      ? "incomplete"
+      : bytes.length === 0
+        ? NO_BODY
+        : { kind: "kept", bytes: bytes as Buffer<ArrayBuffer> };
   }
   // Gateways from HTTP/2 may give a read an empty chunked body.
   if (body.whole?.length === 0 && ["GET", "HEAD"].includes(incoming.method)) return NO_BODY;

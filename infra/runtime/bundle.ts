@@ -64,7 +64,7 @@ export async function compileWorker(entry: string, options?: Options): Promise<U
 }
 
 /** `ws` has only a stub for browsers, and calls `require`. */
-const FOR_NODE: BuildOptions = {
+const FOR_NODE: Pick<BuildOptions, "platform" | "conditions" | "banner"> = {
   platform: "node",
   conditions: [],
   banner: { js: 'const require = process.getBuiltinModule("module").createRequire(import.meta.url);' },

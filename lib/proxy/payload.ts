@@ -4,7 +4,7 @@ import type { HeaderReader } from "../http/request-head.ts";
 
 export type Payload =
   | { readonly kind: "none" }
-  | { readonly kind: "kept"; readonly bytes: ArrayBuffer | Uint8Array }
+  | { readonly kind: "kept"; readonly bytes: ArrayBuffer | Uint8Array<ArrayBuffer> }
   | Streamed;
 
 /** `unexpected` is a body on a GET or HEAD, and `incomplete` is an upload that the client has aborted. */

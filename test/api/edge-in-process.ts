@@ -90,7 +90,13 @@ export async function startEdge(
     decider: null,
     recentlyMirrored: () => null,
     revokedKeys: () => null,
-    declared: { sites: new HeldSites({ digest: "", rules: [] }), hasCompleteSites: false, hadCompleteSites: false },
+    declared: {
+      sites: new HeldSites({ digest: "", rules: [] }),
+      hasCompleteSites: false,
+      hadCompleteSites: false,
+      held: null,
+      cautions: undefined,
+    },
     mirrored,
     synced: mirrored,
     leases: new EdgeLeases(
@@ -105,6 +111,7 @@ export async function startEdge(
       unreachable: (clusterId) => void lone.ask({ kind: "cluster-check", clusterId }),
       latencyBounds: (observations) => void lone.ask({ kind: "latency-bounds", observations }),
       served: () => undefined,
+      troubled: () => undefined,
       relay: () => undefined,
       flushCounts: async () => undefined,
       flushDecisions: async () => undefined,

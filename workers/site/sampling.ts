@@ -175,7 +175,7 @@ export class Sampling<A extends Answer> implements Observer {
   #comparedWith(target: Target, { result, ms, kind, isDocument }: Sample, now: Millis): Target | undefined {
     const [service, catalog] = [this.#service, this.#catalog];
     const { method, headers, position, address } = this.#visit;
-    const isRead = method === "GET" && !headers.has("upgrade") && this.#attempts === 1;
+    const isRead = method === "GET" && !headers.get("upgrade") && this.#attempts === 1;
     if (!isRead || this.#hasCompared || result === "refused" || service.rules.failover === "single_active") return;
     const endpoints = catalog.endpointsOf(service);
     const stateOf = (each: Target) => endpoints.cautionOf(each, now)?.state;

@@ -6,7 +6,17 @@ import { KEPT_FOR_MS, Ledger } from "./ledger.ts";
 function reportOf(name: string, endedAt: number | null, revision = 1): Report {
   const place = { namespace: "default", region: "r", clusterId: name, services: [] };
   const faults = [{ kind: "cluster", name, ...place, since: 0, end: null, seen: [] } as const];
-  return { revision, beganAt: 0, endedAt, faults, unlisted: 0, services: [], changes: [], kept: null };
+  return {
+    revision,
+    beganAt: 0,
+    endedAt,
+    faults,
+    unlisted: 0,
+    services: [],
+    changes: [],
+    kept: null,
+    onOwnServers: false,
+  };
 }
 
 function fixture(isCrowded = false) {
