@@ -67,6 +67,18 @@ describe.each(["workerd", "node"] as const)("on %s", (runtime) => {
       for (const client of clients) client.terminate();
     });
 
+  if (runtime === "workerd")
+    test("a visitor who ignores that close and keeps sending is disconnected", async () => {
+      const socket = await openSocket();
+      const ends = [socket, ...application.sockets.clients];
+      for (const end of ends) end.pause();
+      let megabytes = 0;
+      while (++megabytes < 200 && !(await new Promise((sent) => socket.send(Buffer.alloc(1e6), sent)))) await sleep(10);
+      expect(megabytes).toBeLessThan(200);
+      for (const end of ends) end.terminate();
+      await expect.poll(() => application.sockets.clients.size).toBe(0);
+    });
+
   test("open connections renew the lease by themselves, and are closed at both ends when it ends", async () => {
     const socket = await openSocket();
     const events = await ask(site.url, { path: "/events", headers });

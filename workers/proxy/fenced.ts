@@ -38,12 +38,18 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSo
   };
   const stop = watch(() => close(CLOSE.restart, REASON));
   const pass = (from: WebSocket, to: WebSocket): void => {
+    let dropped = 0;
     from.binaryType = "arraybuffer";
     from.accept();
     from.addEventListener("message", ({ data }) => {
       // After a pause of the process, a message can come before the timer.
       if (!fence.isOpen) return close(CLOSE.restart, REASON);
-      if (to.readyState !== WebSocket.OPEN) return;
+      if (to.readyState !== WebSocket.OPEN) {
+        dropped += typeof data === "string" ? data.length : (data as ArrayBuffer).byteLength;
+        // Only an exception makes the runtime stop reading, and end the connection.
+        if (dropped > MAX_UNREAD_BYTES) throw new Error("the peer keeps sending on a closed WebSocket");
+        return;
+      }
       if (to.bufferedAmount <= MAX_UNREAD_BYTES) return to.send(data);
       const reason = `the ${to === server ? "visitor" : "application"} has not read ${MAX_UNREAD_BYTES} bytes`;
       log("warn", "websocket_cut", { cluster_id: fence.cluster, reason });
