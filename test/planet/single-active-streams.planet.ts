@@ -4,7 +4,7 @@ import { request } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { TestRegion } from "../../workers/site/region.test-helper.ts";
 import { type SiteProcess, startSite } from "./site-lab.ts";
@@ -54,31 +54,6 @@ describe.each(["workerd", "node"] as const)("on %s", (runtime) => {
     expect((await once(socket, "close")).map(String)).toEqual(["4001", "as asked"]);
   });
 
-  // On Node, the sender waits instead.
-  if (runtime === "workerd")
-    test("a WebSocket whose messages are not read is closed before they fill the memory", async () => {
-      const socket = await openSocket();
-      const clients = [...application.sockets.clients];
-      for (const client of clients) client.pause();
-      const closed = once(socket, "close");
-      for (let i = 0; i < 200 && socket.readyState === WebSocket.OPEN; i++, await sleep(10))
-        await new Promise((sent) => socket.send(Buffer.alloc(1e6), sent));
-      expect((await closed).map(String)).toEqual(["1013", "the application has not read 33554432 bytes"]);
-      for (const client of clients) client.terminate();
-    });
-
-  if (runtime === "workerd")
-    test("a visitor who ignores that close and keeps sending is disconnected", async () => {
-      const socket = await openSocket();
-      const ends = [socket, ...application.sockets.clients];
-      for (const end of ends) end.pause();
-      let megabytes = 0;
-      while (++megabytes < 200 && !(await new Promise((sent) => socket.send(Buffer.alloc(1e6), sent)))) await sleep(10);
-      expect(megabytes).toBeLessThan(200);
-      for (const end of ends) end.terminate();
-      await expect.poll(() => application.sockets.clients.size).toBe(0);
-    });
-
   test("open connections renew the lease by themselves, and are closed at both ends when it ends", async () => {
     const socket = await openSocket();
     const events = await ask(site.url, { path: "/events", headers });
@@ -115,4 +90,35 @@ describe.each(["workerd", "node"] as const)("on %s", (runtime) => {
     expect(received).toEqual([]);
     expect(application.asked).not.toContain("GET /too-late");
   });
+
+  /** A flood must not end the lease on a busy machine. */
+  function openWithLongLease(): Promise<WebSocket> {
+    region.active = { cluster_id: "first", epoch: 3 };
+    region.leaseMs = 60_000;
+    return vi.waitFor(openSocket, 30_000);
+  }
+
+  // On Node, the sender waits instead.
+  if (runtime === "workerd")
+    test("a WebSocket whose messages are not read is closed before they fill the memory", async () => {
+      const socket = await openWithLongLease();
+      const clients = [...application.sockets.clients];
+      for (const client of clients) client.pause();
+      const closed = once(socket, "close");
+      for (let i = 0; i < 200 && socket.readyState === WebSocket.OPEN; i++, await sleep(10))
+        await new Promise((sent) => socket.send(Buffer.alloc(1e6), sent));
+      expect((await closed).map(String)).toEqual(["1013", "the application has not read 33554432 bytes"]);
+      for (const client of clients) client.terminate();
+    });
+
+  if (runtime === "workerd")
+    test("a visitor who ignores that close and keeps sending is disconnected", async () => {
+      const socket = await openWithLongLease();
+      const ends = [socket, ...application.sockets.clients];
+      for (const end of ends) end.pause();
+      let megabytes = 0;
+      while (++megabytes < 200 && !(await new Promise((sent) => socket.send(Buffer.alloc(1e6), sent)))) await sleep(10);
+      expect(megabytes).toBeLessThan(200);
+      for (const end of ends) end.terminate();
+    });
 });

@@ -43,8 +43,9 @@ function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSo
     from.accept();
     from.addEventListener("message", ({ data }) => {
       // After a pause of the process, a message can come before the timer.
-      if (!fence.isOpen) return close(CLOSE.restart, REASON);
-      if (to.readyState !== WebSocket.OPEN) {
+      const { isOpen } = fence;
+      if (!isOpen) close(CLOSE.restart, REASON);
+      if (!isOpen || to.readyState !== WebSocket.OPEN) {
         dropped += typeof data === "string" ? data.length : (data as ArrayBuffer).byteLength;
         // Only an exception makes the runtime stop reading, and end the connection.
         if (dropped > MAX_UNREAD_BYTES) throw new Error("the peer keeps sending on a closed WebSocket");
