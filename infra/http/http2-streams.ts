@@ -8,7 +8,7 @@ export const END_STREAM = 1;
 const OF_HTTP1 = /^(connection|host|http2-settings|keep-alive|proxy-connection|te|transfer-encoding|upgrade)$/;
 /** Node refuses to repeat many standard headers, so those are joined. */
 const JOINED =
-  /^(access-control-.*|age|authorization|content-.*|date|dnt|etag|expires|from|if-.*|last-modified|location|max-forwards|range|referer|retry-after|tk|upgrade-.*|user-agent|x-content-type-options)$/;
+  /^(access-control-.*|age|authorization|content-.*|date|dnt|etag|expires|from|if-.*|last-modified|location|max-forwards|proxy-authorization|range|referer|retry-after|tk|upgrade-.*|user-agent|x-content-type-options)$/;
 
 /** Node passes `raw` to the listeners of heads and trailers. Only there are repeated headers still apart. */
 export function fromHttp2(raw: readonly string[] = []): HeaderList {
@@ -41,7 +41,15 @@ export function writeBody(stream: Http2Stream, body: Body): void {
   body.pipe({
     write: (bytes) => !stream.writable || stream.write(bytes),
     end(trailers) {
-      stream.once("wantTrailers", () => stream.sendTrailers(trailers ? toHttp2(trailers) : {})).end();
+      stream.once("wantTrailers", () => {
+        try {
+          stream.sendTrailers(trailers ? toHttp2(trailers) : {});
+        } catch (error) {
+          // An exception in a listener would end the process.
+          stream.destroy(error as Error);
+        }
+      });
+      stream.end();
     },
     fail: (error) => stream.destroy(error),
   });

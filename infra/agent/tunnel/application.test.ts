@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createHttp2Server } from "node:http2";
 import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, createServer as createTcpServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -73,6 +74,21 @@ test("an endpoint's certificate is checked against the service's name and author
       await expect(object.open({ ...GET, kind, ...part }).head()).rejects.toThrow("refused");
   }
   expect(logged[0]).toContain("UNABLE_TO_VERIFY_LEAF_SIGNATURE");
+});
+
+test("a visitor's repeated trailer, which Node refuses to send twice, does not end the agent", async () => {
+  const server = createHttp2Server((request, answer) => {
+    request.on("end", () => answer.end()).resume();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const object = tunnelTo(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const stream = object.open({ ...GET, kind: "body", method: "POST", verbatim: "http2" });
+  await stream.end([
+    ["proxy-authorization", "a"],
+    ["proxy-authorization", "b"],
+  ]);
+  expect((await stream.head()).status).toBe(200);
 });
 
 /** A tunnel to an application that writes its responses itself. */
