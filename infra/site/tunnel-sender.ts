@@ -32,14 +32,18 @@ export function tunnelSender(gateway: Gateway | undefined, { namespace, target, 
   const send = (request: OriginRequest): Exchange => {
     const { method, path, headers, body, isHttp2, mayLeave } = request;
     const host = headers.get("host");
+    // A stream carries either an upload or an upgraded connection, and an upgrade is only an offer (RFC 9110 §7.8).
+    if (body instanceof Body) for (const name of ["upgrade", "connection"]) headers.delete(name);
+    const isUpgrade = headers.has("upgrade");
     const head: RequestHead = {
       endpoint,
-      kind: headers.has("upgrade") ? "websocket" : body ? "body" : "bodiless",
+      kind: isUpgrade ? "websocket" : body ? "body" : "bodiless",
       method,
       host: host === null || isTunnelHost(host) ? null : host,
       path,
       headers: pairsOf(headers),
       verbatim: isHttp2 ? "http2" : "http1",
+      body: isUpgrade && body ? Buffer.from(body as Uint8Array).toString("base64") : undefined,
       ...tls,
     };
     let current: Exchange | undefined;

@@ -56,6 +56,8 @@ export interface RequestHead {
    * `websocket` means any upgrade, whose bytes the stream carries.
    */
   readonly verbatim?: "http1" | "http2";
+  /** The body of a request for such an upgrade, in base64. */
+  readonly body?: string | undefined;
 }
 
 export interface ResponseHead {

@@ -16,7 +16,7 @@ export function forwardRequest(stream: Stream, head: RequestHead, endpoint: Endp
     method,
     path,
     headers: requestHeaders(head, endpoint),
-    body: upload?.whole ?? upload,
+    body: head.body ? Buffer.from(head.body, "base64") : (upload?.whole ?? upload),
     isHttp2: verbatim === "http2",
     interim: (interim) => verbatim && stream.interim(responseHead(interim, head, endpoint)),
   });
