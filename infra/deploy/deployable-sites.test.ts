@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { deployable } from "./deployable.ts";
 import { type DeployableSites, readDeployableSites } from "./deployable-sites.ts";
+import { expectedUsage } from "./expected-bill.ts";
 
 const { federation } = deployable(
   `
@@ -40,6 +41,17 @@ test("secrets of headers need not be set, but the variable of a host must be", a
     warnings: [],
   });
   await expect(read([`\${UNSET_HOST}`], undefined, secrets)).rejects.toThrow("environment variable UNSET_HOST");
+});
+
+test.each<[object, number]>([
+  [{}, 0],
+  [{ check: "/" }, 86_400],
+  [{ check: { path: "/", interval: "10s" } }, 259_200],
+])("with host_header and %j, checks add %i billed requests a month", async (more, expected) => {
+  const { routed } = await read(["shop.test"], undefined, { host_header: "site", ...more });
+  const billed = (relayedChecks: readonly (number | null)[] = []): number =>
+    expectedUsage(federation, "economy", { rps: 0, scrapeInterval: 0, relayedChecks }).edge_requests ?? 0;
+  expect(billed(routed[0]?.checkIntervals) - billed()).toBeCloseTo(expected);
 });
 
 test.each([

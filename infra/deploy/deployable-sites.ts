@@ -38,6 +38,8 @@ export interface RoutedService {
   readonly checkHost: string;
   /** The declared endpoints that need a DNS record. */
   readonly endpoints: readonly string[];
+  /** In ms, for each of those that has a check. Null means the default. */
+  readonly checkIntervals: readonly (number | null)[];
 }
 
 /** Cloudflare answers 524 if a response has not begun by then. */
@@ -133,7 +135,7 @@ export function deployableSites(declarations: readonly Declaration[], federation
 
 function routedServices(declaration: Declaration, federation: Federation): RoutedService[] {
   const { namespace, sites, services } = declaration;
-  return services.flatMap(({ name, host_header: rule = "endpoint", clusters }) => {
+  return services.flatMap(({ name, host_header: rule = "endpoint", check: common, clusters }) => {
     const checkHost = serviceHostsOf(declaration).get(name)?.site;
     if (rule === "endpoint" || checkHost === undefined) return [];
     const hosts = sites.flatMap((site) => (servicesOf(site).includes(name) ? publicHosts(site.hosts) : []));
@@ -145,6 +147,11 @@ function routedServices(declaration: Declaration, federation: Federation): Route
       hosts,
       checkHost,
       endpoints: urls.filter((url) => needsRecord(url, rule, federation)),
+      checkIntervals: clusters.flatMap(({ check = common, endpoints }) =>
+        endpoints
+          .filter(({ url }) => check && needsRecord(url, rule, federation))
+          .map(() => check?.interval_ms ?? null),
+      ),
     };
   });
 }

@@ -52,6 +52,8 @@ export interface Traffic extends ClientTraffic {
   readonly tunnels?: number;
   /** True if a site has a `single_active` service. */
   readonly hasLeases?: boolean;
+  /** The interval in ms of each check that passes the script in the site's zone. Null means the profile's. */
+  readonly relayedChecks?: readonly (number | null)[];
 }
 
 export function expectedBill(federation: Federation, profile: BilledProfile, traffic: Traffic): Bill {
@@ -68,6 +70,7 @@ export function expectedUsage(federation: Federation, profile: BilledProfile, tr
     asked(traffic),
     visited(federation, traffic),
     tunnelled(traffic),
+    relayed(profile, traffic),
     traffic.hasLeases ? leaseUsage(federation, profile, traffic.siteRps ?? 0) : {},
   ];
   let invocations = usages.reduce(
@@ -115,6 +118,12 @@ function waking(regions: number, hubs: number): Usage {
 function scraped(regions: number, hubs: number, interval: number): Usage {
   const times = interval === 0 ? 0 : MONTH_SECONDS / interval;
   return { edge_requests: regions * times, hub_requests: hubs * times, rows_written: hubs * times };
+}
+
+function relayed(profile: BilledProfile, { relayedChecks = [] }: Traffic): Usage {
+  const usualMs = profileValues(profile).registry.healthCheckIntervalMs;
+  const requests = relayedChecks.reduce<number>((sum, ms) => sum + MONTH_MS / (ms ?? usualMs), 0);
+  return { edge_requests: requests, edge_cpu_ms: requests * measured.edgeCpuMsPerRequest };
 }
 
 function asked(traffic: ClientTraffic): Usage {

@@ -79,7 +79,8 @@ export function planOf(
   { profiles, ...expected }: Expectation,
   sites: DeployableSites | null = null,
 ): Plan {
-  const traffic = { ...expected, hasLeases: sites?.hasSingleActive ?? false };
+  const relayedChecks = sites?.routed.flatMap(({ checkIntervals }) => checkIntervals) ?? [];
+  const traffic = { ...expected, relayedChecks, hasLeases: sites?.hasSingleActive ?? false };
   const regions = federation.regions.map(({ id, url, locationHint, jurisdiction }) => ({
     region: id,
     script: scriptOf(id),
