@@ -27,7 +27,7 @@ export class FetchVisitor implements Visitor<Response> {
     this.isUpgrade = isWebSocket(visit.headers);
   }
 
-  transport({ service, path, rewrite }: Outbound, { env, log }: Scope): FetchTransport {
+  transport({ site, service, path, rewrite }: Outbound, { env, log }: Scope): FetchTransport {
     const { request, visit } = this;
     const { method, scheme, authority } = visit;
     const headers = new Headers(request.headers);
@@ -46,8 +46,11 @@ export class FetchVisitor implements Visitor<Response> {
       cf,
       direct(address, to, init) {
         const { origin, host: own, base } = endpointOf(address);
-        const { host, servername } = sentHost(service.rules.host_header, address, authority);
-        const { ca } = service.rules;
+        const { ca, host_header: rule } = service.rules;
+        // No public authority certifies the name under which a local planet serves the site.
+        const lacksCertificate = !ca && visit.host.endsWith(".localhost") && origin.startsWith("https:");
+        const name = lacksCertificate && !site.endsWith(".localhost") ? site.replace("*", "www") : authority;
+        const { host, servername } = sentHost(rule, address, name);
         if (host === null)
           return ca && env.ORIGINS ? relayed(env.ORIGINS, to, { origin, host, servername, ca }, init) : null;
         if (env.MPREG_SELF_HOSTED) {

@@ -46,6 +46,7 @@ export function serve<A extends Answer>(
   const stripped = below?.strip ? below.prefix : null;
   const hops = 1 + Math.max(0, Number(visit.headers.get(HOPS_HEADER)) || 0);
   const outbound: Outbound = {
+    site: site.name,
     service,
     path: { rest: visit.path.slice(1 + (stripped?.length ?? 0)), search: visit.search },
     isWholeSite: site.paths.length === 0,

@@ -23,6 +23,8 @@ export interface Visitor<A extends Answer> {
 }
 
 export interface Outbound {
+  /** The first host of the site. */
+  readonly site: string;
   readonly service: Service;
   readonly path: Pick<RequestedPath, "rest" | "search">;
   /** True if every path of the site leads to this service. */
