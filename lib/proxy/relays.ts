@@ -2,7 +2,7 @@
  * `fetch` sends the host of its URL. A Worker that needs another `Host` or TLS name uses a relay. Outside Cloudflare, that
  * is a server in its supervisor. For a hub on Cloudflare, it is a script in the site's zone.
  */
-import { hmac } from "../http/hmac.ts";
+import { seal } from "../http/seal.ts";
 
 /** Has a `Destination` as JSON. */
 export const DESTINATION_HEADER = "x-mpreg-destination";
@@ -10,7 +10,9 @@ export const DESTINATION_HEADER = "x-mpreg-destination";
 export const FAULT_HEADER = "x-mpreg-fault";
 /** Marks the responses of the script in the zone, because something else may answer under its name. */
 export const RELAYED_HEADER = "x-mpreg-relayed";
-export const SIGNATURE_HEADER = "x-mpreg-signature";
+/** The number of equally long parts in a call to that script. Each has the whole call, encrypted with one peer key. */
+export const PARTS_HEADER = "x-mpreg-parts";
+export const CALL_PURPOSE = "zone call";
 
 export interface Destination {
   readonly origin: string;
@@ -44,22 +46,21 @@ export function relayHostOf(site: string): string {
   return `mpreg-checks.${site.replace("*.", "")}`;
 }
 
-/** It is valid for one call, so a server that has the name before `deploy` learns no credential. */
-export function signaturesOf(body: string, peerKeys: readonly string[]): Promise<string[]> {
-  return Promise.all(peerKeys.map((key) => hmac(key, `zone call ${body}`)));
-}
-
-/** Null if the script is not there, or does not handle this host. */
+/**
+ * Null if the script is not there, or does not handle this host. The call is encrypted, because it has secret headers, and
+ * any server can have the name until `deploy` has taken it.
+ */
 export async function callInZone(
   relayHost: string,
   call: ZoneCall,
   peerKeys: readonly string[],
   signal: AbortSignal,
 ): Promise<Response | null> {
-  const body = JSON.stringify(call);
+  const parts = await Promise.all(peerKeys.map((key) => seal(call, CALL_PURPOSE, key)));
+  const body = await new Blob(parts).arrayBuffer();
   const headers = {
     "user-agent": call.headers["user-agent"] ?? "mpreg",
-    [SIGNATURE_HEADER]: (await signaturesOf(body, peerKeys)).join(" "),
+    [PARTS_HEADER]: String(parts.length),
   };
   const init = { method: "POST", headers, body, signal, redirect: "manual" } as const;
   const response = await fetch(`https://${relayHost}/`, init).catch(() => signal.throwIfAborted());

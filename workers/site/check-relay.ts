@@ -2,15 +2,16 @@
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import type { CheckFault } from "../../hub-core/base/checks/outcome.ts";
 import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { unseal } from "../../lib/http/seal.ts";
 import { isInZone, overridden, overridesOf } from "../../lib/proxy/overrides.ts";
-import { FAULT_HEADER, RELAYED_HEADER, SIGNATURE_HEADER, signaturesOf, type ZoneCall } from "../../lib/proxy/relays.ts";
+import { CALL_PURPOSE, FAULT_HEADER, PARTS_HEADER, RELAYED_HEADER, type ZoneCall } from "../../lib/proxy/relays.ts";
 import type { SiteEnv } from "./env.ts";
 
 const MAX_CALL_BYTES = 65_536;
-const MAX_SIGNATURES = 4;
+const MAX_PARTS = 4;
 
 export async function relayCheck(request: Request, env: SiteEnv): Promise<Response> {
-  const call = await signedCall(request, peerKeysOf(env));
+  const call = await callIn(request, peerKeysOf(env));
   if (!call) return new Response(null, { status: 401 });
   const { host, ...headers } = call.headers;
   const to = host === undefined ? call : destinationOf(call.url, host, new URL(request.url).hostname, env);
@@ -47,18 +48,19 @@ function destinationOf(
   return overridden(overrides, zone, url, substitutes[host] ?? host);
 }
 
-async function signedCall(request: Request, keys: readonly string[]): Promise<ZoneCall | null> {
-  const given = request.headers.get(SIGNATURE_HEADER)?.split(" ", MAX_SIGNATURES);
-  if (!given || !request.body) return null;
-  const decoder = new TextDecoder();
-  let body = "";
-  for await (const part of request.body) {
-    body += decoder.decode(part, { stream: true });
-    if (body.length > MAX_CALL_BYTES) return null;
+async function callIn(request: Request, keys: readonly string[]): Promise<ZoneCall | null> {
+  const parts = Number(request.headers.get(PARTS_HEADER));
+  if (!(parts >= 1 && parts <= MAX_PARTS) || !request.body) return null;
+  const body = new Uint8Array(parts * MAX_CALL_BYTES);
+  let length = 0;
+  for await (const bytes of request.body) {
+    if (length + bytes.length > body.length) return null;
+    body.set(bytes, length);
+    length += bytes.length;
   }
-  // Comparing digests keeps the comparison's duration from revealing a signature.
-  const digests = async (all: string[]): Promise<string[]> =>
-    (await Promise.all(all.map((each) => signaturesOf(each, keys)))).flat();
-  const expected = await digests(await signaturesOf(body, keys));
-  return (await digests(given)).some((digest) => expected.includes(digest)) ? JSON.parse(body) : null;
+  for (let at = 0; at < length; at += length / parts) {
+    const call = await unseal(body.buffer.slice(at, at + length / parts), CALL_PURPOSE, keys);
+    if (call) return call as ZoneCall;
+  }
+  return null;
 }

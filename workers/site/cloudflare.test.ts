@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { httpCheck } from "../../durable-objects/checks/http-check.ts";
-import { SIGNATURE_HEADER, signaturesOf } from "../../lib/proxy/relays.ts";
+import { callInZone, DESTINATION_HEADER } from "../../lib/proxy/relays.ts";
 import { UNCACHED } from "../proxy/transport.ts";
 import { relayCheck } from "./check-relay.ts";
 import { PEER_KEY } from "./region.test-helper.ts";
@@ -67,18 +67,32 @@ test("a hub's check takes the visitors' way, and fails for a copy without a reco
   expect(await check("https://a.example/up")).toEqual({ kind: "refused", fault: "unrecorded" });
 });
 
-test("the relay refuses the signature of another call or another key", async () => {
+test("only a relay that shares a peer key can read a call and follow it", async () => {
   const world = routed();
-  const body = JSON.stringify({ url: "https://a.example", method: "GET", headers: {} });
-  for (const [signature = ""] of [await signaturesOf("{}", [PEER_KEY]), await signaturesOf(body, ["another"])]) {
-    const request = new Request(`https://mpreg-checks.${WWW}`, {
-      method: "POST",
-      body,
-      headers: { [SIGNATURE_HEADER]: signature },
-    });
-    expect((await relayCheck(request, world.env)).status).toBe(401);
-  }
-  expect(world.calls).toEqual([]);
+  const bodies: string[] = [];
+  world.does["mpreg-checks"] = async (request) => {
+    bodies.push(await request.clone().text());
+    return relayCheck(request, world.env);
+  };
+  const call = { url: "https://a.example", method: "GET", headers: { "x-key": "our-secret" } };
+  const send = (keys: string[]) => callInZone(`mpreg-checks.${WWW}`, call, keys, new AbortController().signal);
+  expect(await send(["another"])).toBeNull();
+  expect(world.calls).toEqual(["mpreg-checks"]);
+  expect((await send(["the next key", PEER_KEY]))?.status).toBe(200);
+  expect(world.received.request.headers.get("x-key")).toBe("our-secret");
+  expect(bodies.join()).not.toContain("our-secret");
+});
+
+test.each([
+  ["https://c.example", WWW],
+  ["http://c.example", "shop.localhost"],
+])("a planet's visitor of shop.localhost reaches %s as %s", async (endpoint, host) => {
+  const world = new World();
+  world.region.put("c", endpoint, ["shop"], {});
+  world.region.apply([{ hosts: [WWW, "shop.localhost"], service: "shop" }], [{ name: "shop", host_header: "site" }]);
+  const fetch = async (_: string, { headers }: { headers: Headers }) => new Response(headers.get(DESTINATION_HEADER));
+  Object.assign(world.env, { MPREG_SELF_HOSTED: "1", ORIGINS: { fetch } });
+  expect(JSON.parse(await world.read("http://shop.localhost/"))).toMatchObject({ host, servername: host });
 });
 
 test.each([521, 522, 526])("a streamed upload goes to the next copy after %i", async (code) => {

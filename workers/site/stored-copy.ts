@@ -8,13 +8,14 @@
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { seal, unseal } from "../../lib/http/seal.ts";
 import type { SiteCatalog } from "./catalog.ts";
 import type { SiteEnv } from "./env.ts";
 import { freshnessOf, maxAgeOf } from "./pace.ts";
 import { isBehind, type Snapshot } from "./snapshot.ts";
 
 const KEY = "catalog";
-const NONCE_BYTES = 12;
+const PURPOSE = "site copy";
 /**
  * On Cloudflare, hundreds of isolates notice a change at once, and KV allows one write a second. Each waits for a random
  * part of this time, and then usually finds that another has written.
@@ -46,7 +47,7 @@ export class StoredCopy {
   /** Returns null if there is no copy. Throws if it is unreadable. */
   async read(env: SiteEnv): Promise<Stored | null> {
     const sealed = await env.SITE_COPY.get(KEY, "arrayBuffer");
-    return sealed && unseal<Stored>(sealed, env);
+    return sealed && opened<Stored>(sealed, env);
   }
 
   /** Call after each update. Writes the catalog if it differs from the copy in more than loads and measurements. */
@@ -64,9 +65,10 @@ export class StoredCopy {
     this.#settled = "";
     const { snapshot } = catalog;
     const sealed = await env.SITE_COPY.get(KEY, "arrayBuffer");
-    const stored = sealed && (await unseal<Stored>(sealed, env).catch(() => null));
+    const stored = sealed && (await opened<Stored>(sealed, env).catch(() => null));
     const isNeeded = !stored || (stored.essence !== essence && !isBehind(snapshot.rules, stored.snapshot.rules));
-    if (isNeeded) await env.SITE_COPY.put(KEY, await seal({ essence, snapshot }, env));
+    if (isNeeded)
+      await env.SITE_COPY.put(KEY, await seal({ essence, snapshot } satisfies Stored, PURPOSE, env.MPREG_PEER_KEY));
     this.#settled = essence;
   }
 }
@@ -78,7 +80,7 @@ export class SharedCopy {
   /** Returns null if there is no copy, or none that this isolate's keys open. The next call to a region replaces it. */
   async read(env: SiteEnv): Promise<Shared | null> {
     const cached = await (await caches.open(CACHE)).match(addressOf(env));
-    return cached ? unseal<Shared>(await cached.arrayBuffer(), env).catch(() => null) : null;
+    return cached ? opened<Shared>(await cached.arrayBuffer(), env).catch(() => null) : null;
   }
 
   /** Call after each update. */
@@ -90,7 +92,8 @@ export class SharedCopy {
     this.#wasOutage = isOutage;
     const keptMs = isOutage ? OUTAGE_KEPT_MS : maxAgeOf(snapshot, env);
     const headers = { "cache-control": `max-age=${Math.ceil(keptMs / 1_000)}` };
-    await (await caches.open(CACHE)).put(addressOf(env), new Response(await seal(snapshot, env), { headers }));
+    const cache = await caches.open(CACHE);
+    await cache.put(addressOf(env), new Response(await seal(snapshot, PURPOSE, env.MPREG_PEER_KEY), { headers }));
   }
 }
 
@@ -100,23 +103,8 @@ function addressOf({ MPREG_SITE_REGIONS, MPREG_SITE_HOSTS_0: hosts }: SiteEnv): 
   return `https://${host}/mpreg-catalog/${hash32(MPREG_SITE_REGIONS)}`;
 }
 
-async function seal(content: Stored | Snapshot, { MPREG_PEER_KEY }: SiteEnv): Promise<ArrayBuffer> {
-  const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
-  const text = new TextEncoder().encode(JSON.stringify(content));
-  const sealed = await crypto.subtle.encrypt({ name: "AES-GCM", iv }, await cipherKey(MPREG_PEER_KEY), text);
-  return new Blob([iv, sealed]).arrayBuffer();
-}
-
-async function unseal<Content>(sealed: ArrayBuffer, env: SiteEnv): Promise<Content> {
-  const cipher = { name: "AES-GCM", iv: sealed.slice(0, NONCE_BYTES) };
-  for (const key of peerKeysOf(env)) {
-    const text = await crypto.subtle.decrypt(cipher, await cipherKey(key), sealed.slice(NONCE_BYTES)).catch(() => null);
-    if (text) return JSON.parse(new TextDecoder().decode(text)) as Content;
-  }
-  throw new Error("the stored copy is damaged, or was written with another peer key");
-}
-
-async function cipherKey(peerKey: string): Promise<CryptoKey> {
-  const bytes = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(`site copy/${peerKey}`));
-  return crypto.subtle.importKey("raw", bytes, "AES-GCM", false, ["encrypt", "decrypt"]);
+async function opened<Content>(sealed: ArrayBuffer, env: SiteEnv): Promise<Content> {
+  const content = await unseal(sealed, PURPOSE, peerKeysOf(env));
+  if (content === null) throw new Error("the stored copy is damaged, or was written with another peer key");
+  return content as Content;
 }
