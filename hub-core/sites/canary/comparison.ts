@@ -2,8 +2,8 @@
 import type { Figures } from "../../base/machine/traffic-rows.ts";
 import type { DurationMs, Millis, RegionId } from "../../base/types.ts";
 import type { Compared, Counts, Report } from "../../base/wire/canary-records.ts";
+import { addEvidence, evidenceOf, NO_EVIDENCE } from "../traffic/evidence.ts";
 import { addFigures, errorsOf, noFigures, percentileOf, requestsOf } from "../traffic/figures.ts";
-import { addEvidence, evidenceOf, NO_EVIDENCE } from "./evidence.ts";
 
 export type Findings = Pick<Report, "compared" | "errors" | "latency">;
 

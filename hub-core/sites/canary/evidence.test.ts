@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { CASES } from "../../../test/bench/canary/cases.ts";
 import { rollOut } from "../../../test/bench/canary/rollout.ts";
+import { evidenceOf } from "../traffic/evidence.ts";
 import { noFigures } from "../traffic/figures.ts";
 import { Comparison, type Observed } from "./comparison.ts";
-import { evidenceOf } from "./evidence.ts";
 
 const choose = (n: number, k: number): number => (k === 0 ? 1 : (choose(n - 1, k - 1) * n) / k);
 const binomial = (n: number, k: number, p: number): number => choose(n, k) * p ** k * (1 - p) ** (n - k);

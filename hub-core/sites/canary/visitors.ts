@@ -4,9 +4,9 @@
  */
 import type { Figures } from "../../base/machine/traffic-rows.ts";
 import type { Compared } from "../../base/wire/canary-records.ts";
+import { addEvidence, evidenceOf, isConclusive, NO_EVIDENCE } from "../traffic/evidence.ts";
 import { requestsOf } from "../traffic/figures.ts";
 import { type Sample, WAITING_MARKS_MS } from "../traffic/samples.ts";
-import { addEvidence, evidenceOf, isConclusive, NO_EVIDENCE } from "./evidence.ts";
 
 type Side = keyof Compared;
 

@@ -1,6 +1,6 @@
 /** Compares an endpoint's latest failures with its own past, and with the same requests at its peers. */
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type Sample as Counts, evidenceOf, isConclusive } from "../canary/evidence.ts";
+import { type Sample as Counts, evidenceOf, isConclusive } from "../traffic/evidence.ts";
 import { WAITING_MARKS_MS } from "../traffic/samples.ts";
 import type { History, Judged } from "./history.ts";
 
