@@ -47,6 +47,7 @@ const TITLES: Readonly<Record<number, string>> = {
   504: "Gateway timeout",
   507: "Insufficient storage",
   508: "Loop detected",
+  530: "Origin unreachable",
 };
 
 /** Responses with these statuses always include `errors`, even if no schema rejected the input. */

@@ -9,7 +9,7 @@ test.each([
   ["a site whose clusters are down", plainPage(503, "id").toResponse(), "failed", "the answer was 503"],
   ["a challenge", new Response("", { status: 403, headers: { "cf-mitigated": "challenge" } }), "failed", "Bot Fight"],
 ])("mpreg verify judges %s", async (_, page, status, found) => {
-  const answers = [plainPage(508, "id").toResponse(), page];
+  const answers = [plainPage(508, "id").toResponse(), page, Response.json({ sites: [] })];
   vi.stubGlobal("fetch", async () => answers.shift());
   const options: SessionOptions = {
     edges: [{ url: "https://edge.test", token: null }],
