@@ -82,6 +82,35 @@ test("PASSIVE-6: a copy that works again gets its new visitors back gradually", 
   expect(judge.published.map(([verdict]) => verdict?.state)).toEqual(["ejected", "returning"]);
 });
 
+test.each(["/callback?code=x", "/reset/MQ/c3f1a9-5b7e2d90aa41", "/confirm?n=481516"])(
+  "a comparison does not use up the link %s",
+  async (link) => {
+    const { world, judge, browse } = await shop();
+    let uses = 0;
+    for (const id of ["a", "b"])
+      world.does[id] = ({ url }) => {
+        uses += Number(url.endsWith(link));
+        return id === "a" ? fails() : new Response(id);
+      };
+    await browse(24, (n) => ({ path: n % 3 ? "/page" : link }));
+    expect(uses).toBe(8);
+    expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+  },
+);
+
+test.each<[string, ResponseInit]>([
+  ["redirects", { status: 302, headers: { location: "/cart" } }],
+  ["sets a cookie", { headers: { "set-cookie": "remember=2" } }],
+])("a read that %s is not repeated at an ejected copy", async (_, init) => {
+  const { world, browse } = await shop();
+  world.does.a = fails;
+  await browse(14, mixed);
+  world.does.b = () => new Response("b", init);
+  const before = world.calls.length;
+  await browse(4);
+  expect(world.calls.slice(before)).not.toContain("a");
+});
+
 test("PASSIVE-7: another hub takes a verdict over, and drops it when the key is turned off", async () => {
   const { world, judge, browse } = await shop();
   world.does.a = fails;

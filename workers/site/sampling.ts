@@ -19,6 +19,8 @@ import type { Visit } from "./visit.ts";
 const COMPARISON_TIMEOUT_MS: DurationMs = 10_000;
 const MAX_COMPARED_BYTES = 1_024 * 1_024;
 const NOT_MODIFIED = 304;
+/** A link with a secret may work only once, and a second use of an OAuth code revokes its tokens (RFC 6749 §4.1.2). */
+const MAY_HAVE_SECRET = /[^/?&=]{16}|\d{6}|code|token|key|nonce/i;
 
 /** An attempt that is sampled. */
 interface Followed {
@@ -140,6 +142,8 @@ export class Sampling<A extends Answer> implements Observer {
     // An endpoint that lacks the session redirects to its login, which shows nothing about the page.
     const isTurnedAway = followed.isComparison && status >= 300 && status !== NOT_MODIFIED;
     if (status >= 400 || isTurnedAway) return this.#report(followed, "refused", ms);
+    // A read that redirects or sets a cookie has probably changed something.
+    this.#hasCompared ||= (status >= 300 && status !== NOT_MODIFIED) || headers.get("set-cookie") !== null;
     if (this.#transport.follow && hasFiniteBody(this.#visit.method, answer)) {
       followed.head = { ms, length: headers.get("content-length") };
       return;
@@ -174,9 +178,10 @@ export class Sampling<A extends Answer> implements Observer {
   /** A read that has failed at a doubted endpoint goes to a peer, and one that a peer has served goes to the doubted one. */
   #comparedWith(target: Target, { result, ms, kind, isDocument }: Sample, now: Millis): Target | undefined {
     const [service, catalog] = [this.#service, this.#catalog];
-    const { method, headers, position, address } = this.#visit;
+    const { method, path, search, headers, position, address } = this.#visit;
     const isRead = method === "GET" && !headers.get("upgrade") && this.#attempts === 1;
     if (!isRead || this.#hasCompared || result === "refused" || service.rules.failover === "single_active") return;
+    if (MAY_HAVE_SECRET.test(path + search)) return;
     const endpoints = catalog.endpointsOf(service);
     const stateOf = (each: Target) => endpoints.cautionOf(each, now)?.state;
     if (result === "served") {
