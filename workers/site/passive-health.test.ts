@@ -152,6 +152,14 @@ test("PASSIVE-2: pages that have always been slow raise no alert", async () => {
   expect(judge.published).toEqual([]);
 });
 
+test("PASSIVE-5: a last copy that serves each page after 3 s is not failing", async () => {
+  const { world, judge, browse } = await shop();
+  world.put("b", { record: { state: "critical" } });
+  world.does.a = () => new Promise<Response>((resolve) => setTimeout(() => resolve(new Response("a")), 3_000));
+  await browse(24);
+  expect(judge.published).toEqual([]);
+});
+
 test("PASSIVE-2: long polls raise no suspicion, and are not repeated", async () => {
   const { world, judge, browse } = await shop();
   world.does.a = (request) => (request.url.includes("poll") ? slow() : new Response("a"));

@@ -7,7 +7,14 @@ import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { MAX_KINDS_NAMED, MAX_VERDICTS, type Verdict } from "../../base/wire/verdict-records.ts";
 import type { ServiceRules } from "../declaration/declaration.ts";
 import type { Server } from "../serving/serving.ts";
-import { type Caution, type EndpointName, RETURN_MS, type Sample, SUSPICION_MS } from "../traffic/samples.ts";
+import {
+  type Caution,
+  type EndpointName,
+  RETURN_MS,
+  type Sample,
+  SUSPICION_MS,
+  WAITING_MARKS_MS,
+} from "../traffic/samples.ts";
 import { type Diagnosis, detailOf, diagnose } from "./diagnosis.ts";
 import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
 import type { SickEndpoint } from "./sick-endpoint.ts";
@@ -276,7 +283,9 @@ function failsAll({ run, bad }: Diagnosis): boolean {
   const kinds = new Set(bad.map(({ kind }) => kind));
   const certain = bad.filter((each) => !each.mayBePoll || (hangs(each) && kinds.size >= FAILING.leastBad / 2));
   const affected = run.filter(({ kind }) => kinds.has(kind));
-  return certain.length >= FAILING.leastBad && bad.length >= FAILING.leastShare * affected.length;
+  // A page that arrives after a few seconds is a reason to prefer a peer, but no outage.
+  const lost = bad.filter(({ result, ms }) => result !== "served" || ms >= WAITING_MARKS_MS[1]);
+  return certain.length >= FAILING.leastBad && lost.length >= FAILING.leastShare * affected.length;
 }
 
 /** Other pages prove a recovery only after a while, because a sick application often still serves its files (PASSIVE-6). */
