@@ -1,6 +1,7 @@
 /** Describes an incident in sentences, for notifications, the command line and the console. */
 import type { DurationMs } from "../../base/types.ts";
 import type { AffectedService, Fault, Report, TallyRow } from "../../base/wire/incident-records.ts";
+import { isUncounted } from "../passive-health/diagnosis.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
 
 const MOST_NAMED = 3;
@@ -71,6 +72,8 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
     const isPartial = faults.some(({ kind }) => kind === "region" || kind === "site" || kind === "address");
     const { requests, failed } = totalOf(tally);
     const share = `${failed === 0 ? "None" : failed.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
+    if (faults.some(({ seen }) => seen.some(({ detail }) => isUncounted(detail))))
+      return `An unknown number of requests were slow, hung or broke off${failed > 0 ? `, and ${share} got an error` : ""}.`;
     const counted =
       requests === 0 ? "No requests were counted" : `${share} ${isPartial ? "counted " : ""}requests failed`;
     return `${counted} during that time.${isPartial ? " Visitors who could not reach MPREG are not counted." : ""}`;

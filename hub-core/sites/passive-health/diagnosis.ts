@@ -95,6 +95,11 @@ export function detailOf({ run, bad }: Diagnosis): string {
   return `${bad.length} of ${run.length} sampled requests ${symptom}`;
 }
 
+/** Whether a text of `detailOf` is about harm that no status shows, so that the traffic figures lack it. */
+export function isUncounted(detail: string): boolean {
+  return /^\d+ of \d+ sampled requests (?!failed)/.test(detail);
+}
+
 function countsOf(samples: readonly Judged[]): Counts {
   return { requests: samples.length, bad: samples.filter(({ isBad }) => isBad).length };
 }
