@@ -82,6 +82,17 @@ test("PASSIVE-6: a copy that works again gets its new visitors back gradually", 
   expect(judge.published.map(([verdict]) => verdict?.state)).toEqual(["ejected", "returning"]);
 });
 
+test("PASSIVE-6: a burst of failures does not keep new visitors from a copy that serves again", async () => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fails;
+  await Promise.all(Array.from({ length: 12 }, (_, n) => world.visit("/page", { "user-agent": `burst ${n}` })));
+  world.does.a = undefined;
+  const got = await browse(15, () => ({ isNew: true }));
+  expect(got).toContain("b");
+  expect(got.slice(-4)).toEqual(["a", "a", "a", "a"]);
+  expect(judge.published).toEqual([]);
+});
+
 test.each(["/callback?code=x", "/reset/MQ/c3f1a9-5b7e2d90aa41", "/confirm?n=481516"])(
   "a comparison does not use up the link %s",
   async (link) => {

@@ -191,7 +191,7 @@ export class PassiveHealth {
       watched.doubtedSince = null;
       return history.acquit();
     }
-    if (found.peers !== "alike" && peers.length > 0 && this.#suspects.size < MAX_VERDICTS)
+    if (found.peers !== "alike" && peers.length > 0 && !servesAgain(found) && this.#suspects.size < MAX_VERDICTS)
       this.#suspects.set(key, { ...name, state: "suspect", changedAt: (bad.at(-1) as Judged).at, kinds });
   }
 
@@ -286,6 +286,13 @@ function failsAll({ run, bad }: Diagnosis): boolean {
   // A page that arrives after a few seconds is a reason to prefer a peer, but no outage.
   const lost = bad.filter(({ result, ms }) => result !== "served" || ms >= WAITING_MARKS_MS[1]);
   return certain.length >= FAILING.leastBad && lost.length >= FAILING.leastShare * affected.length;
+}
+
+/** A suspect gets few requests, so it would take minutes until they outweigh a burst of failures. */
+function servesAgain({ run, bad }: Diagnosis): boolean {
+  const kinds = new Set(bad.map(({ kind }) => kind));
+  const failedAt = (bad.at(-1) as Judged).at;
+  return run.filter(({ at, kind }) => at > failedAt && kinds.has(kind)).length >= RECOVERY.served;
 }
 
 /** Other pages prove a recovery only after a while, because a sick application often still serves its files (PASSIVE-6). */
