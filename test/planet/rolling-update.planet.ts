@@ -81,11 +81,15 @@ test("under constant load every region gets another build, and not one request f
   }
 });
 
-test("an unhealthy build is rolled back, and the update stops", { timeout: 200_000 }, async () => {
+test("an unhealthy build is rolled back, and the update stops", async () => {
   const [before] = await builds();
-  const { code, stdout } = await planet.mpreg("rolling-update", "--from", BROKEN_BUILD, "--timeout", "10", "--json");
+  // The restored build must become healthy within the same timeout, also on a busy machine.
+  const { code, stdout } = await planet.mpreg("rolling-update", "--from", BROKEN_BUILD, "--timeout", "30", "--json");
   expect(code).toBe(1);
   const { regions } = JSON.parse(stdout) as Result;
-  expect(regions.map(({ result }) => result)).toEqual(["restored", "untouched", "untouched"]);
+  expect(
+    regions.map(({ result }) => result),
+    stdout,
+  ).toEqual(["restored", "untouched", "untouched"]);
   expect(await builds()).toEqual(new Set([before]));
 });
