@@ -439,7 +439,7 @@ test("TRAFFIC-7: a restart ends spans at the last sign of life, and old or surpl
   const hub = await freshHub();
   await hub.write([span("down", 0), span("down", 0, 100), span("up", 100)]);
   await hub.write([{ table: "traffic-journal", value: { at: 400, rows: [] } }]);
-  expect((await reloaded(hub)).trafficJournal).toEqual({ at: 400, rows: [] });
+  expect((await reloaded(hub)).trafficJournal).toEqual({ at: 400, rows: [], requests: null });
   expect((await trafficOf(hub, {})).uptimes).toMatchObject([{ uptime: { ratio: 0.75, up_ms: 300 } }]);
   const starts = async () => (await hub.sql("SELECT since FROM uptime ORDER BY id")).map(({ since }) => since);
   await hub.write([span("up", 90 * A_DAY + 200)]);
