@@ -11,7 +11,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { PLAIN_GET } from "../../lib/consul/index.ts";
 import { CertificateAuthority } from "../../test/hubs/certificates.ts";
 import { listen } from "../runtime/listen.ts";
-import { check } from "./check.ts";
+import { check, checkConnection } from "./check.ts";
 import { runProbe } from "./consul/run-probe.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-check-"));
@@ -89,4 +89,13 @@ test("a gRPC check names a missing health service and another protocol", async (
 
 test.each(["tls", "grpc"])("a %s check of a silent server times out", async (scheme) => {
   expect(await problemOf(`${scheme}://${await started(createServer())}`, 100)).toContain("within 100 ms");
+});
+
+test("a service's authority is trusted besides the agent's own", async () => {
+  const own = authority.selfSigned();
+  const visitor = { host: null, servername: null, site: "shop.test", ca: own.cert };
+  for (const certificate of [own, valid]) {
+    const url = `https://${await started(createTlsServer(certificate))}`;
+    expect((await checkConnection(url, visitor)).problem).toBeNull();
+  }
 });

@@ -2,7 +2,7 @@
 
 import { pipeline, Readable } from "node:stream";
 import { ReadableStream } from "node:stream/web";
-import { type ConnectionOptions, rootCertificates } from "node:tls";
+import type { ConnectionOptions } from "node:tls";
 import { constants, createBrotliDecompress } from "node:zlib";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { USER_AGENT } from "../../client/user-agent.ts";
@@ -13,6 +13,7 @@ import { HttpFault } from "../../lib/checks/raw-http.ts";
 import { requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, type Reading, readResponse } from "../../lib/checks/response.ts";
 import { socketFault } from "../base/fetch-fault.ts";
+import { contextOf } from "../http/connect.ts";
 import { requestOn, withConnection } from "./check-connection.ts";
 import { grpcHealthProblem } from "./grpc-health.ts";
 
@@ -68,7 +69,7 @@ async function socketProblem(url: string, timeoutMs: number, tls: ConnectionOpti
 /** As at a hub, the certificate must be valid for the URL unless the service has `host_header`. */
 function tlsOf(visitor: HttpCheck["visitor"]): ConnectionOptions {
   const { servername, ca } = visitor ?? {};
-  return { ...(servername && { servername }), ...(ca && { ca: [...rootCertificates, ca] }) };
+  return { ...(servername && { servername }), ...(ca && { secureContext: contextOf(ca) }) };
 }
 
 async function request(definition: HttpCheck): Promise<Reading> {
