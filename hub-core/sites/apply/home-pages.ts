@@ -1,6 +1,6 @@
 /** Lists the first request that a visitor would send to each copy of a site's services. */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
-import { isHttp } from "../../base/network/endpoint-address.ts";
+import { isHttp, isTunnel } from "../../base/network/endpoint-address.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { Declaration } from "../declaration/declaration.ts";
@@ -43,7 +43,7 @@ export function homePagesOf(
     return [...clusters, ...others]
       .filter(({ id }) => failover !== "single_active" || id === activeOf(name))
       .flatMap(({ id, endpoints }) => endpoints.map(({ url }) => ({ ...page, cluster_id: id, endpoint: url })))
-      .filter(({ endpoint }) => isHttp(endpoint));
+      .filter(({ endpoint }) => isHttp(endpoint) || isTunnel(endpoint));
   });
   const isChanged = ({ cluster_id, service }: HomePage): number =>
     Number(changed.has(cluster_id) || changed.has(service));

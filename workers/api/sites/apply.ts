@@ -65,6 +65,7 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
   const edges = [c.req.url, ...deployment.regionUrls.values()];
   const cookieKey = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(33))));
   const question = { kind: "sites-plan", namespace, wanted, allow, isAlone, edges, cookieKey, request } as const;
+  const tunnels = c.env.tunnels && { env: c.env.tunnels, namespace };
   const trials = new Trials(c.env.checkEnv);
   for (let plans = 1; plans <= MAX_PLANS; plans++) {
     const planned = await onceStarted(() => askInTurn(c, members, question, { withinMs, effect: "read" }));
@@ -88,7 +89,7 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
       revived,
       dropped_hosts: planned.value.droppedHosts,
       failing,
-      ...(intent.visitsHomePages && { home_pages: await trials.homePages(planned.value.homePages ?? []) }),
+      ...(intent.visitsHomePages && { home_pages: await trials.homePages(planned.value.homePages ?? [], tunnels) }),
       pending: [],
     };
     if (dryRun && wanted.kind === "restore") return unasked.length > 0 ? withheld(unasked, intent) : answered(found);

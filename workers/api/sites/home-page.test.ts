@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { requestOf } from "../../../lib/checks/request.ts";
+import { askThroughTunnel } from "./ask-through-tunnel.ts";
 import { homePageFault } from "./home-page.ts";
 
 type Copy = (host: string, path: string) => readonly [status: number, headers?: Record<string, string>];
@@ -39,4 +40,21 @@ test.each<[string, Copy]>([
 
 test.each(["https://a.shop.example", "http://192.0.2.1"])("the example %s gets no request", async (endpoint) => {
   expect(await faultOf(() => expect.unreachable(), "site", endpoint)).toBeNull();
+});
+
+test.each<[RegExp, Copy]>([
+  [/refuses the host shop.test.*host_header: endpoint/, (host) => [host === "shop.test" ? 400 : 200]],
+  [/loop/, (_, path) => [302, { location: path === "/" ? "/a" : "/" }]],
+  [/^nothing$/, () => [200]],
+])("the home page behind a tunnel shows %s", async (reason, copy) => {
+  const endpoint = "tunnel://endpoint-1";
+  const page = { service: "web", site: "shop.test", cluster_id: "a", endpoint, path: "/", stripped: "", headers: {} };
+  const fetch = async (url: unknown): Promise<Response> => {
+    const { host, pathname } = new URL(String(url));
+    const [status, headers = {}] = copy(host, pathname);
+    return new Response(null, { status, headers });
+  };
+  const tunnels = { env: { TUNNELS: { fetch }, MPREG_PEER_KEY: "a key" }, namespace: "shop" };
+  expect((await homePageFault(page, askThroughTunnel(tunnels, page)))?.reason ?? "nothing").toMatch(reason);
+  expect(await homePageFault(page, askThroughTunnel(null, page))).toBeNull();
 });

@@ -2,6 +2,7 @@
 
 import { checkOptionsOf } from "../../../hub-core/base/checks/options.ts";
 import { type CheckOutcome, checkProblem, type HttpCheck } from "../../../hub-core/base/checks/outcome.ts";
+import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
 import { sentHost } from "../../../hub-core/base/network/host-header.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { HomePageFault } from "../../../hub-core/sites/apply/answers.ts";
@@ -30,7 +31,7 @@ const EXAMPLE =
 /** A copy that is merely down or slow is left to its check. */
 export async function homePageFault(page: HomePage, ask: Ask): Promise<Finding | null> {
   const { host: own } = endpointOf(page.endpoint);
-  if (EXAMPLE.test(own)) return null;
+  if (EXAMPLE.test(own) && !isTunnel(page.endpoint)) return null;
   const site = exampleOf(page.site);
   let at = new URL(`${site.endsWith(".localhost") ? "http" : "https"}://${site}${page.path}`);
   let seen = await request(page, at, ask);
@@ -48,7 +49,7 @@ export async function homePageFault(page: HomePage, ask: Ask): Promise<Finding |
         : "Set host_header: site";
       leak = {
         is_certain: false,
-        reason: `it redirects to its own address ${origin}, so its links may lead past the site. ${remedy}`,
+        reason: `it redirects to its own address${isTunnel(page.endpoint) ? "" : ` ${origin}`}, so its links may lead past the site. ${remedy}`,
       };
     }
     at = new URL(`${protocol}//${site}${pathname}${search}`);
@@ -74,7 +75,8 @@ function loopRemedy({ endpoint }: HomePage, getsSite: boolean, namesItself: bool
 
 async function refusalOf(page: HomePage, at: URL, { outcome, status }: Seen, ask: Ask): Promise<Finding | null> {
   const fault = outcome.kind === "refused" ? (outcome.fault ?? "") : "";
-  const problem = checkProblem(outcome, endpointOf(page.endpoint).origin, TIMEOUT_MS) ?? "";
+  const address = isTunnel(page.endpoint) ? page.endpoint : endpointOf(page.endpoint).origin;
+  const problem = checkProblem(outcome, address, TIMEOUT_MS) ?? "";
   if (["unrecorded", "tls_missing", "tls_expected"].includes(fault)) return { is_certain: true, reason: problem };
   const isTls = /^(tls|certificate)_/.test(fault) || status === 525 || status === 526;
   if (!isTls && fault !== "no_answer" && ![400, 403, 404, 421, 520].includes(status)) return null;

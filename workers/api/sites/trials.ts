@@ -3,7 +3,7 @@
 import { type CheckEnv, httpCheck } from "../../../durable-objects/checks/index.ts";
 import { checkedUrls } from "../../../hub-core/base/checks/endpoints.ts";
 import { type HttpCheck, judge } from "../../../hub-core/base/checks/outcome.ts";
-import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
+import { isHttp, isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import type { Risk } from "../../../hub-core/hub/index.ts";
@@ -11,6 +11,8 @@ import type { Failing, HomePageFault, Unserved } from "../../../hub-core/sites/a
 import type { HomePage } from "../../../hub-core/sites/apply/home-pages.ts";
 import { asVisitor, type ServiceHosts } from "../../../hub-core/sites/declaration/service-hosts.ts";
 import { Turns } from "../../base/turns.ts";
+import type { Tunnels } from "../../tunnel/send.ts";
+import { askThroughTunnel } from "./ask-through-tunnel.ts";
 import { type Ask, homePageFault } from "./home-page.ts";
 
 /** A Worker may wait for six responses at a time, and make only so many requests in all. */
@@ -67,11 +69,13 @@ export class Trials {
     return (await Promise.all(found)).flat();
   }
 
-  homePages(pages: readonly HomePage[]): Promise<HomePageFault[]> {
+  homePages(pages: readonly HomePage[], tunnels: Tunnels | null): Promise<HomePageFault[]> {
     const deadline = Date.now() + HOME_PAGES_WITHIN_MS;
-    const ask: Ask = async (probe, onHeaders) =>
-      Date.now() > deadline ? { kind: "timeout" } : check(probe, this.#env, onHeaders);
+    const direct: Ask = (probe, onHeaders) => check(probe, this.#env, onHeaders);
     const visit = async (page: HomePage): Promise<HomePageFault[]> => {
+      const send = isTunnel(page.endpoint) ? askThroughTunnel(tunnels, page) : direct;
+      const ask: Ask = async (probe, onHeaders) =>
+        Date.now() > deadline ? { kind: "timeout" } : send(probe, onHeaders);
       const fault = await this.#turns.run(() => homePageFault(page, ask));
       return fault ? [{ cluster_id: page.cluster_id, ...fault }] : [];
     };
