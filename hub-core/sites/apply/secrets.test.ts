@@ -77,6 +77,8 @@ test.each<[string, unknown]>([
   ["services.0.clusters", []],
   ["services.0.public", true],
   ["services.0.host_header", "new.test"],
+  ["services.0.host_header", "site"],
+  ["sites.2.hosts.1", "new.test"],
   ["services.1.host_header", "new.test"],
   ["services.1.check.path", "/echo"],
   ["services.1.check.host", "new.test"],
@@ -152,4 +154,17 @@ test("SITE-20: a cluster that has left gets no header that it did not have", () 
   expect(visit("web")).toEqual(["ok", "ok"]);
   api.apply("g", STORED);
   expect(register("web", as("operator"))).toBe("secret_withheld");
+});
+
+test.each<[string, string, string, string]>([
+  ["web", "services.0.host_header", "site", "secret_withheld"],
+  ["api", "services.1.host_header", "site", "secret_withheld"],
+  ["web", "services.0.clusters.0.endpoints.0.url", "http://192.0.2.1", "secret_withheld"],
+  ["web", "services.0.host_header", "endpoint", "ok"],
+])("SITE-20: an operator's new site for %s, where %s is %s, gets %s", (name, path, value, code) => {
+  const stored = edited(STORED, path, value);
+  api.apply("g", stored);
+  const exported = withoutSecrets(stored);
+  const wanted = edited(exported, "sites.3", { hosts: ["new.test"], service: name, paths: [] });
+  expect([exported, wanted].map((each) => codeOf(api.plan("g", each, as("operator"))))).toEqual(["ok", code]);
 });

@@ -3,6 +3,8 @@
 import type { Caller } from "../../base/caller.ts";
 import { checkedUrls } from "../../base/checks/endpoints.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { tunnelUrl } from "../../base/network/endpoint-address.ts";
+import { sentHost } from "../../base/network/host-header.ts";
 import { answered, type Refusal, type Reply, refused } from "../../base/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
 import type { ClusterRegistration, Registry } from "../../catalog/registry/index.ts";
@@ -15,6 +17,7 @@ import {
 import { eachOf, type Key, type Keys, mappingIn, type Values } from "../declaration/key.ts";
 import { TOP_LEVEL } from "../declaration/keys.ts";
 import { healthCheckOf } from "../declaration/registrations.ts";
+import { servicesOf } from "../declaration/service-hosts.ts";
 import type { Declarations } from "../store/declarations.ts";
 
 interface Secret {
@@ -144,6 +147,7 @@ function addressesOf({ sentTo, holders }: Secret): string[] {
         ...(clusters.length > 0 ? urlsOf(clusters) : ["registered clusters"]),
         ...(isPublic ? ["/proxy"] : []),
         ...names,
+        ...siteHostsSentTo(clusters.length > 0 ? urlsOf(clusters) : [tunnelUrl(0)], holders),
       ];
     }
     case "the checked URLs": {
@@ -154,7 +158,7 @@ function addressesOf({ sentTo, holders }: Secret): string[] {
           const { url, host = "" } = healthCheckOf(holder, urlsOf([cluster]));
           return Array.from(checkedUrls(url, urlsOf([cluster])).keys(), (each) => `${new URL(each).href} ${host}`);
         })
-        .concat(names);
+        .concat(names, holder.host ? [] : siteHostsSentTo(urlsOf(checked), holders));
     }
     case undefined:
       return [
@@ -165,6 +169,14 @@ function addressesOf({ sentTo, holders }: Secret): string[] {
         ),
       ];
   }
+}
+
+/** The hosts of the sites that use the secret's service, if one of the endpoints gets them as `Host`. */
+function siteHostsSentTo(endpoints: readonly string[], holders: Secret["holders"]): string[] {
+  const { name, host_header } = holders.at(-2) as DeclaredService;
+  if (!endpoints.some((url) => sentHost(host_header, url, "site").host === "site")) return [];
+  const { sites } = holders.at(-1) as Declaration;
+  return sites.flatMap((site) => (servicesOf(site).includes(name) ? site.hosts.map((host) => `host ${host}`) : []));
 }
 
 function urlsOf(clusters: readonly Pick<DeclaredCluster, "endpoints">[]): string[] {

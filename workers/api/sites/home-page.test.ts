@@ -9,7 +9,7 @@ function faultOf(copy: Copy, host_header?: string, endpoint = "https://a.test"):
   const page = { service: "web", site: "shop.test", cluster_id: "a", path: "/", stripped: "", headers: { key: "k" } };
   return homePageFault({ ...page, host_header, endpoint }, async (check, onHeaders) => {
     const { host = "a.test", key } = requestOf(check, "").headers;
-    expect([key, new URL(check.url).origin]).toEqual(["k", endpoint]);
+    expect([key, new URL(check.url).origin]).toEqual([host === "a.test" || host_header ? "k" : undefined, endpoint]);
     const [status, headers] = copy(host, new URL(check.url).pathname);
     onHeaders(new Headers(headers));
     return { kind: "answered", status, latencyMs: 1 };

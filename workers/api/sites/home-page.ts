@@ -82,7 +82,9 @@ async function refusalOf(page: HomePage, at: URL, { outcome, status }: Seen, ask
   if (!isTls && fault !== "no_answer" && ![400, 403, 404, 421, 520].includes(status)) return null;
   const host = hostSentBy(page);
   const other = host === at.host ? "endpoint" : "site";
-  const second = await request({ ...page, host_header: other }, at, ask);
+  // On shared hosting, the site's host may belong to another tenant.
+  const headers = other === "site" ? {} : page.headers;
+  const second = await request({ ...page, headers, host_header: other }, at, ask);
   const works = second.status > 0 && second.status < 400;
   const proved = `It works with host_header: ${other}`;
   if (isTls) {
