@@ -66,7 +66,7 @@ async function send(
     const answer = await callInZone(relayHostOf(visitor.site), { url, ...request }, peerKeysOf(env), signal);
     if (answer) return fromRelay(answer);
     // Until `deploy` has attached the site as a route, visitors reach no bare address, and a name gets itself as `Host`.
-    if (endpointOf(url).isBare) return "unrecorded";
+    if (endpointOf(url).isBare) return "unrelayed";
     if (!check.options?.host) return decoded(await fetch(url, init));
   }
   // Cloudflare opens no socket to its own addresses. `fetch` reaches them, with the host of the URL.

@@ -67,6 +67,20 @@ test("a hub's check takes the visitors' way, and fails for a copy without a reco
   expect(await check("https://a.example/up")).toEqual({ kind: "refused", fault: "unrecorded" });
 });
 
+test("a blocked relay is named, and visitors still reach the copies that fail for it", async () => {
+  const world = routed("93.184.215.14");
+  world.does["mpreg-checks"] = status(403);
+  const check = { url: "https://93.184.215.14", timeoutMs: 30_000, visitor: { host: WWW, servername: WWW, site: WWW } };
+  expect(await httpCheck(check, () => expect.unreachable(), world.env)).toEqual({
+    kind: "refused",
+    fault: "unrelayed",
+  });
+  const failing = { record: { state: "critical" } } as const;
+  world.put("a", failing);
+  world.region.put("b", check.url, ["web"], failing);
+  expect(await world.read()).toBe("www");
+});
+
 test("only a relay that shares a peer key can read a call and follow it", async () => {
   const world = routed();
   const bodies: string[] = [];

@@ -27,6 +27,8 @@ const FAULTS = {
   certificate_untrusted: (address: string) => `the certificate of ${address} is not issued by a known authority`,
   certificate_of_other: (address: string) => `the certificate of ${address} is for another name`,
   unrecorded: (address: string) => `${address} cannot be reached under its host_header yet: run mpreg deploy`,
+  unrelayed: (address: string) =>
+    `cannot check ${address}: the relay mpreg-checks is down, blocked by the zone's rules, or needs mpreg deploy`,
 } as const;
 
 /**

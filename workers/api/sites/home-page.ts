@@ -77,7 +77,8 @@ async function refusalOf(page: HomePage, at: URL, { outcome, status }: Seen, ask
   const fault = outcome.kind === "refused" ? (outcome.fault ?? "") : "";
   const address = isTunnel(page.endpoint) ? page.endpoint : endpointOf(page.endpoint).origin;
   const problem = checkProblem(outcome, address, TIMEOUT_MS) ?? "";
-  if (["unrecorded", "tls_missing", "tls_expected"].includes(fault)) return { is_certain: true, reason: problem };
+  if (["unrecorded", "unrelayed", "tls_missing", "tls_expected"].includes(fault))
+    return { is_certain: true, reason: problem };
   const isTls = /^(tls|certificate)_/.test(fault) || status === 525 || status === 526;
   if (!isTls && fault !== "no_answer" && ![400, 403, 404, 421, 520].includes(status)) return null;
   const host = hostSentBy(page);

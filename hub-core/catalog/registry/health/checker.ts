@@ -154,7 +154,8 @@ export class Checker {
       this.secondOpinion ??= new SecondOpinion(before, now);
       this.secondOpinion.failed(now);
     } else if (results.ownVerdict.state !== "critical") this.secondOpinion = null;
-    if (!isFromService(outcome)) this.unansweredAt = check.startedAt;
+    const isUnsent = outcome.kind === "refused" && outcome.fault === "unrelayed";
+    if (!isFromService(outcome) && !isUnsent) this.unansweredAt = check.startedAt;
     const soon = isRefused(outcome) ? RECHECK_REFUSED_MS : RECHECK_MS;
     const isSettled = !(results.undecided || this.#suspected);
     const wait = isSettled ? intervalMs : Math.min(soon, intervalMs);

@@ -125,3 +125,10 @@ test("REG-39: a window and a ramp-up are right again after a clock that was ahea
   world.run(5 * MINUTE);
   expect(state()).toBe("maintenance");
 });
+
+test("REG-38: checks that the relay has not sent remove no cluster", () => {
+  const { world, pass, state } = withCluster();
+  world.outcome = () => ({ kind: "refused", fault: "unrelayed" });
+  pass(65 * MINUTE);
+  expect(state()).toBe("critical");
+});
