@@ -213,3 +213,16 @@ test("a cluster serves from its last endpoint that works", async () => {
   Object.assign(world.does, { a: refuses, c: refuses });
   expect(new Set(await browse(8, mixed))).toEqual(new Set(["d"]));
 });
+
+test("PASSIVE-5: a last copy at which half of the pages hang has one verdict, until it recovers", async () => {
+  const { world, judge, browse } = await shop({ timeout_ms: 12_000 });
+  world.put("b", { record: { state: "critical" } });
+  world.does.b = refuses;
+  const pattern = "x...x..x.xx.x.xx.xx.xx.x.xx.......xx.x";
+  world.does.a = (request) =>
+    pattern[Number(request.url.split("/").at(-1))] === "x" ? hangs(request) : new Response("a");
+  await browse(pattern.length, (n) => ({ path: `/page/${n}` }));
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: false }]);
+  await browse(36);
+  expect(judge.published.map(([verdict]) => verdict?.state)).toEqual(["failing", "well"]);
+});

@@ -15,6 +15,7 @@ const MAX_RECENT = 48;
 const MAX_OF_VISITOR = 5;
 const MAX_KINDS = 32;
 const TIMES_KEPT = 12;
+const LEAST_POLLS = 3;
 /** A response is slow if it takes this many times as long as the slowest recent one of its kind. */
 const SLOW_FACTOR = 3;
 /** The usual rate of failures reflects about this many samples. */
@@ -81,6 +82,7 @@ export class History {
       if (sample.isLearned || sample.at > servedAt) continue;
       // Files that are still served do not excuse a page that used to be quick.
       const wasQuick = sample.isBad && !sample.mayBePoll && (this.usualMs(sample.kind) ?? 0) < WAITING_MARKS_MS[0];
+      if (wasQuick && this.#mayBeLost(sample)) continue;
       if (!wasQuick || this.#recent.some(({ kind, at, isBad }) => kind === sample.kind && at >= sample.at && !isBad))
         this.#learn(sample);
     }
@@ -93,6 +95,13 @@ export class History {
 
   forgetBad(): void {
     this.#recent = this.#recent.filter(({ isBad }) => !isBad);
+  }
+
+  /** A request that hangs must not make the next ones look usual. One page that keeps hanging may be a long poll. */
+  #mayBeLost(sample: Judged): boolean {
+    if (sample.result !== "waiting" && !hangs(sample)) return false;
+    if (sample.isDocument || this.hasOnly(sample.page)) return true;
+    return this.#recent.filter((each) => each.page === sample.page && each.isBad).length < LEAST_POLLS;
   }
 
   #learn(sample: Judged): void {

@@ -38,11 +38,13 @@ interface Watched {
 
 /** A pause or a restart fails many requests at once, and must end no session. */
 const EJECT_AFTER_MS: DurationMs = 8_000;
-const FAILING = { afterMs: 20_000, leastBad: 8, leastShare: 0.9 };
+const FAILING = { afterMs: 20_000, leastBad: 8, leastShare: 0.9, leastLost: 0.25 };
 /** Failures that lead to no verdict in this time, and with this many samples, become the usual state. */
 const ACQUIT = { afterMs: 120_000, leastSamples: 40 };
 const FIRST_EJECTION_MS: DurationMs = 15_000;
 const RECOVERY = { served: 5, ofFailedKinds: 3 };
+/** An endpoint that fails only some requests often serves five in a row. */
+const PARTIAL_RECOVERY = { served: 20, orAfterMs: 60_000 };
 /** A verdict that has ended stays this long, to supersede older ones and to count relapses. */
 const REMEMBER_MS: DurationMs = 1_800_000;
 const REVIEW_EVERY_MS: DurationMs = 1_000;
@@ -185,7 +187,7 @@ export class PassiveHealth {
       certain.length === 0 &&
       (found.peers === "alike" || peers.length === 0) &&
       bad.some(({ result }) => result === "served");
-    if (!isFailing && lastedMs >= patienceMs && failsAll(found))
+    if (!isFailing && lastedMs >= patienceMs && (failsAll(found) || losesMany(found)))
       this.#decide({ ...finding, state: "failing", ejections }, now);
     else if (!isFailing && (isItsPace || (lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples))) {
       watched.doubtedSince = null;
@@ -288,6 +290,15 @@ function failsAll({ run, bad }: Diagnosis): boolean {
   return certain.length >= FAILING.leastBad && lost.length >= FAILING.leastShare * affected.length;
 }
 
+/** Whether many requests hang or break off, which no status shows. Long polls differ in that they get a late response. */
+function losesMany({ run, bad }: Diagnosis): boolean {
+  const late = new Set(bad.filter(({ result }) => result === "served").map(({ kind }) => kind));
+  const lost = bad.filter(
+    (each) => each.result === "cut" || (hangs(each) && !each.mayBePoll && (each.isDocument || !late.has(each.kind))),
+  );
+  return lost.length >= Math.max(FAILING.leastBad, FAILING.leastLost * run.length);
+}
+
 /** A suspect gets few requests, so it would take minutes until they outweigh a burst of failures. */
 function servesAgain({ run, bad }: Diagnosis): boolean {
   const kinds = new Set(bad.map(({ kind }) => kind));
@@ -306,6 +317,11 @@ function hasRecovered(
   const later = recent.filter(({ at }) => changedAt > now || at >= changedAt);
   const served = later.slice(later.findLastIndex(({ isBad }) => isBad) + 1);
   if (lastedMs >= WINDOW_MS && served.length > 0 && served.length === later.length) return true;
+  const failures = recent.filter(({ isBad }) => isBad);
+  const [from, until] = [failures[0]?.at ?? 0, failures.at(-1)?.at ?? 0];
+  const between = recent.filter(({ at, kind, isBad }) => !isBad && from < at && at < until && kinds.includes(kind));
+  const mayBeChance = served.length < PARTIAL_RECOVERY.served && now - until < PARTIAL_RECOVERY.orAfterMs;
+  if (state === "failing" && between.length >= RECOVERY.ofFailedKinds && mayBeChance) return false;
   const proofs = served.filter(({ kind, isDocument }) => isDocument || kinds.length === 0 || kinds.includes(kind));
   return served.length >= RECOVERY.served && proofs.length >= RECOVERY.ofFailedKinds;
 }
