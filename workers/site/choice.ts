@@ -9,6 +9,7 @@ import type { Choice } from "../../lib/proxy/failover.ts";
 import { isSameEndpoint, keyOf } from "../../lib/proxy/outliers.ts";
 import type { Service, SiteCatalog } from "./catalog.ts";
 import type { Follower, Scope } from "./follower.ts";
+import { kindOf } from "./sampling.ts";
 import type { Visit } from "./visit.ts";
 
 /** How often a read that waits for its response checks whether its cluster has failed meanwhile. */
@@ -40,7 +41,8 @@ export function choiceFor(
   const catalog = (): SiteCatalog => follower.catalog as SiteCatalog;
   const spread = (targets: Target[]): Target[] => catalog().endpointsOf(service).withSiblings(targets, asker.sticky);
   const ranked = (than: readonly ClusterId[]): Target[] => spread(catalog().best(service, asker, than, Date.now()));
-  const stateOf = (target: Target) => catalog().endpointsOf(service).cautionOf(target, Date.now())?.state;
+  const cautionOf = (target: Target) => catalog().endpointsOf(service).cautionOf(target, Date.now());
+  const stateOf = (target: Target) => cautionOf(target)?.state;
   /** Puts doubted endpoints last, and leaves out the ejected ones unless there is no other. */
   const best = (than: readonly ClusterId[], mayTry = false): Target[] => {
     const found = ranked(than);
@@ -53,7 +55,11 @@ export function choiceFor(
     const more = found.some(isFine) ? [] : ranked([...than, ...found.map(({ cluster_id }) => cluster_id)]);
     const all = [...found, ...more.filter(({ cluster_id }) => !catalog().isStopped(service, cluster_id))];
     const [top] = all;
-    const isTrial = mayTry && top && !isFine(top) && service.sampler.tries(top, stateOf(top) === "suspect", now);
+    const isTrial =
+      mayTry &&
+      top &&
+      !isFine(top) &&
+      service.sampler.tries(top, stateOf(top) === "suspect", endpoints.isTelling(kindOf(visit)), now);
     const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && stateOf(each) !== "ejected")];
     if (isTrial) return [top, ...open.filter((each) => each !== top)];
     return open.length > 0 || hasAnswer ? open : found;
@@ -70,12 +76,22 @@ export function choiceFor(
     return decide(DECISIONS.keep, { standing, hasBetter, isCutOff: follower.isCutOff });
   };
 
-  const first = best([], !pinned);
+  // A visitor whose endpoint is ejected has no session left to lose.
+  const first = best([], !pinned || stateOf(pinned) === "ejected");
   const kept = pinned && mayKeep(pinned, first) ? pinned : null;
   const open = orLastResorts(first);
   const isRefusing = (): boolean => kept !== null && outliers.isRefusing(keyOf(kept));
+  const doubt = kept && cautionOf(kept);
+  const [peer] = first;
+  // Writes cannot be repeated, so only a visitor can show that a peer does better. The cookie stays as it is.
+  const triesPeer =
+    doubt?.failsAll &&
+    doubt.kinds.includes(kindOf(visit)) &&
+    peer &&
+    !stateOf(peer) &&
+    service.sampler.tries(peer, true, true, Date.now());
   return {
-    named: kept ? [kept, ...open.filter((each) => !isSameEndpoint(each, kept))] : open,
+    named: kept && !triesPeer ? [kept, ...open.filter((each) => !isSameEndpoint(each, kept))] : open,
     stats: service,
     page: visit.path,
     mayEject: rules.passive_health !== false,

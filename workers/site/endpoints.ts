@@ -38,6 +38,11 @@ export class Endpoints {
     return found?.state === "suspect" && Math.abs(now - found.changedAt) > SUSPICION_MS ? undefined : found;
   }
 
+  /** Whether a request of this kind can settle a doubt. Reads show nothing about an endpoint that fails only writes. */
+  isTelling(kind: number): boolean {
+    return this.cautioned.length === 0 || this.cautioned.some(({ kinds }) => kinds.includes(kind));
+  }
+
   /** Whether a new visitor should go elsewhere. `draw` is between 0 and 1. */
   isAvoided(target: Target, draw: number, now: Millis): boolean {
     const caution = this.cautionOf(target, now);

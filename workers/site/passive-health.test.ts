@@ -226,3 +226,17 @@ test("PASSIVE-5: a last copy at which half of the pages hang has one verdict, un
   await browse(36);
   expect(judge.published.map(([verdict]) => verdict?.state)).toEqual(["failing", "well"]);
 });
+
+test.each([
+  ["only writes with a cookie", () => ({ method: "POST" })],
+  ["reads and writes", mixed],
+])("PASSIVE-4, PASSIVE-6: with %s, a copy that fails writes is ejected, and returns", async (_, ask) => {
+  const { world, judge, browse } = await shop();
+  await browse(2, ask);
+  world.does.a = ({ method }) => (method === "POST" ? fails() : new Response("a"));
+  await browse(32, ask);
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+  world.does.a = undefined;
+  await browse(44, ask);
+  expect(judge.health.sick).toEqual([]);
+});

@@ -13,11 +13,17 @@ const ALARMING_MS: DurationMs = 45_000;
 const FORGET_SLOW_MS: DurationMs = 600_000;
 const MAX_ENTRIES = 256;
 
+interface Avoided {
+  readonly since?: Millis;
+  readonly times?: number;
+  readonly hasServed?: boolean;
+}
+
 export class Sampler {
   /** When each cluster's bucket of samples is full again. */
   readonly #fullAt = new Map<ClusterId, Millis>();
   readonly #comparedAt = new Map<string, Millis>();
-  readonly #avoided = new Map<string, { readonly since: Millis; readonly times: number }>();
+  readonly #avoided = new Map<string, Avoided>();
   readonly #slow = new Map<number, { readonly since: Millis; readonly lastAt: Millis }>();
 
   takes(cluster: ClusterId, now: Millis): boolean {
@@ -34,16 +40,23 @@ export class Sampler {
   }
 
   /** Whether a request goes to an endpoint that it would avoid. A service that gets only writes has no other evidence. */
-  tries(target: Target, isSuspect: boolean, now: Millis): boolean {
-    const { trialAfterMs, avoided } = isSuspect ? SUSPECT : SICK;
-    const { since = now, times = 0 } = this.#avoided.get(keyOf(target)) ?? {};
+  tries(target: Target, isSuspect: boolean, isTelling: boolean, now: Millis): boolean {
+    const key = keyOf(target) + isTelling;
+    const { since = now, times = 0, hasServed = false } = this.#avoided.get(key) ?? {};
+    const { trialAfterMs, avoided } = isSuspect || hasServed ? SUSPECT : SICK;
     const isDue = times >= avoided && now - since >= trialAfterMs;
-    put(this.#avoided, keyOf(target), isDue ? { since: now, times: 0 } : { since, times: times + 1 });
+    put<string, Avoided>(this.#avoided, key, isDue ? { since: now } : { since, times: times + 1, hasServed });
     return isDue;
   }
 
-  noteRequest(target: Target): void {
-    this.#avoided.delete(keyOf(target));
+  /** Postpones the trials that would show no more than this request. */
+  noteRequest(target: Target, isTelling: boolean): void {
+    for (const each of [false, isTelling]) this.#avoided.delete(keyOf(target) + each);
+  }
+
+  /** The next trial comes sooner. */
+  notePassedTrial(target: Target): void {
+    put<string, Avoided>(this.#avoided, keyOf(target) + true, { hasServed: true });
   }
 
   /** Whether the sample is worth a call to the hubs before one is due. */

@@ -98,7 +98,7 @@ export class Sampling<A extends Answer> implements Observer {
   }
 
   #follow(target: Target, isComparison: boolean, now: Millis): Followed {
-    const { method, path, search, address, headers } = this.#visit;
+    const { method, path, address, headers } = this.#visit;
     const { namespace, rules, sampler } = this.#service;
     const base = {
       id: Math.floor(Math.random() * 2 ** 32),
@@ -109,7 +109,7 @@ export class Sampling<A extends Answer> implements Observer {
       endpoint: hash32(target.url),
       visitor: hash32(`${address} ${headers.get("user-agent")}`) >>> VISITOR_SHIFT,
       page: hash32(path),
-      kind: kindOf(method, path, search),
+      kind: kindOf(this.#visit),
       isDocument: method === "GET" && (headers.get("accept")?.startsWith("text/html,application/xhtml") ?? false),
       isRepeat: isComparison || this.#attempts > 1,
     };
@@ -124,7 +124,7 @@ export class Sampling<A extends Answer> implements Observer {
       }, ms - waitedMs);
     };
     wait(0, 0);
-    sampler.noteRequest(target);
+    sampler.noteRequest(target, this.#catalog.endpointsOf(this.#service).isTelling(base.kind));
     return followed;
   }
 
@@ -167,7 +167,12 @@ export class Sampling<A extends Answer> implements Observer {
     const sample = { ...followed.base, result, ms };
     const endpoints = this.#catalog.endpointsOf(this.#service);
     const state = endpoints.cautionOf(followed.target, now)?.state;
-    const isNews = this.#service.sampler.isAlarming(sample) && state !== "ejected" && state !== "failing";
+    const { sampler } = this.#service;
+    if (state === "ejected" && result !== "refused") {
+      if (result !== "served" || ms >= WAITING_MARKS_MS[0]) sampler.noteRequest(followed.target, true);
+      else if (!followed.isComparison && endpoints.isTelling(sample.kind)) sampler.notePassedTrial(followed.target);
+    }
+    const isNews = sampler.isAlarming(sample) && state !== "ejected" && state !== "failing";
     const isUrgent = isNews || endpoints.cautioned.some((each) => each.state === "suspect");
     this.#follower.traffic.sample(sample, isUrgent);
     if (isUrgent) this.#follower.afterResponse(this.#scope, this.#visit.position, now);
@@ -231,7 +236,7 @@ export class Sampling<A extends Answer> implements Observer {
 const VISITOR_SHIFT = 16;
 
 /** Segments with a digit are taken for ids. The query's names tell a long poll from the handshake at the same path. */
-function kindOf(method: string, path: string, search: string): number {
+export function kindOf({ method, path, search }: Visit): number {
   const segments = path.split("/", 8).filter((segment) => segment !== "" && !/\d/.test(segment));
   const type = /\.[a-z]\w{1,4}$/.exec(path.slice(-6))?.[0] ?? "";
   return hash32(`${method} ${segments.slice(0, 3).join("/")} ${type} ${search.replace(/=[^&]*|\d/g, "")}`);

@@ -194,7 +194,13 @@ export class PassiveHealth {
       return history.acquit();
     }
     if (found.peers !== "alike" && peers.length > 0 && !servesAgain(found) && this.#suspects.size < MAX_VERDICTS)
-      this.#suspects.set(key, { ...name, state: "suspect", changedAt: (bad.at(-1) as Judged).at, kinds });
+      this.#suspects.set(key, {
+        ...name,
+        state: "suspect",
+        changedAt: (bad.at(-1) as Judged).at,
+        kinds,
+        failsAll: lastedMs >= EJECT_AFTER_MS && failsAll(found),
+      });
   }
 
   /** Two sick endpoints must not excuse each other while a third one works. */
