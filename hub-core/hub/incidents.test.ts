@@ -157,6 +157,17 @@ test("INC-3, INC-5, INC-9: errors are an incident of their own beside a dead clu
   ]);
 });
 
+test("INC-13: a site is degraded for as long as its errors are critical", () => {
+  const lab = new Lab();
+  const state = () => answerOf(lab.api.ask("west", { kind: "sites-list" })).sites[0]?.state;
+  lab.serve(4, "east", { "web-west": 10 });
+  expect(state()).toBe("degraded");
+  lab.serve(1, "east", { "web-west": 0 });
+  lab.world.run(27_000);
+  lab.serve(6, "east", { "web-west": 0 });
+  expect([state(), lab.list()[0]?.state]).toEqual(["up", "ended"]);
+});
+
 test("INC-3: a hub that returns with an old alarm opens no second incident, but new errors do", () => {
   const lab = new Lab();
   const errors = () => lab.list().filter(({ kind }) => kind === "errors");

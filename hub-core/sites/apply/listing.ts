@@ -19,10 +19,14 @@ export function listSites(
   splits: Splits,
   activeOf: ActiveOf,
   sick: readonly SickEndpoint[],
+  hasErrors: (namespace: string, service: string) => boolean = () => false,
 ): SiteList {
   const lists = declarations.map(({ namespace, sites, services }) => {
     const listed = new Map(
-      services.map((service) => [service.name, listService(service, namespace, catalog, splits, activeOf, sick)]),
+      services.map((service) => [
+        service.name,
+        listService(service, namespace, catalog, splits, activeOf, sick, hasErrors(namespace, service.name)),
+      ]),
     );
     const withStates = sites.map(({ hosts, service, paths }) => {
       const states = [service, ...paths.map((path) => path.service)].map((name) => listed.get(name)?.state);
@@ -61,6 +65,7 @@ function listService(
   splits: Splits,
   activeOf: ActiveOf,
   sick: readonly SickEndpoint[],
+  hasErrors: boolean,
 ): ListedService {
   const { name, affinity } = service;
   const active = activeOf(namespace, name);
@@ -90,6 +95,7 @@ function listService(
     .sort((a, b) => (a.cluster_id < b.cluster_id ? -1 : 1));
   const healthy = clusters.filter((cluster) => cluster.healthy).length;
   const isWhole =
+    !hasErrors &&
     clusters.every((one) => one.healthy && !one.failing_endpoints) &&
     service.clusters.every(({ id }) => catalog.cluster(id));
   const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");

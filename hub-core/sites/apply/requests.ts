@@ -60,7 +60,7 @@ export interface SitesAnswers {
 type SitesParts = PlanParts &
   Pick<HubParts, "agreement" | "catchUp" | "now"> & {
     readonly passiveHealth: { readonly sick: readonly SickEndpoint[] };
-    readonly incidents: Pick<Incidents, "addresses">;
+    readonly incidents: Pick<Incidents, "addresses" | "hasErrors">;
   };
 
 export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
@@ -118,6 +118,7 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
       hub.canaries.splits,
       (namespace, service) => hub.active.of(namespace, service),
       hub.passiveHealth.sick,
+      (namespace, service) => hub.incidents.hasErrors(namespace, service),
     );
     return answered(withAddresses(list, asked, hub.incidents.addresses()));
   }

@@ -140,3 +140,18 @@ test.each([
   for (let second = 0; second < 5; second++) traffic.report(20, 20, null);
   expect(traffic.alarms).toBe(alarms);
 });
+
+test.each([
+  ["c", 30],
+  ["other", 75],
+])("INC-3: errors that come and go are one alarm, which ends once %s has served for %i s", (cluster, seconds) => {
+  const traffic = new Traffic();
+  for (let second = 0; second < 90; second++) {
+    traffic.report(1, Number(second % 20 < 10));
+    expect(traffic.alarms).toBe(Number(second >= 5));
+  }
+  for (let second = 1; second <= seconds; second++) {
+    traffic.report(1, 0, cluster);
+    expect(traffic.alarms).toBe(Number(second < seconds));
+  }
+});

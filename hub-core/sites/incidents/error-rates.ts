@@ -38,6 +38,10 @@ interface Series {
   /** The time at which the alarm ends, unless there are further errors. */
   clearAt: Millis;
   mutedUntil: Millis;
+  /** The alarm ends at this time, if this many more requests succeed in a row. */
+  relief: { at: Millis; successes: number };
+  /** The time of the last request during the alarm, and how many other clusters have served since. */
+  idle: { since: Millis; served: number };
 }
 
 /** At the usual rate, fewer than one in e¹⁴ requests reaches this score. */
@@ -58,6 +62,13 @@ const LEAST_DURATION_MS: DurationMs = 500;
 export const CALM_MS: DurationMs = 10_000;
 /** An alarm also ends after this long without a failure, because too few requests may arrive to lower the score. */
 export const QUIET_MS: DurationMs = 600_000;
+/**
+ * A quiet service takes long to lower its score. Its alarm ends after a row of successes that has this `chance` at the
+ * alarm's rate of errors. The time keeps errors that come and go in one incident.
+ */
+const RELIEF = { chance: 0.001, leastSuccesses: 5, afterMs: 30_000 };
+/** A cluster that gets no more requests harms nobody, if others serve them. A proxy's trials are up to 70 s apart. */
+const IDLE = { afterMs: 75_000, leastServed: 10 };
 /** Edges learn of a recovery late, and report their last failures later still. */
 const MUTE_MS: DurationMs = 10_000;
 /** At the limit, a series without recent errors makes room. */
@@ -97,6 +108,14 @@ export class ErrorRates {
     for (const row of withUnanswered(rows)) {
       const series = row.failed > 0 || row.clusterId !== null ? this.#seriesOf(row) : this.#series.get(keyOf(row));
       if (series) this.#add(series, row, now);
+    }
+    for (const series of this.#raised) {
+      const { source, idle } = series;
+      for (const { namespace, service, clusterId, requests, failed } of rows)
+        if (namespace === source.namespace && service === source.service && clusterId !== source.clusterId)
+          idle.served += requests - failed;
+      if (idle.served >= IDLE.leastServed && now - idle.since >= IDLE.afterMs)
+        series.clearAt = Math.min(series.clearAt, now);
     }
     return this.#raised.size > before;
   }
@@ -147,6 +166,10 @@ export class ErrorRates {
     if (series.alarm) {
       if (series.score === 0) series.clearAt = Math.min(series.clearAt, now + CALM_MS);
       else if (failed > 0) series.clearAt = now + QUIET_MS;
+      series.idle = { since: now, served: 0 };
+      if (failed > 0) series.relief = reliefAfter(run, now);
+      else series.relief.successes -= requests;
+      if (series.relief.successes <= 0) series.clearAt = Math.min(series.clearAt, Math.max(now, series.relief.at));
     } else if (unbounded >= THRESHOLD && hasLasted(run)) this.#raise(series, run, now);
     else if (series.streak.failed >= STREAK && hasLasted(series.streak)) this.#raise(series, series.streak, now);
     else if (series.score === 0 && series.isUsual) {
@@ -160,6 +183,8 @@ export class ErrorRates {
   #raise(series: Series, run: Run, now: Millis): void {
     if (this.#raised.size === MAX_ERROR_ALARMS) return;
     Object.assign(series, { score: THRESHOLD, alarm: { ...series.source, ...run }, clearAt: now + QUIET_MS });
+    series.relief = reliefAfter(run, now);
+    series.idle = { since: now, served: 0 };
     this.#raised.add(series);
   }
 
@@ -179,6 +204,8 @@ export class ErrorRates {
         alarm: null,
         clearAt: 0,
         mutedUntil: 0,
+        relief: { at: 0, successes: 0 },
+        idle: { since: 0, served: 0 },
       });
     }
     return this.#series.get(key);
@@ -192,6 +219,11 @@ export class ErrorRates {
 
 export function keyOf({ namespace, service, clusterId }: Source): string {
   return `${namespace}/${service}/${clusterId ?? ""}`;
+}
+
+function reliefAfter({ requests, failed }: Run, now: Millis): Series["relief"] {
+  const successes = Math.log(RELIEF.chance) / Math.log(1 - failed / requests);
+  return { at: now + RELIEF.afterMs, successes: Math.max(RELIEF.leastSuccesses, successes) };
 }
 
 function extended(run: Run, { requests, failed }: Run): Run {

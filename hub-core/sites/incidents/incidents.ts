@@ -172,6 +172,17 @@ export class Incidents {
     return verdictsOf(this.#targets, this.#ledger.alarms, this.#o.sources.catalog);
   }
 
+  /** Whether an open incident says that visitors of the service get errors. */
+  hasErrors(namespace: string, service: string): boolean {
+    return this.#ledger
+      .open()
+      .some(({ report }) =>
+        report.faults.some(
+          (each) => each.kind === "errors" && !each.end && each.namespace === namespace && each.name === service,
+        ),
+      );
+  }
+
   counted(rows: readonly Counted[], now: Millis): void {
     if (this.#errors.count(rows, now)) this.#isStale = true;
     if (this.#answers.count(rows, now)) this.#isStale = true;
