@@ -240,3 +240,14 @@ test.each([
   await browse(44, ask);
   expect(judge.health.sick).toEqual([]);
 });
+
+test.each([
+  [["a"], true],
+  [["a", "b"], false],
+])("PASSIVE-4: if %j fail for 10 s in every 20 s, an ejection is %s", async (copies, isEjected) => {
+  const { world, judge, browse } = await shop();
+  const start = Date.now();
+  for (const id of copies) world.does[id] = () => ((Date.now() - start) % 20_000 < 10_000 ? fails() : new Response(id));
+  await browse(40, mixed);
+  expect(judge.health.sick.some((each) => each.isEjected)).toBe(isEjected);
+});

@@ -24,6 +24,9 @@ const SHARED_WITHIN_MS: DurationMs = 60_000;
  */
 const TESTS = { suspicion: 1, cleanly: 4, otherwise: 1e6 };
 
+/** A spell is a row of failures. The other limits are for all spells together, and for what the peers have served. */
+const SPELLS = { leastLength: 3, leastBad: 10, leastMs: 8_000, servedDuring: 5, served: 12 };
+
 /** Returns null if nothing speaks against the endpoint (PASSIVE-3, PASSIVE-4). */
 export function diagnose(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
   const recent = own.recent(now);
@@ -49,9 +52,34 @@ export function diagnose(own: History, peers: readonly History[], now: Millis): 
     here.bad >= LEAST_TO_EJECT &&
     lastServedAt > (bad[bad.length >> 1] as Judged).at &&
     isConclusive(evidenceOf(there, here), isClean ? TESTS.cleanly : TESTS.otherwise);
-  if (isWorse) return { run, bad, peers: "better" };
+  if (
+    isWorse ||
+    flapsAlone(
+      run.filter(({ kind }) => compared.has(kind)),
+      theirs,
+    )
+  )
+    return { run, bad, peers: "better" };
   const isUnusual = [own.past, there].some((usual) => isConclusive(evidenceOf(usual, countsOf(run)), TESTS.suspicion));
   return isUnusual ? { run, bad, peers: isAlike ? "alike" : "unknown" } : null;
+}
+
+/** Whether the endpoint has spells in which it serves nothing, while its peers never fail. Its good times hide that from the test. */
+function flapsAlone(run: readonly Judged[], theirs: readonly Judged[]): boolean {
+  if (theirs.length < SPELLS.served || theirs.some(({ isBad }) => isBad)) return false;
+  const rows: Millis[][] = [[]];
+  for (const { at, isBad, mayBePoll } of run) {
+    if (isBad && !mayBePoll) rows.at(-1)?.push(at);
+    else rows.push([]);
+  }
+  const spells = rows.filter(({ length }) => length >= SPELLS.leastLength);
+  const spans = spells.map((times) => ({ from: Math.min(...times), until: Math.max(...times) }));
+  const during = theirs.filter(({ at }) => spans.some(({ from, until }) => from < at && at < until));
+  return (
+    spells.flat().length >= SPELLS.leastBad &&
+    spans.reduce((ms, { from, until }) => ms + until - from, 0) >= SPELLS.leastMs &&
+    during.length >= SPELLS.servedDuring
+  );
 }
 
 /** The latest samples that exceed `LEAST_SHARE` by most, as in the CUSUM test (Page 1954). */
