@@ -157,7 +157,8 @@ export class SiteCatalog {
       .slice(0, CANDIDATES);
   }
 
-  standing({ namespace, rules }: Service, cluster: ClusterId, now: Millis): Standing {
+  /** A draining cluster is usable only for the sessions that it holds. */
+  standing({ namespace, rules }: Service, cluster: ClusterId, now: Millis, hasSession = true): Standing {
     const record = this.#copy.mirror.cluster(cluster)?.record;
     const offered = record?.services.find(({ name }) => name === rules.name);
     if (!record || !offered || record.namespace !== namespace || offered.capacity === 0) return "closed";
@@ -165,7 +166,7 @@ export class SiteCatalog {
     // The window counts instead of the state, because no hub may be there to report its start or its end.
     if (maintenance && maintenance.startsAt <= now && now < maintenance.endsAt) return "closed";
     if (record.draining || state === "draining")
-      return state === "draining" && now - stateSince < rules.drain_time_ms ? "usable" : "closed";
+      return hasSession && state === "draining" && now - stateSince < rules.drain_time_ms ? "usable" : "closed";
     return state === "critical" || !offered.healthy ? "failing" : "usable";
   }
 

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { Judge } from "../../hub-core/sites/passive-health/judge.test-helper.ts";
+import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
+import { MAX_SAMPLES, type Sample } from "../../hub-core/sites/traffic/samples.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 
 const fails = () => new Response("error", { status: 500 });
@@ -250,4 +252,24 @@ test.each([
   for (const id of copies) world.does[id] = () => ((Date.now() - start) % 20_000 < 10_000 ? fails() : new Response(id));
   await browse(40, mixed);
   expect(judge.health.sick.some((each) => each.isEjected)).toBe(isEjected);
+});
+
+test("no read is repeated at a draining copy", async () => {
+  const { world, browse } = await shop();
+  world.does.a = fails;
+  await browse(14, mixed);
+  world.put("a", { record: { state: "draining", stateSince: Date.now() } });
+  await browse(16);
+  const before = world.calls.length;
+  await browse(4);
+  expect(world.calls.slice(before)).not.toContain("a");
+});
+
+test("a busy service leaves room for the samples of a quiet one", () => {
+  const outbox = new TrafficOutbox(() => "sender");
+  for (let id = 0; id < 2 * MAX_SAMPLES; id++)
+    outbox.sample({ id, namespace: "default", service: id < 3 ? "quiet" : "busy" } as Sample, false);
+  expect(["quiet", "busy"].map((name) => outbox.hasRoomForSample("default", name))).toEqual([true, false]);
+  const samples = outbox.next()?.samples ?? [];
+  expect([samples.length, samples.filter(({ service }) => service === "quiet").length]).toEqual([MAX_SAMPLES, 3]);
 });

@@ -4,7 +4,7 @@
  */
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
-import { MAX_SAMPLES, type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
+import { type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
 import { Attempt, type Ended } from "../../lib/proxy/attempt.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { hasFiniteBody, isFromCache } from "../../lib/proxy/ending.ts";
@@ -63,10 +63,10 @@ export class Sampling<A extends Answer> implements Observer {
 
   begin(target: Target, payload: Payload): boolean {
     const now = Date.now();
-    const { rules, sampler } = this.#service;
+    const { namespace, rules, sampler } = this.#service;
     this.#attempts += 1;
     // The duration and the failure of a large upload may be the visitor's.
-    if (payload.kind === "stream" || this.#follower.traffic.samples >= MAX_SAMPLES / 2) return false;
+    if (payload.kind === "stream" || !this.#follower.traffic.hasRoomForSample(namespace, rules.name)) return false;
     if (!sampler.takes(target.cluster_id, now)) return false;
     if (rules.passive_health === false && !this.#catalog.hasCanary(this.#service)) return false;
     this.#hasCompared ||= payload.kind !== "none";
@@ -193,7 +193,7 @@ export class Sampling<A extends Answer> implements Observer {
       const isDoubted = (each: Target): boolean =>
         !isSameEndpoint(each, target) &&
         (stateOf(each) ?? "returning") !== "returning" &&
-        catalog.standing(service, each.cluster_id, now) === "usable";
+        catalog.standing(service, each.cluster_id, now, false) === "usable";
       const doubted = ms < WAITING_MARKS_MS[0] ? endpoints.cautioned.filter(isDoubted) : [];
       return doubted.find((each) => service.sampler.compares(each, each.state === "suspect", now));
     }

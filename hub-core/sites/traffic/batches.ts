@@ -32,11 +32,14 @@ export interface Served extends Omit<Series, "cluster"> {
 export const MAX_BATCH_BYTES = 128 * 1_024;
 const REQUESTS_SIZE = 32 * 1_024;
 const MAX_SENDERS = 10_000;
+const FEW_SAMPLES = 8;
 
 export class TrafficOutbox {
   readonly troubled = new RequestList(REQUESTS_SIZE);
   readonly #waiting = new TrafficTable();
-  readonly #samples: Sample[] = [];
+  /** By service. */
+  readonly #samples = new Map<string, Sample[]>();
+  #sampled = 0;
   readonly #drawId: () => string;
   #sender: string | null = null;
   #batches = 0;
@@ -79,14 +82,17 @@ export class TrafficOutbox {
     if (row && last > 0) addRetries(row, { attempts: 1, failed: Number(status >= 500) });
   }
 
-  /** The number of samples that wait for a batch. */
-  get samples(): number {
-    return this.#samples.length;
+  /** Half of the room is kept for the attempts that are still followed, and for quiet services. */
+  hasRoomForSample(namespace: string, service: string): boolean {
+    return this.#sampled < MAX_SAMPLES / 2 || (this.#samples.get(`${namespace} ${service}`)?.length ?? 0) < FEW_SAMPLES;
   }
 
   /** An urgent sample is delivered as soon as a failure is. */
   sample(sample: Sample, isUrgent: boolean): void {
-    if (this.#samples.push(sample) > MAX_SAMPLES) this.#samples.shift();
+    const key = `${sample.namespace} ${sample.service}`;
+    this.#samples.set(key, [...(this.#samples.get(key) ?? []), sample]);
+    if (this.#sampled < MAX_SAMPLES) this.#sampled += 1;
+    else [...this.#samples.values()].reduce((a, b) => (b.length > a.length ? b : a)).shift();
     this.#hasFailure ||= isUrgent;
   }
 
@@ -97,7 +103,7 @@ export class TrafficOutbox {
 
   /** The batch to send now, if there is any. */
   next(): TrafficBatch | undefined {
-    if (this.#unacknowledged || (this.#waiting.size + this.#samples.length === 0 && this.troubled.isEmpty))
+    if (this.#unacknowledged || (this.#waiting.size + this.#sampled === 0 && this.troubled.isEmpty))
       return this.#unacknowledged;
     let bytes = 0;
     const rows = this.#waiting.take((row) => {
@@ -114,8 +120,10 @@ export class TrafficOutbox {
       number: this.#batches,
       rows,
       ...(!this.troubled.isEmpty && { requests: this.troubled.take() }),
-      ...(this.#samples.length > 0 && { samples: this.#samples.splice(0) }),
+      ...(this.#sampled > 0 && { samples: [...this.#samples.values()].flat() }),
     };
+    this.#samples.clear();
+    this.#sampled = 0;
     return this.#unacknowledged;
   }
 

@@ -38,7 +38,7 @@ export interface Sample extends EndpointName {
 
 /** A request that still waits is reported after each of these times, because its Worker may end without a sign. */
 export const WAITING_MARKS_MS = [2_000, 8_000, 20_000, 60_000] as const;
-/** The most samples in a batch. The oldest make room. */
+/** The most samples in a batch. The service that has most loses its oldest. */
 export const MAX_SAMPLES = 128;
 
 /** What the hubs have concluded from the samples of an endpoint, as site Workers get it. */
