@@ -6,7 +6,7 @@ export type Trend = Traffic["services"][number]["trend"];
 
 export interface Tally {
   readonly requests: number;
-  /** Responses with a 5xx status. */
+  /** Responses with a 5xx status or a broken body. */
   readonly errors: number;
 }
 
@@ -15,8 +15,8 @@ const FAILING_FROM = 0.01;
 
 export const STEP_MS: Readonly<Record<Traffic["step"], number>> = { minute: 60_000, hour: 3_600_000, day: 86_400_000 };
 
-export function tallyOf({ requests, statuses }: TrafficFigures): Tally {
-  return { requests, errors: statuses["5xx"] };
+export function tallyOf({ requests, statuses, broken = 0 }: TrafficFigures): Tally {
+  return { requests, errors: statuses["5xx"] + broken };
 }
 
 export function sumOf(tallies: readonly Tally[]): Tally {

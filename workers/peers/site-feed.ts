@@ -41,6 +41,7 @@ const rowSchema = z.object({
   cluster: z.string().max(128),
   statuses: z.array(count).length(STATUS_CLASSES.length),
   failovers: count,
+  broken: count.optional(),
   retries: z.object({ attempts: count, failed: count }).optional(),
   latency: z.record(z.string().regex(/^\d{1,7}$/), count),
   origins: z.record(z.string().max(128), count),

@@ -1,5 +1,6 @@
 /** A site's part in each phase of a visitor's request. */
 
+import type { Millis } from "../../hub-core/base/types.ts";
 import { longestPrefix } from "../../hub-core/sites/declaration/hosts.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
@@ -55,6 +56,7 @@ export function serve<A extends Answer>(
   const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
   let pinned: Target | undefined;
   let choice: SiteChoice;
+  let countedAt: Millis | undefined;
   const transport = visitor.transport(outbound, scope);
   const trail = new Trail(visit, namespace, rules.name);
   visitor.trail = trail;
@@ -116,10 +118,16 @@ export function serve<A extends Answer>(
     count({ status }, tried, tookMs) {
       const now = Date.now();
       follower.traffic.count({ namespace, service: rules.name, site: site.name, tried, status, tookMs, origin }, now);
+      countedAt = now;
       trail.status = status;
       report(now);
     },
-    ended(end, { answer }) {
+    ended(end, { answer, target }) {
+      if (end === "cut" && answer && answer.status < 500)
+        follower.traffic.countBroken(
+          { namespace, service: rules.name, site: site.name, cluster: target.cluster_id },
+          countedAt ?? Date.now(),
+        );
       if (end === "cut") trail.fault = end;
       // Without a length, a pause may belong to a stream.
       else if (end === "stalled" && answer?.headers.get("content-length")) trail.isStalled = true;

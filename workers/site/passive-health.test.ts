@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { Judge } from "../../hub-core/sites/passive-health/judge.test-helper.ts";
 import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
+import { sumOf } from "../../hub-core/sites/traffic/figures.ts";
 import { MAX_SAMPLES, type Sample } from "../../hub-core/sites/traffic/samples.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 
@@ -272,4 +273,12 @@ test("a busy service leaves room for the samples of a quiet one", () => {
   expect(["quiet", "busy"].map((name) => outbox.hasRoomForSample("default", name))).toEqual([true, false]);
   const samples = outbox.next()?.samples ?? [];
   expect([samples.length, samples.filter(({ service }) => service === "quiet").length]).toEqual([MAX_SAMPLES, 3]);
+});
+
+test("the traffic figures count each body that breaks off", async () => {
+  const { world, browse } = await shop();
+  world.does.a = breaks;
+  await browse(2);
+  await world.pass(30_000);
+  expect(sumOf(world.region.traffic.all())).toMatchObject({ statuses: [0, 5, 0, 0, 0], broken: 2 });
 });

@@ -20,6 +20,8 @@ export interface Figures {
   failovers: number;
   /** Attempts that followed one at another cluster, and those of them that failed too. Absent if there were none. */
   retries?: Retries | undefined;
+  /** Responses with a status below 500 whose body broke off. Absent if there were none. */
+  broken?: number | undefined;
   /** Responses by the result of `bucketOf`. */
   readonly latency: Record<string, number>;
   /** Requests by the visitor's country, or else by the region that received them. */

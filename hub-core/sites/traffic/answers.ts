@@ -11,13 +11,15 @@ export interface TrafficFigures {
   readonly requests: number;
   readonly statuses: Readonly<Record<(typeof STATUS_CLASSES)[number], number>>;
   readonly failovers: number;
+  /** Responses with a status below 500 whose body broke off. Absent if there were none. */
+  readonly broken?: number | undefined;
   /** Null if there were no requests. */
   readonly latency_ms: { readonly p50: DurationMs; readonly p95: DurationMs; readonly p99: DurationMs } | null;
 }
 
 interface Group extends TrafficFigures {
   readonly namespace: string;
-  /** Steps without traffic are left out. `errors` are responses with a 5xx status. */
+  /** Steps without traffic are left out. `errors` are responses with a 5xx status or a broken body. */
   readonly trend: readonly { readonly at: string; readonly requests: number; readonly errors: number }[];
 }
 
@@ -99,6 +101,7 @@ function summary(figures: Figures): TrafficFigures {
     requests,
     statuses: { "1xx": informational, "2xx": successful, "3xx": redirected, "4xx": rejected, "5xx": failed },
     failovers: figures.failovers,
+    ...(figures.broken !== undefined && { broken: figures.broken }),
     latency_ms: requests === 0 ? null : { p50: ms(50), p95: ms(95), p99: ms(99) },
   };
 }

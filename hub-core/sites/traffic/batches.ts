@@ -82,6 +82,12 @@ export class TrafficOutbox {
     if (row && last > 0) addRetries(row, { attempts: 1, failed: Number(status >= 500) });
   }
 
+  /** Counts a body that broke off. `count` has its response, which began at `at`. */
+  countBroken(series: Series, at: Millis): void {
+    const row = rowIn(this.#waiting, startOf("minute", at), series);
+    if (row) row.broken = (row.broken ?? 0) + 1;
+  }
+
   /** Half of the room is kept for the attempts that are still followed, and for quiet services. */
   hasRoomForSample(namespace: string, service: string): boolean {
     return this.#sampled < MAX_SAMPLES / 2 || (this.#samples.get(`${namespace} ${service}`)?.length ?? 0) < FEW_SAMPLES;

@@ -47,9 +47,10 @@ export function addResponse(to: Figures, status: number, tookMs: DurationMs, ori
   addOrigin(to, origin, 1);
 }
 
-export function addFigures(to: Figures, { statuses, failovers, retries, latency, origins }: Figures): Figures {
+export function addFigures(to: Figures, { statuses, failovers, retries, broken, latency, origins }: Figures): Figures {
   for (const [index, count] of statuses.entries()) to.statuses[index] = (to.statuses[index] as number) + count;
   to.failovers += failovers;
+  if (broken) to.broken = (to.broken ?? 0) + broken;
   if (retries) addRetries(to, retries);
   for (const bucket in latency) to.latency[bucket] = (to.latency[bucket] ?? 0) + (latency[bucket] as number);
   for (const origin in origins) addOrigin(to, origin, origins[origin] as number);

@@ -64,7 +64,9 @@ export function partOf(
     departed,
     series: grouped(rows, keyOf).map((own) => {
       const [{ namespace, service, site, cluster }] = own;
-      const trend = own.map((row) => [startOf(step, row.at), requestsOf(row), errorsOf(row)] as const);
+      const trend = own.map(
+        (row) => [startOf(step, row.at), requestsOf(row), errorsOf(row) + (row.broken ?? 0)] as const,
+      );
       return { namespace, service, site, cluster, ...sumOf(own), trend };
     }),
     points: grouped(rows, ({ at }) => startOf(step, at)).map((own) => ({

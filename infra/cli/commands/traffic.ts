@@ -125,7 +125,11 @@ function figuresTable<Row extends TrafficFigures>(
     { title: "requests", value: ({ requests }) => requests },
     { title: "4xx", value: ({ statuses }) => statuses["4xx"], spare: 3 },
     { title: "5xx", value: ({ statuses }) => statuses["5xx"] },
-    { title: "errors", value: ({ requests, statuses }) => share(requests === 0 ? null : statuses["5xx"] / requests) },
+    {
+      title: "errors",
+      value: ({ requests, statuses, broken = 0 }) =>
+        share(requests === 0 ? null : (statuses["5xx"] + broken) / requests),
+    },
     { title: "failovers", value: ({ failovers }) => failovers, spare: 1 },
     { title: "p50", value: ({ latency_ms }) => ms(latency_ms?.p50) },
     { title: "p95", value: ({ latency_ms }) => ms(latency_ms?.p95), spare: 2 },

@@ -38,6 +38,7 @@ const figures = {
   requests: z.int(),
   statuses: z.object({ "1xx": z.int(), "2xx": z.int(), "3xx": z.int(), "4xx": z.int(), "5xx": z.int() }),
   failovers: z.int().openapi({ description: "Attempts after which another cluster was tried" }),
+  broken: z.int().optional().openapi({ description: "Responses below 500 whose body broke off. Absent if none did" }),
   latency_ms: z
     .object({ p50: z.int(), p95: z.int(), p99: z.int() })
     .nullable()
@@ -47,9 +48,9 @@ const figures = {
 const group = {
   namespace: z.string(),
   ...figures,
-  trend: z
-    .array(z.object({ at: z.iso.datetime(), requests: z.int(), errors: z.int() }))
-    .openapi({ description: "Steps without traffic are left out. `errors` are responses with a 5xx status" }),
+  trend: z.array(z.object({ at: z.iso.datetime(), requests: z.int(), errors: z.int() })).openapi({
+    description: "Steps without traffic are left out. `errors` are responses with a 5xx status or a broken body",
+  }),
 };
 
 const uptimeSchema = z.object({

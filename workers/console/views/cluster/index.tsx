@@ -63,7 +63,7 @@ function State({ of: cluster }: { of: Cluster }) {
       <Facts
         facts={{
           State: <Badge state={state} />,
-          Reason: isFailing ? "It counts as healthy, but answers visitors with 5xx." : cluster.reason,
+          Reason: isFailing ? "It counts as healthy, but answers visitors with 5xx or broken bodies." : cluster.reason,
           Since: !isFailing && <SinceTime since={{ at: Date.parse(cluster.state_since_at), isExact: true }} />,
           Window:
             maintenance &&

@@ -32,7 +32,7 @@ export default function SitesView() {
   const sites = siteRows(declared.data, current);
   const services = serviceRows(declared.data, offered.data ?? [], current);
   const table = (caption: string, name: string, detail: string, rows: readonly Row[]) => (
-    <Panel title={caption} aside={<span>"Now" is the last 3 minutes. Errors are 5xx responses.</span>}>
+    <Panel title={caption} aside={<span>"Now" is the last 3 minutes. Errors are 5xx or broken.</span>}>
       <Table
         caption={caption}
         most={SHOWN}
