@@ -1,7 +1,9 @@
 /** The folder that `mpreg init` has written. Commands that run in it find its files, secrets and deployment. */
 import { existsSync } from "node:fs";
-import { parseEnv } from "node:util";
+import { usageError } from "../base/errors.ts";
 import { readText } from "../runtime/files.ts";
+import { progress } from "./output.ts";
+import { parseSecrets } from "./secrets-file.ts";
 
 export const FEDERATION_FILE = "mpreg-federation.yaml";
 export const SITES_FILE = "sites.yaml";
@@ -19,6 +21,8 @@ export function projectSites(): string | undefined {
 /** Adds the project's secrets to the environment. A variable that is already set wins, so that CI needs no file. */
 export async function loadProjectSecrets(): Promise<void> {
   if (!existsSync(SECRETS_FILE)) return;
-  for (const [name, value] of Object.entries(parseEnv(await readText(SECRETS_FILE))))
-    if (value && !process.env[name]) process.env[name] = value;
+  const { values, errors, warnings } = parseSecrets(await readText(SECRETS_FILE), process.env);
+  if (errors.length > 0) throw usageError(errors.map((error) => `${SECRETS_FILE}:${error}`).join("\n"));
+  for (const warning of warnings) progress(`warning: ${SECRETS_FILE}:${warning}`);
+  for (const [name, value] of values) if (value) process.env[name] = value;
 }

@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import { parseSecrets } from "./secrets-file.ts";
+
+test.each([
+  ["A= ", ""],
+  ["A=\t# later", ""],
+  [" export A = b c== # it's new\r", "b c=="],
+  ["A='b#$c\\n' # note", "b#$c\\n"],
+  ['# A="\nA="b\nC=d"', "b\nC=d"],
+])("%j is read as %j, and leaves the next line alone", (line, value) => {
+  const { values, errors, warnings } = parseSecrets(`${line}\nB='next'`, {});
+  expect(Object.fromEntries(values)).toEqual({ A: value, B: "next" });
+  expect([...errors, ...warnings]).toEqual([]);
+});
+
+test.each(["hush#hush", "#hush", "'hush", '"hush', '"hush\\"hush"', "'hush'hush"])(
+  "the value %s is refused by its line, unless the environment replaces it",
+  (value) => {
+    const text = `Z='1\n2'\nA=${value}\nB="hush"\n`;
+    const { errors } = parseSecrets(text, {});
+    expect(errors).toEqual([expect.stringMatching(/^3: A /)]);
+    expect(errors.join()).not.toContain("hush");
+    expect(parseSecrets(text, { A: "set" }).errors).toEqual([]);
+  },
+);
+
+test("a doubtful line keeps the value that 0.1.0 read, with a warning", () => {
+  const { values, warnings } = parseSecrets('A=b$c\nB="b\\nc"\nC=1\nC=2\nD: 3', {});
+  expect(Object.fromEntries(values)).toEqual({ A: "b$c", B: "b\nc", C: "2" });
+  expect(warnings.map((warning) => warning[0])).toEqual(["1", "2", "4", "5"]);
+});
