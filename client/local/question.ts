@@ -2,7 +2,7 @@
  * Reads a route query without the edge's schema library, which is larger and slower than the router. A query that is not plainly valid
  * is left to the edge, which also words the error.
  */
-import { versionRange } from "../../hub-core/base/input/version-range.ts";
+import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { coordinatesLabel, writtenCoordinates } from "../../hub-core/base/input/written-coordinates.ts";
 import {
   MAX_EXCLUDED,
@@ -46,7 +46,7 @@ export function readQuestion(query: RouteQuery): Question | null {
     fits(from, 128) &&
     fits(sticky, 256) &&
     fits(version, 128) &&
-    (version === null || versionRange(version) !== null) &&
+    (version === null || versionMatcher(version) !== null) &&
     (!hasPosition || (isWithin(lat, DECIMAL, -90, 90) && isWithin(lon, DECIMAL, -180, 180))) &&
     isWithin(limit, WHOLE, 1, MAX_LIMIT) &&
     (maxAge === null || WHOLE.test(maxAge)) &&

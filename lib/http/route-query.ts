@@ -1,7 +1,7 @@
 /** The parameters of a routing question, which `GET /api/route` takes from the query and the proxies from headers. */
 import { z } from "@hono/zod-openapi";
 import { idSchema, tagSchema } from "../../hub-core/base/input/schemas.ts";
-import { versionRange } from "../../hub-core/base/input/version-range.ts";
+import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, STRATEGIES } from "../../hub-core/catalog/routing/index.ts";
 import { choice } from "./choice.ts";
@@ -46,7 +46,7 @@ export const routeQuerySchema = z
       // An empty range matches every version, as in npm. Older hubs understand only `*`.
       .overwrite((text) => (text.trim() === "" ? "*" : text))
       .refine(
-        (text) => versionRange(text) !== null,
+        (text) => versionMatcher(text) !== null,
         "a version or a range: 1.2.3, 1.2, 1.x, ^1.2, ~1.2.3, >=1.2 <2, 1.x || 3.x",
       )
       .optional()

@@ -27,8 +27,8 @@ test.each([
   ["health_check.url", { health_check: { url: "http://user:pw@host.example/health" } }],
   ["health_check.url", { health_check: { url: "http://host.example/health#x" } }],
   ["health_check.timeout_ms", { health_check: { url: "http://host.example", interval_ms: 1_000, timeout_ms: 2_000 } }],
-  ["services[0].version", { services: [{ name: "checkout", version: "latest" }] }],
-  ["services[0].version", { services: [{ name: "checkout", version: "1.2.3.4" }] }],
+  ["services[0].version", { services: [{ name: "checkout", version: "the latest" }] }],
+  ["services[0].version", { services: [{ name: "checkout", version: "(none)" }] }],
   ["services[0].version", { services: [{ name: "checkout", version: "^1.2" }] }],
 ])("refused at %s: %j", async (path, more) => {
   const { status, body } = await register(more);

@@ -53,7 +53,7 @@ test("an unusual but valid file starts, with estimated latencies and the reason 
       port,
     );
     expect(code, stderr).toBe(0);
-    expect(stderr).toContain('cluster refused is not registered: hubs refuse the version "latest"');
+    expect(stderr).toContain('cluster refused is not registered: hubs refuse the version "^2"');
     expect(stderr).not.toContain("/2 clusters healthy");
     expect(stdout).toContain("route --service orders");
     expect((await planet.mpreg("chaos", "show")).stdout).toMatch(/\nEU_West.1 +r+ +96 /);

@@ -23,6 +23,6 @@ clusters:
       id: refused,
       region: EU_West.1,
       coordinates: { latitude: 53, longitude: -6 },
-      services: [{ name: search, version: latest }],
+      services: [{ name: search, version: ^2 }],
     }
   - { id: ashburn-1, region: *long, coordinates: { latitude: 39, longitude: -77 }, services: [{ name: orders }] }

@@ -1,6 +1,7 @@
 /** Input schemas shared by the HTTP API and the agents' WebSocket protocol. */
 import { z } from "zod";
 import { LAST_TIER } from "./ranking-metadata.ts";
+import { VERSION_NAME } from "./version-name.ts";
 
 /** An id has at most 128 bytes, and no characters that need quoting in a path, a metric label or a log line. */
 export const idSchema = z
@@ -19,15 +20,12 @@ export const tagSchema = z
   .max(128)
   .regex(/^[!-~]([ -~]*[!-~])?$/, "printable ASCII characters only, with no space at either end");
 
-/** A service version, in a form that can be matched against semver ranges (ROUTE-7). */
+/** A service version. Only one of up to three numbers can be matched against ranges (ROUTE-7). */
 export const versionSchema = z
   .string()
   .min(1)
   .max(128)
-  .regex(
-    /^v?\d{1,9}(\.\d{1,9}){0,2}(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?$/,
-    "a version like 1, 1.2, 1.2.3 or 1.2.3-rc.1, which ranges can be matched against",
-  );
+  .regex(VERSION_NAME, "a version such as 1.2.3, blue or a1b2c3d, with letters, digits and . _ + - only");
 
 export const coordinatesSchema = z
   .object({ latitude: z.number().min(-90).max(90), longitude: z.number().min(-180).max(180) })

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { versionRange } from "./version-range.ts";
+import { versionSchema } from "./schemas.ts";
+import { versionMatcher, versionRange } from "./version-range.ts";
 
 const VERSIONS = [
   "0.0.0",
@@ -50,4 +51,17 @@ test("versions may have fewer than three numbers, a v, and zeros in front", () =
     ["v01.2 || 4", "1.2.0"],
   ] as const;
   for (const [range, version] of pairs) expect(versionRange(range)?.(version), `${range} ${version}`).toBe(true);
+});
+
+test("ROUTE-7: a version that is a name matches only that name and *", () => {
+  const names = ["a1b2c3d", "1e23456", "blue", "Blue", "1.2.3.4", "release_7"];
+  for (const name of names) {
+    expect(versionSchema.parse(name)).toBe(name);
+    const asked = [...names, "*", "1", "1.2.3", ">=0"];
+    expect(asked.filter((text) => versionMatcher(text)?.(name))).toEqual([name, "*"]);
+  }
+  for (const text of ["^blue", "a || 1", "(none)"]) {
+    expect(versionMatcher(text)).toBeNull();
+    expect(versionSchema.safeParse(text).success).toBe(false);
+  }
 });

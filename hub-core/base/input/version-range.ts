@@ -3,6 +3,7 @@
  * names a pre-release of the same version.
  */
 import Range from "semver/classes/range.js";
+import { VERSION_NAME } from "./version-name.ts";
 
 export type VersionMatcher = (version: string | null) => boolean;
 
@@ -10,7 +11,7 @@ export type VersionMatcher = (version: string | null) => boolean;
 const VERSION = /^v?(\d+)(?:\.(\d+))?(?:\.(\d+))?(?=[-+]|$)/;
 /** Leading zeros are stripped, because semver rejects them and date versions such as `2024.01.5` have them. */
 const LEADING_ZEROS = /(?<![0-9A-Za-z])(v?)0+(?=\d)/g;
-/** A pure wildcard range also matches services that have no version. */
+/** A pure wildcard range also matches services whose version is missing or is a name. */
 const ANY = /^[\s*xX]*$/;
 
 /** Returns a matcher for the range, or null if the range is invalid. */
@@ -18,7 +19,12 @@ export function versionRange(text: string): VersionMatcher | null {
   const range = parsed(text);
   if (range === null) return null;
   const isAny = text.split("||").some((alternative) => ANY.test(alternative));
-  return (version) => (version === null ? isAny : range.test(withThreeNumbers(version)));
+  return (version) => (version === null || !VERSION.test(version) ? isAny : range.test(withThreeNumbers(version)));
+}
+
+/** Like `versionRange`, but a name matches the version of exactly that name. */
+export function versionMatcher(text: string): VersionMatcher | null {
+  return versionRange(text) ?? (VERSION_NAME.test(text) ? (version) => version === text : null);
 }
 
 function parsed(text: string): Range | null {

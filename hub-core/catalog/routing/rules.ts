@@ -3,7 +3,7 @@
  * Rules on traits are evaluated once per distinct set of traits, and rules on a cluster's state when its row is
  * written. A decision therefore reads only two bytes per candidate.
  */
-import { versionRange } from "../../base/input/version-range.ts";
+import { versionMatcher } from "../../base/input/version-range.ts";
 import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../base/types.ts";
 import type { Candidate, CandidateTable, Traits } from "./candidate-table.ts";
 import type { RouteQuestion } from "./question.ts";
@@ -111,7 +111,7 @@ function isFull(cluster: Candidate["cluster"], offered: Candidate["offered"]): b
 
 function traitsRule(constraints: Constraints): (traits: Traits) => Verdict {
   const { version } = constraints;
-  const matches = version === null ? () => true : (versionRange(version) ?? (() => false));
+  const matches = version === null ? () => true : (versionMatcher(version) ?? (() => false));
   const namespace = constraints.namespace ?? DEFAULT_NAMESPACE;
   return (traits) => {
     if (!matches(traits.version)) return verdict("version");

@@ -95,7 +95,7 @@ export const CLUSTER = {
   endpoints: plain(z.array(endpoint).min(1).max(16), "Where clients and the proxy reach the cluster."),
   tunnel: plain(z.boolean().optional(), "The agent carries the traffic. A sites file refuses `true`.", FILE_ONLY),
   check: plain(check, "The [check](#checks) that hubs run.", { otherwise: "that of its service" }),
-  version: plain(offerFields.version, "The application's version, such as `2.4.0`."),
+  version: plain(offerFields.version, "The application's version, such as `2.4.0`, `blue` or a commit's hash."),
   tags: plain(offerFields.tags, "Labels by which clients can choose clusters."),
   weight: plain(offerFields.weight, "The relative share of clients among equally good clusters."),
   capacity: plain(offerFields.capacity, "Its limit of concurrent requests, for [previews](../guides/PREVIEWS.md)."),
