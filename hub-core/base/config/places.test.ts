@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { greatCircleKm } from "../network/great-circle.ts";
-import { CLOUD_REGIONS } from "./places/cloud-regions.ts";
+import { CLOUD_REGIONS, DATA_CENTRES } from "./places/cloud-regions.ts";
 import released from "./places/released-places.json" with { type: "json" };
 import { findPlace, suggestPlace } from "./places.ts";
 
@@ -87,9 +87,31 @@ test.each([
   ["nyc3", "New York"],
   ["fsn1-dc14", "Falkenstein"],
   ["GRA11", "Gravelines"],
+  ["LIM3", "Limburg an der Lahn"],
+  ["ERI1", "London"],
+  ["pe-lim", "Lima"],
+  ["us-east-1-lim-1a", "Lima"],
+  ["se-sto", "Stockholm"],
+  ["tor1", "Toronto"],
+  ["mon01", "Montreal"],
+  ["Hetzner hel1-dc2", "Helsinki"],
+  ["ash-dc1", "Ashburn"],
+  ["eu-west-gra", "Gravelines"],
+  ["eu-central-waw", "Warsaw"],
+  ["us-chi1", "Chicago"],
+  ["vultr:ams", "Amsterdam"],
+  ["linode us-east", "Newark"],
   ["alibaba:ap-southeast-3", "Kuala Lumpur"],
 ])("CONFIG-18: the cloud region or zone %s is in %s", (query, name) => {
   expect(findPlace(query)).toMatchObject({ name, matched: "cloud-region" });
+});
+
+test("CONFIG-18: a state, a country or an unknown data centre is not taken for a town elsewhere", () => {
+  for (const query of ["Florida", "Colorado", "Ontario", "Wyoming, USA", "Egypt", "aaa1"])
+    expect(findPlace(query), query).toBeUndefined();
+  const meant = ["Florida, CU", "Washington", "Singapore", "LIM", "la-paz"].map((query) => findPlace(query)?.country);
+  expect(meant).toEqual(["CU", "US", "SG", "PE", "BO"]);
+  for (const [code, place] of Object.entries(DATA_CENTRES)) expect(findPlace(place), code).toBeDefined();
 });
 
 test("every listed cloud region has a place, and its zones have the same one", () => {

@@ -3,8 +3,9 @@ import { coordinatesLabel, writtenCoordinates } from "../input/written-coordinat
 import type { Coordinates } from "../types.ts";
 import { nearestOf } from "./edit-distance.ts";
 import { type Candidate, citiesMeant, cityAtBeginning } from "./places/city-search.ts";
-import { cityInRegion, placesOfRegion, regionIds } from "./places/cloud-region.ts";
-import { type City, largeCityLike, largestCityIn } from "./places/gazetteer.ts";
+import { cityInRegion, codeInRegion, placesOfRegion, regionIds } from "./places/cloud-region.ts";
+import { DATA_CENTRES } from "./places/cloud-regions.ts";
+import { areasCalled, type City, isWithin, largeCityLike, largestCityIn } from "./places/gazetteer.ts";
 
 export interface Place {
   readonly name: string;
@@ -23,6 +24,10 @@ const LONGEST_QUERY = 128;
 const MOST_OTHERS = 3;
 /** Alternatives with less than this weight, relative to the best match, are not listed. */
 const LEAST_LIKELY = 1 / 200;
+/** Almost any three letters are the code of some airfield, so those of a smaller town would be a guess. */
+const LEAST_HOSTING_POPULATION = 50_000;
+/** A city of this size is meant rather than its country's state of the same name, as Washington is. */
+const WELL_KNOWN_POPULATION = 500_000;
 
 /**
  * Resolves a query such as "Nairobi", "NBO", "af-south-1", "Portland, OR" or "40.7,-74". Returns undefined if it is
@@ -35,7 +40,7 @@ export function findPlace(query: string): Place | undefined {
     const label = coordinatesLabel(coordinates);
     return { name: label, country: "", coordinates, matched: "coordinates", label, others: [] };
   }
-  return regionPlace(placesOfRegion(query)) ?? placeOf(citiesMeant(query)) ?? placeInRegionId(query);
+  return regionPlace(placesOfRegion(query)) ?? dataCentre(query) ?? cityPlace(query) ?? placeInRegionId(query);
 }
 
 /** Suggests a similar, valid query for one that `findPlace` could not resolve. */
@@ -58,6 +63,30 @@ function withoutPostcode(address: string): string {
 function regionPlace(places: readonly string[]): Place | undefined {
   const [first, ...others] = places.flatMap((place) => placeOf(citiesMeant(place)) ?? []);
   return first && { ...first, matched: "cloud-region", others: others.map(({ label }) => label) };
+}
+
+function dataCentre(query: string): Place | undefined {
+  const named = codeInRegion(query);
+  if (named === null) return undefined;
+  const { code, country } = named;
+  const fits = ({ city }: Candidate): boolean => country === null || areasCalled(country).includes(city.country);
+  const listed = citiesMeant(DATA_CENTRES[code] ?? "").slice(0, 1);
+  const coded = citiesMeant(code).filter(({ city }) => country !== null || city.population >= LEAST_HOSTING_POPULATION);
+  const place = placeOf([...listed, ...coded].filter(fits));
+  return place && { ...place, matched: "cloud-region", others: [] };
+}
+
+/** The name of a state or a country never means a town elsewhere, such as Florida in Cuba. */
+function cityPlace(query: string): Place | undefined {
+  const name = query.trim().replace(/[\s,]+(usa?|united states)$/i, "");
+  // Shorter names are codes, which countries share with airports.
+  const areas = name.length > 3 ? areasCalled(name) : [];
+  const cities = citiesMeant(query);
+  const city = cities[0]?.city;
+  if (!city) return undefined;
+  const fits = (area: string): boolean =>
+    isWithin(city, area) || (area.startsWith(city.country) && city.population >= WELL_KNOWN_POPULATION);
+  return areas.length === 0 || areas.some(fits) ? placeOf(cities) : undefined;
 }
 
 function placeInRegionId(query: string): Place | undefined {

@@ -46,3 +46,10 @@ test("turning single_active on or off causes a warning, and declaring a new serv
   expect(warnings("add", "failover", null, "single_active")).toEqual([]);
   expect(warnings("change", "automatic_failover", null, "false")).toEqual([]);
 });
+
+test("a place is printed with the city that it means", () => {
+  expect(printed("add", ["place", null, "Aalborg"], ["coordinates.latitude", null, "57.05"])).toEqual([
+    "place: Aalborg (Aalborg, DK)",
+  ]);
+  expect(printed("change", ["place", "Oslo", "se-sto"])).toEqual(["place: Oslo → se-sto (Stockholm, SE)"]);
+});

@@ -1,4 +1,5 @@
 /** Describes what an apply changes about one site, service or cluster, with the keys and units of the sites file. */
+import { findPlace } from "../../../hub-core/base/config/places.ts";
 import { withUnit } from "../../../hub-core/base/config/units.ts";
 import type { Change } from "../../../hub-core/sites/apply/answers.ts";
 import { inFile } from "../../../hub-core/sites/declaration/file-form.ts";
@@ -20,10 +21,19 @@ export function changedFields({ action, fields }: Change): string[] {
       const { name: key, unit } = isMeasured ? inFile(field) : { name: field, unit: undefined };
       const text = (value: string | null): string =>
         unit && value ? withUnit(Number(value), unit) : (value ?? "not set");
-      if (action !== "change") return `${key}: ${text(to ?? from)}`;
+      const meant = field === "place" && to !== null ? cityMeant(to, fields) : "";
+      if (action !== "change") return `${key}: ${text(to ?? from)}${meant}`;
       // A secret or a page is only described, so both sides can look alike.
-      return from === to ? `${key}: changed` : `${key}: ${text(from)} → ${text(to)}`;
+      return from === to ? `${key}: changed` : `${key}: ${text(from)} → ${text(to)}${meant}`;
     });
+}
+
+function cityMeant(typed: string, fields: Change["fields"]): string {
+  const place = findPlace(typed);
+  const latitude = fields.find(({ field }) => field === "coordinates.latitude")?.to;
+  // A rollback restores stored coordinates, which an earlier build may have found elsewhere.
+  const isThere = latitude === undefined || Number(latitude) === place?.coordinates.latitude;
+  return place && isThere && place.label !== typed ? ` (${place.label})` : "";
 }
 
 /** A service enters or leaves the rule of one active cluster at once, without the wait of a change. */

@@ -7,7 +7,10 @@ const ALSO_CALLED: Readonly<Record<string, string>> = {
   gcloud: "google",
   amazon: "aws",
   linode: "akamai",
+  ovhcloud: "ovh",
 };
+/** Providers that need no table, because all their ids contain a city or an airport. */
+const WITHOUT_TABLE = ["vultr", "scaleway", "upcloud", "exoscale", "fly", "ionos", "leaseweb"];
 
 /** Prefixes that providers put before a city or an airport in an id, besides countries. */
 const CONTINENTS = ["eu", "ap", "na", "sa", "me", "af", "il", "uk"];
@@ -15,12 +18,11 @@ const CONTINENTS = ["eu", "ap", "na", "sa", "me", "af", "il", "uk"];
 const SHOWN_NAME =
   /^((?:us|eu|europe|asia pacific|africa|south america|middle east|[a-z]+-[a-z]+-?\d)[ a-z]*) \((.+)\)$/;
 
-/** Patterns of ids that contain an airport code: AWS Local Zones, their zone ids, and short ids such as `nyc3`. */
-const WITH_AIRPORT = [
-  /^[a-z]{2}-[a-z]+-\d-(?:wl\d-)?([a-z]{3})-(?:\d[a-z]|wlz-\d)$/,
-  /^[a-z]+\d-([a-z]{3})\d-az\d$/,
-  /^([a-z]{3})-?\d{1,2}$/,
-];
+/** Patterns of ids that contain an airport code: AWS Local Zones and their zone ids. */
+const WITH_AIRPORT = [/^[a-z]{2}-[a-z]+-\d-(?:wl\d-)?([a-z]{3})-(?:\d[a-z]|wlz-\d)$/, /^[a-z]+\d-([a-z]{3})\d-az\d$/];
+/** Three letters with an area or a number: `nyc3`, `hel1-dc2`, `se-sto`, `de-fra1`, `eu-west-par-a`. */
+const WITH_CODE =
+  /^(?:([a-z]{2})-(?:(?:north|south|east|west|central)+-(?:lz-)?)?)?([a-z]{3})(?:-?\d{1,2})?(?:-dc\d+|-[a-z])?$/;
 const COMPASS = /^(gov|north|south|east|west|central)+$/;
 
 /**
@@ -51,26 +53,34 @@ export function regionIds(): string[] {
 }
 
 /**
- * Extracts the city or airport, and the country, from an id such as `eu-frankfurt-1`, `fr-par-2`, `us-west-2-lax-1a`,
- * `nyc3` or the UN/LOCODE `DEFRA`. Returns null if the text has none of these forms.
+ * Extracts the city or airport, and the country, from an id such as `eu-frankfurt-1`, `us-west-2-lax-1a`
+ * or the UN/LOCODE `DEFRA`. Returns null if the text has none of these forms.
  */
 export function cityInRegion(query: string): { readonly city: string; readonly country: string | null } | null {
-  const id = query.trim().toLowerCase();
+  const [, id] = withProvider(query.trim().toLowerCase());
   for (const form of WITH_AIRPORT) {
     const airport = form.exec(id)?.[1];
     if (airport !== undefined) return { city: airport, country: null };
   }
   const unLocode = /^([a-z]{2})([a-z]{3})$/.exec(id);
   if (unLocode) return { city: unLocode[2] ?? "", country: unLocode[1] ?? "" };
-  const [, area = "", city = ""] = /^([a-z]{2})-([a-z]{3,})(?:-(?:\d{1,2}|[a-z]))?$/.exec(id) ?? [];
+  const [, area = "", city = ""] = /^([a-z]{2})-([a-z]{4,})(?:-(?:\d{1,2}|[a-z]))?$/.exec(id) ?? [];
   if (city === "" || COMPASS.test(city)) return null;
   return { city, country: CONTINENTS.includes(area) ? null : area };
+}
+
+/** Extracts a data centre's three letters, and its country if the id has one. */
+export function codeInRegion(query: string): { readonly code: string; readonly country: string | null } | null {
+  const [provider, id] = withProvider(query.trim().toLowerCase());
+  const [, area, code] = WITH_CODE.exec(id.replace(/[_/]/g, "-")) ?? [];
+  if (code === undefined || (code === id && provider === undefined)) return null;
+  return { code, country: area === undefined || CONTINENTS.includes(area) ? null : area };
 }
 
 function withProvider(query: string): readonly [provider: string | undefined, id: string] {
   const [, name = "", id = ""] = /^([a-z]+)[\s:/]+(.+)$/.exec(query) ?? [];
   const provider = ALSO_CALLED[name] ?? name;
-  return Object.hasOwn(PROVIDERS, provider) ? [provider, id] : [undefined, query];
+  return Object.hasOwn(PROVIDERS, provider) || WITHOUT_TABLE.includes(provider) ? [provider, id] : [undefined, query];
 }
 
 function regionsOfZone(zone: string): string[] {

@@ -210,6 +210,7 @@ export const CLOUD_REGIONS = {
   },
   /** techdocs.akamai.com/cloud-computing/docs/how-to-choose-a-data-center */
   akamai: {
+    "us-east": "Newark, NJ",
     "us-central": "Dallas",
     "us-west": "Fremont, CA",
     "us-southeast": "Atlanta",
@@ -255,3 +256,28 @@ export const CLOUD_REGIONS = {
     ningxia: "Zhongwei",
   },
 } as const satisfies Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+/**
+ * Providers' abbreviations within an id, such as `LIM3`, `ca-tor` or `eu-west-gra`. Many are also the code of an airport
+ * elsewhere, so `LIM` alone stays Lima.
+ */
+export const DATA_CENTRES: Readonly<Record<string, string>> = {
+  ...CLOUD_REGIONS.hetzner,
+  ...CLOUD_REGIONS.ovh,
+  ...CLOUD_REGIONS.digitalocean,
+  // OVH
+  lim: "Limburg an der Lahn",
+  eri: "London",
+  mum: "Mumbai",
+  ynm: "Mumbai",
+  // IBM
+  che: "Chennai",
+  mon: "Montreal",
+  seo: "Seoul",
+  sng: "Singapore",
+  tok: "Tokyo",
+  wdc: "Washington, DC",
+  // Several providers
+  iad: "Ashburn, US",
+  tor: "Toronto",
+};
