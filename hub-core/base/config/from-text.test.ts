@@ -26,9 +26,10 @@ test("CONFIG-32: numbers in quotes, with underscores or with a unit are numbers"
   expect(limits.cleanupIntervalMs).toBe(3_600_000);
 });
 
-test("CONFIG-32: a size in KB could be two numbers, and is refused with what is expected", () => {
-  expect(() => node("gossip: { max_message_size: 64KB }")).toThrow(
-    'gossip.max_message_size is "64KB", expected a number of bytes',
+test("CONFIG-32: a KB has 1,000 bytes, and an unknown unit is refused with what is expected", () => {
+  expect(settings("gossip: { max_message_size: 64.1 kB }").gossip.maxMessageBytes).toBe(64_100);
+  expect(() => node("gossip: { max_message_size: 64Kbit }")).toThrow(
+    'gossip.max_message_size is "64Kbit", expected a number of bytes',
   );
   expect(() => node("proxy: { timeout: 5 minutes }")).toThrow("expected a number of seconds");
 });

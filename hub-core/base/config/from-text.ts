@@ -62,7 +62,10 @@ const NUMBER = /^([+-]?(?:\d+(?:_\d+)*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)\s*([a-z]*
 function numberIn(text: string, unit: Unit | null): number | null {
   const [, digits, symbol = ""] = NUMBER.exec(text) ?? [];
   const factor = symbol === "" ? 1 : unit && factorOf(symbol, unit);
-  return digits === undefined || factor === null ? null : Number(digits.replaceAll("_", "")) * factor;
+  if (digits === undefined || factor === null) return null;
+  const value = Number(digits.replaceAll("_", "")) * factor;
+  // In floating point, 4.1MB is no whole number of bytes.
+  return unit === "bytes" && factor > 1 ? Math.round(value) : value;
 }
 
 const SWITCHES: Readonly<Record<string, boolean>> = {

@@ -29,12 +29,17 @@ const MILLISECONDS: Readonly<Record<string, number>> = {
   h: 3_600_000,
   d: 86_400_000,
 };
-const BYTES: Readonly<Record<string, number>> = { b: 1, kib: 1_024, mib: 1_048_576, gib: 1_073_741_824 };
+const BYTES: Readonly<Record<string, number>> = {
+  b: 1,
+  kb: 1e3,
+  mb: 1e6,
+  gb: 1e9,
+  kib: 1_024,
+  mib: 1_048_576,
+  gib: 1_073_741_824,
+};
 
-/**
- * Returns the factor that converts `symbol` to `unit`, or null. `KB` is rejected, because it can mean 1,000 or 1,024
- * bytes.
- */
+/** Returns the factor that converts `symbol` to `unit`, or null. */
 export function factorOf(symbol: string, unit: Unit): number | null {
   if (unit === "bytes") return BYTES[symbol.toLowerCase()] ?? null;
   const ms = MILLISECONDS[symbol];
@@ -43,7 +48,7 @@ export function factorOf(symbol: string, unit: Unit): number | null {
 
 /** Writes a value with the largest unit that divides it, as in `2m` or `64KiB`. */
 export function withUnit(value: number, unit: "milliseconds" | "bytes"): string {
-  const symbols = unit === "bytes" ? ["GiB", "MiB", "KiB", "B"] : ["d", "h", "m", "s", "ms"];
+  const symbols = unit === "bytes" ? ["GiB", "GB", "MiB", "MB", "KiB", "B"] : ["d", "h", "m", "s", "ms"];
   const size = (symbol: string): number => factorOf(symbol, unit) ?? 1;
   const symbol = symbols.find((each) => value > 0 && value % size(each) === 0) ?? (unit === "bytes" ? "B" : "s");
   return `${value / size(symbol)}${symbol}`;

@@ -5,7 +5,7 @@ import { type ConfigError, dotted, MAX_ERRORS } from "./config-error.ts";
 import type { Path } from "./schema-walk.ts";
 import type { Environment } from "./variables.ts";
 import { causeOf } from "./yaml-advice.ts";
-import { keyText, offsetOf, type YamlFault, YamlStructure } from "./yaml-structure.ts";
+import { EXTENSION_KEY, keyText, offsetOf, type YamlFault, YamlStructure } from "./yaml-structure.ts";
 import { type ParsedText, parseYaml } from "./yaml-syntax.ts";
 import { type Values, valuesOf } from "./yaml-values.ts";
 
@@ -86,7 +86,7 @@ export function topLevelKeys(text: string): string[] {
   // Only a sites file may be this long. Parsing any other would delay its refusal.
   if (text.length > MAX_CHARACTERS) return /(^|\{)\s{0,4}"?sites"?:/m.test(text) ? ["sites"] : [];
   const { contents } = parseYaml(text).document;
-  return isMap(contents) ? contents.items.map(keyText) : [];
+  return isMap(contents) ? contents.items.map(keyText).filter((key) => !EXTENSION_KEY.test(key)) : [];
 }
 
 /**

@@ -119,6 +119,9 @@ export function offsetOf(node: unknown): number {
   return isNode(node) ? (node.range?.[0] ?? 0) : 0;
 }
 
+/** Top-level keys that only hold anchors, as in Compose. Further down, such a key is probably a misplaced header. */
+export const EXTENSION_KEY = /^x-/;
+
 export function keyText({ key }: Pair): string {
   // YAML 1.1 has a symbol for the merge key.
   if (isScalar(key)) {

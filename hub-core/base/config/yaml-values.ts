@@ -7,7 +7,7 @@ import { fromText } from "./from-text.ts";
 import { literalKind } from "./literal-text.ts";
 import { bareSchema, type Path, schemaBelow } from "./schema-walk.ts";
 import { type Environment, fillVariables, foreignPlaceholder, namedVariables } from "./variables.ts";
-import { keyText, offsetOf, type YamlStructure } from "./yaml-structure.ts";
+import { EXTENSION_KEY, keyText, offsetOf, type YamlStructure } from "./yaml-structure.ts";
 
 /** A value that cannot be used, with the reason. */
 export interface Hole {
@@ -71,6 +71,7 @@ class Walk {
     const split = node.items.find((pair, i) => isRestOfNumber(pair, node.items[i - 1]));
     if (split) return this.#structure.refuse(split.key, SPLIT_NUMBER);
     for (const [key, pair] of this.#structure.entries(node)) {
+      if (path.length === 0 && schema instanceof z.ZodObject && EXTENSION_KEY.test(key)) continue;
       // An error would quote the key, which may be a part of a secret here.
       const name = isSecret(path) ? key : this.#filled(key, pair.key, [...path, key]);
       const below = schemaBelow(schema, name);

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { federationFileSchema } from "../../base/config/federation-file.ts";
 import type { FileKind } from "../../base/config/file-kind.ts";
 import { nodeFileSchema } from "../../base/config/node-file.ts";
+import { EXTENSION_KEY } from "../../base/config/yaml-structure.ts";
 import { clusterFileSchema } from "./cluster-file.ts";
 import { sitesFileSchema } from "./sites-file.ts";
 
@@ -17,5 +18,6 @@ export const FILE_KINDS = Object.keys(SCHEMAS) as FileKind[];
 
 /** Returns the JSON Schema of a file kind. It accepts more than the parser, because it cannot express every rule. */
 export function jsonSchemaOf(kind: FileKind): object {
-  return z.toJSONSchema(SCHEMAS[kind], { io: "input", unrepresentable: "any" });
+  const schema = z.toJSONSchema(SCHEMAS[kind], { io: "input", unrepresentable: "any" });
+  return { ...schema, patternProperties: { [EXTENSION_KEY.source]: {} } };
 }

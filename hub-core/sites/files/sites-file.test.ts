@@ -137,7 +137,7 @@ test.each([
   ["priority: 1", "check: health", /a path such as \/health, a URL, or a mapping/],
   ["https://london.shop.example", "tcp://london.shop.example:1", /no HTTP endpoint/],
   ["https://london.shop.example", "london.shop.example", /a URL/],
-  ["affinity: cookie", "max_request_size: 100MB", /KiB, MiB or GiB/],
+  ["affinity: cookie", "max_request_size: 100Mbit", /KiB, MiB or GiB/],
   ["down.html", "gone.html", /^f:6:24: there is no file gone.html$/],
   ["down.html", "empty.html", /is empty/],
   ["down.html", "large.html", /has 262146 bytes, expected at most 262144/],
@@ -320,4 +320,17 @@ test("ca_file stores only the certificates of its file, and an export has them i
   expect(JSON.stringify(read("ca_file: ca.pem", key))).toContain("ca.pem has no certificate");
   expect(JSON.stringify(read("ca_file: ca.pem", pem.repeat(200)))).toContain("at most 16384");
   expect(read(`ca: ${JSON.stringify(pem + key)}`, "").ok).toBe(false);
+});
+
+test("a top-level x- key holds anchors, and one further down is refused", () => {
+  const text = "x-usual: &usual { max_request_size: 100MB }\nservices: [{ <<: *usual, name: web }]\n";
+  expect(fileKind(text)).toBe("sites");
+  expect(parsed(text).declaration.services).toMatchObject([{ max_request_bytes: 100_000_000 }]);
+  expect(writeSitesFile(parsed(text).declaration)).toContain("100MB");
+  expect(() => parsed("services: [{ name: web, x-secret: a }]")).toThrow("unknown key");
+});
+
+test("names that differ only in letter case are pointed out", () => {
+  const { warnings } = parsed(`${changed("web-virginia", "Web-London")}  - name: API\n`);
+  expect(warnings).toEqual([expect.stringMatching(/^api and API, web-london and Web-London: .* letter case/)]);
 });

@@ -44,7 +44,8 @@ export function parseSitesFile(text: string, env: Environment, readPage: (name: 
   };
   const read = readFile(text, env, "sites", sitesFileSchema, [], (input) => contradictions(input, pageNamed));
   if (!read.ok) return read;
-  return { ok: true, value: { declaration: declarationOf(read.value, pageNamed), warnings: warnings(read.value) } };
+  const declaration = declarationOf(read.value, pageNamed);
+  return { ok: true, value: { declaration, warnings: warnings(read.value, declaration) } };
 }
 
 function declarationOf(input: Input, pageNamed: (name: string) => Page): Declaration {
@@ -106,7 +107,7 @@ function authoritiesFault(name: string, file: Page): string | undefined {
 }
 
 /** One warning for each kind of problem, however many clusters have it. */
-function warnings({ services = [] }: Input): string[] {
+function warnings({ services = [] }: Input, declaration: Declaration): string[] {
   const all = services.flatMap(({ check, clusters = [] }) => clusters.map((cluster) => ({ check, ...cluster })));
   const about = (named: readonly string[], text: string): string[] =>
     named.length === 0
@@ -125,5 +126,26 @@ function warnings({ services = [] }: Input): string[] {
       services.filter(({ check, clusters = [] }) => check && clusters.length === 0).map(({ name }) => name),
       "the check has no effect, because it applies only to clusters in this file. Agents bring their own",
     ),
+    ...about(caseTwins(declaration), "these names differ only in letter case, so they mean different things"),
   ];
+}
+
+function caseTwins({ services, notifications = [] }: Declaration): string[] {
+  const clusters = services.flatMap((service) => service.clusters);
+  const kinds: string[][] = [
+    services.map(({ name }) => name),
+    notifications.map(({ name }) => name),
+    clusters.map(({ id }) => id),
+    clusters.flatMap(({ region }) => region ?? []),
+    clusters.flatMap(({ version }) => version ?? []),
+    clusters.flatMap(({ tags }) => tags ?? []),
+  ];
+  return kinds.flatMap((names) => {
+    const seen = new Map<string, string>();
+    return [...new Set(names)].flatMap((name) => {
+      const twin = seen.get(name.toLowerCase());
+      seen.set(name.toLowerCase(), name);
+      return twin === undefined ? [] : [`${twin} and ${name}`];
+    });
+  });
 }
