@@ -45,3 +45,32 @@ test("init reads a list of copies and a pasted check, and plan names the total a
   await writeFile(federation, JSON.stringify({ ...parse(await readFile(federation, "utf8")), security: undefined }));
   expect((await mpreg("plan")).stdout).toMatch(/\/api\/route.*\/proxy.*security.authorization.open to \[\/health, /);
 });
+
+/** Runs `init` as in a terminal, and returns its output and the sites file. */
+async function initWith(flags: string, answers: string[]): Promise<{ stdout: string; file: unknown }> {
+  const cwd = await mkdtemp(join(tmpdir(), "mpreg-init-"));
+  onTestFinished(() => rm(cwd, { recursive: true, force: true }));
+  const words = ["--import=data:text/javascript,process.stdin.isTTY=true", COMMAND, "init", ...flags.split(" ")];
+  const running = promisify(execFile)(process.execPath, words, { cwd });
+  running.child.stderr?.on("data", (text: string) => {
+    if (!text.endsWith(": ")) return;
+    running.child.stdin?.write(`${answers.shift()}\n`);
+    if (answers.length === 0) running.child.stdin?.end();
+  });
+  const { stdout } = await running;
+  return { stdout, file: parse(await readFile(join(cwd, "sites.yaml"), "utf8")) };
+}
+
+test("init keeps every host and URL, and repeats only the question whose answer is wrong", async () => {
+  const urls = ["https://a.shop.test", "https://b.shop.test"];
+  const { stdout, file } = await initWith("--host www.shop.test --host shop.test --check other.test/up", [
+    ...["shop.test", "try.shop.test"],
+    ...["ftp://a.shop.test", urls.join(), "Florida", "Frankfurt/Main", ""],
+    "www.shop.test/health",
+  ]);
+  expect(stdout).toContain("--only-host try.shop.test\nWhen that works, move www.shop.test, shop.test:");
+  expect(file).toMatchObject({
+    sites: [{ hosts: ["www.shop.test", "shop.test", "try.shop.test", "shop.localhost"] }],
+    services: [{ check: "/health", clusters: urls.map((url) => ({ place: "Frankfurt/Main", endpoints: [url] })) }],
+  });
+});

@@ -5,6 +5,7 @@ import { createInterface } from "node:readline/promises";
 import { domainToASCII } from "node:url";
 import type { Command } from "commander";
 import { findPlace, type Place, suggestPlace } from "../../../hub-core/base/config/index.ts";
+import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
 import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { deployable } from "../../deploy/deployable.ts";
@@ -27,6 +28,7 @@ import { jsonOption } from "../target.ts";
 import { webAddress } from "../web-address.ts";
 
 interface InitOptions {
+  /** One name, or a list of them. */
   readonly host?: string;
   readonly trialHost?: string;
   readonly copy?: readonly string[];
@@ -40,13 +42,24 @@ const MAX_NAME_LENGTH = 40;
 
 export function initCommand(command: Command): Command {
   return command
-    .option("--host <name>", "the site's host name")
-    .option("--trial-host <name>", "a second host name, under which you try the site first")
+    .option(
+      "--host <name>",
+      "the site's host name; repeat it for several",
+      (typed: string, earlier: string | undefined) => (earlier ? `${earlier},${typed}` : typed),
+    )
+    .option("--trial-host <name>", "a second host name, under which you try the site first", once("--trial-host"))
     .option("--copy <place=url...>", "the copies of the application, each with its city, airport or cloud region")
-    .option("--check <path>", "a page that shows whether a copy works (default: /)")
-    .option("--name <name>", "the federation's name, which its scripts carry (default: from the host)")
+    .option("--check <path>", "a page that shows whether a copy works (default: /)", once("--check"))
+    .option("--name <name>", "the federation's name, which its scripts carry (default: from the host)", once("--name"))
     .addOption(jsonOption())
     .action(init);
+}
+
+function once(flag: string): (typed: string, earlier: string | undefined) => string {
+  return (typed, earlier) => {
+    if (earlier !== undefined && earlier !== typed) throw usageError(`${flag} is given twice: keep one`);
+    return typed;
+  };
 }
 
 async function init(typed: InitOptions): Promise<void> {
@@ -54,13 +67,14 @@ async function init(typed: InitOptions): Promise<void> {
   if (present.length > 0)
     throw usageError(`this folder already has ${present.join(", ")}: edit the files, or use an empty folder`);
   await refuseUnwritable(FEDERATION_FILE);
-  const answers = answersOf(typed.host && typed.copy ? typed : await asked(typed));
+  const options = typed.host && typed.copy ? typed : await asked(typed);
+  const answers = answersOf(options);
+  warnAbout(answers.copies);
   const federation = federationText(answers);
   const sites = sitesText(answers);
-  const parsed = parseSitesFile(sites, {}, () => ({ ok: false, reason: "no page is named" }));
-  if (!parsed.ok) throw usageError(parsed.errors.map(({ message }) => message).join("\n"));
+  const declaration = declarationOf(sites);
   const planned = deployable(federation, FEDERATION_FILE).federation;
-  const { obstacles, warnings } = deployableSites([parsed.value.declaration], planned);
+  const { obstacles, warnings } = deployableSites([declaration], planned);
   for (const obstacle of obstacles) progress(`warning: to deploy, you need ${obstacle}`);
   for (const warning of warnings) progress(`warning: ${warning}`);
 
@@ -76,30 +90,59 @@ async function init(typed: InitOptions): Promise<void> {
     regions,
     files: [SITES_FILE, FEDERATION_FILE, SECRETS_FILE],
   };
-  print(typed.json, body, () => summary(answers, regions));
+  print(typed.json, body, () => summary(answers, regions, Boolean(options.trialHost)));
+}
+
+function declarationOf(sites: string): Declaration {
+  const parsed = parseSitesFile(sites, {}, () => ({ ok: false, reason: "no page is named" }));
+  if (!parsed.ok) throw usageError(parsed.errors.map(({ message }) => message).join("\n"));
+  return parsed.value.declaration;
 }
 
 function answersOf({ host = "", trialHost, copy = [], check = "/", name }: InitOptions): Answers {
-  const hosts = [hostOf(host, "--host"), ...(trialHost ? [hostOf(trialHost, "--trial-host")] : [])];
-  if (hosts[0] === hosts[1]) throw usageError("--trial-host must differ from --host");
+  const hosts = [...new Set(hostsOf(host, "--host"))];
+  if (trialHost) {
+    const trial = hostOf(trialHost, "--trial-host");
+    if (hosts.includes(trial)) throw usageError("--trial-host must differ from --host");
+    hosts.push(trial);
+  }
   const named = label(label(name ?? hosts[0]?.replace(/^www\.|\.[^.]+$/g, "") ?? "").slice(0, MAX_NAME_LENGTH));
   if (named === "") throw usageError("--name needs a Latin letter or a digit");
-  const copies = copy.flatMap(separateCopies).map(copyOf);
+  const copies = copy.flatMap(separateCopies).flatMap(copiesOf);
+  const known = [...hosts, ...copies.map(({ url }) => new URL(url).hostname)];
+  return { name: named, hosts, copies, check: pathOf(check, known) };
+}
+
+function warnAbout(copies: readonly Copy[]): void {
   const repeated = copies.find(({ url }, i) => copies.findIndex((other) => other.url === url) !== i);
   if (repeated) progress(`warning: two copies have the URL ${repeated.url}, so they fail together`);
   if (copies.length === 1) progress("warning: with one copy, visitors have nowhere to go when it fails");
-  return { name: named, hosts, copies, check: pathOf(check) };
 }
 
 /** Splits `London=URL,Paris=URL`. A comma before the first URL belongs to the place, as in `Portland, ME=URL`. */
 function separateCopies(typed: string): string[] {
-  const [, first, rest] = /^([^=]+=[^=,;\s]+)[,;\s]+([^=/]+=.+)$/s.exec(typed) ?? [];
+  const [, first, rest] =
+    /^([^=]+=[^=,;\s]+(?:[,;\s]+(?=[^=,;\s]*[.:][\w/])[^=,;\s]+)*)[,;\s]+(?![^=]*:\/\/)([^=]+=.+)$/s.exec(typed) ?? [];
   return first === undefined || rest === undefined ? [typed] : [first, ...separateCopies(rest)];
 }
 
-/** Accepts a pasted URL. Each copy is checked at its own address, so only the path counts. */
-function pathOf(typed: string): string {
-  return typed.trim().replace(/^(https?:\/\/[^/?#]*)?\/?/i, "/");
+/** Accepts a pasted URL, also without its scheme. Each copy is checked at its own address, so only the path counts. */
+function pathOf(typed: string, hosts: readonly string[]): string {
+  const [, scheme, first = "", rest = ""] = /^(https?:\/\/)?([^/?#]*)(.*)$/is.exec(typed.trim()) ?? [];
+  if (scheme || hosts.includes(first.toLowerCase()) || /^localhost$|:\d+$/.test(first))
+    return rest.replace(/^\/?/, "/");
+  if (/\w\.\w/.test(first) && rest.startsWith("/"))
+    throw usageError(`--check ${typed}: ${first} may be a host or a folder. Write ${rest} or /${first}${rest}`);
+  return `${first}${rest}`.replace(/^\/?/, "/");
+}
+
+/** An empty list has one empty item, so that it is refused like any other mistake. */
+function itemsOf(list: string): string[] {
+  return list.match(/[^\s,;]+/g) ?? [""];
+}
+
+function hostsOf(typed: string, flag: string): string[] {
+  return itemsOf(typed).map((host) => hostOf(host, flag));
 }
 
 /** Accepts a pasted URL. */
@@ -112,11 +155,13 @@ function hostOf(typed: string, flag: string): string {
   );
 }
 
-function copyOf(typed: string): Copy {
-  const [, place, url] = /^([^=/]+)=(.+)$/s.exec(typed) ?? [];
+/** Several URLs are several copies in one place. */
+function copiesOf(typed: string): Copy[] {
+  const [, place, url] = /^(?![^=]*:\/\/)([^=]+)=(.+)$/s.exec(typed) ?? [];
   if (place === undefined || url === undefined)
     throw usageError(`--copy ${typed}: expected a place and a URL, such as London=https://london.shop.example`);
-  return { url: webAddress(url, "--copy"), place: place.trim(), coordinates: placeOf(place).coordinates };
+  const { coordinates } = placeOf(place);
+  return itemsOf(url).map((each) => ({ url: webAddress(each, "--copy"), place: place.trim(), coordinates }));
 }
 
 function placeOf(typed: string): Place {
@@ -132,13 +177,21 @@ function placeOf(typed: string): Place {
 async function asked(typed: InitOptions): Promise<InitOptions> {
   if (!process.stdin.isTTY)
     throw usageError("cannot ask without a terminal: give --host, and --copy PLACE=URL for each copy");
+  // Examples stand for the open answers, so that a mistake is found while it can still be corrected.
+  const verify = (given: InitOptions): Declaration =>
+    declarationOf(
+      sitesText(answersOf({ host: "site.invalid", copy: ["London=copy.invalid"], ...typed, check: "/", ...given })),
+    );
+  verify({});
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  /** Repeats the question until `check` accepts the answer. */
-  const ask = async (question: string, check: (answer: string) => unknown): Promise<string> => {
-    for (;;) {
-      const answer = await terminal.question(`${question} `).catch(() => {
-        throw new CommandError("nothing was written");
-      });
+  /** Repeats the question until `check` accepts the answer. A flag's value counts as the first answer. */
+  const ask = async (question: string, check: (answer: string) => unknown, flag?: string): Promise<string> => {
+    for (let given: string | undefined = flag; ; given = undefined) {
+      const answer: string =
+        given ??
+        (await terminal.question(`${question} `).catch(() => {
+          throw new CommandError("nothing was written");
+        }));
       try {
         check(answer.trim());
         return answer.trim();
@@ -149,21 +202,33 @@ async function asked(typed: InitOptions): Promise<InitOptions> {
     }
   };
   try {
-    const host = typed.host ?? (await ask("The site's host name:", (answer) => hostOf(answer, "the host")));
+    const host =
+      typed.host ??
+      (await ask("The site's host name:", (answer) => verify({ host: hostsOf(answer, "the host").join() })));
     const trialHost =
       typed.trialHost ??
       (await ask(
         "A second host name to try it under (Enter for none):",
-        (answer) => answer && hostOf(answer, "the host"),
+        (answer) => answer && verify({ host, trialHost: hostOf(answer, "the host") }),
       ));
     const copy = [...(typed.copy ?? [])];
     while (!typed.copy) {
       const question = `The URL of copy ${copy.length + 1}${copy.length > 0 ? " (Enter if there is no more)" : ""}:`;
-      const url = await ask(question, (answer) => (answer || copy.length === 0) && webAddress(answer, "the URL"));
+      const url = await ask(
+        question,
+        (answer) =>
+          (answer || copy.length === 0) &&
+          verify({ copy: itemsOf(answer).map((each) => `London=${webAddress(each, "the URL")}`) }),
+      );
       if (url === "") break;
-      copy.push(`${await ask("Its city, airport or cloud region:", placeOf)}=${url}`);
+      const place = await ask("Its city, airport or cloud region:", (answer) => {
+        placeOf(answer);
+        verify({ copy: [...copy, `${answer}=${url}`] });
+      });
+      copy.push(`${place}=${url}`);
     }
-    const check = typed.check ?? (await ask("A page that shows whether a copy works [/]:", () => true));
+    const verifyCheck = (check: string): Declaration => verify({ host, trialHost, copy, check });
+    const check = await ask("A page that shows whether a copy works [/]:", verifyCheck, typed.check);
     return { ...typed, host, trialHost, copy, check };
   } finally {
     terminal.close();
@@ -192,7 +257,8 @@ function whereIs({ url, place }: Copy): string {
   return `  ${url} is in ${meant}${isAmbiguous ? ` (for another ${place}, write a place such as "${others[0]}")` : ""}`;
 }
 
-function summary({ name, hosts: [host, trial], copies }: Answers, regions: readonly string[]): string {
+function summary({ name, hosts, copies }: Answers, regions: readonly string[], hasTrial: boolean): string {
+  const trial = hasTrial ? hosts.at(-1) : undefined;
   const mpreg = "  npx --no-install mpreg";
   return [
     `wrote ${SITES_FILE}: your site and its servers`,
@@ -211,7 +277,9 @@ function summary({ name, hosts: [host, trial], copies }: Answers, regions: reado
     "To estimate the bill for 20 requests a second:",
     `${mpreg} plan --site-rps 20`,
     `To put it on Cloudflare, add CLOUDFLARE_API_TOKEN to ${SECRETS_FILE}, and run:`,
-    ...(trial ? [`${mpreg} deploy --only-host ${trial}`, `When that works, move ${host}:`] : []),
+    ...(trial
+      ? [`${mpreg} deploy --only-host ${trial}`, `When that works, move ${hosts.slice(0, -1).join(", ")}:`]
+      : []),
     `${mpreg} deploy`,
   ].join("\n");
 }
