@@ -25,7 +25,7 @@ const SHARED_WITHIN_MS: DurationMs = 60_000;
 const TESTS = { suspicion: 1, cleanly: 4, otherwise: 1e6 };
 
 /** A spell is a row of failures. The other limits are for all spells together, and for what the peers have served. */
-const SPELLS = { leastLength: 3, leastBad: 10, leastMs: 8_000, servedDuring: 5, served: 12 };
+const SPELLS = { leastLength: 3, leastBad: 10, leastShare: 0.9, leastMs: 8_000, servedDuring: 5, served: 12 };
 
 /** Returns null if nothing speaks against the endpoint (PASSIVE-3, PASSIVE-4). */
 export function diagnose(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
@@ -76,7 +76,7 @@ function flapsAlone(run: readonly Judged[], theirs: readonly Judged[]): boolean 
   const spans = spells.map((times) => ({ from: Math.min(...times), until: Math.max(...times) }));
   const during = theirs.filter(({ at }) => spans.some(({ from, until }) => from < at && at < until));
   return (
-    spells.flat().length >= SPELLS.leastBad &&
+    spells.flat().length >= Math.max(SPELLS.leastBad, SPELLS.leastShare * rows.flat().length) &&
     spans.reduce((ms, { from, until }) => ms + until - from, 0) >= SPELLS.leastMs &&
     during.length >= SPELLS.servedDuring
   );
