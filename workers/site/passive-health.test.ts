@@ -275,6 +275,18 @@ test("a busy service leaves room for the samples of a quiet one", () => {
   expect([samples.length, samples.filter(({ service }) => service === "quiet").length]).toEqual([MAX_SAMPLES, 3]);
 });
 
+test("each of 1,000 busy services is sampled only once for a batch", () => {
+  const outbox = new TrafficOutbox(() => "sender");
+  let taken = 0;
+  for (let id = 0; id < 5_000; id++) {
+    const service = `shop-${id % 1_000}`;
+    if (!outbox.hasRoomForSample("default", service)) continue;
+    outbox.sample({ id, namespace: "default", service } as Sample, false);
+    taken += 1;
+  }
+  expect([taken, outbox.next()?.samples?.length]).toEqual([1_000, MAX_SAMPLES]);
+});
+
 test("the traffic figures count each body that breaks off", async () => {
   const { world, browse } = await shop();
   world.does.a = breaks;

@@ -3,7 +3,8 @@ import { BoundedCache } from "./cache.ts";
 import type { Decision } from "./decide.ts";
 
 /** These bounds keep the outcomes, and their JSON text at an edge, below a few megabytes. */
-const MAX_RANKINGS = 128;
+const MAX_RANKINGS = 2_048;
+const MAX_TARGETS = 8_192;
 const MAX_PER_RANKING = 8;
 const MAX_SHARED_TARGETS = 8;
 
@@ -14,7 +15,7 @@ interface Entry<Outcome> {
 
 export class SharedOutcomes<Outcome> {
   /** By the id of the ranking. Searching a short list is faster than building a key for each decision. */
-  readonly #entries = new BoundedCache<Entry<Outcome>[], number>(MAX_RANKINGS);
+  readonly #entries = new BoundedCache<Entry<Outcome>[], number>(MAX_RANKINGS, MAX_TARGETS);
 
   get(ranking: number, decision: Decision): Outcome | undefined {
     return this.#entries.get(ranking)?.find((entry) => isAlike(entry.decision, decision))?.outcome;
@@ -24,7 +25,8 @@ export class SharedOutcomes<Outcome> {
   add(ranking: number, decision: Decision, outcome: Outcome): boolean {
     const entries = this.#entries.get(ranking) ?? [];
     if (entries.length >= MAX_PER_RANKING || decision.ranked.length > MAX_SHARED_TARGETS) return false;
-    this.#entries.set(ranking, [...entries, { decision, outcome }]);
+    const targets = entries.reduce((sum, entry) => sum + entry.decision.ranked.length, decision.ranked.length);
+    this.#entries.set(ranking, [...entries, { decision, outcome }], targets);
     return true;
   }
 }

@@ -90,7 +90,10 @@ export class TrafficOutbox {
 
   /** Half of the room is kept for the attempts that are still followed, and for quiet services. */
   hasRoomForSample(namespace: string, service: string): boolean {
-    return this.#sampled < MAX_SAMPLES / 2 || (this.#samples.get(`${namespace} ${service}`)?.length ?? 0) < FEW_SAMPLES;
+    if (this.#sampled < MAX_SAMPLES / 2) return true;
+    const own = this.#samples.get(`${namespace} ${service}`);
+    // Beyond their equal shares, many services would only displace each other's samples.
+    return !own || own.length + 1 <= Math.min(FEW_SAMPLES, MAX_SAMPLES / this.#samples.size);
   }
 
   /** An urgent sample is delivered as soon as a failure is. */
