@@ -125,6 +125,7 @@ export async function startEdge(
     assets: null,
     clusters: null,
     privateNetworks: new PrivateNetworks({}),
+    checkEnv: {},
     tokenKeys: tokenKeysOf(deployment.federation.settings.security, { JWT_SECRET_KEY: KEY }),
     peerKeys: [PEER_KEY],
   };

@@ -7,6 +7,7 @@ import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import type { Caller, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
 import type { Telemetry } from "../base/telemetry/index.ts";
+import type { Tunnels } from "../tunnel/send.ts";
 import type { Handover, Handovers } from "./handover.ts";
 import type { Asked, Hubs } from "./hubs.ts";
 import type { OtherRegions } from "./other-regions.ts";
@@ -32,6 +33,8 @@ export interface HubAccess {
   readonly otherRegions: OtherRegions;
   readonly privateNetworks: PrivateNetworks;
   readonly checkEnv: CheckEnv;
+  /** The gateway through which the edge reaches tunnelled clusters. */
+  readonly tunnels: Tunnels["env"] | null;
 }
 
 /** The ways in which a session reaches hubs differently from an edge. */

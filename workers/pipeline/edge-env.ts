@@ -12,7 +12,6 @@ import type { Held, HubSync } from "../hub-client/sync/index.ts";
 import type { Decided } from "../isolate/edge-router.ts";
 import type { CatalogFeeds } from "../isolate/watch/feeds.ts";
 import type { SharedPolls } from "../isolate/watch/shared-polls.ts";
-import type { Tunnels } from "../tunnel/send.ts";
 import type { TokenKeys } from "./auth/index.ts";
 import type { BodyVariables } from "./http/index.ts";
 
@@ -63,8 +62,7 @@ export interface EdgeBindings extends RoutingAccess {
   readonly findPlace: PlaceFinder;
   /** The binding through which the proxy reaches clusters. Null means the global `fetch`. */
   readonly clusters: Fetcher | null;
-  /** The gateway through which the proxy reaches tunnelled clusters, and its address for agents. */
-  readonly tunnels: Tunnels["env"] | null;
+  /** The gateway's address for agents. */
   readonly tunnelUrl: string | null;
   /** The console's static files, or null if they were not deployed. */
   readonly assets: Env["ASSETS"] | null;
