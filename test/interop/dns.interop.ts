@@ -128,7 +128,7 @@ describeWith(["dig"], "DNS", () => {
   describeWith(["nginx"], "nginx", () => {
     test("follows a failover", async ({ annotate }) => {
       const [front, back] = [await freePort(), await freePort()];
-      const server = documented("nginx.md", "nginx", {
+      const server = documented("load-balancers.md", "nginx", {
         checkout: "nginx",
         ":8000": `:${front}`,
         ":8080": `:${back}`,
@@ -145,7 +145,7 @@ describeWith(["dig"], "DNS", () => {
   describeWith(["haproxy"], "HAProxy", () => {
     test("follows a failover", async ({ annotate }) => {
       const front = await freePort();
-      const config = documented("haproxy.md", "haproxy", {
+      const config = documented("load-balancers.md", "haproxy", {
         checkout: "haproxy",
         ":8000": `:${front}`,
         ":8600": `:${dnsPort}`,

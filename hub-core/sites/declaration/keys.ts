@@ -163,7 +163,7 @@ export const SERVICE = {
   ),
   passive_health: plain(
     z.boolean().optional(),
-    "With `false`, only checks decide, and [visitors' requests](../guides/PASSIVE-HEALTH.md) eject no endpoint.",
+    "With `false`, only checks decide, and [visitors' requests](../guides/CHECKS.md#passive-health) eject no endpoint.",
     { edges: true, otherwise: "`true`" },
   ),
   failover: plain(

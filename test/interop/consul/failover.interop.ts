@@ -32,7 +32,10 @@ describeWith(["prometheus", "traefik", "dig"], "tools that know only Consul", ()
       stage.agent("gateway", "us-east", ["--dns", String(dns), "--place", "IAD"]),
     ]);
     const scraping = documented("prometheus.md", "yaml", { 8500: String(agent.port), "15s": "1s" });
-    const routing = documented("traefik.md", "yaml", { 8500: String(agent.port), ":8000": `127.0.0.1:${traefik}` });
+    const routing = documented("load-balancers.md", "yaml", {
+      8500: String(agent.port),
+      ":8000": `127.0.0.1:${traefik}`,
+    });
     expect(scraping + routing).not.toMatch(/mpreg/i);
     stage.start("prometheus", [
       `--config.file=${stage.write("prometheus.yml", scraping)}`,
