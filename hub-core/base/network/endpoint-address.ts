@@ -58,3 +58,24 @@ export function tunnelOrigin(index: number): string {
 export function isTunnelHost(host: string): boolean {
   return host.endsWith(".tunnel.invalid");
 }
+
+/** No public name is below `internal`, so a client that is not a node cannot send such a request unencrypted. */
+const NODE_ENDPOINT = /^https?:\/\/([^/?#:@]+)\.node\.internal\.?(?:$|[:/?#])/i;
+const DASHED_IPV6 = /^ip6-([\da-f-]+)$/;
+
+/**
+ * The endpoint of an application that listens on loopback at the node with this address. It contains the address, so
+ * that reaching it needs no hub.
+ */
+export function nodeEndpoint(address: string, port: number): string {
+  const name = address.includes(":") ? `ip6-${address.replace(/^\[|\]$/g, "").replaceAll(":", "-")}` : address;
+  return `http://${name.toLowerCase()}.node.internal:${port}`;
+}
+
+/** The address in a `nodeEndpoint`, in the form of `addressOf`. Null for any other URL. */
+export function nodeAddressOf(url: string): string | null {
+  const name = NODE_ENDPOINT.exec(url)?.[1]?.toLowerCase();
+  if (name === undefined) return null;
+  const ipv6 = DASHED_IPV6.exec(name)?.[1]?.replaceAll("-", ":");
+  return (ipv6 && URL.parse(`http://[${ipv6}]`)?.hostname.slice(1, -1)) || name;
+}
