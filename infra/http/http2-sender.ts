@@ -47,6 +47,10 @@ export class Http2Sender implements Sender {
     return { answer, cancel: () => control.abort() };
   }
 
+  retire(): void {
+    this.#session?.client.close();
+  }
+
   /** A full session is replaced, because its streams may last for hours. */
   async #withSession(use: (session: Session | null) => void): Promise<void> {
     for (;;) {

@@ -19,6 +19,12 @@ export class Origin implements Sender {
     this.#http2 = new Http2Sender(url, connect, this);
   }
 
+  /** Without reuse, idle connections close now, and the others after their current requests. */
+  setReuse(mayReuse: boolean): void {
+    this.#pool.setReuse(mayReuse);
+    if (!mayReuse) this.#http2.retire();
+  }
+
   /** Throws if the request cannot be written as HTTP. */
   send(request: OriginRequest): Exchange {
     if (!TOKEN.test(request.method) || !TARGET.test(request.path))

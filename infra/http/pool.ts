@@ -44,17 +44,10 @@ export class Connection {
   readonly #onData: (bytes: Buffer) => void;
   readonly #onEnd: () => void;
 
-  /** An origin may respond and close during an upload. After the failed write, Node would discard the unread response. */
   outliveWriteErrors(): void {
-    const { socket } = this;
-    if (Object.hasOwn(socket, "_write")) return;
-    const { _write, _writev } = socket;
-    const noting = (done: () => void) => (error?: Error | null) => {
-      this.#error ??= error ?? null;
-      done();
-    };
-    socket._write = (chunk, encoding, done) => _write.call(socket, chunk, encoding, noting(done));
-    socket._writev = (chunks, done) => _writev?.call(socket, chunks, noting(done));
+    outliveWriteErrors(this.socket, (error) => {
+      this.#error ??= error;
+    });
   }
 
   /** Gives up the socket after an upgrade. `rest` has already been read from it. */
@@ -76,6 +69,12 @@ export class Pool {
   /** The quickest response, which is an upper bound of the round trip. */
   #roundTripMs: DurationMs = Infinity;
   #sweep: NodeJS.Timeout | null = null;
+  #mayReuse = true;
+
+  setReuse(mayReuse: boolean): void {
+    this.#mayReuse = mayReuse;
+    if (!mayReuse) for (const { socket } of this.#idle.splice(0)) socket.destroy();
+  }
 
   take(isRepeatable: boolean, now: number): Connection | undefined {
     const newest = this.#idle.at(-1);
@@ -88,7 +87,7 @@ export class Pool {
 
   keep(connection: Connection, tookMs: DurationMs, now: number): void {
     this.#roundTripMs = Math.min(this.#roundTripMs, tookMs);
-    if (this.#idle.length >= MAX_IDLE) return void connection.socket.destroy();
+    if (!this.#mayReuse || this.#idle.length >= MAX_IDLE) return void connection.socket.destroy();
     connection.idleSince = now;
     connection.socket.unref().resume();
     this.#idle.push(connection);
@@ -112,4 +111,16 @@ export class Pool {
     if (this.#idle.length > 0) this.#sweep?.refresh();
     else this.#sweep = null;
   }
+}
+
+/** An origin may respond and close during an upload. After the failed write, Node would discard the unread response. */
+export function outliveWriteErrors(socket: Socket, failed: (error: Error) => void): void {
+  if (Object.hasOwn(socket, "_write")) return;
+  const { _write, _writev } = socket;
+  const noting = (done: () => void) => (error?: Error | null) => {
+    if (error) failed(error);
+    done();
+  };
+  socket._write = (chunk, encoding, done) => _write.call(socket, chunk, encoding, noting(done));
+  socket._writev = (chunks, done) => _writev?.call(socket, chunks, noting(done));
 }

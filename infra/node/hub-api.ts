@@ -2,10 +2,10 @@
 import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { text } from "node:stream/consumers";
-import { createSecureContext, rootCertificates } from "node:tls";
 import { USER_AGENT } from "../../client/user-agent.ts";
 import { checkProblem } from "../../hub-core/base/checks/outcome.ts";
 import { fetchFault } from "../base/fetch-fault.ts";
+import { contextOf } from "../http/connect.ts";
 import type { Role } from "../runtime/tokens.ts";
 
 /** A GET, or a POST if there is a body. The message of an error is written for operators. */
@@ -14,9 +14,7 @@ export type HubApi = <T>(base: string, path: string, body?: object) => Promise<T
 const TIMEOUT_MS = 3_000;
 
 export function hubApi(tokenFor: (role: Role) => Promise<string>, authorities: readonly string[]): HubApi {
-  const trust = authorities.length > 0 && {
-    secureContext: createSecureContext({ ca: [...rootCertificates, ...authorities] }),
-  };
+  const trust = authorities.length > 0 && { secureContext: contextOf(authorities.join("\n")) };
   return async <T>(base: string, path: string, body?: object): Promise<T> => {
     const authorization = `Bearer ${await tokenFor(body ? "admin" : "viewer")}`;
     const options = {

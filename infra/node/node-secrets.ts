@@ -15,7 +15,7 @@ export async function nodeSecrets(
   const shared = givenKey({ security }, env);
   const own = shared ? null : await loadSecrets(stateDir);
   const userKey = shared || (own?.userKey ?? "");
-  const peerKey = env.MPREG_PEER_KEY || (own?.peerKey ?? derived(userKey));
+  const peerKey = env.MPREG_PEER_KEY || (own?.peerKey ?? derivedPeerKey(userKey));
   const previousPeerKey =
     env.MPREG_PEER_KEY_PREVIOUS || (own ? own.previousPeerKey : previousDerived(userKey, security, env));
   return { userKey, peerKey, ...(previousPeerKey && { previousPeerKey }) };
@@ -53,9 +53,9 @@ function previousDerived(
   const bare = bareKey(userKey);
   const all = [...security.previousSecretKeys, ...(env.JWT_SECRET_KEY_PREVIOUS?.split("\n") ?? [])];
   const previous = all.find((key) => key !== "" && bareKey(key) !== bare) ?? (bare === userKey ? undefined : bare);
-  return previous && derived(previous);
+  return previous && derivedPeerKey(previous);
 }
 
-function derived(userKey: string): string {
+export function derivedPeerKey(userKey: string): string {
   return createHmac("sha256", userKey).update("mpreg peers").digest("hex");
 }

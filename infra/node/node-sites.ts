@@ -11,6 +11,7 @@ import type { TunnelLink } from "../runtime/workerd-config.ts";
 import type { Certificates } from "./certificates.ts";
 import { bindAddress } from "./metrics-port.ts";
 import type { NodeLog } from "./node-log.ts";
+import type { NodeMesh } from "./node-mesh.ts";
 import { mayAskPrivately } from "./private-clusters.ts";
 
 /** The settings that change when the node restarts its hub. */
@@ -27,7 +28,9 @@ interface Surroundings {
   /** The path of the node file. */
   readonly file: string;
   readonly home: string;
+  /** In a mesh, they change while the node runs. */
   readonly keys: Secrets;
+  readonly mesh?: NodeMesh | undefined;
   readonly run: HubRun;
   readonly log: NodeLog;
 }
@@ -35,24 +38,27 @@ interface Surroundings {
 export async function openGateway({ node, home, keys, run, log }: Surroundings): Promise<Gateway | undefined> {
   const { tunnels, listenHost, settings } = node;
   if (tunnels === null) return undefined;
-  const fixed = {
-    peerKey: keys.peerKey,
-    previousPeerKey: keys.previousPeerKey,
-    logLevel: settings.monitoring.logLevel,
-  };
   return Gateway.open({
     home: join(home, "gateway"),
     listen: hostAndPort(listenHost, tunnels.port),
     url: tunnels.url ?? String(tunnels.port),
     settings: () =>
-      run.keyPair === undefined ? null : { ...fixed, keyPair: run.keyPair, authorities: run.authorities },
+      run.keyPair === undefined
+        ? null
+        : {
+            peerKey: keys.peerKey,
+            previousPeerKey: keys.previousPeerKey,
+            logLevel: settings.monitoring.logLevel,
+            keyPair: run.keyPair,
+            authorities: run.authorities,
+          },
     output: (line) => log.fromRuntime(line),
     log: (line) => log.about("runtime")("warn", line),
   });
 }
 
 export function openSites(
-  { node, file, home, keys, run, log }: Surroundings,
+  { node, file, home, keys, mesh, run, log }: Surroundings,
   tunnels: TunnelLink | undefined,
 ): Promise<Sites> {
   const { sites, settings } = node;
@@ -66,6 +72,7 @@ export function openSites(
       peerKey: keys.peerKey,
       previousPeerKey: keys.previousPeerKey,
       authorities: run.authorities,
+      mesh: mesh?.settings,
       publicClusters: !mayAskPrivately(node),
       trustedProxies: sites.trustedProxies,
       accessLog: sites.accessLog && resolve(dirname(file), sites.accessLog),

@@ -3,8 +3,8 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join, relative } from "node:path";
-import type { HubStatus } from "../../client/answers.ts";
-import type { NodeFile } from "../../hub-core/base/config/index.ts";
+import type { Health, HubStatus } from "../../client/answers.ts";
+import { type NodeFile, schemeOf } from "../../hub-core/base/config/index.ts";
 import { delayOf } from "../../hub-core/base/time/backoff.ts";
 import { buildConsole, CONSOLE_FILES } from "../console/build.ts";
 import { bundleWorker } from "../runtime/bundle.ts";
@@ -26,6 +26,7 @@ import { bindAddress, serveMetrics } from "./metrics-port.ts";
 import { announce, neighbours, nodeOf, withdraw } from "./neighbours.ts";
 import { announcements, homeOf, recordAccess } from "./node-access.ts";
 import type { NodeLog } from "./node-log.ts";
+import { NodeMesh } from "./node-mesh.ts";
 import { givenKey, nodeSecrets, previousUserKeys } from "./node-secrets.ts";
 import { type HubRun, openGateway, openSites } from "./node-sites.ts";
 import {
@@ -57,6 +58,10 @@ export interface NodeOptions {
 export type Ending = "in-order" | "cut-off" | "crashed";
 
 const TOKEN_MS = 300_000;
+/** While other servers are dead, a hub does not become healthy. A change of the secret then goes on after this time. */
+const SETTLES_WITHIN_MS = 5_000;
+/** This check reads no file. */
+const CHECK_KEYS_MS = 250;
 const CHECK_CERTIFICATES_MS = 2_000;
 
 type RunOptions = NodeOptions & Prepared;
@@ -64,6 +69,7 @@ type RunOptions = NodeOptions & Prepared;
 interface Prepared extends RuntimeOptions {
   readonly sites: Sites;
   readonly gateway: Gateway | undefined;
+  readonly mesh: NodeMesh | undefined;
   readonly run: HubRun;
 }
 
@@ -71,21 +77,25 @@ interface Prepared extends RuntimeOptions {
 export async function runNode(options: NodeOptions): Promise<Ending> {
   const { node, stateDir, stop, kill, log } = options;
   const prepared = await prepare(options);
-  const { sites, gateway } = prepared;
+  const { sites, gateway, mesh } = prepared;
   let deadline = 0;
   stop.addEventListener("abort", () => {
     deadline = Date.now() + FINISHES_WITHIN_MS;
   });
-  kill.addEventListener("abort", () => void sites.stop(0));
+  kill.addEventListener("abort", () => void Promise.all([sites.stop(0), mesh?.stop(0)]));
   void sites.follow();
   void gateway?.follow();
   try {
+    await mesh?.listen();
     const ending = await keepHubRunning({ ...options, ...prepared });
-    if (await sites.stop(Math.max(LEAST_GRACE_MS, deadline - Date.now()))) return kill.aborted ? "cut-off" : ending;
+    const graceMs = Math.max(LEAST_GRACE_MS, deadline - Date.now());
+    const drained = await Promise.all([sites.stop(graceMs), mesh?.stop(graceMs)]);
+    if (!drained.includes(false)) return kill.aborted ? "cut-off" : ending;
     log.about("shutdown")("warn", "cut off the connections of visitors that were still open");
     return ending === "crashed" ? ending : "cut-off";
   } finally {
     await sites.stop(0);
+    await mesh?.stop(0);
     await gateway?.stop();
     await withdraw(announcements(stateDir), node.hub.hubId);
   }
@@ -96,7 +106,7 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
  * its start. If it crashes or cannot start, the node ends, unless that would take sites down.
  */
 async function keepHubRunning(options: RunOptions): Promise<Ending> {
-  const { node, file, stop, sites, log } = options;
+  const { node, stop, sites, log } = options;
   let certificates: Certificates | null = null;
   let wasReady = false;
   const ready = (): void => {
@@ -108,7 +118,7 @@ async function keepHubRunning(options: RunOptions): Promise<Ending> {
     const startedAt = performance.now();
     let fault = "exited unexpectedly";
     try {
-      certificates ??= await readCertificates(node.tls, file);
+      certificates ??= await certificatesOf(options);
       const { ending, restartWith } = await runOnce({ ...options, ready }, certificates);
       if (stop.aborted || (restartWith === null && !servesSites())) return ending;
       certificates = restartWith ?? certificates;
@@ -145,9 +155,15 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
   await refuseUnusablePorts(node);
   await checkNode(hub, { stateDir, leavesBehind, warn: (line) => log.about("storage")("warn", line) });
   await Promise.all([makeDirectory(announcements(stateDir)), makeDirectory(join(home, "storage"))]);
-  const keys = await nodeSecrets(settings, stateDir, process.env);
-  const secrets = workerSecrets(keys, previousUserKeys(settings, process.env));
-  const surroundings = { node, file, home, keys, run, log };
+  const given = await nodeSecrets(settings, stateDir, process.env);
+  const previous = previousUserKeys(settings, process.env);
+  const mesh = node.mesh
+    ? await NodeMesh.open({ ...node.mesh, node, home, secrets: [given.userKey, ...previous], log: log.about("tls") })
+    : undefined;
+  if (mesh) run.authorities = mesh.certificates(run.authorities).authorities;
+  const keys = mesh ?? given;
+  const secrets = (): Record<string, string> => workerSecrets(keys, mesh?.previousUserKeys ?? previous);
+  const surroundings = { node, file, home, keys, mesh, run, log };
   const gateway = await openGateway(surroundings);
   const [bundle, platform, sites] = await Promise.all([
     bundleWorker(home),
@@ -161,7 +177,20 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
     issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs });
   const children = (await neighbours(announcements(stateDir), hub.hubId)).filter(({ parent }) => parent === hub.hubId);
   const seedUrls = [...node.seeds.map(({ url }) => url), ...children.map(({ address }) => address)];
-  return { node, home, seedUrls, build, secrets, tokenFor, sites, gateway, run, log };
+  if (mesh) mesh.isSettled = () => isSettled({ run, sites, tokenFor });
+  return { node, home, seedUrls, build, secrets, tokenFor, sites, gateway, mesh, run, log };
+}
+
+async function certificatesOf({ node, file, mesh }: RunOptions): Promise<Certificates> {
+  const read = await readCertificates(node.tls, file);
+  return mesh?.certificates(read.authorities) ?? read;
+}
+
+/** Whether the next server may restart its hub. */
+async function isSettled({ run, sites, tokenFor }: Pick<Prepared, "run" | "sites" | "tokenFor">): Promise<boolean> {
+  if (!(await sites.isCurrent()) || run.url === null) return false;
+  const health = await hubApi(tokenFor, [])<Health>(run.url, "/health").catch(() => null);
+  return health !== null && (health.status === "healthy" || health.uptime_ms > SETTLES_WITHIN_MS);
 }
 
 /** Runs until workerd exits, the node is stopped, or the certificates change. */
@@ -169,8 +198,9 @@ async function runOnce(
   options: RunOptions,
   certificates: Certificates,
 ): Promise<{ ending: Ending; restartWith: Certificates | null }> {
-  const { node, file, tokenFor, stop, kill, run } = options;
+  const { node, tokenFor, stop, kill, run, mesh } = options;
   const log = options.log.about("tls");
+  mesh?.use(certificates);
   run.authorities = certificates.authorities;
   run.keyPair = certificates.keyPair;
   const runtime = await startRuntime(options, certificates);
@@ -188,15 +218,19 @@ async function runOnce(
     await startDiscovery(options, runtime, certificates, signal);
     if (certificates.keyPair) logCertificate(certificates.keyPair.cert, node.hub.address, log);
     options.ready();
-    const read = (): Promise<Certificates> => readCertificates(node.tls, file);
-    const renewed = await renewal(certificates, { read, everyMs: CHECK_CERTIFICATES_MS, log, signal });
+    const read = (): Promise<Certificates> => certificatesOf(options);
+    const everyMs = mesh && node.tls.ca === null ? CHECK_KEYS_MS : CHECK_CERTIFICATES_MS;
+    const renewed = await renewal(certificates, { read, everyMs, log, signal });
     if (ended.signal.aborted && !stop.aborted) {
       if ((await runtime.ended) !== CLOCK_SET_BACK) return { ending: "crashed", restartWith: null };
       options.log.about("runtime")("warn", `the runtime ${CLOCK_SET_BACK}, and starts again`);
       return { ending: "cut-off", restartWith: certificates };
     }
     if (renewed)
-      log("info", "the certificate files have changed. The hub shuts down gracefully and restarts with them");
+      log(
+        "info",
+        `the ${mesh ? "keys" : "certificate files"} have changed. The hub shuts down gracefully and restarts with them`,
+      );
     renewing.abort();
     const inOrder = !kill.aborted && (await runtime.stop()) && !kill.aborted;
     return { ending: inOrder ? "in-order" : "cut-off", restartWith: renewed };
@@ -236,7 +270,7 @@ async function startDiscovery(
 
 /** The metrics port serves plain HTTP, so a node with a certificate does not offer it to the network. */
 export function metricsHost({ tls, listenHost }: NodeFile): string {
-  return tls.keyPair ? "127.0.0.1" : listenHost;
+  return schemeOf(tls) === "https" ? "127.0.0.1" : listenHost;
 }
 
 const LISTEN_FAULTS: Readonly<Record<string, string>> = {
@@ -249,6 +283,7 @@ async function refuseUnusablePorts(node: NodeFile): Promise<void> {
   for (const [name, port] of Object.entries({
     ...node.ports,
     site: node.sites.port,
+    mesh: node.mesh?.port ?? null,
     tunnel: node.tunnels?.port ?? null,
   })) {
     if (port === null) continue;

@@ -18,6 +18,7 @@ import { PLAIN_SOCKET, type WorkerdConfig, workerdConfig } from "../runtime/work
 import { listening, startWorkerd, type WorkerdProcess } from "../runtime/workerd-process.ts";
 import type { Certificates } from "./certificates.ts";
 import type { NodeLog, TopicLog } from "./node-log.ts";
+import type { NodeMesh } from "./node-mesh.ts";
 import { serveOutsideChecks, validityOf } from "./outside-checks.ts";
 import { mayAskPrivately } from "./private-clusters.ts";
 
@@ -28,7 +29,8 @@ export interface RuntimeOptions {
   /** The addresses of the hubs that may hold a log of this node's group. */
   readonly seedUrls: readonly string[];
   readonly build: Pick<WorkerdConfig, "bundle" | "assets" | "compatibilityDate" | "compatibilityFlags">;
-  readonly secrets: Readonly<Record<string, string>>;
+  readonly mesh?: Pick<NodeMesh, "client"> | undefined;
+  readonly secrets: () => Readonly<Record<string, string>>;
   readonly tokenFor: (role: Role) => Promise<string>;
   readonly sites: Pick<Sites, "link">;
   readonly gateway?: Pick<Gateway, "link"> | undefined;
@@ -75,7 +77,7 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
   const start = async (): Promise<WorkerdProcess> => {
     await writeWhole(configFile, await configOf(options, certificates, storage.key, lost, outside.port));
     await reserve.start();
-    return startWorkerd(configFile, secrets, (line) => log.fromRuntime(line));
+    return startWorkerd(configFile, secrets(), (line) => log.fromRuntime(line));
   };
   const workerd = await start().catch((error: unknown) => {
     outside.close();
@@ -104,7 +106,7 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
 }
 
 async function configOf(
-  { node, home, seedUrls, build, secrets, sites, gateway }: RuntimeOptions,
+  { node, home, seedUrls, build, secrets, sites, gateway, mesh }: RuntimeOptions,
   certificates: Certificates,
   storageKey: string,
   lost: readonly string[],
@@ -119,7 +121,7 @@ async function configOf(
     outsidePort,
     storageDirectory: "storage",
     diskDirectory: relative(home, diskDirectory(home)),
-    relay: await originRelay(certificates.authorities),
+    relay: await originRelay(certificates.authorities, mesh?.client),
     sites: sites.link,
     tunnels: gateway?.link,
     publicClusters: !mayAskPrivately(node),
@@ -138,7 +140,7 @@ async function configOf(
       MPREG_LOG_LEVEL: settings.monitoring.logLevel,
       ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),
     },
-    secrets: Object.keys(secrets),
+    secrets: Object.keys(secrets()),
   });
 }
 

@@ -4,7 +4,7 @@ import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
 import { USER_AGENT } from "../../client/user-agent.ts";
-import { parseNodeFile } from "../../hub-core/base/config/index.ts";
+import { parseNodeFile, schemeOf } from "../../hub-core/base/config/index.ts";
 import { readText } from "../runtime/files.ts";
 
 async function askHealth(file: string): Promise<IncomingMessage> {
@@ -13,7 +13,7 @@ async function askHealth(file: string): Promise<IncomingMessage> {
   const { listenHost, ports, tls } = parsed.value;
   const target = { host: listenHost, port: ports.listen, path: "/health", headers: { "user-agent": USER_AGENT } };
   // The certificate names the public host and not this address. The request carries no secret.
-  const request = tls.keyPair ? https.get({ ...target, rejectUnauthorized: false }) : http.get(target);
+  const request = schemeOf(tls) === "https" ? https.get({ ...target, rejectUnauthorized: false }) : http.get(target);
   const [response] = (await once(request, "response")) as [IncomingMessage];
   return response;
 }

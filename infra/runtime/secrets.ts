@@ -11,7 +11,7 @@ export interface Secrets {
   /** Signs the tokens with which hubs authenticate each other. */
   readonly peerKey: string;
   /** The previous peer key, accepted until the rotation is finished. */
-  readonly previousPeerKey?: string;
+  readonly previousPeerKey?: string | undefined;
 }
 
 const FINGERPRINT_LENGTH = 12;

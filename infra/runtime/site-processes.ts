@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import type { PrivateNetwork } from "../../hub-core/base/config/index.ts";
 import type { SiteRegion } from "../../hub-core/base/network/site-hosts.ts";
+import type { MeshSettings } from "../mesh/mesh-client.ts";
 import { all } from "../rollout/all.ts";
 import { bundleSite } from "./bundle.ts";
 import { makeDirectory, writeWhole } from "./files.ts";
@@ -19,6 +20,7 @@ export interface SiteSettings {
   readonly peerKey: string;
   readonly previousPeerKey: string | undefined;
   readonly authorities: readonly string[];
+  readonly mesh?: MeshSettings | undefined;
   readonly publicClusters: boolean;
   readonly privateNetworks?: readonly PrivateNetwork[] | undefined;
   readonly trustedProxies: readonly string[];
@@ -129,10 +131,11 @@ export class SiteProcesses {
   }
 
   #environment(): Record<string, string> {
-    const { peerKey, previousPeerKey, logLevel } = this.settings;
+    const { peerKey, previousPeerKey, mesh, logLevel } = this.settings;
     return {
       MPREG_PEER_KEY: peerKey,
       ...(previousPeerKey && { MPREG_PEER_KEY_PREVIOUS: previousPeerKey }),
+      ...(mesh && { MPREG_MESH: JSON.stringify(mesh) }),
       MPREG_SITE_REGIONS: JSON.stringify(this.#options.regions()),
       MPREG_SELF_HOSTED: "1",
       MPREG_LOG_LEVEL: logLevel,

@@ -37,8 +37,8 @@ type Known = Omit<SiteHosts, "synced" | "origins">;
 
 const LOOPBACK = "127.0.0.1";
 const STEP_MS = 1_000;
-/** How long replaced processes may finish their requests. */
-const REPLACED_WITHIN_MS = 30_000;
+/** How long replaced processes may finish their requests. On a node, a change of keys must not cut a long download. */
+const REPLACED_WITHIN_MS = { workerd: 30_000, node: 3_600_000 };
 
 const knownFile = (home: string): string => join(home, "hosts.json");
 
@@ -90,6 +90,12 @@ export class Sites {
     return this.#running.flatMap(({ pids }) => pids);
   }
 
+  /** False while processes with earlier settings still accept connections. */
+  async isCurrent(): Promise<boolean> {
+    const newest = this.#running.at(-1);
+    return !newest || isDeepStrictEqual(newest.settings, await this.#options.settings());
+  }
+
   /** Starts from the stored list, and then follows the edge until `stop`. */
   async follow(): Promise<void> {
     do await this.#step();
@@ -126,7 +132,7 @@ export class Sites {
     this.#starting = next.start().then(() => void this.#running.push(next));
     await this.#starting;
     changed();
-    void old?.stop(REPLACED_WITHIN_MS).then(() => this.#running.splice(this.#running.indexOf(old), 1));
+    void old?.stop(REPLACED_WITHIN_MS[options.runtime]).then(() => this.#running.splice(this.#running.indexOf(old), 1));
   }
 
   async #learn(token: string): Promise<void> {

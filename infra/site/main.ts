@@ -6,6 +6,7 @@ import { feedToken, isFeedToken } from "../../lib/http/feed-token.ts";
 import type { SiteEnv } from "../../workers/site/env.ts";
 import { ownAnswer } from "../http/incoming.ts";
 import { HttpServer } from "../http/server.ts";
+import { MeshClient } from "../mesh/mesh-client.ts";
 import type { NodeSiteConfig } from "../runtime/site-launch.ts";
 import { SUPERVISOR_SOCKET } from "../runtime/workerd-config.ts";
 import { AccessLog } from "./access-log.ts";
@@ -19,8 +20,9 @@ const { controlFd, sockets, tunnels, publicClusters, trustedProxies, accessLog }
 const env = { ...process.env, SITE_COPY, FETCH_REGION } as unknown as SiteEnv;
 const peerKeys = [env.MPREG_PEER_KEY, env.MPREG_PEER_KEY_PREVIOUS ?? []].flat();
 const gateway = tunnels && { ...tunnels, key: await feedToken(peerKeys) };
+const mesh = process.env.MPREG_MESH ? new MeshClient(JSON.parse(process.env.MPREG_MESH), peerKeys) : undefined;
 const log = accessLog ? new AccessLog(accessLog) : undefined;
-const sites = new SiteServer(env, { isPublicOnly: publicClusters, gateway }, trustedProxies, log);
+const sites = new SiteServer(env, { isPublicOnly: publicClusters, gateway, mesh }, trustedProxies, log);
 
 const servers: HttpServer[] = [];
 for (const [name, fd] of Object.entries(sockets)) {

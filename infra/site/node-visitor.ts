@@ -10,12 +10,14 @@ import type { Incoming } from "../http/incoming.ts";
 import { originOf } from "../http/origin.ts";
 import { type ClusterAnswer, NodeTransport } from "../http/transport.ts";
 import { uploadOf } from "../http/upload.ts";
+import type { MeshClient } from "../mesh/mesh-client.ts";
 import { type Gateway, tunnelSender } from "./tunnel-sender.ts";
 
 /** What this process may connect to. */
 export interface Network {
   readonly isPublicOnly: boolean;
   readonly gateway: Gateway | undefined;
+  readonly mesh?: MeshClient | undefined;
 }
 
 export class NodeVisitor implements Visitor<ClusterAnswer> {
@@ -37,7 +39,7 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
   }
 
   transport({ service: { namespace, rules }, path, isWholeSite, rewrite }: Outbound): NodeTransport {
-    const { gateway, isPublicOnly } = this.#network;
+    const { gateway, mesh, isPublicOnly } = this.#network;
     const headers = this.gone.headers.clone();
     rewrite(headers);
     return new NodeTransport(this.gone, headers, (target, { needsProof }) => {
@@ -48,7 +50,7 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
       return {
         sender: isTunnel(target.url)
           ? tunnelSender(gateway, { namespace, target, needsProof, servername, ca: rules.ca })
-          : originOf({ url: origin, servername, ca: rules.ca, isPublicOnly }),
+          : (mesh?.originOf(origin) ?? originOf({ url: origin, servername, ca: rules.ca, isPublicOnly })),
         host: host ?? origin.slice(origin.indexOf("//") + 2),
         path: isVerbatim ? this.#written : upstreamUrl(target.url, path).slice(origin.length),
       };

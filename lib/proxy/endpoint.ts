@@ -3,7 +3,13 @@
 import ipaddr from "ipaddr.js";
 // The index of this folder would bring the file reader and the list of cities into the site Worker.
 import { isLoopback } from "../../hub-core/base/config/section-contradictions.ts";
-import { isHttp, isTunnel, tunnelIndex, tunnelOrigin } from "../../hub-core/base/network/endpoint-address.ts";
+import {
+  isHttp,
+  isTunnel,
+  nodeAddressOf,
+  tunnelIndex,
+  tunnelOrigin,
+} from "../../hub-core/base/network/endpoint-address.ts";
 import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
 import type { PrivateNetworks } from "./private-networks.ts";
 
@@ -20,6 +26,8 @@ export interface Endpoint {
   /** True if the host is an IP literal. */
   readonly isBare: boolean;
   readonly isLoopback: boolean;
+  /** True for a node endpoint. */
+  readonly isAtNode: boolean;
 }
 
 const MAX_KNOWN = 8_192;
@@ -40,6 +48,7 @@ export function endpointOf(address: string): Endpoint {
     isPublic: isPublicHost(hostname),
     isBare: isAddress(hostname),
     isLoopback: isLoopback(hostname),
+    isAtNode: nodeAddressOf(origin) !== null,
   };
   if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value as string);
   known.set(address, endpoint);
@@ -54,16 +63,19 @@ export interface Reach {
   /** The Worker's private networks, and whether this request may enter them. */
   readonly networks?: PrivateNetworks;
   readonly mayEnter?: boolean;
+  /** True for a site process that reaches node endpoints. */
+  readonly hasMesh?: boolean;
 }
 
 export function mayFetch(
   url: string | null,
-  { mayBePrivate, mayBeBare, networks, mayEnter = true }: Reach,
+  { mayBePrivate, mayBeBare, networks, mayEnter = true, hasMesh = false }: Reach,
 ): url is string {
   // The router names a tunnelled cluster only to an asker that may use tunnels.
   if (url === null || !isHttp(url)) return url !== null && isTunnel(url);
   if (networks?.of(url)) return mayEnter;
-  const { isPublic, isBare } = endpointOf(url);
+  const { isPublic, isBare, isAtNode } = endpointOf(url);
+  if (isAtNode) return hasMesh;
   return (isPublic || mayBePrivate) && (!isBare || mayBeBare);
 }
 

@@ -5,7 +5,7 @@ import { type Call, type Choice, firstAnswer } from "./failover.ts";
 import { Outliers } from "./outliers.ts";
 import type { Payload } from "./payload.ts";
 import { RetryBudget } from "./retry-budget.ts";
-import { Unsent } from "./transport.ts";
+import { Restarting, Unsent } from "./transport.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -102,6 +102,37 @@ test("writes, bodies and requests past the budget are never hedged", async () =>
     expect(asked).toEqual(["a"]);
   }
 });
+
+test.each([
+  [
+    { b: 10, backMs: 5_000 },
+    { by: "b", answered: true, tookMs: 10 },
+  ],
+  [
+    { b: "refuses", backMs: 5_000 },
+    { by: "a", answered: true, tookMs: 5_000 },
+  ],
+  [
+    { b: "refuses", backMs: null },
+    { answered: false, tookMs: 30_000 },
+  ],
+  [
+    { b: "breaks", backMs: 5_000 },
+    { answered: false, tookMs: 0 },
+  ],
+] as const)(
+  "a write waits for a restarting node only if it reached no other cluster: %j",
+  async ({ b, backMs }, outcome) => {
+    const startedAt = Date.now();
+    const isBack = () => new Promise<boolean>((resolve) => backMs && setTimeout(() => resolve(true), backMs));
+    const send: Send<Response> = async (target, control) => {
+      if (target.cluster_id === "b") return fixture({ b }).about.send(target, control);
+      if (Date.now() > startedAt) return new Response();
+      throw new Unsent("", { cause: new Restarting(isBack, new Error()) });
+    };
+    expect(await fixture({ a: 0, b }, { method: "POST", send }).ask()).toMatchObject(outcome);
+  },
+);
 
 test("unsent requests fail over regardless of the retry budget, but others do not", async () => {
   const budget = new RetryBudget(0, 0);

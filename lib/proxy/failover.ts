@@ -13,7 +13,7 @@ import type { Circumstances } from "./outliers.ts";
 import { isSpent, type Payload, uploadMs } from "./payload.ts";
 import { budgetOf, type RetryBudget } from "./retry-budget.ts";
 import type { Trail } from "./trail.ts";
-import type { Answer, BodyEnd, Signal, Transport } from "./transport.ts";
+import { type Answer, type BodyEnd, Restarting, type Signal, type Transport } from "./transport.ts";
 
 type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
 
@@ -93,11 +93,13 @@ export async function firstAnswer<A extends Answer>(
   const asked: ClusterId[] = [];
   let unsent = 0;
   let running: Attempt<A>[] = [];
-  const ask = (): void => {
+  /** A request that no other cluster takes waits for this one, once. */
+  let restart: { readonly target: Target; readonly cause: Restarting; hasWaited?: true } | undefined;
+  const ask = (again?: Target): void => {
     // All endpoints of a cluster may share a fault, so a hedge and the last attempt go to another cluster.
-    const target = candidates.next(
-      running.length > 0 || asked.length - unsent >= maxAttempts - 1 ? asked.at(-1) : undefined,
-    );
+    const target =
+      again ??
+      candidates.next(running.length > 0 || asked.length - unsent >= maxAttempts - 1 ? asked.at(-1) : undefined);
     asked.push(target.cluster_id);
     const attempt = new Attempt(target, send, now(), transport.control?.());
     hedgeAfterMs = outliers.asked(attempt.key, attempt.askedAt) ?? hedgeAfterMs;
@@ -145,6 +147,15 @@ export async function firstAnswer<A extends Answer>(
         isDown: outliers.isDown(attempt.key),
       });
       const mayAsk = (next === "free" || (next === "paid" && budget.spend())) && (await candidates.more());
+      const cause = (attempt.error as Error | undefined)?.cause;
+      if (cause instanceof Restarting) restart ??= { target: attempt.target, cause };
+      if (restart && !restart.hasWaited && !mayAsk && unsent === asked.length && !isSpent(payload)) {
+        restart.hasWaited = true;
+        if ((await isBackWithin(restart.cause, leftMs())) && !gone?.aborted) {
+          ask(restart.target);
+          continue;
+        }
+      }
       if (next !== "wait" && (!mayAsk || gone?.aborted)) {
         for (const other of running) {
           other.cancel(now() - other.askedAt < timeoutMs / 2 ? "late" : "timeout");
@@ -159,6 +170,15 @@ export async function firstAnswer<A extends Answer>(
   } finally {
     gone?.removeEventListener("abort", abandon);
   }
+}
+
+function isBackWithin({ isBack }: Restarting, withinMs: DurationMs): Promise<boolean> {
+  return new Promise((resolve) => {
+    const clock = setTimeout(() => resolve(false), Math.max(0, withinMs));
+    void isBack()
+      .then(resolve)
+      .finally(() => clearTimeout(clock));
+  });
 }
 
 /** Decides what an attempt says about its cluster. */

@@ -53,6 +53,10 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "node.hub_tier": "The hub's [tier](../guides/CONCEPTS.md#tiers-and-groups).",
   "node.coordinates": "The location of the hub.",
   "node.parent_hub": "The id of the parent. Every hub except the global hub needs one.",
+  "mesh.port":
+    "The port on `listen_host` at which other nodes reach this node's applications, as `http://ADDRESS.node.internal:PORT`. It is the same on all nodes. With `mesh`, the node serves HTTPS with a certificate that it derives from the signing secret.",
+  "mesh.application_ports": "The only loopback ports that can be reached that way.",
+  "mesh.server_key": "A secret of this server alone, with which `mpreg rotate-key` sends it a new signing secret.",
 
   "cluster.id": "The unique name of the cluster.",
   "cluster.place": "The cluster's location as a city, an airport or a cloud region.",

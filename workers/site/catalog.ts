@@ -90,6 +90,7 @@ export class SiteCatalog {
     this.#reach = {
       mayBePrivate: proxy.private_endpoints,
       mayBeBare: Boolean(env.MPREG_SELF_HOSTED) || `${OVERRIDES}0` in env,
+      hasMesh: "MPREG_MESH" in env,
       networks: privateNetworksOf(env),
     };
     const served = previous ? previous.#served : null;

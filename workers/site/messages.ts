@@ -85,7 +85,12 @@ function atSite(location: string, endpoint: string, visit: Visit, prefix: string
   const own = endpointOf(endpoint).base.replace(/^https?:/, "");
   const withOwnPort = own.replace(/^\/\/[^/]+(?=:\d+($|\/))/, () => `//${host}`);
   const named = location.replace(/^https?:/, "");
-  const base = [own, withOwnPort].find((each) => named.startsWith(each) && /^($|[/?#])/.test(named.slice(each.length)));
+  const onLoopback = endpointOf(endpoint).isAtNode
+    ? ["127.0.0.1", "localhost"].map((name) => own.replace(/^\/\/[^/:]+/, `//${name}`))
+    : [];
+  const base = [own, withOwnPort, ...onLoopback].find(
+    (each) => named.startsWith(each) && /^($|[/?#])/.test(named.slice(each.length)),
+  );
   // An endpoint on another machine may have the site's port, and the location is then already the site's.
   if (base === undefined || base === `//${authority}`) return null;
   const rest = named.slice(base.length);

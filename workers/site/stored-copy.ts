@@ -47,7 +47,12 @@ export class StoredCopy {
   /** Returns null if there is no copy. Throws if it is unreadable. */
   async read(env: SiteEnv): Promise<Stored | null> {
     const sealed = await env.SITE_COPY.get(KEY, "arrayBuffer");
-    return sealed && opened<Stored>(sealed, env);
+    if (!sealed) return null;
+    const stored = await opened<Stored>(sealed, env);
+    // A node drops the previous key within seconds, even if no hub has answered meanwhile.
+    if ("MPREG_MESH" in env && (await unseal(sealed, PURPOSE, [env.MPREG_PEER_KEY])) === null)
+      await env.SITE_COPY.put(KEY, await seal(stored, PURPOSE, env.MPREG_PEER_KEY)).catch(() => undefined);
+    return stored;
   }
 
   /** Call after each update. Writes the catalog if it differs from the copy in more than loads and measurements. */

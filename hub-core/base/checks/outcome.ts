@@ -26,6 +26,10 @@ const FAULTS = {
   certificate_expired: (address: string) => `the certificate of ${address} has expired`,
   certificate_untrusted: (address: string) => `the certificate of ${address} is not issued by a known authority`,
   certificate_of_other: (address: string) => `the certificate of ${address} is for another name`,
+  node_unreachable: (address: string) => `cannot reach the node of ${address}: does it run, and is its mesh port open?`,
+  node_untrusted: (address: string) => `the node of ${address} has another signing secret or another address`,
+  port_not_offered: (address: string) =>
+    `the node of ${address} does not offer that port: add it to mesh.application_ports`,
   unrecorded: (address: string) => `${address} cannot be reached under its host_header yet: run mpreg deploy`,
   unrelayed: (address: string) =>
     `cannot check ${address}: the relay mpreg-checks is down, blocked by the zone's rules, or needs mpreg deploy`,

@@ -54,7 +54,7 @@ function kindOf(schema: z.core.$ZodType, path: Path): TypedKind {
   if (isHeaderValue(path)) return "header";
   const key = path.findLast((step) => typeof step === "string");
   if (key === "token") return "token";
-  return key === "secret_key" || key === "previous_secret_keys" ? "secret" : "name";
+  return key === "secret_key" || key === "previous_secret_keys" || key === "server_key" ? "secret" : "name";
 }
 
 const NUMBER = /^([+-]?(?:\d+(?:_\d+)*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)\s*([a-z]*)$/i;

@@ -7,7 +7,7 @@ import { type NodeOverrides, nodeOverrides } from "./overrides.ts";
 import { type Contradiction, readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
 import { isLoopback, sectionContradictions } from "./section-contradictions.ts";
-import { coordinates, identifier, sections } from "./sections.ts";
+import { coordinates, identifier, port, secretKey, sections } from "./sections.ts";
 import { parseSeed, type Scheme, type Seed } from "./seeds.ts";
 import { PROFILES, type Settings } from "./settings.ts";
 import type { Environment } from "./variables.ts";
@@ -20,6 +20,7 @@ export const nodeFileSchema = z.strictObject({
     coordinates,
     parent_hub: identifier.optional(),
   }),
+  mesh: z.strictObject({ port, application_ports: z.array(port).max(256), server_key: secretKey }).optional(),
   profile: z.enum(PROFILES).optional(),
   ...sections,
 });
@@ -37,7 +38,9 @@ export interface NodePorts {
 
 /** Paths of PEM files, as they are written in the node file. */
 export interface TlsFiles {
-  /** Null: the node serves plain HTTP. */
+  /** Set if the node makes its own certificate, as a part of a mesh. */
+  readonly isDerived?: true;
+  /** Null: the node serves plain HTTP, unless `isDerived`. */
   readonly keyPair: { readonly cert: string; readonly key: string } | null;
   readonly ca: string | null;
 }
@@ -57,6 +60,11 @@ export interface NodeFile {
     readonly trustedProxies: readonly string[];
     readonly accessLog: string | null;
   };
+  readonly mesh: {
+    readonly port: number;
+    readonly applicationPorts: readonly number[];
+    readonly serverKey: string;
+  } | null;
   readonly seeds: readonly Seed[];
   readonly tls: TlsFiles;
   readonly settings: Settings;
@@ -110,6 +118,9 @@ function resolveNode(input: NodeFileInput): NodeFile {
       trustedProxies: network.trusted_proxies ?? [],
       accessLog: network.access_log ?? null,
     },
+    mesh: input.mesh
+      ? { port: input.mesh.port, applicationPorts: input.mesh.application_ports, serverKey: input.mesh.server_key }
+      : null,
     seeds: (network.seeds ?? []).flatMap((text) => parseSeed(text, scheme) ?? []),
     tls,
     settings,
@@ -117,14 +128,15 @@ function resolveNode(input: NodeFileInput): NodeFile {
   };
 }
 
-function tlsFilesOf({ security }: NodeFileInput): TlsFiles {
+function tlsFilesOf({ security, mesh }: NodeFileInput): TlsFiles {
+  if (mesh) return { keyPair: null, ca: (security?.tls_enabled && security.ca_file) || null, isDerived: true };
   if (!security?.tls_enabled) return { keyPair: null, ca: null };
   const { cert_file: cert, key_file: key, ca_file: ca = null } = security;
   return { keyPair: cert === undefined || key === undefined ? null : { cert, key }, ca };
 }
 
-export function schemeOf({ keyPair }: TlsFiles): Scheme {
-  return keyPair === null ? "http" : "https";
+export function schemeOf({ keyPair, isDerived }: TlsFiles): Scheme {
+  return keyPair || isDerived ? "https" : "http";
 }
 
 /** Joins host and port, with brackets around an IPv6 address. */
@@ -178,8 +190,10 @@ function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
     [["network", "consensus_port"], network.consensus_port],
     [["network", "site_port"], network.site_port],
     [["network", "tunnel_port"], network.tunnel_port],
+    [["mesh", "port"], input.mesh?.port],
     [["monitoring", "metrics_port"], settings.monitoring.metricsEnabled ? settings.monitoring.metricsPort : undefined],
   ];
+  for (const offered of new Set(input.mesh?.application_ports)) used.push([["mesh", "application_ports"], offered]);
   const owners = new Map<number, string>();
   const found: Contradiction[] = [];
   for (const [path, port] of used) {
@@ -211,12 +225,16 @@ function wildcard(input: NodeFileInput): Contradiction[] {
 }
 
 /** `tls_enabled` without a certificate means that a proxy on the same machine terminates TLS. */
-function certificate({ security = {}, network = {} }: NodeFileInput): Contradiction[] {
-  if (!security.tls_enabled) return [];
+function certificate({ security = {}, network = {}, mesh }: NodeFileInput): Contradiction[] {
+  if (!security.tls_enabled && !mesh) return [];
   const missing = (["cert_file", "key_file"] as const).filter((key) => security[key] === undefined);
   const { listen_host: host = DEFAULT_HOST, advertise_url: url = "" } = network;
-  if (missing.length === 2 && isLoopback(host)) return [];
-  if (missing.length > 0) {
+  if (mesh && missing.length < 2) {
+    const message = "a node with mesh makes its own certificate: remove security.cert_file and security.key_file";
+    return [{ path: ["mesh"], expected: "no certificate files", message }];
+  }
+  if (!mesh && missing.length === 2 && isLoopback(host)) return [];
+  if (!mesh && missing.length > 0) {
     const expected = missing.map((key) => `security.${key}`).join(" and ");
     const message = `security.tls_enabled needs ${expected} to serve HTTPS on ${host}`;
     return [{ path: ["security", "tls_enabled"], expected, message }];

@@ -16,7 +16,7 @@ import { parseSeed } from "./seeds.ts";
 import { AUTHENTICATION_METHODS, OPEN_PATHS } from "./settings.ts";
 import { bytes, milliseconds, seconds } from "./units.ts";
 
-const port = z.int().min(1).max(65_535);
+export const port = z.int().min(1).max(65_535);
 const count = (least: number, most: number) => z.int().min(least).max(most);
 export const identifier = z
   .string()
@@ -200,7 +200,7 @@ const limitsSection = z.strictObject({
 
 const role = z.string().min(1).max(128);
 /** RFC 7518 §3.2 requires 32 bytes for HS256. Shorter keys are accepted for compatibility. */
-const secretKey = z.string().min(LEAST_KEY_LENGTH).max(4_096);
+export const secretKey = z.string().min(LEAST_KEY_LENGTH).max(4_096);
 
 const ORIGIN = "an origin such as https://app.example.com, without a path, or *";
 const origin = z

@@ -1,5 +1,5 @@
 /** The one rule for the `Host` and the TLS name of a request or a check to an endpoint. */
-import { isTunnel } from "./endpoint-address.ts";
+import { isTunnel, nodeAddressOf } from "./endpoint-address.ts";
 
 export interface SentHost {
   /** Null means the endpoint's own host and port. */
@@ -16,7 +16,10 @@ const NAMELESS = /^http:\/\/(localhost|[\d.]+|\[[^\]]+\])(:\d+)?($|[/?])/i;
  * Without a rule, only an endpoint that has no name of its own gets the site's.
  */
 export function sentHost(rule: string | undefined, endpoint: string, site: string | null): SentHost {
-  if (rule === undefined) return isTunnel(endpoint) || NAMELESS.test(endpoint) ? { host: site, servername: null } : OWN;
+  if (rule === undefined)
+    return isTunnel(endpoint) || NAMELESS.test(endpoint) || nodeAddressOf(endpoint)
+      ? { host: site, servername: null }
+      : OWN;
   const host = rule === "site" ? site : rule === "endpoint" ? null : rule;
   if (host === null) return OWN;
   const name = host.replace(/\.?(:\d*)?$/, "").toLowerCase();

@@ -107,7 +107,7 @@ function warningsOf({ settings: { security }, tls, warnings }: NodeFile): string
     "security.tls_enabled has no cert_file, so this node serves plain HTTP on loopback, for a proxy that terminates TLS";
   return [
     ...(security.method === "none" ? [AUTHENTICATION_OFF] : []),
-    ...(security.tlsEnabled && tls.keyPair === null ? [behindProxy] : []),
+    ...(security.tlsEnabled && schemeOf(tls) === "http" ? [behindProxy] : []),
     ...warnings,
   ];
 }

@@ -1,0 +1,178 @@
+/** A node's part in the mesh: its port, its current secrets, and the certificates that follow from them. */
+import { open } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { createSecureContext, type SecureContext } from "node:tls";
+import type { NodeFile } from "../../hub-core/base/config/index.ts";
+import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
+import { authorityOf, certificateFor, type KeyPair } from "../mesh/authority.ts";
+import { type KeyOrder, MISSED_TOPIC, missedOrder, ORDER_TOPIC, opened, sealed } from "../mesh/key-orders.ts";
+import { MeshClient, type MeshSettings } from "../mesh/mesh-client.ts";
+import { type Answerer, MeshServer } from "../mesh/mesh-server.ts";
+import { readDisposableJson, writeJson } from "../runtime/files.ts";
+import { pause } from "../runtime/pause.ts";
+import type { Secrets } from "../runtime/secrets.ts";
+import type { Certificates } from "./certificates.ts";
+import { bindAddress } from "./metrics-port.ts";
+import type { TopicLog } from "./node-log.ts";
+import { derivedPeerKey } from "./node-secrets.ts";
+
+interface NodeMeshOptions extends NonNullable<NodeFile["mesh"]> {
+  readonly node: Pick<NodeFile, "hub" | "listenHost" | "seeds">;
+  readonly home: string;
+  /** The configured secrets. They apply until the first order. */
+  readonly secrets: readonly string[];
+  readonly log: TopicLog;
+}
+
+/** Everything that is made from the secrets of one order. */
+interface Credentials {
+  readonly secrets: readonly string[];
+  readonly peerKeys: readonly string[];
+  readonly keyPair: KeyPair;
+  readonly secureContext: SecureContext;
+  readonly settings: MeshSettings;
+  readonly client: MeshClient;
+}
+
+const ASK_SEEDS_MS = 15_000;
+
+const orderFile = (home: string): string => join(home, "key-order.json");
+
+export class NodeMesh implements Secrets {
+  /** Whether the hub and the site processes run with the credentials in use. */
+  isSettled: () => Promise<boolean> = async () => false;
+  readonly #options: NodeMeshOptions;
+  readonly #server: MeshServer;
+  readonly #ending = new AbortController();
+  #order: KeyOrder;
+  #ordered: Credentials;
+  #used: Credentials;
+  #obeying: Promise<unknown> = Promise.resolve();
+
+  static async open(options: NodeMeshOptions): Promise<NodeMesh> {
+    const { home, serverKey, secrets } = options;
+    const stored = await opened("order", await readDisposableJson(orderFile(home)), serverKey);
+    const order = stored ?? { generation: 0, secrets };
+    return new NodeMesh(options, order, await credentialsOf(order.secrets, options));
+  }
+
+  private constructor(options: NodeMeshOptions, order: KeyOrder, credentials: Credentials) {
+    this.#options = options;
+    this.#order = order;
+    this.#ordered = credentials;
+    this.#used = credentials;
+    this.#server = new MeshServer({ applicationPorts: options.applicationPorts, credentials: () => this.#used });
+    this.#server.answer(ORDER_TOPIC, (text) => this.#receive(text), { needsToken: false });
+    this.#server.answer(MISSED_TOPIC, (recipient) => this.#order.kept?.[String(recipient)], { needsToken: false });
+  }
+
+  get userKey(): string {
+    return this.#used.secrets[0] as string;
+  }
+
+  get previousUserKeys(): readonly string[] {
+    return this.#used.secrets.slice(1);
+  }
+
+  get peerKey(): string {
+    return this.#used.peerKeys[0] as string;
+  }
+
+  get previousPeerKey(): string | undefined {
+    return this.#used.peerKeys[1];
+  }
+
+  get settings(): MeshSettings {
+    return this.#used.settings;
+  }
+
+  get client(): MeshClient {
+    return this.#used.client;
+  }
+
+  /** The certificates of the latest order. The node restarts its hub when they change, as for renewed files. */
+  certificates(otherAuthorities: readonly string[]): Certificates {
+    const { keyPair, settings } = this.#ordered;
+    return { keyPair, authorities: [...otherAuthorities, ...settings.authorities] };
+  }
+
+  /** Call when the hub starts with these certificates, so that all parts of the node change their keys together. */
+  use({ keyPair }: Certificates): void {
+    if (keyPair === this.#ordered.keyPair) this.#used = this.#ordered;
+  }
+
+  /** Answers the other nodes' `ask`. */
+  answer(topic: string, answerer: Answerer): void {
+    this.#server.answer(topic, answerer);
+  }
+
+  ask(address: string, topic: string, value: unknown): Promise<unknown> {
+    return this.client.ask(address, topic, value);
+  }
+
+  async listen(): Promise<void> {
+    await this.#server.listen({ host: bindAddress(this.#options.node.listenHost), port: this.#options.port });
+    void this.#followSeeds();
+  }
+
+  /** Returns false if requests were cut off after `graceMs`. */
+  stop(graceMs: number): Promise<boolean> {
+    this.#ending.abort();
+    return this.#server.close(graceMs);
+  }
+
+  async #followSeeds(): Promise<void> {
+    const { node, port, serverKey: key } = this.#options;
+    const askSeed = async ({ url }: { readonly url: string }): Promise<void> => {
+      const order = await missedOrder({ address: addressOf(url).host, port, key });
+      if (order && order.generation > this.#order.generation) await this.#obey(order);
+    };
+    do await Promise.allSettled(node.seeds.map(askSeed));
+    while (await pause(ASK_SEEDS_MS, this.#ending.signal));
+  }
+
+  async #receive(text: unknown): Promise<string | null> {
+    const { serverKey } = this.#options;
+    const request = await opened("request", text, serverKey);
+    if (request === null) return null;
+    if (request.order) await this.#obey(request.order);
+    const { generation } = this.#order;
+    const isSettled = this.#used === this.#ordered && (await this.isSettled());
+    return sealed("status", { nonce: request.nonce, generation, isSettled }, serverKey);
+  }
+
+  #obey(order: KeyOrder): Promise<void> {
+    const { home, serverKey, log } = this.#options;
+    const done = this.#obeying.then(async () => {
+      if (order.generation <= this.#order.generation) return;
+      const next = { ...this.#order, ...order };
+      await writeDurably(orderFile(home), await sealed("order", next, serverKey));
+      if (order.secrets.join() !== this.#order.secrets.join()) {
+        this.#ordered = await credentialsOf(order.secrets, this.#options);
+        log("info", "received a change of the signing secret");
+      }
+      this.#order = next;
+    });
+    this.#obeying = done.catch((error: Error) => log("error", `the signing secret cannot change: ${error.message}`));
+    return done;
+  }
+}
+
+async function credentialsOf(secrets: readonly string[], options: NodeMeshOptions): Promise<Credentials> {
+  const { node, port, applicationPorts } = options;
+  const address = addressOf(node.hub.address).host;
+  const keyPair = await certificateFor(address, secrets[0] as string);
+  const settings = { address, port, applicationPorts, authorities: await Promise.all(secrets.map(authorityOf)) };
+  const peerKeys = secrets.map((secret) => derivedPeerKey(secret.trim()));
+  const secureContext = createSecureContext({ ...keyPair, minVersion: "TLSv1.3" });
+  return { secrets, peerKeys, keyPair, secureContext, settings, client: new MeshClient(settings, peerKeys) };
+}
+
+/** A power loss must not bring back a secret that the node has confirmed as retired. */
+async function writeDurably(file: string, value: string): Promise<void> {
+  await writeJson(file, value);
+  for (const path of [file, dirname(file)]) {
+    const handle = await open(path);
+    await handle.sync().finally(() => handle.close());
+  }
+}
