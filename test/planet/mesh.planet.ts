@@ -20,7 +20,14 @@ import { type Copy, firstFrame, SHOP, sitesFile, startCopy, visit } from "./visi
 const port = await freePort();
 const FIRST_SECRET = freshKey();
 const SECURITY = { issuer: "shop", audience: null, adminRoles: ["admin"], operatorRoles: [] };
-const serverAt = (name: string, address: string) => ({ name, address, port: port + 1, key: freshKey(), hub: `https://${address}:${port}`, sites: `http://${address}:${port + 2}` });
+const serverAt = (name: string, address: string) => ({
+  name,
+  address,
+  port: port + 1,
+  key: freshKey(),
+  hub: `https://${address}:${port}`,
+  sites: `http://${address}:${port + 2}`,
+});
 const servers = [serverAt("a", "127.0.0.2"), serverAt("b", "127.0.0.3"), serverAt("c", "127.0.0.4")] as const;
 const [a, b, c] = servers;
 type Server = typeof a;
@@ -31,7 +38,8 @@ let keyring: Keyring = { secrets: [FIRST_SECRET] };
 const nodes = new Map<Server, Node>();
 
 const applicationPort = (): number => Number(new URL(copy.url).port);
-const tokenOf = (secret: string): Promise<string> => issueToken(secret, SECURITY, { role: "admin", subject: "test", expiresInMs: 600_000 });
+const tokenOf = (secret: string): Promise<string> =>
+  issueToken(secret, SECURITY, { role: "admin", subject: "test", expiresInMs: 600_000 });
 
 async function written(name: string, text: string): Promise<string> {
   await writeFile(join(processes.directory, name), text);
@@ -47,9 +55,11 @@ async function start(server: Server): Promise<void> {
 network: { listen_host: ${address}, listen_port: ${port}, site_host: ${address}, site_port: ${port + 2}, site_processes: 1, seeds: ["${a.hub}", "${b.hub}"] }
 mesh: { port: ${server.port}, application_ports: [${applicationPort()}], server_key: "${key}" }
 proxy: { private_endpoints: false }
+monitoring: { metrics_enabled: false }
 security: { authentication: { issuer: shop }, authorization: { admin_roles: [admin] } }`,
   );
   nodes.set(server, processes.start(name, ["--config", file], { JWT_SECRET_KEY: FIRST_SECRET }));
+  nodes.get(server)?.process.stderr?.pipe(process.stderr);
 }
 
 async function stop(server: Server, signal: NodeJS.Signals): Promise<unknown> {
@@ -66,7 +76,8 @@ async function failuresDuring(work: () => Promise<unknown>): Promise<string[]> {
   const failures: string[] = [];
   let isDone = false;
   const visitors = ["/", "/", "/slow"].map(async (path) => {
-    for (; !isDone; await sleep(25)) await visit(a.sites, { method: "POST", path, body: "order" }).catch((error) => failures.push(String(error)));
+    for (; !isDone; await sleep(25))
+      await visit(a.sites, { method: "POST", path, body: "order" }).catch((error) => failures.push(String(error)));
   });
   await work().finally(() => {
     isDone = true;
@@ -78,14 +89,24 @@ async function failuresDuring(work: () => Promise<unknown>): Promise<string[]> {
 beforeAll(async () => {
   [copy, processes] = await Promise.all([startCopy("Dublin"), NodeProcesses.open()]);
   await Promise.all(servers.map(start));
-  const file = await written("sites.yaml", sitesFile({ Dublin: { ...copy, url: nodeEndpoint(b.address, applicationPort()) } }));
-  const env = { PATH: process.env.PATH, MPREG_TOKEN: await tokenOf(FIRST_SECRET), NODE_EXTRA_CA_CERTS: await written("ca.pem", await authorityOf(FIRST_SECRET)) };
+  const file = await written(
+    "sites.yaml",
+    sitesFile({ Dublin: { ...copy, url: nodeEndpoint(b.address, applicationPort()) } }),
+  );
+  const env = {
+    PATH: process.env.PATH,
+    MPREG_TOKEN: await tokenOf(FIRST_SECRET),
+    NODE_EXTRA_CA_CERTS: await written("ca.pem", await authorityOf(FIRST_SECRET)),
+  };
   for (const server of servers) await until("the hub answers", PATIENCE_MS, () => clustersAt(server));
-  await until("the site is applied", PATIENCE_MS, () => promisify(execFile)(process.execPath, [COMMAND, "apply", file, "--url", a.hub], { env }));
+  await until("the site is applied", PATIENCE_MS, () =>
+    promisify(execFile)(process.execPath, [COMMAND, "apply", file, "--url", a.hub], { env }),
+  );
 });
 
 afterEach(({ task }) => {
-  if (task.result?.state === "fail") for (const { events } of nodes.values()) console.error(events.slice(-15).map((event) => JSON.stringify(event)));
+  if (task.result?.state === "fail")
+    for (const { events } of nodes.values()) console.error(events.slice(-15).map((event) => JSON.stringify(event)));
 });
 
 afterAll(async () => {
