@@ -12,6 +12,8 @@ export interface OriginOptions {
   readonly servername?: string | null | undefined;
   /** Authorities in PEM, which are trusted besides Node's and the system's. */
   readonly ca?: string | undefined;
+  /** Trusts `ca` alone. */
+  readonly isCaOnly?: boolean;
   /** Refuses private addresses, also behind a public name. */
   readonly isPublicOnly?: boolean;
   /** A Unix socket that is used instead of the host and the port. */
@@ -27,7 +29,7 @@ export const TCP_KEEP_ALIVE_MS = 60_000;
 const MAX_CONTEXTS = 64;
 const contexts = new Map<string | undefined, SecureContext>();
 
-export function connectorOf({ url, servername, ca, isPublicOnly, socketPath }: OriginOptions): Connect {
+export function connectorOf({ url, servername, ca, isCaOnly, isPublicOnly, socketPath }: OriginOptions): Connect {
   const { protocol: scheme, hostname, port } = new URL(url);
   const isSecure = scheme === "https:";
   const host = hostname.replace(/^\[|\]$/g, "");
@@ -40,7 +42,7 @@ export function connectorOf({ url, servername, ca, isPublicOnly, socketPath }: O
   const secured = (protocol: string): ConnectionOptions => ({
     ...address,
     ...(!isIP(name) && { servername: name }),
-    secureContext: contextOf(ca),
+    secureContext: isCaOnly ? tls.createSecureContext({ ca }) : contextOf(ca),
     ALPNProtocols: [protocol],
   });
   return (protocol) =>

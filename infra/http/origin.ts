@@ -39,8 +39,8 @@ const known = new Map<string, Origin>();
 
 /** Requests share connections only if they agree on whom to trust. */
 export function originOf(options: OriginOptions): Origin {
-  const { url, servername, ca, isPublicOnly, socketPath } = options;
-  const place = socketPath ?? (url.startsWith("https:") ? `${url} ${servername} ${ca}` : url);
+  const { url, servername, ca, isCaOnly, isPublicOnly, socketPath } = options;
+  const place = socketPath ?? (url.startsWith("https:") ? `${url} ${servername} ${ca} ${isCaOnly}` : url);
   return cachedOrigin(isPublicOnly ? `public ${place}` : place, () => new Origin(url, connectorOf(options)));
 }
 

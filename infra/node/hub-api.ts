@@ -2,6 +2,7 @@
 import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { text } from "node:stream/consumers";
+import { createSecureContext } from "node:tls";
 import { USER_AGENT } from "../../client/user-agent.ts";
 import { checkProblem } from "../../hub-core/base/checks/outcome.ts";
 import { fetchFault } from "../base/fetch-fault.ts";
@@ -13,8 +14,10 @@ export type HubApi = <T>(base: string, path: string, body?: object) => Promise<T
 
 const TIMEOUT_MS = 3_000;
 
-export function hubApi(tokenFor: (role: Role) => Promise<string>, authorities: readonly string[]): HubApi {
-  const trust = authorities.length > 0 && { secureContext: contextOf(authorities.join("\n")) };
+/** `isMesh` trusts no public authority, because a seed can be the address of a removed server, which has a new tenant. */
+export function hubApi(tokenFor: (role: Role) => Promise<string>, authorities: readonly string[], isMesh = false): HubApi {
+  const ca = authorities.join("\n");
+  const trust = authorities.length > 0 && { secureContext: isMesh ? createSecureContext({ ca }) : contextOf(ca) };
   return async <T>(base: string, path: string, body?: object): Promise<T> => {
     const authorization = `Bearer ${await tokenFor(body ? "admin" : "viewer")}`;
     const options = {
@@ -27,7 +30,7 @@ export function hubApi(tokenFor: (role: Role) => Promise<string>, authorities: r
     const send = base.startsWith("https:") ? secureRequest : plainRequest;
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       send(`${base}${path}`, options, resolve)
-        .on("error", (error) => reject(new Error(connectionProblem(error, base))))
+        .on("error", (error) => reject(new Error(connectionProblem(error, base, isMesh))))
         .end(JSON.stringify(body));
     });
     return answerOf(response.statusCode ?? 0, await text(response), base, path) as T;
@@ -47,10 +50,11 @@ function answerOf(status: number, body: string, base: string, path: string): unk
   }
 }
 
-function connectionProblem(error: NodeJS.ErrnoException, base: string): string {
+function connectionProblem(error: NodeJS.ErrnoException, base: string, isMesh: boolean): string {
   if (error.name === "AbortError") return `${base} does not answer within ${TIMEOUT_MS / 1_000} s. Check the firewall`;
   const fault = error.code === "EPROTO" ? "tls_missing" : (fetchFault(new Error("", { cause: error })) ?? "failed");
   const problem = checkProblem({ kind: "refused", fault }, base, TIMEOUT_MS) as string;
+  if (fault === "certificate_untrusted" && isMesh) return `${base} has another signing secret, or is not one of these servers`;
   if (fault === "certificate_untrusted") return `${problem}. Add its authority to security.ca_file`;
   if (fault === "failed") return `${problem} (${error.message})`;
   const mayBeTls = base.startsWith("http:") && (fault === "no_answer" || fault === "not_http");

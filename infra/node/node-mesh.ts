@@ -17,7 +17,7 @@ import type { TopicLog } from "./node-log.ts";
 import { derivedPeerKey } from "./node-secrets.ts";
 
 interface NodeMeshOptions extends NonNullable<NodeFile["mesh"]> {
-  readonly node: Pick<NodeFile, "hub" | "listenHost" | "seeds">;
+  readonly node: Pick<NodeFile, "hub" | "listenHost">;
   readonly home: string;
   /** The configured secrets. They apply until the first order. */
   readonly secrets: readonly string[];
@@ -34,13 +34,18 @@ interface Credentials {
   readonly client: MeshClient;
 }
 
-const ASK_SEEDS_MS = 15_000;
+interface RunningNode {
+  /** The URLs of other nodes. */
+  readonly peers: () => readonly string[];
+  /** Whether the hub and the site processes run with the credentials in use. */
+  readonly isSettled: () => Promise<boolean>;
+}
+
+const ASK_PEERS_MS = 15_000;
 
 const orderFile = (home: string): string => join(home, "key-order.json");
 
 export class NodeMesh implements Secrets {
-  /** Whether the hub and the site processes run with the credentials in use. */
-  isSettled: () => Promise<boolean> = async () => false;
   readonly #options: NodeMeshOptions;
   readonly #server: MeshServer;
   readonly #ending = new AbortController();
@@ -62,7 +67,6 @@ export class NodeMesh implements Secrets {
     this.#ordered = credentials;
     this.#used = credentials;
     this.#server = new MeshServer({ applicationPorts: options.applicationPorts, credentials: () => this.#used });
-    this.#server.answer(ORDER_TOPIC, (text) => this.#receive(text), { needsToken: false });
     this.#server.answer(MISSED_TOPIC, (recipient) => this.#order.kept?.[String(recipient)], { needsToken: false });
   }
 
@@ -110,9 +114,10 @@ export class NodeMesh implements Secrets {
     return this.client.ask(address, topic, value);
   }
 
-  async listen(): Promise<void> {
+  async listen(running: RunningNode): Promise<void> {
+    this.#server.answer(ORDER_TOPIC, (text) => this.#receive(text, running), { needsToken: false });
     await this.#server.listen({ host: bindAddress(this.#options.node.listenHost), port: this.#options.port });
-    void this.#followSeeds();
+    void this.#fetchMissedOrders(running);
   }
 
   /** Returns false if requests were cut off after `graceMs`. */
@@ -121,23 +126,23 @@ export class NodeMesh implements Secrets {
     return this.#server.close(graceMs);
   }
 
-  async #followSeeds(): Promise<void> {
-    const { node, port, serverKey: key } = this.#options;
-    const askSeed = async ({ url }: { readonly url: string }): Promise<void> => {
+  async #fetchMissedOrders({ peers }: RunningNode): Promise<void> {
+    const { port, serverKey: key } = this.#options;
+    const askPeer = async (url: string): Promise<void> => {
       const order = await missedOrder({ address: addressOf(url).host, port, key });
-      if (order && order.generation > this.#order.generation) await this.#obey(order);
+      if (order) await this.#obey(order);
     };
-    do await Promise.allSettled(node.seeds.map(askSeed));
-    while (await pause(ASK_SEEDS_MS, this.#ending.signal));
+    do await Promise.allSettled([...new Set(peers())].map(askPeer));
+    while (await pause(ASK_PEERS_MS, this.#ending.signal));
   }
 
-  async #receive(text: unknown): Promise<string | null> {
+  async #receive(text: unknown, running: RunningNode): Promise<string | null> {
     const { serverKey } = this.#options;
     const request = await opened("request", text, serverKey);
     if (request === null) return null;
     if (request.order) await this.#obey(request.order);
     const { generation } = this.#order;
-    const isSettled = this.#used === this.#ordered && (await this.isSettled());
+    const isSettled = this.#used === this.#ordered && (await running.isSettled());
     return sealed("status", { nonce: request.nonce, generation, isSettled }, serverKey);
   }
 

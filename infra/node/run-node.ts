@@ -86,7 +86,7 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
   void sites.follow();
   void gateway?.follow();
   try {
-    await mesh?.listen();
+    await mesh?.listen({ peers: () => [...node.seeds, ...sites.hubs].map(({ url }) => url), isSettled: () => isSettled(prepared) });
     const ending = await keepHubRunning({ ...options, ...prepared });
     const graceMs = Math.max(LEAST_GRACE_MS, deadline - Date.now());
     const drained = await Promise.all([sites.stop(graceMs), mesh?.stop(graceMs)]);
@@ -177,7 +177,6 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
     issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs });
   const children = (await neighbours(announcements(stateDir), hub.hubId)).filter(({ parent }) => parent === hub.hubId);
   const seedUrls = [...node.seeds.map(({ url }) => url), ...children.map(({ address }) => address)];
-  if (mesh) mesh.isSettled = () => isSettled({ run, sites, tokenFor });
   return { node, home, seedUrls, build, secrets, tokenFor, sites, gateway, mesh, run, log };
 }
 
@@ -187,7 +186,7 @@ async function certificatesOf({ node, file, mesh }: RunOptions): Promise<Certifi
 }
 
 /** Whether the next server may restart its hub. */
-async function isSettled({ run, sites, tokenFor }: Pick<Prepared, "run" | "sites" | "tokenFor">): Promise<boolean> {
+async function isSettled({ run, sites, tokenFor }: Prepared): Promise<boolean> {
   if (!(await sites.isCurrent()) || run.url === null) return false;
   const health = await hubApi(tokenFor, [])<Health>(run.url, "/health").catch(() => null);
   return health !== null && (health.status === "healthy" || health.uptime_ms > SETTLES_WITHIN_MS);
@@ -253,7 +252,7 @@ async function startDiscovery(
   const { hub, seeds, settings } = node;
   const log = options.log.about("discovery");
   const directory = announcements(stateDir);
-  const api = hubApi(tokenFor, authorities);
+  const api = hubApi(tokenFor, authorities, node.mesh !== null);
   const status = (): Promise<HubStatus> => api(url, "/api/status");
   // A hub starts at its first request, and then dials the hubs that it has stored.
   await status().catch((error: Error) => log("warn", error.message));

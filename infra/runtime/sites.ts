@@ -82,6 +82,11 @@ export class Sites {
     return { port: this.#sockets.edge.port, hosts: this.#known.hosts };
   }
 
+  /** The other hubs, as last known. */
+  get hubs(): readonly SiteRegion[] {
+    return this.#known.hubs;
+  }
+
   get hasHosts(): boolean {
     return allHosts(this.#known.hosts).length > 0;
   }

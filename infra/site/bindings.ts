@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { TextFetch } from "../../lib/http/text-fetch.ts";
 import { HeaderList } from "../http/header-list.ts";
 import { originOf } from "../http/origin.ts";
+import type { MeshSettings } from "../mesh/mesh-client.ts";
 import { writeWhole } from "../runtime/files.ts";
 import { SITE_COPY_DIRECTORY } from "../runtime/workerd-config.ts";
 
@@ -18,10 +19,14 @@ export const SITE_COPY = {
     writeWhole(join(SITE_COPY_DIRECTORY, key), new Uint8Array(value)),
 };
 
+export const MESH = JSON.parse(process.env.MPREG_MESH ?? "null") as MeshSettings | null;
+/** The next tenant of a removed server's address could get a public certificate for it. */
+const TRUST = MESH && { ca: MESH.authorities.join("\n"), isCaOnly: true };
+
 /** Node's `fetch` would load a second HTTP stack into each process, and refuses ports such as 6000 and 10080. */
 export const FETCH_REGION: TextFetch = async (url, { method, headers, body, signal }) => {
   const { origin, host, pathname, search } = new URL(url);
-  const exchange = originOf({ url: origin }).send({
+  const exchange = originOf({ url: origin, ...TRUST }).send({
     method,
     path: pathname + search,
     headers: new HeaderList(Object.entries({ host, ...headers }).flat()),

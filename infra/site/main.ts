@@ -10,7 +10,7 @@ import { MeshClient } from "../mesh/mesh-client.ts";
 import type { NodeSiteConfig } from "../runtime/site-launch.ts";
 import { SUPERVISOR_SOCKET } from "../runtime/workerd-config.ts";
 import { AccessLog } from "./access-log.ts";
-import { FETCH_REGION, SITE_COPY } from "./bindings.ts";
+import { FETCH_REGION, MESH, SITE_COPY } from "./bindings.ts";
 import { SiteServer } from "./site-server.ts";
 
 const { controlFd, sockets, tunnels, publicClusters, trustedProxies, accessLog } = JSON.parse(
@@ -20,7 +20,7 @@ const { controlFd, sockets, tunnels, publicClusters, trustedProxies, accessLog }
 const env = { ...process.env, SITE_COPY, FETCH_REGION } as unknown as SiteEnv;
 const peerKeys = [env.MPREG_PEER_KEY, env.MPREG_PEER_KEY_PREVIOUS ?? []].flat();
 const gateway = tunnels && { ...tunnels, key: await feedToken(peerKeys) };
-const mesh = process.env.MPREG_MESH ? new MeshClient(JSON.parse(process.env.MPREG_MESH), peerKeys) : undefined;
+const mesh = MESH ? new MeshClient(MESH, peerKeys) : undefined;
 const log = accessLog ? new AccessLog(accessLog) : undefined;
 const sites = new SiteServer(env, { isPublicOnly: publicClusters, gateway, mesh }, trustedProxies, log);
 
