@@ -13,6 +13,8 @@ import { fetchFault } from "./fetch-fault.ts";
 export interface Target {
   readonly url: string;
   readonly token: string | null;
+  /** The URLs of the own servers among which `url` was chosen. */
+  readonly servers?: readonly string[];
 }
 
 interface Refused {

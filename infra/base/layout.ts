@@ -53,3 +53,6 @@ export const PLATFORM_WRAPPER_ENTRY = join(ROOT, "infra/platform/wrapper.ts");
 export function programFile(program: Program): string {
   return IS_BUILT ? join(BUILT.programs, `${program}.js`) : join(ROOT, PROGRAMS[program]);
 }
+
+/** In the user's folder, after `mpreg init --server`. */
+export const ROSTER_FILE = "mpreg-servers.json";

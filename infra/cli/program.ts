@@ -77,6 +77,15 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
   },
   "Run on your own machines": {
+    join: {
+      description: "Run one of your servers, or install it as a service.",
+      needsUnix: true,
+      load: async () => (await import("./commands/join.ts")).joinCommand,
+    },
+    servers: {
+      description: "List, add, replace and remove your servers.",
+      load: async () => (await import("./commands/servers.ts")).serversCommand,
+    },
     start: {
       description: "Run a whole federation on this machine.",
       needsUnix: true,

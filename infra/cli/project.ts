@@ -1,6 +1,7 @@
 /** The folder that `mpreg init` has written. Commands that run in it find its files, secrets and deployment. */
 import { existsSync } from "node:fs";
 import { usageError } from "../base/errors.ts";
+import { ROSTER_FILE } from "../base/layout.ts";
 import { readText } from "../runtime/files.ts";
 import { progress } from "./output.ts";
 import { parseSecrets } from "./secrets-file.ts";
@@ -14,8 +15,12 @@ export function projectFederation(): string | undefined {
   return existsSync(FEDERATION_FILE) ? FEDERATION_FILE : undefined;
 }
 
+export function hasServers(): boolean {
+  return existsSync(ROSTER_FILE);
+}
+
 export function projectSites(): string | undefined {
-  return projectFederation() && existsSync(SITES_FILE) ? SITES_FILE : undefined;
+  return (projectFederation() || hasServers()) && existsSync(SITES_FILE) ? SITES_FILE : undefined;
 }
 
 /** Adds the project's secrets to the environment. A variable that is already set wins, so that CI needs no file. */

@@ -9,7 +9,7 @@ import { localNode, nodeToken } from "../node/node-access.ts";
 import type { Access } from "../rollout/hub-duties.ts";
 import type { Role } from "../runtime/tokens.ts";
 import { regionNamed } from "./parse-name.ts";
-import { projectFederation } from "./project.ts";
+import { hasServers, projectFederation } from "./project.ts";
 import { mpregLine } from "./shell.ts";
 import { edgeUrl } from "./web-address.ts";
 
@@ -68,6 +68,10 @@ export function withTarget(command: Command, region = "ask this region's edge of
 
 export async function resolveTarget(options: TargetOptions, role: Role): Promise<Target> {
   const { url, token: given = null } = options;
+  if (await addressesServers(options)) {
+    const server = await (await import("./project-servers.ts")).serversTarget(options, role);
+    if (server) return server;
+  }
   if (url !== undefined) return (given === null && (await deployedTarget(options, role))) || { url, token: given };
   const node = await nodeTarget(options, role);
   if (node) return node;
@@ -77,6 +81,12 @@ export async function resolveTarget(options: TargetOptions, role: Role): Promise
   const token = options.token ?? (await planetToken(options.stateDir, state, role));
   if (options.region === undefined) return { url: state.url, token };
   return { url: regionOf(state, options.region).url, token };
+}
+
+/** A local planet or another state directory comes before the folder's servers. */
+export async function addressesServers({ url, stateDir }: Pick<TargetOptions, "url" | "stateDir">): Promise<boolean> {
+  if (!hasServers()) return false;
+  return url !== undefined || (stateDir === DEFAULT_STATE_DIR && !(await readFederationState(stateDir)));
 }
 
 async function deployedTarget(options: TargetOptions, role: Role): Promise<Target | null> {

@@ -25,6 +25,11 @@ export interface Answers {
 const REGIONS = 3;
 const YEAR_SECONDS = 365 * 86_400;
 
+export const FIRST_SECURITY = {
+  authentication: { service_token_expiry: YEAR_SECONDS },
+  authorization: { open: HARMLESS_PATHS, require_agent_tokens: true },
+};
+
 export function federationText({ name, copies }: Answers): string {
   const places = copies.map(({ coordinates }) => coordinates);
   // A script is named after its region, so the federation's name keeps two projects in one account apart.
@@ -42,11 +47,7 @@ export function federationText({ name, copies }: Answers): string {
       parent_hub: "global-hub",
     })),
   ];
-  const security = {
-    authentication: { service_token_expiry: YEAR_SECONDS },
-    authorization: { open: HARMLESS_PATHS, require_agent_tokens: true },
-  };
-  const file = new Document({ federation: { name, profile: "economy" }, regions, hubs, security });
+  const file = new Document({ federation: { name, profile: "economy" }, regions, hubs, security: FIRST_SECURITY });
   file.commentBefore =
     " Where MPREG itself runs: in three regions near your servers, of which any one may fail.\n You need not edit this file. Renaming anything in it after a deployment leaves data behind.";
   annotate(file, ["security", "authentication"], "An agent's token may last a year.");
@@ -117,7 +118,7 @@ function annotate(file: Document, path: readonly string[], comment: string): voi
   Object.assign(file.getIn(path) as object, { commentBefore: ` ${comment}` });
 }
 
-function oneLineEach(file: Document, lists: readonly (readonly (string | number)[])[]): string {
+export function oneLineEach(file: Document, lists: readonly (readonly (string | number)[])[]): string {
   for (const path of lists) {
     const list = file.getIn(path);
     if (isSeq<object>(list)) for (const item of list.items) Object.assign(item, { flow: true });

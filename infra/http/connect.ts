@@ -68,7 +68,7 @@ export function contextOf(ca: string | undefined): SecureContext {
 }
 
 /** A list of authorities replaces the default one. Node can name all of those only from version 22.15 on. */
-function usualAuthorities(): readonly string[] {
+export function usualAuthorities(): readonly string[] {
   if (tls.getCACertificates) return [...tls.getCACertificates(), ...tls.getCACertificates("system")];
   const extra = process.env.NODE_EXTRA_CA_CERTS ?? "";
   return [...tls.rootCertificates, ...(existsSync(extra) ? [readFileSync(extra, "utf8")] : [])];

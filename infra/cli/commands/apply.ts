@@ -10,7 +10,7 @@ import { EXIT, usageError } from "../../base/errors.ts";
 import { publicHosts } from "../../deploy/deployable-sites.ts";
 import { undeployedHosts } from "../../deploy/deployed-hosts.ts";
 import { readText } from "../../runtime/files.ts";
-import { pagesBeside, readSitesFile } from "../../runtime/sites-file.ts";
+import { pagesBeside } from "../../runtime/sites-file.ts";
 import { print, progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
 import { projectSites, SITES_FILE } from "../project.ts";
@@ -73,14 +73,13 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
     );
 }
 
-export async function declarationIn(file: string): Promise<Declaration> {
+/** `edited` is read in place of the file's text, and repeats no warnings. */
+export async function declarationIn(file: string, edited?: string): Promise<Declaration> {
   const name = file === "-" ? "standard input" : file;
-  const read =
-    file === "-"
-      ? parseSitesFile(await readText(name, process.stdin), process.env, pagesBeside(file))
-      : await readSitesFile(file);
+  const text = edited ?? (await (file === "-" ? readText(name, process.stdin) : readText(file)));
+  const read = parseSitesFile(text, process.env, pagesBeside(file));
   if (!read.ok) throw usageError(read.errors.map((error) => formatError(error, name)).join("\n"));
-  for (const warning of read.value.warnings) progress(`warning: ${warning}`);
+  if (edited === undefined) for (const warning of read.value.warnings) progress(`warning: ${warning}`);
   // The types differ only in that ours is read-only.
   return read.value.declaration as Declaration;
 }

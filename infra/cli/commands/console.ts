@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { type Command, Option } from "commander";
 import { CommandError } from "../../base/errors.ts";
 import { ROLES, type Role } from "../../runtime/tokens.ts";
-import { print } from "../output.ts";
+import { print, progress } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 
 interface ConsoleOptions extends TargetOptions {
@@ -16,8 +16,10 @@ export function consoleCommand(command: Command): Command {
     .addOption(new Option("--role <role>", "the role to sign in with").choices(ROLES).default("admin"))
     .option("--open", "open it in the browser")
     .action(async (options: ConsoleOptions) => {
-      const { url, token } = await resolveTarget(options, options.role);
-      const link = consoleLink(url, token);
+      const { url, token, servers } = await resolveTarget(options, options.role);
+      const relay = servers && (await (await import("../../servers/reach.ts")).openRelay(url, servers));
+      if (relay) progress("The link works while this command runs. Press Ctrl-C to end it.");
+      const link = consoleLink(relay ?? url, token);
       if (options.open) await openInBrowser(link);
       print(options.json, { url: link }, () => link);
     });

@@ -3,11 +3,11 @@ import { existsSync } from "node:fs";
 import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { createInterface } from "node:readline/promises";
 import { domainToASCII } from "node:url";
-import type { Command } from "commander";
-import { findPlace, type Place, suggestPlace } from "../../../hub-core/base/config/index.ts";
+import { type Command, Option } from "commander";
 import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
 import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
+import { ROSTER_FILE } from "../../base/layout.ts";
 import { deployable } from "../../deploy/deployable.ts";
 import { deployableSites } from "../../deploy/deployable-sites.ts";
 import {
@@ -22,16 +22,23 @@ import {
 import { DEFAULT_STATE_DIR } from "../../local/federation-state.ts";
 import { refuseUnwritable } from "../../runtime/files.ts";
 import { freshKey } from "../../runtime/secrets.ts";
+import { joinFileOf } from "../../servers/join-file.ts";
+import { writeRoster } from "../../servers/roster.ts";
+import { firstSitesText } from "../../servers/sites-text.ts";
 import { print, progress } from "../output.ts";
+import { placeOf } from "../parse-server.ts";
 import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
 import { jsonOption } from "../target.ts";
 import { webAddress } from "../web-address.ts";
+import { firstRoster, OWN_SECRETS_TEXT, serversSummary } from "./init-servers.ts";
 
 interface InitOptions {
   /** One name, or a list of them. */
   readonly host?: string;
   readonly trialHost?: string;
   readonly copy?: readonly string[];
+  readonly server?: readonly string[];
+  readonly port?: string;
   readonly check?: string;
   readonly name?: string;
   readonly json?: boolean;
@@ -49,6 +56,13 @@ export function initCommand(command: Command): Command {
     )
     .option("--trial-host <name>", "a second host name, under which you try the site first", once("--trial-host"))
     .option("--copy <place=url...>", "the copies of the application, each with its city, airport or cloud region")
+    .addOption(
+      new Option(
+        "--server <place=address...>",
+        "run MPREG on these servers of yours, instead of on Cloudflare",
+      ).conflicts(["copy", "name"]),
+    )
+    .option("--port <port>", "with --server, the application's port on each server's loopback", once("--port"))
     .option("--check <path>", "a page that shows whether a copy works (default: /)", once("--check"))
     .option("--name <name>", "the federation's name, which its scripts carry (default: from the host)", once("--name"))
     .addOption(jsonOption())
@@ -63,10 +77,11 @@ function once(flag: string): (typed: string, earlier: string | undefined) => str
 }
 
 async function init(typed: InitOptions): Promise<void> {
-  const present = [FEDERATION_FILE, SITES_FILE, SECRETS_FILE].filter((file) => existsSync(file));
+  const present = [FEDERATION_FILE, SITES_FILE, SECRETS_FILE, ROSTER_FILE].filter((file) => existsSync(file));
   if (present.length > 0)
     throw usageError(`this folder already has ${present.join(", ")}: edit the files, or use an empty folder`);
   await refuseUnwritable(FEDERATION_FILE);
+  if (typed.server || typed.port) return initServers(typed);
   const options = typed.host && typed.copy ? typed : await asked(typed);
   const answers = answersOf(options);
   warnAbout(answers.copies);
@@ -91,6 +106,23 @@ async function init(typed: InitOptions): Promise<void> {
     files: [SITES_FILE, FEDERATION_FILE, SECRETS_FILE],
   };
   print(typed.json, body, () => summary(answers, regions, Boolean(options.trialHost)));
+}
+
+async function initServers(typed: InitOptions): Promise<void> {
+  if (!typed.server) throw usageError("--port needs --server PLACE=ADDRESS. With --copy, the port is part of the URL");
+  if (!typed.host) throw usageError("--server needs --host, the site's host name");
+  if (!typed.port) throw usageError("--server needs --port, on which the application listens on each server");
+  const { hosts, check } = answersOf(typed);
+  const roster = firstRoster(typed.server, typed.port, hosts);
+  const sites = firstSitesText(hosts, check, roster);
+  declarationOf(sites);
+  await ignore([SECRETS_FILE, ROSTER_FILE, "*.join", `${DEFAULT_STATE_DIR}/`]);
+  await writeFile(SECRETS_FILE, OWN_SECRETS_TEXT, { flag: "wx", mode: 0o600 });
+  await writeFile(SITES_FILE, sites, { flag: "wx" });
+  await writeRoster(roster);
+  const regions = roster.servers.map(({ name }) => name);
+  const files = [SITES_FILE, SECRETS_FILE, ROSTER_FILE, ...roster.servers.map(joinFileOf)];
+  print(typed.json, { hosts, regions, files }, () => serversSummary(roster, hosts));
 }
 
 function declarationOf(sites: string): Declaration {
@@ -162,15 +194,6 @@ function copiesOf(typed: string): Copy[] {
     throw usageError(`--copy ${typed}: expected a place and a URL, such as London=https://london.shop.example`);
   const { coordinates } = placeOf(place);
   return itemsOf(url).map((each) => ({ url: webAddress(each, "--copy"), place: place.trim(), coordinates }));
-}
-
-function placeOf(typed: string): Place {
-  const found = findPlace(typed.trim());
-  if (found) return found;
-  const nearest = suggestPlace(typed.trim());
-  throw usageError(
-    `no place named ${typed} is known: give a city, an airport or a cloud region${nearest ? `, such as ${nearest}` : ""}`,
-  );
 }
 
 /** Asks for what the flags leave open. */

@@ -80,6 +80,18 @@ export async function keepLog(calls: GroupCalls, choice: Choice): Promise<SavedL
   return saved;
 }
 
+/**
+ * Does for the new disk of `hub` the one repair that needs no choice, because there is one log and it has every write.
+ * Returns true once the hub has a log.
+ */
+export async function regainQuorum(calls: GroupCalls, hub: string): Promise<boolean> {
+  if ((await calls.describe(hub)).last_index > 0) return true;
+  const [best, ...others] = await replicasOf(calls, hub);
+  if (best?.voter_loss === "quorum" && others.every(({ lineage }) => lineage === 0 || lineage === best.lineage))
+    await calls.repair(best.hub_id, { step: "lead", keep: best.lineage });
+  return false;
+}
+
 /** Repeats its steps, because a hub stops again until gossip has shown it that the other log is gone. */
 async function resume(calls: GroupCalls, { hub, force }: Choice, keep: number): Promise<GroupLog> {
   for (let polls = 0; ; polls++) {

@@ -77,7 +77,7 @@ async function memberOf(target: Target, group: string): Promise<string> {
   return member.hub_id;
 }
 
-function callsTo(target: Target, group: string): GroupCalls {
+export function callsTo(target: Target, group: string): GroupCalls {
   const param = { group: segment(group) };
   return {
     describe: (hub) => callOk(target, ({ admin }) => admin.groups[":group"].log.$get({ param }), { hub }),

@@ -73,7 +73,7 @@ export function startNodeCommand(command: Command): Command {
     .action(startNode);
 }
 
-async function startNode(options: StartNodeOptions): Promise<void> {
+export async function startNode(options: StartNodeOptions): Promise<void> {
   const file = options.config ?? process.env.MPREG_CONFIG_PATH;
   if (!file) throw usageError("give --config, or set MPREG_CONFIG_PATH");
   const node = await load(file, options);
@@ -146,7 +146,7 @@ function stopSignals(log: TopicLog): { readonly stop: AbortSignal; readonly kill
   return { stop: stop.signal, kill: kill.signal };
 }
 
-async function load(file: string, options: StartNodeOptions): Promise<NodeFile> {
+export async function load(file: string, options: StartNodeOptions): Promise<NodeFile> {
   const text = await readText(file);
   const { metricsEnabled } = options;
   const flags = { ...options, metricsEnabled: metricsEnabled === undefined ? undefined : String(metricsEnabled) };

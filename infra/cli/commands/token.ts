@@ -18,12 +18,13 @@ import { planetSigning } from "../../local/planet-token.ts";
 import { localNode } from "../../node/node-access.ts";
 import { readText } from "../../runtime/files.ts";
 import { issueToken, ROLES, type Signer, type TokenRequest } from "../../runtime/tokens.ts";
+import { readRoster, signingOf } from "../../servers/roster.ts";
 import { readKeyFile } from "../key-file.ts";
 import { print, progress } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { durationMs } from "../parse-time.ts";
 import { projectFederation } from "../project.ts";
-import { jsonOption, stateDirOption } from "../target.ts";
+import { addressesServers, jsonOption, stateDirOption } from "../target.ts";
 import { addRevocations } from "./revocations.ts";
 
 type Role = TokenRequest["role"];
@@ -225,6 +226,7 @@ async function signing(options: TokenOptions): Promise<Signing> {
   const planet = options.config === undefined ? await readFederationState(stateDir) : null;
   if (planet) return planetSigning(stateDir, planet);
   const config = options.config ?? process.env.MPREG_CONFIG_PATH ?? projectFederation();
+  if (!config && (await addressesServers(options))) return signingOf(await readRoster());
   const node = await localNode(stateDir);
   if (!config) return { key: environmentKey() ?? node?.key ?? null, security: node?.security ?? DEFAULTS };
   const text = await readText(config);

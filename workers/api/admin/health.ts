@@ -107,6 +107,8 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     // A hub that cannot report its health counts as unhealthy, so every error becomes 503.
     if (!reply.ok) return c.json(problemBody({ ...reply.problem, status: 503 }), 503, { "content-type": PROBLEM_TYPE });
     const health = reply.value;
+    // workerd adds no date, and `mpreg join` compares the clocks of servers by it.
+    c.header("date", new Date().toUTCString());
     return c.json(health, health.status === "unhealthy" || health.draining ? 503 : 200);
   })
   .openapi(getStatus, async (c) => {

@@ -1,0 +1,104 @@
+/** `mpreg join`: checks a server, and then runs its node or installs it as a service. */
+import { existsSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Command } from "commander";
+import type { NodeFile } from "../../../hub-core/base/config/index.ts";
+import { problemIn } from "../../base/api.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { runningNodes } from "../../node/node-access.ts";
+import { pause } from "../../runtime/pause.ts";
+import { ownToken } from "../../runtime/tokens.ts";
+import { checkServer } from "../../servers/checks.ts";
+import { trustServers } from "../../servers/reach.ts";
+import {
+  INSTALLED_FILE,
+  installService,
+  isServiceActive,
+  refuseUninstallable,
+  SERVICE_STATE,
+} from "../../servers/service.ts";
+import { print, progress } from "../output.ts";
+import { jsonOption, stateDirOption } from "../target.ts";
+import { callsTo } from "./keep-log.ts";
+import { regainQuorum } from "./keep-log-steps.ts";
+import { load, startNode } from "./start-node.ts";
+
+interface JoinOptions {
+  readonly install?: boolean;
+  readonly checks: boolean;
+  readonly stateDir: string;
+  readonly json?: boolean;
+}
+
+const STARTS_WITHIN_MS = 90_000;
+const POLL_MS = 250;
+const REPAIR_EVERY_MS = 2_000;
+
+export function joinCommand(command: Command): Command {
+  return command
+    .argument("<file>", "this server's join file, from mpreg init --server or mpreg servers")
+    .option("--install", "install and start a systemd service, or restart it with this file")
+    .option("--no-checks", "skip the checks of ports, clock, Caddy and the other servers")
+    .addOption(stateDirOption())
+    .addOption(jsonOption())
+    .action(join);
+}
+
+async function join(file: string, options: JoinOptions): Promise<void> {
+  const start = { ...options, config: file, seed: [] };
+  const node = await load(file, start);
+  const { secretKey } = node.settings.security;
+  if (!node.mesh || secretKey === null)
+    throw usageError(`${file} is not a join file. Run a node file with mpreg start-node --config`);
+  if (options.install) {
+    refuseUninstallable();
+    const installed = existsSync(INSTALLED_FILE) ? await load(INSTALLED_FILE, start).catch(() => node) : node;
+    if (installed.hub.hubId !== node.hub.hubId)
+      throw usageError(
+        `this machine is the server ${installed.hub.hubId}, and ${file} is for ${node.hub.hubId}. To reuse a removed server, stop its service, and delete ${INSTALLED_FILE} and ${SERVICE_STATE}`,
+      );
+  }
+  await trustServers([secretKey]);
+  if (options.checks) await check(node, Boolean(options.install) && (await isServiceActive()));
+  if (options.install) return install(file, node, options);
+  const ended = new AbortController();
+  void repairAfterLostDisk(node, secretKey, options.stateDir, ended.signal);
+  await startNode(start).finally(() => ended.abort());
+}
+
+async function check(node: NodeFile, isRunning: boolean): Promise<void> {
+  const findings = await checkServer(node, isRunning);
+  for (const { level, text } of findings) progress(`${level}: ${text}`);
+  if (findings.some(({ level }) => level === "error"))
+    throw new CommandError("nothing was started. Fix the errors, and run this again", EXIT.failed, { findings });
+}
+
+async function install(file: string, { hub }: NodeFile, { stateDir, json }: JoinOptions): Promise<void> {
+  const since = Date.now();
+  await installService(file, hub.hubId, stateDir);
+  const until = performance.now() + STARTS_WITHIN_MS;
+  while (!(await runningNodes(SERVICE_STATE)).some(({ startedAt = 0 }) => startedAt >= since)) {
+    if (performance.now() > until || !(await isServiceActive()))
+      throw new CommandError("the service is installed, but its node has not started. Read journalctl -u mpreg");
+    await sleep(POLL_MS);
+  }
+  const body = { server: hub.hubId, file: INSTALLED_FILE, state_dir: SERVICE_STATE };
+  print(json, body, () => `${hub.hubId} runs as the service mpreg, also after a reboot. Its log: journalctl -u mpreg`);
+}
+
+/** Of two servers, the one with the data cannot admit the other's new disk alone. */
+async function repairAfterLostDisk(
+  { hub, settings }: NodeFile,
+  key: string,
+  stateDir: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const attempt = async (): Promise<boolean> => {
+    const [own] = await runningNodes(stateDir);
+    const token = await ownToken({ key, security: settings.security }, "admin");
+    return own !== undefined && regainQuorum(callsTo({ url: own.url, token }, "global"), hub.hubId);
+  };
+  // An outdated file's key is refused for good. Other failures pass when all servers run.
+  const isRefused = (error: unknown): boolean => problemIn(error).status === 401;
+  while (await pause(REPAIR_EVERY_MS, signal)) if (await attempt().catch(isRefused)) return;
+}

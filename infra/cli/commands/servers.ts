@@ -1,0 +1,229 @@
+/** `mpreg servers`: lists and changes the servers of this folder. An interrupted change can be repeated. */
+import { rm, writeFile } from "node:fs/promises";
+import type { Command } from "commander";
+import { parseDocument } from "yaml";
+import { callOk, isTransient, type Target } from "../../base/api.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { label } from "../../deploy/first-files.ts";
+import { readText } from "../../runtime/files.ts";
+import { freshKey } from "../../runtime/secrets.ts";
+import { apiUrlOf, joinFileOf, type Roster, type Server } from "../../servers/join-file.ts";
+import { acceptsWrites, type Probe, probe, trustServers } from "../../servers/reach.ts";
+import { readRoster, survivalOf, writeRoster } from "../../servers/roster.ts";
+import { withAddress, withoutServer, withServer } from "../../servers/sites-text.ts";
+import { print, progress, terminalWidth } from "../output.ts";
+import { separateNames } from "../parse-name.ts";
+import { applicationPort, freeAddress, withTypedServers } from "../parse-server.ts";
+import { SITES_FILE } from "../project.ts";
+import { targetAmong } from "../project-servers.ts";
+import { table } from "../table.ts";
+import { jsonOption } from "../target.ts";
+import { applyDeclaration, declarationIn } from "./apply.ts";
+import { joinSteps, wroteLine } from "./init-servers.ts";
+import { admit, exclude, refuseWithoutQuorum, retire } from "./server-steps.ts";
+
+interface Options {
+  readonly json?: boolean;
+  readonly filesOnly?: boolean;
+}
+
+const STALE_SEEDS = "If the servers have never all run together, run mpreg join on each with its new file.";
+
+export function serversCommand(servers: Command): Command {
+  const verb = (name: string, description: string): Command =>
+    servers
+      .command(name, { isDefault: name === "list" })
+      .description(description)
+      .addOption(jsonOption());
+  verb("list", "List the servers with their state.").action(list);
+  verb("add", "Add a server, and write its join file.")
+    .argument("<place=address...>", "its city, airport or cloud region, and its public address")
+    .action(add);
+  verb("replace", "Give a server's place to a new machine or disk.")
+    .argument("<name[=address]>", "the server, and its new address if that changes")
+    .argument("[address]", "the new address, as a separate word")
+    .action(replace);
+  verb("remove", "Take a server out of the site, of DNS and of the voters.")
+    .argument("<name>", "the server's name or address")
+    .option("--files-only", "only change this folder, for servers that have never all run together")
+    .action(remove);
+  verb("ports", "Set the ports on loopback that the sites file may name.")
+    .argument("<port...>", "the ports of all applications")
+    .action(setPorts);
+  return servers;
+}
+
+async function list({ json }: Options): Promise<void> {
+  const roster = await readRoster();
+  await trustServers(roster.secrets);
+  const probes = await Promise.all(roster.servers.map((server) => probe(apiUrlOf(server))));
+  const asked = roster.servers.filter((_, i) => probes[i]?.health);
+  const status = asked[0] && (await callOk(await targetAmong(roster, asked, "viewer"), ({ api }) => api.status.$get()));
+  const servers = roster.servers.map(({ name, place, address }, i) => {
+    const found = probes[i] as Probe;
+    const checks = Object.values(found.health?.checks ?? {});
+    return {
+      name,
+      place,
+      address,
+      state: found.health?.draining ? "draining" : (found.health?.status ?? "unreachable"),
+      votes: status?.consensus.global?.voters.includes(name) ?? false,
+      version: found.health?.version ?? null,
+      problem: found.health ? (checks.find((each) => each.status !== "healthy")?.details ?? null) : found.fault,
+    };
+  });
+  if (!probes.some(acceptsWrites)) process.exitCode = EXIT.failed;
+  const rows = table(
+    [
+      { title: "server", value: ({ name }) => name },
+      { title: "address", value: ({ address }) => address },
+      { title: "state", value: ({ state }) => state },
+      { title: "votes", value: ({ votes }) => (votes ? "yes" : "no") },
+      { title: "version", value: ({ version }) => version },
+    ],
+    servers,
+    terminalWidth(),
+  );
+  const problems = servers.flatMap(({ name, problem }) => (problem ? `${name}: ${problem}` : []));
+  print(json, { servers }, () => `${rows}\n\n${problems.join("\n") || survivalOf(servers.length)}`);
+}
+
+async function add(typed: readonly string[], { json }: Options): Promise<void> {
+  const { roster, sites } = await readFolder();
+  const servers = withTypedServers(roster.servers, typed.join(" "));
+  const added = servers.slice(roster.servers.length);
+  const text = added.reduce((before, server) => withServer(before, server, roster.servers), sites);
+  if (text === sites) progress(`warning: no cluster was added to ${SITES_FILE}. Add one if the server runs a copy`);
+  await declarationIn(SITES_FILE, text);
+  const returning = added.filter(({ name }) => roster.removed?.includes(name));
+  for (const server of returning) await admit(await targetAmong(roster, roster.servers, "admin"), server);
+  await writeFile(SITES_FILE, text);
+  await writeRoster({ ...roster, servers });
+  const rest = await applyIfPossible(roster, roster.servers, sites, text);
+  const lines = [...added.map(wroteLine), survivalOf(servers.length), "", ...joinSteps(added), ...rest];
+  if (!hasDns(text))
+    lines.push(`Then add ${added.map(({ address }) => address).join(", ")} to the site's DNS records.`);
+  print(json, { files: added.map(joinFileOf), applied: rest.length === 0 }, () => lines.join("\n"));
+}
+
+async function replace(typed: string, separate: string | undefined, { json }: Options): Promise<void> {
+  const { roster, sites } = await readFolder();
+  const [name = "", address, ...more] = [...typed.split("="), ...(separate === undefined ? [] : [separate])];
+  if (more.length > 0)
+    throw usageError("expected NAME=ADDRESS. For another place, add the new server and then remove the old one");
+  const former = serverNamed(name, roster);
+  const others = roster.servers.filter((other) => other !== former);
+  const server = { ...former, address: freeAddress(address ?? former.address, others), key: freshKey() };
+  const text = withAddress(sites, former, server);
+  await trustServers(roster.secrets);
+  if ((await probe(apiUrlOf(former))).health) {
+    if (others.length === 0)
+      throw new CommandError(`only ${former.name} has the data. Add the new server first, and then remove this one`);
+    await refuseWithoutQuorum(former, others);
+    await retire(await targetAmong(roster, others, "admin"), former);
+  }
+  await writeFile(SITES_FILE, text);
+  await writeRoster({ ...roster, servers: roster.servers.map((each) => (each === former ? server : each)) });
+  const rest = await applyIfPossible(roster, others, sites, text);
+  const lines = [wroteLine(server), ...farewell(former), "", ...joinSteps([server]), ...rest];
+  if (!hasDns(text) && server.address !== former.address)
+    lines.push(`In the site's DNS records, replace ${former.address} with ${server.address}.`);
+  print(json, { files: [joinFileOf(server)], applied: rest.length === 0 }, () => lines.join("\n"));
+}
+
+async function remove(typed: string, { json, filesOnly }: Options): Promise<void> {
+  const { roster, sites } = await readFolder();
+  const server = serverNamed(typed, roster);
+  const servers = roster.servers.filter((other) => other !== server);
+  if (servers.length === 0) throw usageError(`${server.name} is the only server. Add another one first`);
+  const text = withoutServer(sites, server);
+  if (filesOnly) {
+    if (server.name === roster.first)
+      throw usageError(`${server.name} founds the federation. Replace it, or run mpreg init in an empty folder`);
+    await writeFile(SITES_FILE, text);
+    await writeRoster({ ...roster, servers });
+  } else {
+    const target = await targetAmong(roster, servers, "admin");
+    await refuseWithoutQuorum(server, servers);
+    await applyEdit(target, sites, text);
+    await writeFile(SITES_FILE, text);
+    await retire(target, server);
+    await exclude(target, server);
+    await writeRoster({ ...roster, servers, removed: [...new Set(roster.removed).add(server.name)] });
+  }
+  await rm(joinFileOf(server), { force: true });
+  const lines = [
+    `removed ${server.name}. ${survivalOf(servers.length)}`,
+    ...(hasDns(text) ? [] : [`Delete ${server.address} from the site's DNS records, and wait for their TTL.`]),
+    ...(filesOnly ? [STALE_SEEDS] : farewell(server)),
+  ];
+  print(json, { removed: server.name }, () => lines.join("\n"));
+}
+
+async function setPorts(typed: readonly string[], { json }: Options): Promise<void> {
+  const { roster } = await readFolder();
+  const ports = [...new Set(separateNames(typed.join()).map((port) => applicationPort(port, "port")))];
+  await writeRoster({ ...roster, ports });
+  const dropped = roster.ports.filter((port) => !ports.includes(port));
+  if (dropped.length > 0) progress(`warning: the sites will no longer reach port ${dropped.join(", ")}`);
+  const advice = "Copy the join files again, and run mpreg join on one server after the other.";
+  print(json, { ports }, () => `the join files now allow ${ports.join(", ")}\n${advice}`);
+}
+
+async function readFolder(): Promise<{ roster: Roster; sites: string }> {
+  const roster = await readRoster();
+  if (roster.rotation !== undefined)
+    throw new CommandError("the secret is being changed: run mpreg rotate-key to finish");
+  await declarationIn(SITES_FILE);
+  return { roster, sites: await readText(SITES_FILE) };
+}
+
+function serverNamed(typed: string, { servers }: Roster): Server {
+  const wanted = typed
+    .trim()
+    .toLowerCase()
+    .replace(/\.join$|^\[|\]$/g, "");
+  const found = servers.find(({ name, address }) => name === label(wanted) || address === wanted);
+  if (found) return found;
+  throw usageError(`no server is named ${typed}. The servers are ${servers.map(({ name }) => name).join(", ")}`);
+}
+
+function hasDns(sites: string): boolean {
+  return parseDocument(sites).has("dns");
+}
+
+function farewell({ address }: Server): string[] {
+  return [
+    `If the old machine at ${address} still runs, stop its node: systemctl disable --now mpreg`,
+    "Its join file is an admin's key until you run mpreg rotate-key.",
+  ];
+}
+
+/** The user's unfinished edits must not go live as a side effect, and a rollback must not be undone. */
+async function applyEdit(target: Target, before: string, after: string): Promise<void> {
+  const differs = async (text: string): Promise<boolean> =>
+    (await applyDeclaration(target, await declarationIn(SITES_FILE, text), { dryRun: true })).changed;
+  if (before === after) return;
+  if ((await differs(before)) && (await differs(after)))
+    throw new CommandError(`${SITES_FILE} has other changes that are not applied. Check them, and run mpreg apply`);
+  await applyDeclaration(target, await declarationIn(SITES_FILE, after));
+}
+
+/** A new machine may be what the others need for their quorum. Returns what is left for the user to do. */
+async function applyIfPossible(
+  roster: Roster,
+  servers: readonly Server[],
+  before: string,
+  after: string,
+): Promise<string[]> {
+  const apply = "Then run mpreg apply in this folder.";
+  if (servers.length === 0) return [apply];
+  try {
+    if (before !== after) await applyEdit(await targetAmong(roster, servers, "admin"), before, after);
+    return [];
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    progress(`warning: the change is written, but not applied: ${error.message}`);
+    return isTransient(error) ? [STALE_SEEDS, apply] : [apply];
+  }
+}

@@ -1,0 +1,113 @@
+/** What `mpreg join` checks before it starts a node. Each finding says what to fix. */
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { createServer, isIP } from "node:net";
+import { networkInterfaces } from "node:os";
+import { promisify } from "node:util";
+import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
+import { connectorOf } from "../http/connect.ts";
+import { bindAddress } from "../node/metrics-port.ts";
+import { type Probe, probe } from "./reach.ts";
+
+export interface Finding {
+  /** Only an error prevents the start. */
+  readonly level: "ok" | "warning" | "error";
+  readonly text: string;
+}
+
+/** Hubs refuse a link beyond this difference. */
+const MAX_SKEW_MS = 10_000;
+
+const ok = (text: string): Finding => ({ level: "ok", text });
+const warning = (text: string): Finding => ({ level: "warning", text });
+const error = (text: string): Finding => ({ level: "error", text });
+
+/** `isRunning` is true if this machine's service runs, and is about to be restarted. */
+export async function checkServer(node: NodeFile, isRunning: boolean): Promise<Finding[]> {
+  const peers = Promise.all(node.seeds.map(({ url }) => probe(url)));
+  const findings = await Promise.all([
+    isRunning ? [] : addressFindings(node),
+    isRunning ? [] : portFindings(node),
+    peers.then(async (all) => clockFinding(all, await isSynchronized())),
+    peers.then((all) => Promise.all(all.map((peer) => peerFinding(peer, node)))),
+    Promise.all((node.mesh?.applicationPorts ?? []).map(applicationFinding)),
+  ]);
+  return findings.flat();
+}
+
+async function addressFindings({ hub, seeds }: NodeFile): Promise<Finding[]> {
+  const hostOf = (url: string): string => bindAddress(new URL(url).hostname) ?? "";
+  const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+  const address = hostOf(hub.address);
+  if (own.includes(address)) return [];
+  const actual = seeds.map(({ url }) => hostOf(url)).find((host) => own.includes(host));
+  if (actual) return [error(`this file is for ${address}, but this machine is ${actual}. Use its own join file`)];
+  if ((await probe(hub.address)).health)
+    return [error(`${hub.hubId} already runs at ${address}. Each server needs its own join file`)];
+  if (!isIP(address)) return [];
+  return [
+    warning(
+      `no interface has the address ${address}. Unless your provider forwards it, run mpreg servers replace ${hub.hubId}=ADDRESS`,
+    ),
+  ];
+}
+
+async function portFindings({ ports, sites, mesh, listenHost }: NodeFile): Promise<Finding[]> {
+  const wanted = [ports.listen, mesh?.port, sites.port, ports.metrics].flatMap((port) => port ?? []);
+  const faults: Finding[] = [];
+  for (const port of wanted) {
+    const server = createServer().listen(port, bindAddress(listenHost));
+    try {
+      await once(server, "listening");
+      await once(server.close(), "close");
+    } catch (thrown) {
+      const { code } = thrown as NodeJS.ErrnoException;
+      const inUse = `is in use. Stop the program that ss -ltnp 'sport = ${port}' names`;
+      faults.push(error(`port ${port} ${code === "EADDRINUSE" ? inUse : `cannot be opened (${code})`}`));
+    }
+  }
+  return faults.length > 0 ? faults : [ok(`the ports ${wanted.join(", ")} are free`)];
+}
+
+/** Null if the system does not say. */
+function isSynchronized(): Promise<boolean | null> {
+  return promisify(execFile)("timedatectl", ["show", "--value", "--property=NTPSynchronized"], { timeout: 3_000 }).then(
+    ({ stdout }) => stdout.trim() === "yes",
+    () => null,
+  );
+}
+
+export function clockFinding(peers: readonly Probe[], isSynced: boolean | null): Finding {
+  const answering = peers.filter((peer) => peer.health !== null);
+  const off = answering.filter(({ aheadMs }) => Math.abs(aheadMs) > MAX_SKEW_MS);
+  const remedy = "Run timedatectl set-ntp true";
+  if (off[0]) {
+    const { aheadMs, health } = off[0];
+    const text = `the clock is ${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? "behind" : "ahead of"} that of ${health.node_id}, and ${MAX_SKEW_MS / 1_000} s is the limit. ${remedy}`;
+    return isSynced || off.length < answering.length ? warning(`${text} there`) : error(`${text} on both`);
+  }
+  if (isSynced === false) return warning(`the clock is not synchronized. ${remedy}`);
+  if (answering.length > 0) return ok("the clock agrees with the other servers");
+  return isSynced ? ok("the clock is synchronized") : warning("the clock cannot be checked. Make sure that NTP runs");
+}
+
+/** A missing peer is no error, because one server must be the first. */
+async function peerFinding(peer: Probe, { mesh }: NodeFile): Promise<Finding> {
+  const { hostname } = new URL(peer.url);
+  if (peer.health === null) return warning(`${hostname} ${peer.fault}`);
+  if (!mesh || (await listens(hostname, mesh.port))) return ok(`${peer.health.node_id} answers at ${hostname}`);
+  return warning(`${hostname} does not answer on TCP port ${mesh.port}. Open that port in its firewall`);
+}
+
+async function applicationFinding(port: number): Promise<Finding> {
+  return (await listens("127.0.0.1", port)) || (await listens("::1", port))
+    ? ok(`the application listens on port ${port}`)
+    : warning(`nothing listens on 127.0.0.1:${port}. Start your application there`);
+}
+
+function listens(host: string, port: number): Promise<boolean> {
+  return connectorOf({ url: `http://${hostAndPort(host, port)}` })("http/1.1").then(
+    (socket) => socket.destroy().destroyed,
+    () => false,
+  );
+}

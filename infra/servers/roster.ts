@@ -1,0 +1,42 @@
+/** The private list of a folder's servers and keys. */
+import { existsSync } from "node:fs";
+import { formatError, parseNodeFile, type SecurityConfig } from "../../hub-core/base/config/index.ts";
+import { usageError } from "../base/errors.ts";
+import { ROSTER_FILE } from "../base/layout.ts";
+import { readJson, readText, writeJson, writeWhole } from "../runtime/files.ts";
+import { joinFileOf, joinText, type Roster, type Server } from "./join-file.ts";
+
+export async function readRoster(): Promise<Roster> {
+  const roster = await readJson<Roster>(ROSTER_FILE);
+  if (roster === null)
+    throw usageError(`this folder has no ${ROSTER_FILE}. Go to the folder in which mpreg init --server ran`);
+  if (!roster.servers?.length || !roster.secrets?.length)
+    throw usageError(`${ROSTER_FILE} lacks its servers or its secret. Restore it from your copy`);
+  return roster;
+}
+
+/** Also brings all join files up to date. */
+export async function writeRoster(roster: Roster): Promise<void> {
+  const texts = await Promise.all(roster.servers.map((server) => currentText(roster, server)));
+  await writeJson(ROSTER_FILE, roster);
+  for (const [i, server] of roster.servers.entries()) await writeWhole(joinFileOf(server), texts[i] as string);
+}
+
+async function currentText(roster: Roster, server: Server): Promise<string> {
+  const file = joinFileOf(server);
+  return joinText(roster, server, existsSync(file) ? await readText(file) : "");
+}
+
+/** What signs tokens that the servers accept. */
+export function signingOf(roster: Roster): { readonly key: string; readonly security: SecurityConfig } {
+  const parsed = parseNodeFile(joinText(roster, roster.servers[0] as Server), {});
+  if (!parsed.ok) throw usageError(parsed.errors.map((error) => formatError(error, ROSTER_FILE)).join("\n"));
+  return { key: roster.secrets[0], security: parsed.value.settings.security };
+}
+
+export function survivalOf(servers: number): string {
+  if (servers === 1) return "One server survives no failure. The site is down while the server is.";
+  if (servers === 2)
+    return "With two servers, the site survives the loss of either. Changes such as mpreg apply need both.";
+  return `With ${servers} servers, any ${servers < 5 ? "one" : "two"} may fail. The site and all commands keep working.`;
+}

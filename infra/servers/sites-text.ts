@@ -1,0 +1,83 @@
+/** Writes and edits the servers' clusters in the sites file. Comments and all other keys stay. */
+import { Document, isMap, isScalar, isSeq, parseDocument, type Scalar, visit, type YAMLMap, type YAMLSeq } from "yaml";
+import { nodeAddressOf, nodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
+import { oneLineEach } from "../deploy/first-files.ts";
+import type { Roster, Server } from "./join-file.ts";
+
+export function firstSitesText(hosts: readonly string[], check: string, { servers, ports }: Roster): string {
+  const clusters = servers.map(({ name, place, address }) => ({
+    id: `web-${name}`,
+    place,
+    endpoints: ports.map((port) => nodeEndpoint(address, port)),
+  }));
+  const file = new Document({
+    sites: [{ hosts, service: "web" }],
+    services: [{ name: "web", host_header: "site", affinity: "cookie", check, clusters }],
+  });
+  file.commentBefore =
+    " Your site. After a change, run mpreg apply.\n ADDRESS.node.internal is the loopback interface of that server. mpreg servers edits these clusters.";
+  // In the file, a single $ may begin a variable.
+  return oneLineEach(file, [["sites"], ["services", 0, "clusters"]]).replaceAll("$", "$$$$");
+}
+
+/** Adds a cluster to each service that runs on all of the `others`. */
+export function withServer(text: string, server: Server, others: readonly Server[]): string {
+  return edited(text, (clusters, service, file) => {
+    const on = ({ address }: Server): Scalar<string>[] => clusters.items.flatMap((each) => endpointsAt(each, address));
+    if (on(server).length > 0 || others.some((other) => on(other).length === 0)) return;
+    const model = clusters.items.findLast((each) => endpointsAt(each, others.at(-1)?.address).length > 0) as YAMLMap;
+    const { coordinates: _coordinates, region: _region, ...keys } = model.toJS(file);
+    const endpoints = endpointsAt(model, others.at(-1)?.address).map(({ value }) => moved(value, server));
+    const cluster = { ...keys, id: `${service}-${server.name}`, place: server.place, endpoints };
+    clusters.add(file.createNode(cluster, { flow: model.flow ?? false }));
+  });
+}
+
+export function withAddress(text: string, former: Server, server: Server): string {
+  return edited(text, ({ items }) => {
+    for (const endpoint of items.flatMap((cluster) => endpointsAt(cluster, former.address)))
+      endpoint.value = moved(endpoint.value, server);
+  });
+}
+
+export function withoutServer(text: string, { address }: Server): string {
+  return edited(text, (clusters) => {
+    clusters.items = clusters.items.filter((cluster) => {
+      const gone: unknown[] = endpointsAt(cluster, address);
+      if (gone.length === 0) return true;
+      const list = (cluster as YAMLMap).get("endpoints", true);
+      if (!isSeq(list)) return false;
+      list.items = list.items.filter((endpoint) => !gone.includes(endpoint));
+      return list.items.length > 0;
+    });
+  });
+}
+
+function edited(text: string, edit: (clusters: YAMLSeq, service: string, file: Document) => void): string {
+  const file = parseDocument(text, { merge: true });
+  const before = file.toString({ lineWidth: 0 });
+  visit(file, {
+    Map(_, service): void {
+      const clusters = service.get("clusters");
+      if (isSeq(clusters)) edit(clusters, String(service.get("name") ?? "web"), file);
+    },
+  });
+  const after = file.toString({ lineWidth: 0 });
+  return after === before ? text : after;
+}
+
+function endpointsAt(cluster: unknown, address: string | undefined): Scalar<string>[] {
+  const list: unknown = isMap(cluster) ? cluster.get("endpoints", true) : null;
+  return (isSeq(list) ? list.items : [list]).filter(
+    (each): each is Scalar<string> => isScalar(each) && nodeAddressOf(withPort(String(each.value))) === address,
+  );
+}
+
+/** The port may be a variable. */
+function withPort(endpoint: string): string {
+  return endpoint.replace(/:\$.*/, ":1");
+}
+
+function moved(endpoint: string, { address }: Server): string {
+  return endpoint.replace(/\/\/[^:/]+/, `//${new URL(nodeEndpoint(address, 1)).hostname}`);
+}
