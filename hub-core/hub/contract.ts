@@ -3,7 +3,7 @@
  *
  * For each batch of effects that `step` returns, the runner must do the following, in order:
  * 1. Store all `persist` effects atomically.
- * 2. Only then perform `send`, `reply`, `open-link`, `close-link`, `check`, `check-outside` and `post`.
+ * 2. Only then perform `send`, `reply`, `open-link`, `close-link`, `check`, `check-outside`, `call-dns` and `post`.
  * 3. Arm timers. `set-timer` replaces a timer of the same name. Firing late, early or twice is harmless.
  *
  * Each `open-link` results in one `link-opened` or `dial-failed`, unless a later one to the same peer supersedes it.
@@ -30,6 +30,7 @@ import type { Reply } from "../base/problem.ts";
 import type { LogEvent, LogFields, LogLevel } from "../base/telemetry/log-events.ts";
 import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "../base/types.ts";
 import type { LinkId, Opened, PeerProof } from "../protocols/links/index.ts";
+import type { DnsCall, DnsOutcome } from "../sites/dns/calls.ts";
 import type { MachineState } from "../sites/incidents/index.ts";
 import type { PostOutcome } from "../sites/notifications/index.ts";
 import type { Request } from "./requests/requests.ts";
@@ -52,6 +53,8 @@ export type HubEvent =
   | { readonly kind: "posted"; readonly id: string; readonly outcome: PostOutcome }
   /** Each `check-outside` results in one of these. */
   | { readonly kind: "checked-outside"; readonly url: string; readonly results: readonly OutsideResult[] }
+  /** Each `call-dns` results in one of these. */
+  | { readonly kind: "called-dns"; readonly id: string; readonly outcome: DnsOutcome }
   | ({ readonly kind: "measured" } & MachineState)
   /** Provides addresses of other hubs from an external source, such as an operator. */
   | { readonly kind: "introduce"; readonly hubs: readonly HubIdentity[] }
@@ -76,6 +79,7 @@ export type Effect =
   | { readonly kind: "set-timer"; readonly timer: TimerName; readonly at: Millis; readonly token: number }
   | { readonly kind: "check"; readonly check: Check }
   | { readonly kind: "check-outside"; readonly check: OutsideCheck }
+  | { readonly kind: "call-dns"; readonly call: DnsCall }
   | { readonly kind: "post"; readonly post: Post }
   | { readonly kind: "reply"; readonly id: string; readonly reply: Reply }
   | {

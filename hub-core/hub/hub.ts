@@ -359,6 +359,7 @@ export class Hub {
       case "frame":
         return this.links.received(event.link, event.bytes, this.#linkEvents, ctx);
       case "timer":
+      case "called-dns":
         return;
       case "checked":
         return checked(this, event, ctx);

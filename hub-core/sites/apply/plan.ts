@@ -17,6 +17,7 @@ import { serviceKey } from "../active/lease.ts";
 import type { Canaries } from "../canary/index.ts";
 import { type Declaration, emptyDeclaration, type Revived, singleActiveIn } from "../declaration/declaration.ts";
 import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
+import type { TakeOver } from "../dns/answers.ts";
 import { clustersOf, type Declarations } from "../store/declarations.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "../store/stored-form.ts";
 import type { Active, Supposition } from "../what-if/index.ts";
@@ -62,7 +63,7 @@ export interface SitesWrite {
   readonly writes: readonly TransactionWrite[];
 }
 
-/** `risks`, `newChecks`, `homePages` and `write` contain secrets, and must not leave the edge. */
+/** `risks`, `newChecks`, `homePages`, `takeOver` and `write` contain secrets, and must not leave the edge. */
 export interface Plan {
   readonly version: number;
   readonly changes: readonly Change[];
@@ -76,6 +77,7 @@ export interface Plan {
   readonly newChecks: readonly ClusterRecord[];
   readonly hosts?: readonly ServiceHost[];
   readonly homePages?: readonly HomePage[];
+  readonly takeOver?: TakeOver | undefined;
   readonly supposition: Supposition;
   /** Null if nothing changes. */
   readonly write: SitesWrite | null;

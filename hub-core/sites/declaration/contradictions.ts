@@ -5,6 +5,7 @@ import type { Contradiction } from "../../base/config/read-file.ts";
 import type { Path } from "../../base/config/schema-walk.ts";
 import { isHttp } from "../../base/network/endpoint-address.ts";
 import type { Declaration, DeclaredCheck, DeclaredCluster, DeclaredService, Site } from "./declaration.ts";
+import { dnsContradictions } from "./dns.ts";
 import { failoverContradictions } from "./failover.ts";
 import { HostTable, hostName } from "./hosts.ts";
 import { receiverContradictions } from "./receivers.ts";
@@ -28,6 +29,7 @@ export function declarationContradictions(declaration: Omit<Declaration, "pages"
     ...sites.flatMap((site, i) => outsideContradictions(site, ["sites", i, "outside_check"])),
     ...services.flatMap((service, i) => serviceContradictions(service, ["services", i])),
     ...services.flatMap((service, i) => failoverContradictions(service, ["services", i])),
+    ...dnsContradictions(declaration),
     ...repeated("receiver", receivers, "give it another name"),
     ...notifications.flatMap(receiverContradictions),
   ];

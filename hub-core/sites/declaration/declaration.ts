@@ -2,7 +2,7 @@
 import type { ClusterId, DurationMs } from "../../base/types.ts";
 // Only types, because the site Worker must not contain the schemas.
 import type { AtEdges, Stored } from "./key.ts";
-import type { CHECK, CLUSTER, RECEIVER, SERVICE, SITE, TOP_LEVEL } from "./keys.ts";
+import type { CHECK, CLUSTER, DNS, RECEIVER, SERVICE, SITE, TOP_LEVEL } from "./keys.ts";
 
 /** Stands for a secret in answers and exports. A declaration that contains it keeps the stored value. */
 export const KEPT_SECRET = "<stored>";
@@ -13,6 +13,9 @@ export const LIMITS = {
   allPagesBytes: 512 * 1_024,
   /** In the whole federation, because every answer about leases lists them all. */
   singleActiveServices: 100,
+  /** In the whole federation, because a failover must stay far below the provider's rate limit. */
+  dnsHosts: 50,
+  dnsEndpoints: 16,
 } as const;
 
 export const PROMOTION_TIMEOUT_MS: DurationMs = 60_000;
@@ -23,6 +26,7 @@ export type Site = Stored<typeof SITE>;
 export type DeclaredService = Stored<typeof SERVICE>;
 export type DeclaredCluster = Stored<typeof CLUSTER>;
 export type DeclaredCheck = Stored<typeof CHECK>;
+export type DnsSettings = Stored<typeof DNS>;
 export type Receiver = Stored<typeof RECEIVER>;
 export type Promotion = NonNullable<DeclaredService["promotion"]>;
 /** How the active cluster of a `single_active` service changes. */

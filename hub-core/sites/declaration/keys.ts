@@ -2,6 +2,7 @@
  * Every key of the sites file, under its name in the API. The file writes `NAME_ms` as the duration `NAME`, and
  * `NAME_bytes` as the size `NAME_size`. The meanings are the rows of docs/reference/SITES-FILE.md.
  */
+
 import { z } from "zod";
 import { literal } from "../../base/config/literal-text.ts";
 import { seconds, withUnit } from "../../base/config/units.ts";
@@ -22,6 +23,7 @@ import {
   offerFields,
   prioritySchema,
 } from "../../base/input/schemas.ts";
+import { recordValue } from "../../base/network/dns-values.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
 import { authoritiesSchema } from "./authorities.ts";
 import { LIMITS, PROMOTION_TIMEOUT_MS, RECEIVER_TYPES } from "./declaration.ts";
@@ -196,6 +198,8 @@ const whenDown = mapping({
   page: plain(pageName, "An HTML file in UTF-8 or UTF-16, relative to the sites file, with its own styles and images."),
 });
 
+const dnsValue = (expected: string): z.ZodString => z.string().refine((text) => recordValue(text) !== null, expected);
+
 export const SITE = {
   hosts: plain(z.array(siteHostSchema).min(1).max(100), "Host names. Each belongs to one site in the federation.", {
     edges: true,
@@ -208,6 +212,16 @@ export const SITE = {
     "The URL of the [check from outside](../guides/INCIDENTS.md#checks-from-outside), for a wildcard or another port. `false` turns the check off.",
     { otherwise: "each host" },
   ),
+  delivery: plain(
+    z.enum(["proxy", "dns"]).optional(),
+    "With `dns`, the hosts' records name the service's declared clusters, and no request passes MPREG.",
+    { otherwise: "`proxy`", file: { read: (way) => (way === "proxy" ? undefined : way) } },
+  ),
+  fallback: plain(
+    dnsValue("an IP address or a host name, without a scheme or a port").optional(),
+    "The address or name that DNS gets while all others fail.",
+    { otherwise: "the last records stay" },
+  ),
   when_down: plain(whenDown.optional(), "Sent with 503 when no cluster can answer, instead of a plain page.", EDGES),
 };
 
@@ -218,6 +232,23 @@ export const RECEIVER = {
     sentTo: "its own URL",
   }),
   secret: secret(z.string().max(256).optional(), "The signing secret of a webhook, or PagerDuty's integration key."),
+};
+
+export const DNS = {
+  provider: plain(z.enum(["cloudflare", "rfc2136", "webhook"]), "How the hubs change records."),
+  token: secret(z.string().trim().max(256).optional(), "For `cloudflare`: a token that may edit the zone's DNS."),
+  server: plain(
+    z.string().min(1).max(260).optional(),
+    "For `rfc2136`: the primary name server, as `HOST` or `HOST:PORT`.",
+  ),
+  zone: plain(
+    dnsValue("a name such as shop.example").optional(),
+    "Hosts outside it are left alone. `rfc2136` needs it.",
+  ),
+  key_name: plain(z.string().min(1).max(253).optional(), "For `rfc2136`: the name of the TSIG key (hmac-sha256)."),
+  url: secret(secretUrlSchema.optional(), "For `webhook`: its URL.", { sentTo: "its own URL" }),
+  secret: secret(z.string().trim().max(256).optional(), "The TSIG key in base64, or the webhook's signing secret."),
+  ttl_ms: plain(range(1_000, DAY_MS).default(60_000), "How long resolvers may keep the records."),
 };
 
 const OPTIONAL_LIST: FileForm = { schema: (list) => list.optional(), read: (list = []) => list };
@@ -233,6 +264,7 @@ export const TOP_LEVEL = {
     "HTML by name. `when_down.page` uses an entry instead of the file of that name. Variables are not filled in here.",
     EDGES,
   ),
+  dns: plain(mapping(DNS).optional(), "Lets the hubs keep the [public records](#dns) of the sites' hosts."),
   notifications: plain(z.array(mapping(RECEIVER)).max(10).optional(), "The [receivers](#receivers) of messages.", {
     file: { read: (list?: unknown[]) => (list?.length ? list : undefined) },
   }),

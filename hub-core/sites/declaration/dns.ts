@@ -1,0 +1,112 @@
+/** Finds what a DNS provider lacks, and what a site asks for that DNS cannot do. */
+import type { Contradiction } from "../../base/config/read-file.ts";
+import type { Path } from "../../base/config/schema-walk.ts";
+import { recordValue, targetOf } from "../../base/network/dns-values.ts";
+import {
+  type Declaration,
+  type DeclaredService,
+  type DnsSettings,
+  KEPT_SECRET,
+  LIMITS,
+  type Site,
+} from "./declaration.ts";
+
+const KEYS_OF: Readonly<Record<DnsSettings["provider"], readonly (keyof DnsSettings)[]>> = {
+  cloudflare: ["token"],
+  rfc2136: ["server", "zone", "key_name", "secret"],
+  webhook: ["url", "secret"],
+};
+/** Every other key of a site needs a proxy. */
+const SITE_KEYS: ReadonlySet<string> = new Set(["hosts", "service", "delivery", "fallback", "outside_check"]);
+
+const wrong = (path: Path, expected: string, fault: string): Contradiction => ({
+  path,
+  expected,
+  message: `${fault}, expected ${expected}`,
+});
+
+export function dnsContradictions({ dns, sites, services }: Omit<Declaration, "pages">): Contradiction[] {
+  const isDirect = ({ name }: DeclaredService): boolean =>
+    sites.some(({ delivery, service }) => delivery === "dns" && service === name);
+  const hosts = sites.flatMap((site) => site.hosts);
+  return [
+    ...(dns ? providerContradictions(dns) : []),
+    ...sites.flatMap((site, i) => siteContradictions(site, ["sites", i], dns)),
+    ...services.flatMap((each, i) =>
+      dns && isDirect(each) ? serviceContradictions(each, ["services", i], hosts) : [],
+    ),
+  ];
+}
+
+export function isInZone(host: string, { zone }: DnsSettings): boolean {
+  return zone === undefined || `.${host}`.endsWith(`.${recordValue(zone)}`);
+}
+
+function providerContradictions(dns: DnsSettings): Contradiction[] {
+  const { provider, secret, ttl_ms } = dns;
+  const needed = KEYS_OF[provider];
+  const found = [...new Set(Object.values(KEYS_OF).flat())].flatMap((key) => {
+    if (needed.includes(key)) return dns[key] ? [] : wrong(["dns"], needed.join(", "), `${provider} lacks ${key}`);
+    const isSurplus = dns[key] !== undefined && key !== "zone";
+    return isSurplus ? wrong(["dns", key], needed.join(", "), `${provider} does not use ${key}`) : [];
+  });
+  if (provider === "rfc2136" && secret && secret !== KEPT_SECRET && !/^[A-Za-z\d+/]{2,}={0,2}$/.test(secret))
+    found.push(
+      wrong(["dns", "secret"], "base64, as in the name server's file", "the TSIG secret has other characters"),
+    );
+  if (provider === "cloudflare" && ttl_ms < 30_000)
+    found.push(wrong(["dns"], "at least 60s, or 30s on the Enterprise plan", "Cloudflare refuses this ttl"));
+  return found;
+}
+
+function siteContradictions(site: Site, at: Path, dns: DnsSettings | undefined): Contradiction[] {
+  const { hosts, delivery, fallback } = site;
+  const key = delivery === "dns" ? "delivery" : fallback && "fallback";
+  if (!key) return [];
+  if (!dns) return [wrong([...at, key], "the top-level key dns", `${key} needs a DNS provider`)];
+  const found = hosts.flatMap((host, i) =>
+    isInZone(host, dns) ? [] : wrong([...at, "hosts", i], `a host in ${dns.zone}`, `${host} is outside dns.zone`),
+  );
+  if (fallback && hosts.includes(recordValue(fallback) ?? ""))
+    found.push(wrong([...at, "fallback"], "another server", "the fallback is the site itself"));
+  if (delivery !== "dns") return found;
+  const used = Object.entries(site).filter(([name, value]) => !SITE_KEYS.has(name) && value && String(value) !== "");
+  return [...found, ...used.map(([name]) => needsProxy(at, name))];
+}
+
+function serviceContradictions(service: DeclaredService, at: Path, hosts: readonly string[]): Contradiction[] {
+  const { name, clusters, check } = service;
+  const used = {
+    affinity: service.affinity === "cookie",
+    failover: service.failover === "single_active",
+    request_headers: Object.keys(service.request_headers).length > 0,
+    host_header: (service.host_header ?? "site") !== "site",
+    cache: service.cache === false,
+    passive_health: service.passive_health === true,
+  };
+  const found = Object.entries(used).flatMap(([key, isUsed]) => (isUsed ? needsProxy(at, key) : []));
+  const count = clusters.flatMap(({ endpoints }) => endpoints).length;
+  if (count === 0 || count > LIMITS.dnsEndpoints)
+    found.push(wrong(at, `1 to ${LIMITS.dnsEndpoints} with delivery: dns`, `${name} declares ${count} endpoints`));
+  for (const [i, cluster] of clusters.entries()) {
+    const path = [...at, "clusters", i];
+    if (!(cluster.check ?? check))
+      found.push(
+        wrong(path, "a check, because no request passes MPREG with delivery: dns", `${cluster.id} has no check`),
+      );
+    if (cluster.weight !== undefined) found.push(needsProxy(path, "weight"));
+    for (const [j, { url, weight }] of cluster.endpoints.entries()) {
+      if (weight !== undefined) found.push(needsProxy([...path, "endpoints", j], "weight"));
+      const target = targetOf(url);
+      if (target === null || hosts.includes(target))
+        found.push(wrong([...path, "endpoints", j], "the server's own public address", `DNS cannot lead to ${url}`));
+    }
+  }
+  return found;
+}
+
+function needsProxy(at: Path, key: string): Contradiction {
+  const named = key === "failover" ? "failover: single_active" : key;
+  const message = `${named} cannot work with delivery: dns, because no request passes MPREG: remove it, or use delivery: proxy`;
+  return { path: [...at, key], expected: `no ${named}`, message };
+}
