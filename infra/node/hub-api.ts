@@ -15,7 +15,11 @@ export type HubApi = <T>(base: string, path: string, body?: object) => Promise<T
 const TIMEOUT_MS = 3_000;
 
 /** `isMesh` trusts no public authority, because a seed can be the address of a removed server, which has a new tenant. */
-export function hubApi(tokenFor: (role: Role) => Promise<string>, authorities: readonly string[], isMesh = false): HubApi {
+export function hubApi(
+  tokenFor: (role: Role) => Promise<string>,
+  authorities: readonly string[],
+  isMesh = false,
+): HubApi {
   const ca = authorities.join("\n");
   const trust = authorities.length > 0 && { secureContext: isMesh ? createSecureContext({ ca }) : contextOf(ca) };
   return async <T>(base: string, path: string, body?: object): Promise<T> => {
@@ -54,7 +58,8 @@ function connectionProblem(error: NodeJS.ErrnoException, base: string, isMesh: b
   if (error.name === "AbortError") return `${base} does not answer within ${TIMEOUT_MS / 1_000} s. Check the firewall`;
   const fault = error.code === "EPROTO" ? "tls_missing" : (fetchFault(new Error("", { cause: error })) ?? "failed");
   const problem = checkProblem({ kind: "refused", fault }, base, TIMEOUT_MS) as string;
-  if (fault === "certificate_untrusted" && isMesh) return `${base} has another signing secret, or is not one of these servers`;
+  if (fault === "certificate_untrusted" && isMesh)
+    return `${base} has another signing secret, or is not one of these servers`;
   if (fault === "certificate_untrusted") return `${problem}. Add its authority to security.ca_file`;
   if (fault === "failed") return `${problem} (${error.message})`;
   const mayBeTls = base.startsWith("http:") && (fault === "no_answer" || fault === "not_http");

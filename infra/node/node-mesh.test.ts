@@ -23,7 +23,8 @@ test("a node obeys only newer orders under its own key, keeps them, and then ref
   await mesh.listen({ peers: () => [], isSettled: async () => true });
   onTestFinished(async () => void (await mesh.stop(0)));
   mesh.answer("echo", (value) => value);
-  const order = (key: string, generation: number, secret: string): Promise<unknown> => sendOrder({ address, port, key }, { generation, secrets: [secret] });
+  const order = (key: string, generation: number, secret: string): Promise<unknown> =>
+    sendOrder({ address, port, key }, { generation, secrets: [secret] });
 
   expect(await removed.ask(address, "echo", 1)).toBe(1);
   await expect(order("removed", 9, "other")).rejects.toThrow("untrusted");
@@ -31,5 +32,9 @@ test("a node obeys only newer orders under its own key, keeps them, and then ref
   mesh.use(mesh.certificates([]));
   expect(await order("own", 1, "old")).toMatchObject({ generation: 2, isSettled: true });
   await expect(removed.ask(address, "echo", 1)).rejects.toThrow("untrusted");
-  expect([mesh, await open("own"), await open("replaced")].map(({ userKey }) => userKey)).toEqual(["new", "new", "old"]);
+  expect([mesh, await open("own"), await open("replaced")].map(({ userKey }) => userKey)).toEqual([
+    "new",
+    "new",
+    "old",
+  ]);
 });

@@ -86,7 +86,10 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
   void sites.follow();
   void gateway?.follow();
   try {
-    await mesh?.listen({ peers: () => [...node.seeds, ...sites.hubs].map(({ url }) => url), isSettled: () => isSettled(prepared) });
+    await mesh?.listen({
+      peers: () => [...node.seeds, ...sites.hubs].map(({ url }) => url),
+      isSettled: () => isSettled(prepared),
+    });
     const ending = await keepHubRunning({ ...options, ...prepared });
     const graceMs = Math.max(LEAST_GRACE_MS, deadline - Date.now());
     const drained = await Promise.all([sites.stop(graceMs), mesh?.stop(graceMs)]);
