@@ -75,7 +75,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "cluster.ttl":
     "The cluster becomes `critical` after this long without a heartbeat. If `check` is set, there is no limit by default.",
   "cluster.deregister_after":
-    "The cluster is removed after this much [downtime](../operation/DATA.md#clusters-that-are-down), at least 10 s. 0 means never. The default is `registry.deregister_after`.",
+    "The cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down), at least 10 s. 0 means never. The default is `registry.deregister_after`.",
   "cluster.namespace": "The cluster's [namespace](../operation/SECURITY.md#namespaces).",
   "cluster.jurisdiction": "A label, such as `eu`, that routing requests can require.",
   "services[].name": "The name that clients ask for.",
@@ -103,13 +103,13 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "network.consensus_port": "An optional alias of `listen_port`.",
   "network.site_host": "The name or address on which `site_port` listens. The default is loopback.",
   "network.site_port":
-    "A port that serves only sites, over plain HTTP, and does not depend on the hub. See [Sites on your own servers](../operation/OWN-SITES.md).",
+    "A port that serves only sites, over plain HTTP, and does not depend on the hub. See [Site processes](../operation/OWN-MACHINES.md#site-processes).",
   "network.tunnel_port":
     "The port on `listen_host` at which agents open [tunnels](../guides/PRIVATE-NETWORKS.md#on-your-own-servers). It uses the node's certificate. Without it, the node carries no tunnels.",
   "network.tunnel_url":
     "The address that agents dial, if a proxy is in front of `tunnel_port`. The default is the address of the node with that port.",
   "network.site_processes": "The number of processes that serve a node's sites. The default is one for each core.",
-  "network.access_log": "The file of a node's [access log](../operation/OWN-SITES.md#access-log).",
+  "network.access_log": "The file of a node's [access log](../operation/OWN-MACHINES.md#access-log).",
   "network.trusted_proxies":
     "Addresses or networks of the proxies in front of a node's sites. Only they may name the visitor's address and scheme.",
   "network.advertise_url": "The URL at which other machines reach a node. The default is its listen address.",
@@ -153,9 +153,9 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "registry.unhealthy_threshold": "The number of consecutive failed checks that make a cluster `critical`.",
   "registry.healthy_threshold": "The number of consecutive passed checks that make a cluster healthy again.",
   "registry.tombstone_ttl":
-    "How long hubs still remember a deletion after all of them have [confirmed](../operation/DATA.md#deletions) it.",
+    "How long hubs still remember a deletion after all of them have [confirmed](../operation/BACKUPS.md#deletions) it.",
   "registry.deregister_after":
-    "A cluster is removed after this much [downtime](../operation/DATA.md#clusters-that-are-down).",
+    "A cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down).",
   "registry.adopt_after": "The delay between a hub's failure and the adoption of its clusters.",
   "registry.hand_back_per_second": "How many adopted clusters per second return to a recovered hub.",
   "registry.ramp_up": "The time in which a recovered or undrained cluster regains its full traffic.",
@@ -212,7 +212,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
     "Further secrets that are accepted during a [rotation](../operation/SECURITY.md#the-users-secret).",
   "security.authentication.jwks": "The public keys of a token issuer (RFC 7517).",
   "security.authentication.jwks_url": "The URL at which an issuer publishes its public keys.",
-  "security.authentication.oidc.issuer": "The issuer URL of your [identity provider](../operation/SIGN-IN.md).",
+  "security.authentication.oidc.issuer":
+    "The issuer URL of your [identity provider](../operation/SECURITY.md#sign-in-with-your-identity-provider).",
   "security.authentication.oidc.client_id": "The id of the public client that you registered for the console.",
   "security.authentication.oidc.audience": "The `aud` of access tokens that programs get from the provider.",
   "security.authentication.oidc.scopes": "The scopes that the console asks for. `openid` is always among them.",
@@ -230,7 +231,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "security.authorization.admin_roles": "Role names that count as `admin`.",
   "security.authorization.operator_roles": "Role names that count as `operator`.",
   "security.authorization.roles_claim":
-    "The claim that holds [roles or groups](../operation/SIGN-IN.md#roles), such as `realm_access.roles`.",
+    "The claim that holds [roles or groups](../operation/SECURITY.md#roles), such as `realm_access.roles`.",
   "security.authorization.role_mapping.admin": "The values of that claim that grant `admin`.",
   "security.authorization.role_mapping.operator": "The values of that claim that grant `operator`.",
   "security.authorization.role_mapping.viewer": "The values of that claim that grant `viewer`.",

@@ -1,4 +1,4 @@
-/** Caddy in front of a node, configured as docs/operation/OWN-SITES.md says. For `.localhost`, Caddy issues certificates itself. */
+/** Caddy in front of a node, configured as docs/operation/OWN-MACHINES.md says. For `.localhost`, Caddy issues certificates itself. */
 import { createHash, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -12,7 +12,7 @@ import { type Copy, type Echo, SHOP, sitesFile, startCopy } from "../planet/visi
 import { documented } from "./documented.ts";
 import { describeWith, freePort, Sandbox } from "./programs.ts";
 
-const PAGE = "../../operation/OWN-SITES.md";
+const PAGE = "../../operation/OWN-MACHINES.md";
 const AUTHORITY = "caddy/pki/authorities/local/root.crt";
 const WITHIN_MS = 60_000;
 

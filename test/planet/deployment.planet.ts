@@ -6,7 +6,7 @@ import { CAN_CREATE_HOSTS, Hosts } from "./hosts.ts";
 
 const HUBS = ["hub-1", "hub-2", "hub-3"];
 /** Each page continues with the machines that the previous one has left. */
-const PAGES = ["OWN-MACHINES", "UPDATES", "RESIZING", "BACKUPS"];
+const PAGES = ["OWN-MACHINES", "UPDATES", "BACKUPS"];
 const STEPS = PAGES.flatMap((page) => shellSteps(`docs/operation/${page}.md`));
 const START = STEPS.find(({ text }) => text.includes("export $(cat node.env)"))?.text ?? "false";
 
