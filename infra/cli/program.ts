@@ -253,7 +253,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       load: async () => (await import("./commands/token.ts")).tokenCommand,
     },
     "rotate-key": {
-      description: "Replace the key that authenticates this machine's hubs.",
+      description: "Change the secret of your servers, or a local planet's peer key.",
       needsUnix: true,
       load: async () => (await import("./commands/rotate-key.ts")).rotateKeyCommand,
     },

@@ -1,12 +1,18 @@
-/** `mpreg rotate-key`: generates a new local peer key. `--finish` retires the old one once all regions have the new. */
+/**
+ * `mpreg rotate-key`: changes the signing secret of a folder's servers. For a local planet, it generates a new peer key,
+ * and `--finish` retires the old one once all regions have the new.
+ */
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import { CommandError } from "../../base/errors.ts";
+import { CommandError, usageError } from "../../base/errors.ts";
 import type { FederationState } from "../../local/federation-state.ts";
+import { type Keyring, rotateSecret } from "../../mesh/rotation.ts";
 import { changePeerKey, fingerprintOf, loadSecrets } from "../../runtime/secrets.ts";
-import { print } from "../output.ts";
+import { PORTS, type Roster } from "../../servers/join-file.ts";
+import { readRoster, writeRoster } from "../../servers/roster.ts";
+import { print, progress } from "../output.ts";
 import { mpregLine } from "../shell.ts";
-import { jsonOption, localPlanet, stateDirOption } from "../target.ts";
+import { addressesServers, jsonOption, localPlanet, stateDirOption } from "../target.ts";
 
 interface RotateKeyOptions {
   readonly stateDir: string;
@@ -16,13 +22,37 @@ interface RotateKeyOptions {
 
 export function rotateKeyCommand(command: Command): Command {
   return command
-    .option("--finish", "stop accepting the previous key")
+    .option("--finish", "make a local planet stop accepting the previous key")
     .addOption(stateDirOption())
     .addOption(jsonOption())
-    .action(rotateKey);
+    .action(async (options: RotateKeyOptions) =>
+      ((await addressesServers(options)) ? rotateServers : rotatePlanet)(options),
+    );
 }
 
-async function rotateKey({ stateDir, finish = false, json }: RotateKeyOptions): Promise<void> {
+async function rotateServers({ finish, json }: RotateKeyOptions): Promise<void> {
+  const roster = await readRoster();
+  const isResumed = roster.rotation !== undefined;
+  if (finish && !isResumed)
+    throw usageError("there is nothing to finish. For servers, mpreg rotate-key does all steps");
+  const servers = roster.servers.map((server) => ({ ...server, port: PORTS.mesh }));
+  const save = async (keyring: Keyring): Promise<void> =>
+    writeRoster({ ...(await readRoster()), ...keyring } as Roster);
+  const missed = await rotateSecret(roster, { servers, save, progress });
+  const lines = [
+    "The secret has changed, and the join files are rewritten. Renew your copy of this folder, and the tokens that you have issued.",
+    ...missed.map(
+      (name) =>
+        `${name} did not answer. It keeps the old secret until it reaches another server, and then changes by itself.`,
+    ),
+    ...(isResumed
+      ? ["This finished an interrupted change. If a secret has leaked since that began, run the command again."]
+      : []),
+  ];
+  print(json, { servers_missed: missed, resumed: isResumed }, () => lines.join("\n"));
+}
+
+async function rotatePlanet({ stateDir, finish = false, json }: RotateKeyOptions): Promise<void> {
   const { regions } = await localPlanet(stateDir);
   const restart = ["kill", "start"].map((action) => mpregLine(`chaos ${action} REGION`, stateDir)).join(" && ");
   const advice = (ids: readonly string[]): string =>
