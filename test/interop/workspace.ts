@@ -8,7 +8,7 @@ import { delimiter, dirname, join } from "node:path";
 const INSTALLED = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "mpreg/interop");
 /** Tests can also require an npm package of the applications, such as socket.io. */
 const PACKAGES = join(import.meta.dirname, "applications/node_modules");
-const MPREG = join(import.meta.dirname, "../../infra/bin/mpreg.js");
+export const MPREG = join(import.meta.dirname, "../../infra/bin/mpreg.js");
 const REPORTED_CHARACTERS = 3_000;
 
 export function findProgram(name: string): string | undefined {
@@ -36,11 +36,12 @@ export interface Running {
   stop(signal?: NodeJS.Signals): Promise<Outcome>;
 }
 
-type Environment = Readonly<Record<string, string>>;
+export type Environment = Readonly<Record<string, string>>;
 
 /** A temporary folder and the programs that run in it. */
 export class Workspace {
   readonly #started = new Map<Running, string>();
+  readonly #cleanUps: (() => unknown)[] = [];
   #folder: string | undefined;
 
   get folder(): string {
@@ -103,8 +104,13 @@ export class Workspace {
     }
   }
 
+  beforeRemoval(cleanUp: () => unknown): void {
+    this.#cleanUps.unshift(cleanUp);
+  }
+
   /** Kills the programs and deletes the folder. */
   async remove(): Promise<void> {
+    for (const cleanUp of this.#cleanUps.splice(0)) await cleanUp();
     await Promise.all([...this.#started.keys()].map((running) => running.stop()));
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 3 });
   }
