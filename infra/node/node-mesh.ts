@@ -45,6 +45,11 @@ const ASK_PEERS_MS = 15_000;
 
 const orderFile = (home: string): string => join(home, "key-order.json");
 
+/** Its secrets replace the one in the node file. */
+export async function storedOrder(home: string, serverKey: string): Promise<KeyOrder | null> {
+  return opened("order", await readDisposableJson(orderFile(home)), serverKey);
+}
+
 export class NodeMesh implements Secrets {
   readonly #options: NodeMeshOptions;
   readonly #server: MeshServer;
@@ -56,8 +61,7 @@ export class NodeMesh implements Secrets {
 
   static async open(options: NodeMeshOptions): Promise<NodeMesh> {
     const { home, serverKey, secrets } = options;
-    const stored = await opened("order", await readDisposableJson(orderFile(home)), serverKey);
-    const order = stored ?? { generation: 0, secrets };
+    const order = (await storedOrder(home, serverKey)) ?? { generation: 0, secrets };
     return new NodeMesh(options, order, await credentialsOf(order.secrets, options));
   }
 

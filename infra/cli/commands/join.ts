@@ -5,7 +5,8 @@ import type { Command } from "commander";
 import type { NodeFile } from "../../../hub-core/base/config/index.ts";
 import { problemIn } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
-import { runningNodes } from "../../node/node-access.ts";
+import { homeOf, runningNodes } from "../../node/node-access.ts";
+import { storedOrder } from "../../node/node-mesh.ts";
 import { pause } from "../../runtime/pause.ts";
 import { ownToken } from "../../runtime/tokens.ts";
 import { checkServer } from "../../servers/checks.ts";
@@ -58,11 +59,13 @@ async function join(file: string, options: JoinOptions): Promise<void> {
         `this machine is the server ${installed.hub.hubId}, and ${file} is for ${node.hub.hubId}. To reuse a removed server, stop its service, and delete ${INSTALLED_FILE} and ${SERVICE_STATE}`,
       );
   }
-  await trustServers([secretKey]);
+  const home = homeOf(options.install ? SERVICE_STATE : options.stateDir, node.hub.hubId);
+  const changed = (await storedOrder(home, node.mesh.serverKey))?.secrets ?? [];
+  await trustServers([...changed, secretKey]);
   if (options.checks) await check(node, Boolean(options.install) && (await isServiceActive()));
   if (options.install) return install(file, node, options);
   const ended = new AbortController();
-  void repairAfterLostDisk(node, secretKey, options.stateDir, ended.signal);
+  void repairAfterLostDisk(node, changed[0] ?? secretKey, options.stateDir, ended.signal);
   await startNode(start).finally(() => ended.abort());
 }
 
