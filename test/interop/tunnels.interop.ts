@@ -91,16 +91,17 @@ describeInPrivateNetwork(["gitea", "git", "curl", "nft", "nsenter"], "Gitea behi
     succeeds("git", "-c", "user.name=Ada", "-c", "user.email=ada@example.com", ...args);
   const remote = `http://${ACCOUNT.name}:${encodeURIComponent(ACCOUNT.password)}@${HOST}/ada/shop.git`;
 
-  /** The copies that answer 20 new visitors. Throws if one of them gets no page. */
-  async function answering(): Promise<string[]> {
+  /** The copies that answer at least `least` of 20 new visitors. Throws if one of them gets no page. */
+  async function answering(least = 1): Promise<string[]> {
     const visits = Array.from({ length: 20 }, (_, i) =>
       pageOf("http://127.0.0.1:8081", { host: HOST, headers: { "user-agent": `Browser/${i}` } }),
     );
-    return [...new Set((await Promise.all(visits)).map(copyIn))].sort();
+    const copies = Map.groupBy(await Promise.all(visits), copyIn);
+    return [...copies].flatMap(([copy, pages]) => (pages.length >= least ? [copy] : [])).sort();
   }
 
   test("visitors reach both copies, although their machines refuse every connection", async () => {
-    await expect.poll(answering, EVENTUALLY).toEqual(COPIES);
+    await expect.poll(() => answering(), EVENTUALLY).toEqual(COPIES);
     for (const machine of machines.values()) {
       expect(await succeeds(...machine.command(...healthOf(machine)))).toContain("pass");
       await expect(succeeds(...healthOf(machine))).rejects.toThrow("curl ended with 7");
@@ -136,7 +137,8 @@ describeInPrivateNetwork(["gitea", "git", "curl", "nft", "nsenter"], "Gitea behi
     await git("-C", "clone", "push");
 
     await machines.get(lost)?.reconnect();
-    await expect.poll(answering, EVENTUALLY).toEqual(COPIES);
+    // A copy that is still suspect gets a single visitor now and then.
+    await expect.poll(() => answering(3), EVENTUALLY).toEqual(COPIES);
   });
 
   test("the tunnels stay open while the hub's process hangs, and when it is killed", async () => {
