@@ -182,6 +182,18 @@ test.each([
   expect(world.registry("r1-l1").storeFor(null).digest()).toEqual(world.registry("g").storeFor(null).digest());
 });
 
+test("REG-12: one message to its former replica makes a hub ask for its own log", () => {
+  const world = new World({ hubs: planet(1, 2) });
+  world.run(5_000);
+  const registry = world.registry("r1-l1");
+  registry.mistakenForFormerReplica(world.now);
+  const isAsking = [9_000, 2_000, 200_000].map((ms) => {
+    world.run(ms);
+    return !registry.storeFor(null).vector().has("r1-l1");
+  });
+  expect(isAsking).toEqual([false, true, false]);
+});
+
 /** Returns the placeholder that a peer without eventual keys would forward. */
 const uncarried = (origin: string, seq: number): Rumor => {
   const body = { kind: "withdrawn", incarnation: 0 } as const;

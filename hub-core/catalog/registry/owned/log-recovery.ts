@@ -45,7 +45,7 @@ export class LogRecovery {
   #dueAt: Millis = Number.POSITIVE_INFINITY;
   #vouchAt: Millis = Number.POSITIVE_INFINITY;
   #expectedUntil: Millis = 0;
-  #mistakenSince: Millis | null = null;
+  #startAt: Millis = Number.POSITIVE_INFINITY;
   #isAsking = false;
   /** Whether a peer has sent its whole copy of the lost log. */
   #isAnswered = false;
@@ -60,12 +60,11 @@ export class LogRecovery {
   }
 
   /**
-   * Starts the recovery if peers keep using the lost replica id. After a step back of the clock, their old records
-   * outrank the new ones. If these lie beyond a gap, no version vector shows that.
+   * Starts the recovery a while after a peer has used the lost replica id. If the peers' records of the lost log lie
+   * beyond a gap, no version vector shows them.
    */
   mistaken(now: Millis): void {
-    this.#mistakenSince ??= now;
-    if (!this.#isAnswered && now - this.#mistakenSince >= CORRECTED_WITHIN_MS) this.remembered();
+    this.#startAt = Math.min(this.#startAt, now + CORRECTED_WITHIN_MS);
   }
 
   /** Until this time, a cluster that is missing may be about to return from the lost log, with its drain. */
@@ -74,7 +73,7 @@ export class LogRecovery {
   }
 
   nextDeadline(): Millis {
-    return Math.min(this.#dueAt, this.#vouchAt);
+    return Math.min(this.#dueAt, this.#vouchAt, this.#startAt);
   }
 
   /**
@@ -100,6 +99,10 @@ export class LogRecovery {
     const { now } = ctx;
     const restored = this.#dueAt <= now;
     if (restored) this.#recover(ctx);
+    if (this.#startAt <= now) {
+      this.#startAt = Number.POSITIVE_INFINITY;
+      if (!this.#isAnswered) this.remembered();
+    }
     // After a freeze or a jump of the clock, the peers have not had their time to send the records.
     const wasInterrupted = now - this.#vouchAt > this.#o.recoveryMs;
     if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubIdentity } from "../../../base/types.ts";
-import type { ClusterRecord, RecordBody, Rumor } from "../../../base/wire/catalog.ts";
+import { type ClusterRecord, type RecordBody, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { MAX_AHEAD } from "../limits.ts";
 import { Catalog } from "../merged/catalog.ts";
 import { RegionalStore } from "../merged/store-view.ts";
@@ -223,6 +223,17 @@ test("REG-7: expired records go, and one that arrives expired only takes its key
   ).toBe("applied");
   expect(catalog.cluster("y")).toBeUndefined();
   expect(store.vector().get("a")).toBe(3);
+});
+
+test("the removal of a contribution does not expire while older records are missing", () => {
+  const { store } = replica();
+  const key = recordKeys.state("1", "k");
+  const body = { kind: "state", contribution: null, saidIn: 1 } as const;
+  store.apply(rumor("a", 2, body, { key, expiresAt: NOW + 1 }), "p", NOW);
+  store.expire(NOW + 10, () => false);
+  expect(store.apply(rumor("a", 1, body, { key }), "p", NOW + 10)).toBe("stale");
+  store.expire(NOW + 20, () => false);
+  expect(store.newest("a", key)).toBeUndefined();
 });
 
 test("REG-9: the gaps of a hub that is gone can be given up", () => {

@@ -269,8 +269,10 @@ export class RecordStore implements RumorStore {
       const expired: string[] = [];
       for (const rumor of log.rumors()) {
         if (rumor.expiresAt === null) continue;
+        // The gap may hold the contribution that this one has replaced.
+        const coversGap = rumor.seq > log.completeUpTo && isStateKey(rumor.key);
         if (rumor.expiresAt > now) next = Math.min(next, rumor.expiresAt);
-        else if (!keep(rumor)) expired.push(rumor.key);
+        else if (!coversGap && !keep(rumor)) expired.push(rumor.key);
         else next = Math.min(next, now + KEPT_RECHECK_MS);
       }
       for (const key of expired) this.drop(origin, key, now);
