@@ -2,7 +2,7 @@
 
 import { connect } from "cloudflare:sockets";
 import type { AuditFilter, AuditPage } from "../hub-core/admin/audit/index.ts";
-import type { OutsideCheck } from "../hub-core/base/checks/outside.ts";
+import type { OutsideCheck, OutsideResult } from "../hub-core/base/checks/outside.ts";
 import { type HubConfig, hubIdentity } from "../hub-core/base/config/index.ts";
 import type { Post, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import { answered, type Reply } from "../hub-core/base/problem.ts";
@@ -330,13 +330,13 @@ export class HubProcess {
 
   async #checkOutside(check: OutsideCheck): Promise<void> {
     const { deployment, env } = this.#o;
-    const results = await this.#awake.during(
-      this.calls.check(async () => {
-        if (env.OUTSIDE) return checkBySupervisor(check, env.OUTSIDE);
-        return mayFetch(check.url, reachOf(deployment, null)) ? checkByName(check) : [];
-      }),
-    );
-    this.#runner.feed({ kind: "checked-outside", url: check.url, results });
+    const run = async (): Promise<OutsideResult[]> => {
+      if (env.OUTSIDE) return checkBySupervisor(check, env.OUTSIDE);
+      return mayFetch(check.url, reachOf(deployment, null)) ? checkByName(check) : [];
+    };
+    // Only nodes check by address, and the platform's limit on connections does not apply to them.
+    const results = await this.#awake.during(check.at ? run() : this.calls.check(run));
+    this.#runner.feed({ kind: "checked-outside", url: check.url, token: check.at?.token, results });
   }
 
   async #measure(): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * Limits the number of concurrent health checks. The hub observes the same limit, but can exceed it, for example when a
  * cluster is removed during its check. Excess checks are queued, and a newer check replaces a queued one for the same
- * cluster.
+ * cluster and URL.
  */
 import { type Check, MAX_CHECKS_AT_ONCE } from "../../hub-core/base/machine/outbox.ts";
 import type { CheckOutcome } from "../../hub-core/hub/contract.ts";
@@ -32,18 +32,19 @@ export class CheckQueue {
   }
 
   submit(check: Check): void {
-    if (!this.#waiting.has(check.clusterId) && this.#waiting.size >= MAX_CHECKS_WAITING) {
+    const key = check.isForDns ? String(check.token) : `${check.clusterId} ${check.url}`;
+    if (!this.#waiting.has(key) && this.#waiting.size >= MAX_CHECKS_WAITING) {
       this.#report(check, { kind: "timeout" });
       return;
     }
-    this.#waiting.set(check.clusterId, check);
+    this.#waiting.set(key, check);
     this.#pump();
   }
 
   #pump(): void {
-    for (const [clusterId, check] of this.#waiting) {
+    for (const [key, check] of this.#waiting) {
       if (this.#running >= MAX_CHECKS_AT_ONCE) return;
-      this.#waiting.delete(clusterId);
+      this.#waiting.delete(key);
       this.#running += 1;
       this.#run(check, (outcome) => {
         this.#running -= 1;

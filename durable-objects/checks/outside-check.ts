@@ -13,8 +13,8 @@ import { withDeadline } from "../deadline.ts";
 import { USER_AGENT } from "../version.ts";
 
 /** Cloudflare shows a Worker neither addresses nor certificates. */
-export async function checkByName({ url, certificateOf }: OutsideCheck): Promise<OutsideResult[]> {
-  if (certificateOf !== undefined) return [];
+export async function checkByName({ url, certificateOf, at }: OutsideCheck): Promise<OutsideResult[]> {
+  if (certificateOf !== undefined || at) return [];
   const headers = { ...OUTSIDE_HEADERS, "user-agent": USER_AGENT };
   const found = await withDeadline(OUTSIDE_TIMEOUT_MS, async (signal) => {
     const response = await fetch(url + OUTSIDE_PATH, { headers, signal, redirect: "manual", cache: "no-store" });

@@ -131,7 +131,7 @@ function withinNamespaces(request: Request, caller: Caller | undefined): Request
   if (request.kind === "cluster-list" || request.kind === "lease-list") return { ...request, within };
   if (request.kind === "sites-list" || request.kind === "notifications-list") return { ...request, within };
   if (request.kind === "metrics" || request.kind === "active-list") return { ...request, within };
-  if (request.kind === "canary-list") return { ...request, within };
+  if (request.kind === "canary-list" || request.kind === "dns-list") return { ...request, within };
   if (request.kind === "requests-read") return { ...request, query: { ...request.query, within } };
   if (request.kind === "traffic-read") return { ...request, query: { ...request.query, within } };
   if (!("idempotencyKey" in request) || request.idempotencyKey === undefined) return request;
@@ -256,6 +256,10 @@ export function answerNow(
     case "state-eventual-restore":
     case "state-conflicts":
       return answerState(hub, request, ctx);
+    case "dns-list":
+    case "dns-pause":
+    case "dns-entrance":
+      return hub.dns.request(request, ctx);
     case "notifications-list":
     case "notifications-test":
       return hub.notifications.request(request, ctx);

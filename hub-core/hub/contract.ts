@@ -52,7 +52,12 @@ export type HubEvent =
   /** Each `post` results in one of these. */
   | { readonly kind: "posted"; readonly id: string; readonly outcome: PostOutcome }
   /** Each `check-outside` results in one of these. */
-  | { readonly kind: "checked-outside"; readonly url: string; readonly results: readonly OutsideResult[] }
+  | {
+      readonly kind: "checked-outside";
+      readonly url: string;
+      readonly token?: number | undefined;
+      readonly results: readonly OutsideResult[];
+    }
   /** Each `call-dns` results in one of these. */
   | { readonly kind: "called-dns"; readonly id: string; readonly outcome: DnsOutcome }
   | ({ readonly kind: "measured" } & MachineState)

@@ -11,6 +11,7 @@ import { traceOf } from "../base/telemetry/trace.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../base/types.ts";
 import type { Message } from "../base/wire/messages.ts";
 import type { LinkContext, Links } from "../protocols/links/index.ts";
+import type { DnsCall } from "../sites/dns/calls.ts";
 import type { Effect, LinkId, TimerName } from "./contract.ts";
 
 export class StepContext implements ReplyContext, LinkContext {
@@ -127,6 +128,10 @@ export class StepContext implements ReplyContext, LinkContext {
 
   checkOutside(check: OutsideCheck): void {
     this.#rest.push({ kind: "check-outside", check });
+  }
+
+  callDns(call: DnsCall): void {
+    this.#rest.push({ kind: "call-dns", call });
   }
 
   post(post: Post): void {

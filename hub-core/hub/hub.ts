@@ -26,6 +26,7 @@ import { TestMessages } from "../protocols/gossip/index.ts";
 import type { LinkEvent, Links } from "../protocols/links/index.ts";
 import { ActiveClusters } from "../sites/active/active-clusters.ts";
 import { Canaries } from "../sites/canary/index.ts";
+import type { Dns } from "../sites/dns/dns.ts";
 import type { Incidents } from "../sites/incidents/index.ts";
 import { Notifications } from "../sites/notifications/index.ts";
 import type { PassiveHealth } from "../sites/passive-health/passive-health.ts";
@@ -44,6 +45,7 @@ import type { Crash, Effect, HubEvent, HubOptions } from "./contract.ts";
 import { handleLinkEvent, passOn } from "./deliver.ts";
 import { Departure } from "./departure.ts";
 import { Directory } from "./directory.ts";
+import { openDns } from "./dns.ts";
 import { StepContext } from "./effects.ts";
 import { type EventualState, openEventual } from "./eventual.ts";
 import { type Group, type GroupParts, openGroups, wantedLinks } from "./group.ts";
@@ -93,6 +95,7 @@ export class Hub {
   readonly incidents: Incidents;
   readonly canaries: Canaries;
   readonly passiveHealth: PassiveHealth;
+  readonly dns: Dns;
   readonly lossWatch: LossWatch;
   readonly catchUp: CatchUp;
   readonly departure: Departure = new Departure(this);
@@ -170,6 +173,7 @@ export class Hub {
       withheld: (...name) => withheldByCanary(this.registry.catalog, this.canaries.splits, ...name),
       verdictsChanged: (origin, body) =>
         this.passiveHealth.changed(origin, body?.kind === "verdicts" ? body.verdicts : []),
+      dnsChanged: (...change) => this.dns.changed(...change),
       watchChanged: (...change) => this.lossWatch.changed(...change),
       replica: this.#identity.replica,
       self: this.self,
@@ -218,11 +222,16 @@ export class Hub {
         const declared = this.declarations.of(namespace)?.declaration.services.find(({ name }) => name === service);
         return declared?.clusters.map(({ version }) => version ?? null) ?? [];
       },
+      isDeliveredByDns: ({ namespace, service }) =>
+        this.declarations
+          .of(namespace)
+          ?.declaration.sites.some((site) => site.delivery === "dns" && site.service === service) ?? false,
       isSingleActive: ({ namespace, service }) => this.active.of(namespace, service) !== undefined,
       publish: (record, ctx) => this.registry.publish(recordKeys.canary(record.slot), record, "urgent", null, ctx),
       announce: (announcement, ctx) => this.notifications.announce(announcement, ctx),
     });
     this.passiveHealth = openPassiveHealth(this);
+    this.dns = openDns(this, options.outside);
     this.lossWatch = openLossWatch(this);
     this.decided = new DecisionLog(this.mirror);
     this.router = new Router({ self: this.self, catalog, config: config.limits, metrics: this.metrics, random });
@@ -359,14 +368,16 @@ export class Hub {
       case "frame":
         return this.links.received(event.link, event.bytes, this.#linkEvents, ctx);
       case "timer":
-      case "called-dns":
         return;
       case "checked":
         return checked(this, event, ctx);
       case "posted":
         this.active.posted(event.id, event.outcome);
         return this.notifications.posted(event.id, event.outcome, ctx);
+      case "called-dns":
+        return this.dns.called(event.id, event.outcome, ctx);
       case "checked-outside":
+        if (event.token !== undefined) return this.dns.visited(event.token, event.results, now);
         return this.incidents.checkedOutside(event.url, event.results, now);
       case "measured":
         return this.incidents.measured(event, now);
@@ -424,6 +435,7 @@ export class Hub {
     this.passiveHealth.review(ctx);
     this.incidents.judged(this.passiveHealth.sick);
     this.lossWatch.review(ctx);
+    this.dns.review(ctx);
     this.notifications.review(ctx);
     this.#settle(ctx);
     if (this.links.nextDeadline() <= now) this.links.tick(this.#linkEvents, ctx);
@@ -507,6 +519,7 @@ export class Hub {
       this.catchUp.nextDeadline(),
       this.departure.nextDeadline(),
       this.canaries.nextDeadline(),
+      this.dns.nextDeadline(),
       this.notifications.nextDeadline(),
       this.active.nextDeadline(this.#now),
     );

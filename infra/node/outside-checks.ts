@@ -44,7 +44,7 @@ export async function serveOutsideChecks(around: Surroundings): Promise<{ port: 
   const { authorities, mayBePrivate, resolve = addressesOf } = around;
   const run = async (check: OutsideCheck): Promise<OutsideResult[]> => {
     const trust = contextOf(authorities.join("\n") || undefined);
-    const found = await resolve(bare(new URL(check.url).hostname));
+    const found = check.at ? [check.at.address] : await resolve(bare(new URL(check.url).hostname));
     const allowed = [...new Set(found)].filter((address) => mayBePrivate || isPublicHost(address));
     const chosen = allowed.sort().slice(0, MAX_ADDRESSES);
     return (await Promise.all(chosen.map((address) => visit(check, address, trust)))).flat();
@@ -76,7 +76,7 @@ async function visit(check: OutsideCheck, address: string, secureContext: Secure
   const { protocol, host, hostname, port } = new URL(check.url);
   const isSite = check.certificateOf === undefined;
   const name = bare(check.certificateOf ?? hostname);
-  const signal = AbortSignal.timeout(OUTSIDE_TIMEOUT_MS);
+  const signal = AbortSignal.timeout(check.at?.timeoutMs ?? OUTSIDE_TIMEOUT_MS);
   // An endpoint's certificate may be from a private authority. Nothing is sent to it, and only the dates are read.
   const tls = { secureContext, rejectUnauthorized: isSite, ...(!isIP(name) && { servername: name }) };
   const socket =

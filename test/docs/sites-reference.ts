@@ -4,7 +4,7 @@ import { bareSchema } from "../../hub-core/base/config/schema-walk.ts";
 import { withUnit } from "../../hub-core/base/config/units.ts";
 import { fileSchemaOf, inFile } from "../../hub-core/sites/declaration/file-form.ts";
 import { defaultOf, type Keys, mappingIn } from "../../hub-core/sites/declaration/key.ts";
-import { CHECK, CLUSTER, RECEIVER, SERVICE, SITE, TOP_LEVEL } from "../../hub-core/sites/declaration/keys.ts";
+import { CHECK, CLUSTER, DNS, RECEIVER, SERVICE, SITE, TOP_LEVEL } from "../../hub-core/sites/declaration/keys.ts";
 import { valuesOf } from "./configuration-reference.ts";
 import { table } from "./markdown.ts";
 
@@ -16,6 +16,7 @@ const TABLES: Readonly<Record<string, Keys>> = {
   "a cluster": CLUSTER,
   "a check": CHECK,
   "a receiver": RECEIVER,
+  dns: DNS,
 };
 
 export function withSiteKeys(page: string): string {

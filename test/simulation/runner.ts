@@ -115,6 +115,8 @@ export function describeEvent(event: HubEvent): string | number {
       return `${event.clusterId} ${event.outcome.kind}`;
     case "posted":
       return `${event.id} ${event.outcome.kind}`;
+    case "called-dns":
+      return `${event.id} ${event.outcome.kind}`;
     case "checked-outside":
       return `${event.url} ${event.results.map(({ state }) => state)}`;
     case "measured":
@@ -145,6 +147,8 @@ export function describeDeparture(effect: Departure): string | number {
       return effect.check.clusterId;
     case "check-outside":
       return effect.check.url;
+    case "call-dns":
+      return effect.call.id;
     case "post":
       return effect.post.id;
     case "reply":

@@ -1,7 +1,7 @@
 /** A whole federation in one process on virtual time: hubs, network, storage and faults. */
 
 import { CheckQueue } from "../../durable-objects/checks/check-queue.ts";
-import type { OutsideResult } from "../../hub-core/base/checks/outside.ts";
+import type { OutsideCheck, OutsideResult } from "../../hub-core/base/checks/outside.ts";
 import type { Check, Post, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
 import type { Reply } from "../../hub-core/base/problem.ts";
 import { hash32, Random } from "../../hub-core/base/random.ts";
@@ -10,6 +10,7 @@ import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } f
 import type { MemberState } from "../../hub-core/base/wire/catalog.ts";
 import type { CheckOutcome, Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import type { Request } from "../../hub-core/hub/requests/requests.ts";
+import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
 import type { PostOutcome } from "../../hub-core/sites/notifications/index.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";
 import type { Insight, Machine, MachineKind, ReplicaView, Usage, Versions } from "./machine.ts";
@@ -57,7 +58,12 @@ export class World<M extends Machine = Machine> implements Surroundings {
     outcome: { kind: "refused" },
   });
   /** Plays the public addresses of sites. */
-  answerOutside: () => readonly OutsideResult[] = () => [];
+  answerOutside: (hub: SimHub, check: OutsideCheck) => { after: DurationMs; results: readonly OutsideResult[] } =
+    () => ({ after: 50, results: [] });
+  /** Plays the DNS provider. */
+  answerDns: (hub: SimHub, call: DnsCall, done: (outcome: DnsOutcome) => void) => void = () => {
+    throw new Error("this workload declares no DNS provider");
+  };
   /** Plays the receivers of webhooks. */
   answerPost: (post: Post) => { after: DurationMs; outcome: PostOutcome } = () => {
     throw new Error("this workload declares no webhook");
@@ -318,9 +324,17 @@ export class World<M extends Machine = Machine> implements Surroundings {
       case "check":
         return hub.checks?.submit(effect.check);
       case "check-outside": {
-        const [{ run }, { url }, results] = [hub, effect.check, this.answerOutside()];
-        this.clock.after(50, () => this.deliver(hub, run, { kind: "checked-outside", url, results }));
+        const [{ run }, { url, at }, { after, results }] = [hub, effect.check, this.answerOutside(hub, effect.check)];
+        this.clock.after(after, () =>
+          this.deliver(hub, run, { kind: "checked-outside", url, token: at?.token, results }),
+        );
         return;
+      }
+      case "call-dns": {
+        const [{ run }, { call }] = [hub, effect];
+        return this.answerDns(hub, call, (outcome) =>
+          this.deliver(hub, run, { kind: "called-dns", id: call.id, outcome }),
+        );
       }
       case "post": {
         const [{ run }, { after, outcome }] = [hub, this.answerPost(effect.post)];

@@ -16,6 +16,8 @@ export interface OutsideCheck {
   readonly url: string;
   /** If this is set, the URL is an endpoint. The runner only reads its certificate for this name, and sends no request. */
   readonly certificateOf?: string;
+  /** If this is set, only this address is visited, whatever DNS says. The result repeats the token. */
+  readonly at?: { readonly address: string; readonly token: number; readonly timeoutMs: DurationMs };
 }
 
 export interface Validity {

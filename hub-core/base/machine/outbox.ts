@@ -153,6 +153,8 @@ export type { CheckOutcome } from "../checks/outcome.ts";
 export interface Check extends HttpCheck {
   readonly clusterId: ClusterId;
   readonly token: number;
+  /** Set if it decides about a DNS record, and runs beside the check of the cluster's owner. */
+  readonly isForDns?: true;
 }
 
 /**

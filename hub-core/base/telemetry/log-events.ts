@@ -38,6 +38,8 @@ const INCIDENTS = {
 } as const;
 
 const NOTIFICATIONS = {
+  dns_records_changed: info("A hub changed the DNS records of a host, or found them changed"),
+  dns_call_failed: warn("A call to the DNS provider failed. `detail` gives the reason"),
   notification_delivered: info("A receiver accepted a notification"),
   notification_failed: warn("An attempt to send a notification failed. `detail` gives the reason"),
 } as const;

@@ -31,6 +31,7 @@ import {
   union,
   variant,
 } from "./codec.ts";
+import { dnsRecord, entranceRecord } from "./dns-records.ts";
 import { alarmsRecord, incidentRecord } from "./incident-records.ts";
 import { notificationRecord } from "./notification-records.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
@@ -40,6 +41,7 @@ import {
   CANARIES_SINCE,
   CHECK_OPTIONS_SINCE,
   COMPACTION_SINCE,
+  DNS_SINCE,
   ENDPOINT_HEALTH_SINCE,
   INCIDENTS_SINCE,
   LEAVING_SINCE,
@@ -349,6 +351,8 @@ const newestBody = union({
   usage: usageRecord,
   standings: standingsRecord,
   verdicts: verdictsRecord,
+  dns: dnsRecord,
+  entrance: entranceRecord,
 });
 
 export type RecordBody = Decoded<typeof newestBody>;
@@ -366,6 +370,7 @@ const FREE: RecordBody = { kind: "withdrawn", incarnation: 0 };
 
 /** Returns the protocol version that introduced the kind of a record. */
 export function sinceOf({ kind }: RecordBody): number {
+  if (kind === "dns" || kind === "entrance") return DNS_SINCE;
   if (kind === "verdicts") return VERDICTS_SINCE;
   if (kind === "canary") return CANARIES_SINCE;
   if (kind === "notification") return NOTIFICATIONS_SINCE;
@@ -439,6 +444,8 @@ export const recordKeys = {
   usage: "usage",
   standings: "standings",
   verdicts: "verdicts",
+  dns: (slot: number): string => `dns/${slot}`,
+  entrance: "entrance",
   stateGraves: "state-graves",
   audit: (number: number): string => `audit/${number % MAX_AUDITED}`,
 } as const;
@@ -450,6 +457,10 @@ export function isStateKey(key: string): boolean {
 
 export function isNotificationKey(key: string): boolean {
   return key.startsWith("notification/");
+}
+
+export function isDnsKey(key: string): boolean {
+  return key.startsWith("dns/") || key === recordKeys.entrance;
 }
 
 export function isCanaryKey(key: string): boolean {
@@ -484,7 +495,7 @@ export function isHistoryKey(key: string): boolean {
  */
 export function isLasting(key: string): boolean {
   const isSingle = key === recordKeys.alarms || key === recordKeys.standings || key === recordKeys.verdicts;
-  return isSingle || isStateKey(key) || isHistoryKey(key) || isCanaryKey(key);
+  return isSingle || isStateKey(key) || isHistoryKey(key) || isCanaryKey(key) || isDnsKey(key);
 }
 
 /** True if the rumor is a placeholder for a record that passed through a hub too old to decode it. */

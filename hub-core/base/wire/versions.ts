@@ -22,6 +22,7 @@
  *    Adds the versions that a canary has `replaced`, and the record `regions`.
  *    Adds a cluster's `reportsReadiness`, and the condition `own-room` to the log.
  *    Adds the record `verdicts`, about endpoints that fail their visitors.
+ *    Adds the records `dns` and `entrance`.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
@@ -50,6 +51,7 @@ export const READINESS_SINCE = 11;
 export const ENDPOINT_HEALTH_SINCE = 11;
 export const OWN_ROOM_SINCE = 11;
 export const REGIONS_SINCE = 11;
+export const DNS_SINCE = 11;
 
 export interface VersionRange {
   readonly oldest: number;

@@ -22,6 +22,7 @@ import {
 import {
   isCanaryKey,
   isClusterKey,
+  isDnsKey,
   isIncidentKey,
   isNotificationKey,
   isStateKey,
@@ -103,6 +104,7 @@ export interface RegistryOptions {
   incidentChanged?(origin: HubId, key: string, body: RecordBody | null): void;
   canaryChanged?(origin: HubId, key: string, body: RecordBody | null): void;
   verdictsChanged?(origin: HubId, body: RecordBody | null): void;
+  dnsChanged?(origin: HubId, key: string, body: RecordBody | null): void;
   /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
   reserveSeq(upTo: number): void;
 }
@@ -550,6 +552,7 @@ export class Registry {
     else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
     if (isIncidentKey(key) || key === recordKeys.alarms) this.#o.incidentChanged?.(origin, key, body);
     if (key === recordKeys.verdicts) this.#o.verdictsChanged?.(origin, body);
+    if (isDnsKey(key)) this.#o.dnsChanged?.(origin, key, body);
     if (isCanaryKey(key)) this.#o.canaryChanged?.(origin, key, body);
     if (key === recordKeys.usage || key === recordKeys.standings) this.#o.watchChanged?.(origin, key, body);
     if (key === recordKeys.regions) this.regions.received(body);

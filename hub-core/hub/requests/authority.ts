@@ -121,6 +121,8 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "canary-clear":
     case "canary-list":
     case "incident-list":
+    case "dns-list":
+    case "dns-pause":
     case "notifications-list":
     case "notifications-test":
     case "sites-export":
@@ -197,6 +199,7 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "audit-note":
     case "consensus-status":
     case "decisions-made":
+    case "dns-entrance":
     case "edge-sync":
     case "gossip-stats":
     case "health":

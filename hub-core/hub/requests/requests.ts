@@ -18,6 +18,7 @@ import type { StateAnswers, StateRequest } from "../../protocols/state/index.ts"
 import type { ActiveAnswers, ActiveRequest } from "../../sites/active/requests.ts";
 import type { SitesAnswers, SitesRequest } from "../../sites/apply/requests.ts";
 import type { CanaryAnswers, CanaryRequest } from "../../sites/canary/index.ts";
+import type { DnsAnswers, DnsRequest } from "../../sites/dns/answers.ts";
 import type { IncidentAnswers, IncidentEnd, IncidentRequest } from "../../sites/incidents/index.ts";
 import type { NotificationAnswers, NotificationRequest } from "../../sites/notifications/index.ts";
 import type { TrafficPart, TrafficQuery } from "../../sites/traffic/parts.ts";
@@ -40,6 +41,7 @@ export type Request =
   | IncidentRequest
   | LogRepairRequest
   | NotificationRequest
+  | DnsRequest
   | RegistryRequest
   | RoutingRequest
   | StateRequest
@@ -56,6 +58,7 @@ interface Answers
     IncidentAnswers,
     LogRepairAnswers,
     NotificationAnswers,
+    DnsAnswers,
     RegistryAnswers,
     RoutingAnswers,
     StateAnswers,

@@ -30,6 +30,7 @@ const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
   "active-list",
   "sites-list",
   "notifications-list",
+  "dns-list",
   "sites-export",
   "service-hosts",
   "sites-versions",

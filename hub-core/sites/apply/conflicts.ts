@@ -4,7 +4,8 @@ import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { type Refusal, refused } from "../../base/problem.ts";
 import type { ClusterId } from "../../base/types.ts";
-import { ACTIVE_SINCE, NOTIFICATIONS_SINCE } from "../../base/wire/versions.ts";
+import { DNS_SLOTS } from "../../base/wire/dns-records.ts";
+import { ACTIVE_SINCE, DNS_SINCE, NOTIFICATIONS_SINCE } from "../../base/wire/versions.ts";
 import type { Links } from "../../protocols/links/index.ts";
 import { type Declaration, LIMITS, singleActiveIn } from "../declaration/declaration.ts";
 import { HostTable, hostName } from "../declaration/hosts.ts";
@@ -77,7 +78,12 @@ export function idConflict(
   return null;
 }
 
-export function excess(wanted: Declaration, packed: Packed, others: readonly Declared[]): Refusal | null {
+export function excess(
+  wanted: Declaration,
+  packed: Packed,
+  others: readonly Declared[],
+  dnsHostsIn: (declaration: Declaration) => number,
+): Refusal | null {
   const sum = (of: (other: Declared) => number): number => others.reduce((total, other) => total + of(other), 0);
   const limits = [
     ["bytes as JSON", packed.json_bytes, MAX_DECLARATION_BYTES],
@@ -96,6 +102,11 @@ export function excess(wanted: Declaration, packed: Packed, others: readonly Dec
       "services with failover: single_active together with the other namespaces",
       singleActiveIn(wanted).length + sum(({ declaration }) => singleActiveIn(declaration).length),
       LIMITS.singleActiveServices,
+    ],
+    [
+      "hosts whose DNS records the hubs keep, together with the other namespaces",
+      dnsHostsIn(wanted) + sum(({ declaration }) => dnsHostsIn(declaration)),
+      DNS_SLOTS,
     ],
     ["namespaces together with the other files", others.length + 1, MAX_NAMESPACES],
   ] as const;
@@ -126,6 +137,7 @@ export function shortage(wanted: Declaration, present: Declaration, catalog: Cat
  */
 export function tooNew(wanted: Declaration, catalog: CatalogView, links: Links): Refusal | null {
   const features = [
+    ["DNS providers", DNS_SINCE, wanted.dns !== undefined],
     ["Services with failover: single_active", ACTIVE_SINCE, singleActiveIn(wanted).length > 0],
     ["Notifications", NOTIFICATIONS_SINCE, Boolean(wanted.notifications?.length)],
   ] as const;

@@ -18,6 +18,7 @@ import type { Canaries } from "../canary/index.ts";
 import { type Declaration, emptyDeclaration, type Revived, singleActiveIn } from "../declaration/declaration.ts";
 import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
 import type { TakeOver } from "../dns/answers.ts";
+import type { Dns } from "../dns/dns.ts";
 import { clustersOf, type Declarations } from "../store/declarations.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "../store/stored-form.ts";
 import type { Active, Supposition } from "../what-if/index.ts";
@@ -94,6 +95,7 @@ export type PlanParts = Pick<HubParts, "known" | "links" | "registry" | "self"> 
   readonly active: ActiveClusters;
   readonly canaries: Canaries;
   readonly declarations: Declarations;
+  readonly dns: Pick<Dns, "hostsIn" | "takeOver">;
 };
 
 /** `keyValues` is this hub's replica of the global group, which must be confirmed as current. */
@@ -161,6 +163,7 @@ export function planOf(
     newChecks: records.filter((record) => record.healthCheck && isUntried(record, catalog)),
     hosts: [...serviceHostsOf(wanted).values()],
     homePages: homePagesOf(wanted, catalog, (service) => judgement.actives.get(service), changed),
+    takeOver: hub.dns.takeOver(present, wanted),
     supposition: {
       ...suppositionOf(changes, underFormerNames(records, judgement), hub),
       singleActive: { namespace, services: activesOf(hub, wanted, judgement) },
@@ -242,7 +245,7 @@ function refusalOf(
   // A restore must not fail because a region is gone, or because the hubs that had room are not back yet.
   const isRestored = asked.wanted.kind === "restore";
   const refusal =
-    excess(wanted, packed, others) ??
+    excess(wanted, packed, others, (each) => hub.dns.hostsIn(each).length) ??
     tooNew(wanted, catalog, hub.links) ??
     hostConflict(wanted, others, edges, visible) ??
     idConflict(wanted, others, catalog, visible) ??

@@ -36,6 +36,7 @@ export interface CanariesOptions {
   /** Returns the same object until `routing.splits` changes. */
   configured(): Splits;
   isSynced(now: Millis): boolean;
+  isDeliveredByDns?(name: ServiceName): boolean;
   isSingleActive(name: ServiceName): boolean;
   /** The version of each cluster that the sites file declares for the service. */
   declaredVersions(name: ServiceName): readonly (string | null)[];
@@ -166,6 +167,7 @@ export class Canaries {
       others: inForce.filter((entry) => entry !== known).length,
       catalog: this.#o.catalog,
       configured: this.#o.configured(),
+      isDeliveredByDns: this.#o.isDeliveredByDns?.(request) ?? false,
       isSingleActive: this.#o.isSingleActive(request),
       now: ctx.now,
     });

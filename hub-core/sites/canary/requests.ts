@@ -52,6 +52,7 @@ export interface Situation {
   readonly others: number;
   readonly catalog: CatalogView;
   readonly configured: Splits;
+  readonly isDeliveredByDns: boolean;
   readonly isSingleActive: boolean;
   readonly now: Millis;
 }
@@ -129,6 +130,10 @@ function newRun(plan: (Start | Stop) & Plan, situation: Situation): Reply<Run> {
   const { namespace, service, id, version, steps, everyMs, minRequests, slowMs } = plan;
   const { current, others, catalog, isSingleActive, now } = situation;
   if (current?.state === "running") return isRunning(current);
+  if (situation.isDeliveredByDns) {
+    const detail = `A canary cannot work with delivery: dns, because no request to ${service} passes MPREG. Drain and update one cluster at a time.`;
+    return refused(409, "canary_conflict", detail);
+  }
   if (isSingleActive) {
     const detail = `${service} has one active cluster, so its clients cannot be split. Use mpreg services promote.`;
     return refused(409, "canary_conflict", detail);

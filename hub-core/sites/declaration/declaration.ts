@@ -13,8 +13,6 @@ export const LIMITS = {
   allPagesBytes: 512 * 1_024,
   /** In the whole federation, because every answer about leases lists them all. */
   singleActiveServices: 100,
-  /** In the whole federation, because a failover must stay far below the provider's rate limit. */
-  dnsHosts: 50,
   dnsEndpoints: 16,
 } as const;
 

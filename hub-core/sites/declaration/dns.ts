@@ -17,7 +17,7 @@ const KEYS_OF: Readonly<Record<DnsSettings["provider"], readonly (keyof DnsSetti
   webhook: ["url", "secret"],
 };
 /** Every other key of a site needs a proxy. */
-const SITE_KEYS: ReadonlySet<string> = new Set(["hosts", "service", "delivery", "fallback", "outside_check"]);
+const SITE_KEYS: ReadonlySet<string> = new Set(["hosts", "service", "delivery", "fallback"]);
 
 const wrong = (path: Path, expected: string, fault: string): Contradiction => ({
   path,

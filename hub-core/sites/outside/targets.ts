@@ -16,7 +16,7 @@ export interface Target extends OutsideCheck {
 }
 
 /** Two regions can confirm a failure while a third is down. Each further one would only add to the bill. */
-const MAX_OBSERVERS = 3;
+export const MAX_OBSERVERS = 3;
 /** Names (RFC 2606) and addresses (RFC 5737, RFC 3849) of examples and tests. */
 const RESERVED =
   /(^|\.)(example(\.(com|net|org))?|test|invalid|localhost)$|^(192\.0\.2|198\.51\.100|203\.0\.113|127\.\d+\.\d+)\.\d+$|^\[(2001:db8:|::1\])/;
@@ -31,7 +31,13 @@ export function observersOf(hubs: Iterable<HubView>): HubView[] {
     .slice(0, MAX_OBSERVERS);
 }
 
-export function urlsOf({ hosts, outside_check: given }: Pick<Site, "hosts" | "outside_check">): string[] {
+export function urlsOf({
+  hosts,
+  delivery,
+  outside_check: given,
+}: Pick<Site, "hosts" | "delivery" | "outside_check">): string[] {
+  // Only a site Worker answers the check.
+  if (delivery === "dns") return [];
   if (typeof given === "string") return [new URL(given).origin];
   const named = given === false ? [] : hosts.filter((host) => !host.startsWith("*") && !RESERVED.test(host));
   return named.flatMap((host) => [`https://${host}`, `http://${host}`]);

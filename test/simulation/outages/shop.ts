@@ -44,12 +44,14 @@ export class Shop {
       const answer = { kind: "answered", status: defect === "fails-checks" ? 500 : 200, latencyMs: 10 } as const;
       return { after: 10, outcome: defect === "dead" ? { kind: "refused" } : answer };
     };
-    world.answerOutside = () =>
-      ADDRESSES.map((address) =>
+    world.answerOutside = () => ({
+      after: 50,
+      results: ADDRESSES.map((address) =>
         this.defects.has(address)
           ? { address, state: "failing", detail: "connection refused", certificate: null }
           : { address, state: "served", detail: "", certificate: null },
-      );
+      ),
+    });
   }
 
   /** Visits each site at each address. */

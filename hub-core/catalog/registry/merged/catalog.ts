@@ -223,6 +223,8 @@ export class Catalog implements CatalogView {
       case "usage":
       case "standings":
       case "verdicts":
+      case "dns":
+      case "entrance":
       case "regions":
       case "audit":
       case "compaction":

@@ -184,6 +184,8 @@ export class LogRecovery {
       case "hub-state":
       case "standings":
       case "verdicts":
+      case "dns":
+      case "entrance":
       case "regions":
       case "audit":
         log.publish({ key, body, priority: "urgent", expiresAt, durable: true }, ctx);

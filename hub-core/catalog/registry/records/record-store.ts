@@ -19,6 +19,7 @@ import {
   rumor as rumorCodec,
   type VersionVector,
 } from "../../../base/wire/catalog.ts";
+import { DNS_SLOTS } from "../../../base/wire/dns-records.ts";
 import { INCIDENT_SLOTS } from "../../../base/wire/incident-records.ts";
 import { MAX_NOTIFICATIONS } from "../../../base/wire/notification-records.ts";
 import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
@@ -431,6 +432,7 @@ function isKeyOf(key: string, body: RecordBody): boolean {
     case "usage":
     case "standings":
     case "verdicts":
+    case "entrance":
     case "regions":
     case "compaction":
     case "alarms":
@@ -448,6 +450,8 @@ function isKeyOf(key: string, body: RecordBody): boolean {
       return body.slot < INCIDENT_SLOTS && key === recordKeys.incident(body.slot);
     case "notification":
       return body.slot < MAX_NOTIFICATIONS && key === recordKeys.notification(body.slot);
+    case "dns":
+      return body.slot < DNS_SLOTS && key === recordKeys.dns(body.slot);
     case "canary":
       return body.slot < CANARY_SLOTS && key === recordKeys.canary(body.slot);
     case "withdrawn":

@@ -1,0 +1,403 @@
+/** Keeps the public records of the sites' hosts equal to their healthy addresses. README.md has the idea. */
+import type { CheckOutcome } from "../../base/checks/outcome.ts";
+import type { OutsideResult } from "../../base/checks/outside.ts";
+import type { HubConfig } from "../../base/config/hub-config.ts";
+import { canonical } from "../../base/json/canonical-json.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { Context } from "../../base/machine/outbox.ts";
+import { covers } from "../../base/namespaces.ts";
+import { recordValue, typeOf } from "../../base/network/dns-values.ts";
+import { answered, type Reply, refused } from "../../base/problem.ts";
+import { hash32 } from "../../base/random.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { type RecordBody, recordKeys } from "../../base/wire/catalog.ts";
+import { DNS_SLOTS, type Entrance, MAX_NODE_ADDRESSES } from "../../base/wire/dns-records.ts";
+import type { Declaration } from "../declaration/declaration.ts";
+import { hostName } from "../declaration/hosts.ts";
+import type { Announcement } from "../notifications/index.ts";
+import type { OutsideContext } from "../outside/outside-checks.ts";
+import type { Declarations } from "../store/declarations.ts";
+import type { Clearance, DnsList, DnsRequest, TakeOver } from "./answers.ts";
+import type { DnsCall, DnsChange, DnsOutcome } from "./calls.ts";
+import { decide, sorted } from "./decision.ts";
+import { ALERTS, type Alert, alertOf, noticeOf } from "./messages.ts";
+import type { Observers } from "./observers.ts";
+import { paceOf } from "./pace.ts";
+import { Probes } from "./probes.ts";
+import { keyOf, newestFlag, nextRevision, type Publish, publishedAfter, Reports } from "./reports.ts";
+import { type KeptHost, keptHostsOf, lacksCertificate, nodesOf, type Target, withDrain } from "./targets.ts";
+import { clearanceOfAll, type HostState, hostView, shown } from "./view.ts";
+import { type Found, type Turn, Writer } from "./writer.ts";
+
+interface DnsOptions {
+  readonly self: HubId;
+  readonly config: HubConfig;
+  readonly catalog: CatalogView;
+  readonly declarations: Pick<Declarations, "all" | "of" | "rules">;
+  readonly isNode: boolean;
+  /** Stores and gossips a record, and passes it to `changed`. */
+  readonly publish: Publish;
+  observers(): Observers;
+  isSynced(now: Millis): boolean;
+  announce(announcement: Announcement, ctx: Context): void;
+}
+
+interface DnsContext extends OutsideContext {
+  callDns(call: DnsCall): void;
+}
+
+const NEVER: Millis = Number.POSITIVE_INFINITY;
+const CALL_TIMEOUT_MS: DurationMs = 5_000;
+const MAX_CALLS_AT_ONCE = 4;
+const READ_EVERY = { leastMs: 25_000, perHostMs: 6_000 };
+/** At most 300 calls in five minutes, a quarter of Cloudflare's limit. The burst lets all hosts fail over at once. */
+const BUDGET = { burst: 4 * DNS_SLOTS, everyMs: 3_000 };
+const MAX_RETRY_AFTER_MS: DurationMs = 600_000;
+
+export class Dns {
+  readonly #o: DnsOptions;
+  readonly #reports: Reports;
+  readonly #probes: Probes;
+  readonly #entrances = new Map<HubId, Entrance>();
+  /** These three have the keys of `keyOf`. */
+  #hosts = new Map<string, KeptHost>();
+  readonly #writers = new Map<string, Writer>();
+  readonly #calls = new Map<string, DnsCall & { readonly at: Millis; readonly revision: number | undefined }>();
+  /** By namespace, the time at which its budget of calls is full again, and the end of the provider's rate limit. */
+  readonly #budgets = new Map<string, { fullAt: Millis; limitedUntil: Millis }>();
+  /** When each alert whose cause has appeared or gone will open or end. */
+  #alertsAt = new Map<string, Millis>();
+  #stated: Extract<DnsRequest, { kind: "dns-entrance" }> | null = null;
+  #rules: unknown;
+  #catalogVersion = 0;
+  #reached = 0;
+  #isStale = false;
+  #nextAt: Millis = NEVER;
+
+  constructor(options: DnsOptions) {
+    this.#o = options;
+    this.#reports = new Reports(options.self, options.publish);
+    this.#probes = new Probes(() => paceOf(options.config));
+  }
+
+  changed(origin: HubId, key: string, body: RecordBody | null): void {
+    this.#isStale = true;
+    if (key !== recordKeys.entrance) return this.#reports.changed(origin, key, body);
+    if (body?.kind === "entrance" && body.addresses.length > 0) this.#entrances.set(origin, body);
+    else this.#entrances.delete(origin);
+    this.#rules = null;
+  }
+
+  /** Returns false if the check was another state machine's. */
+  checked(token: number, outcome: CheckOutcome, now: Millis): boolean {
+    if (!this.#probes.awaits(token)) return false;
+    if (this.#probes.checked(token, outcome, now)) this.#isStale = true;
+    return true;
+  }
+
+  visited(token: number, results: readonly OutsideResult[], now: Millis): void {
+    if (this.#probes.visited(token, results, now)) this.#isStale = true;
+  }
+
+  nextDeadline(): Millis {
+    return Math.min(this.#nextAt, this.#probes.nextDeadline());
+  }
+
+  /** Runs in every step, and costs a few comparisons while nothing changes. */
+  review(ctx: DnsContext): void {
+    const { catalog, isSynced } = this.#o;
+    this.#readDeclarations(ctx);
+    const hasNews = this.#isStale || (this.#hosts.size > 0 && catalog.version !== this.#catalogVersion);
+    if ((hasNews || ctx.now >= this.#nextAt) && isSynced(ctx.now)) {
+      this.#nextAt = NEVER;
+      this.#forgetRemoved(ctx);
+      this.#observe(ctx);
+      this.#catalogVersion = catalog.version;
+      this.#isStale = false;
+    }
+    if (this.#probes.nextDeadline() <= ctx.now) this.#probes.tick(ctx);
+  }
+
+  called(id: string, outcome: DnsOutcome, ctx: DnsContext): void {
+    const { now } = ctx;
+    this.#readDeclarations(ctx);
+    const [call, kept, writer] = [this.#calls.get(id), this.#hosts.get(id), this.#writers.get(id)];
+    this.#calls.delete(id);
+    this.#isStale = true;
+    if (!call || !kept || !writer) return;
+    if (outcome.kind === "failed") {
+      const { detail, retryAfterMs = 0 } = outcome;
+      const budget = this.#budgetOf(kept);
+      budget.limitedUntil = Math.max(budget.limitedUntil, now + Math.min(retryAfterMs, MAX_RETRY_AFTER_MS));
+      if (writer.fault === null) ctx.log("warn", "dns_call_failed", { host: kept.host, detail });
+      return writer.failed(detail, retryAfterMs > READ_EVERY.leastMs, now);
+    }
+    const before = this.#stateOf(kept, this.#o.observers(), now);
+    const { published } = before.report;
+    const turn = this.#turnIn(before);
+    if (call.change) return this.#record(writer.changed(call.change, published, turn.pace, now), before, ctx);
+    const isOutdated = call.revision !== published?.revision || call.settings !== kept.settings;
+    if (outcome.kind !== "read" || isOutdated || now - call.at > 2 * CALL_TIMEOUT_MS) return;
+    const assumed = published?.values.map((value) => ({ ...shown(value), ttl: published.ttlMs / 1_000 }));
+    const records = outcome.records ?? assumed ?? [];
+    this.#record(writer.read(records, before, turn.pace, now), before, ctx);
+    const state = this.#stateOf(kept, before.observers, now);
+    writer.follow(state, turn, now);
+    const change = writer.change(records, state, turn, now);
+    if (change) this.#call(state, change, ctx);
+  }
+
+  request(request: DnsRequest, ctx: Context): Reply<DnsList | Clearance> {
+    if (request.kind === "dns-entrance" && JSON.stringify(request) !== JSON.stringify(this.#stated)) {
+      this.#stated = request;
+      this.#rules = null;
+    }
+    this.#readDeclarations(ctx);
+    const all = [...this.#hosts.values()];
+    const list = (hosts: readonly KeptHost[]): DnsList => ({
+      hosts: hosts.map((kept) => hostView(this.#stateOf(kept, this.#o.observers(), ctx.now), ctx.now)),
+    });
+    if (request.kind === "dns-entrance") {
+      const addresses = list(all).hosts.flatMap((host) => host.addresses);
+      return answered(clearanceOfAll(addresses.filter(({ hub_id }) => hub_id === this.#o.self)));
+    }
+    const own = all.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
+    if (request.kind === "dns-list")
+      return answered(list(own.filter(({ namespace }) => covers(request.within ?? null, namespace))));
+    const meant = own.filter(({ host }) => request.host === undefined || host === hostName(request.host));
+    if (meant.length === 0) {
+      const known = own.map(({ host }) => host).join(", ");
+      const detail = known
+        ? `The hubs keep no records of ${request.host}. They keep those of ${known}.`
+        : `The hubs keep no DNS records in the namespace ${request.namespace}. Its sites file needs the key dns.`;
+      return refused(404, "dns_host_unknown", detail);
+    }
+    for (const kept of meant) {
+      const revision = nextRevision(this.#reports.merged(kept).pause, ctx.now);
+      this.#reports.update(kept, { pause: { revision, isOn: request.paused } }, ctx);
+    }
+    return answered(list(meant));
+  }
+
+  /** It includes the hosts that are kept as soon as a node has stated its entrance. */
+  hostsIn(declaration: Declaration): KeptHost[] {
+    return keptHostsOf(declaration, this.#o.isNode || this.#entrances.size > 0);
+  }
+
+  takeOver(present: Declaration, wanted: Declaration): TakeOver | undefined {
+    const placeOf = ({ host, settings }: KeptHost): string => `${host} ${settings.provider} ${settings.server}`;
+    const known = new Set(this.hostsIn(present).map(placeOf));
+    const added = this.hostsIn(wanted).filter((kept) => !known.has(placeOf(kept)));
+    const nodes = [...this.#entrances.values()].flatMap(({ addresses }) => addresses);
+    const hosts = added.map(({ host, clusters }) => ({
+      host,
+      records: sorted(clusters?.map(({ value }) => value) ?? nodes).map(shown),
+    }));
+    return added[0] && { settings: added[0].settings, hosts };
+  }
+
+  #readDeclarations(ctx: Context): void {
+    const { declarations } = this.#o;
+    if (this.#rules === declarations.rules) return;
+    const possible = declarations.all().flatMap(({ declaration }) => keptHostsOf(declaration, true));
+    this.#publishEntrance(possible, ctx);
+    const hosts = possible.filter(({ clusters }) => clusters || this.#entrances.size > 0).slice(0, DNS_SLOTS);
+    this.#hosts = new Map(hosts.map((kept) => [keyOf(kept), kept]));
+    this.#rules = declarations.rules;
+    this.#isStale = true;
+  }
+
+  /** The addresses are published even without `dns`, once, because the first apply shows them. */
+  #publishEntrance(hosts: readonly KeptHost[], ctx: Context): void {
+    if (!this.#stated) return;
+    const { addresses, ready, leaving } = this.#stated;
+    const values = addresses.flatMap((each) => recordValue(each) ?? []).filter((each) => typeOf(each) !== "CNAME");
+    const served = hosts.filter(({ host, url }) => ready.includes(host) || ready.includes(new URL(url).hostname));
+    const entrance = {
+      kind: "entrance",
+      addresses: sorted(values).slice(0, MAX_NODE_ADDRESSES),
+      ready: served.slice(0, DNS_SLOTS).map(({ host }) => hash32(host)),
+      leaving: leaving && hosts.length > 0,
+    } as const;
+    const known = this.#entrances.get(this.#o.self);
+    if (known ? canonical(known) !== canonical(entrance) : values.length > 0)
+      this.#o.publish(recordKeys.entrance, entrance, ctx);
+  }
+
+  #forgetRemoved(ctx: Context): void {
+    const { declarations, announce } = this.#o;
+    const namespaces = new Set(Array.from(this.#hosts.values(), ({ namespace }) => namespace));
+    for (const key of this.#writers.keys()) if (!this.#hosts.has(key)) this.#writers.delete(key);
+    for (const namespace of this.#budgets.keys()) if (!namespaces.has(namespace)) this.#budgets.delete(namespace);
+    // A hub that has lost its disk may get its reports back before the declaration.
+    const removed = this.#reports.keepOnly(
+      (name) => this.#hosts.has(keyOf(name)) || !declarations.of(name.namespace),
+      ctx,
+    );
+    for (const report of removed.filter(({ namespace }) => !namespaces.has(namespace)))
+      for (const alert of ALERTS)
+        if (report[alert.flag].isOn) announce(alertOf(alert, report.namespace, report[alert.flag]), ctx);
+  }
+
+  #observe(ctx: DnsContext): void {
+    const { now } = ctx;
+    const { self, config } = this.#o;
+    const hosts = [...this.#hosts.values()];
+    const observers = hosts.length > 0 ? this.#o.observers() : null;
+    if (!observers?.hubs.some(({ hubId }) => hubId === self)) {
+      this.#writers.clear();
+      this.#alertsAt.clear();
+      for (const kept of hosts)
+        if (this.#reports.of(kept, self)) this.#reports.update(kept, { findings: [], fault: null }, ctx);
+      return this.#probes.follow([], now);
+    }
+    // A region that returns brings findings from the time when it could reach nothing.
+    if (observers.reached > this.#reached) {
+      this.#probes.repeatAll();
+      for (const writer of this.#writers.values()) writer.settle(paceOf(config), now);
+    }
+    this.#reached = observers.reached;
+    this.#shareFindings(hosts, ctx);
+    const states = hosts.map((kept) => this.#stateOf(kept, observers, now));
+    this.#startReads(states, ctx);
+    const pending = this.#alertsAt;
+    this.#alertsAt = new Map();
+    if (observers.hubs[0]?.hubId !== self || !observers.mayWrite) return;
+    for (const [namespace, own] of Map.groupBy(states, ({ kept }) => kept.namespace))
+      for (const alert of ALERTS) this.#reviewAlert(alert, namespace, own, pending, ctx);
+  }
+
+  #shareFindings(hosts: readonly KeptHost[], ctx: Context): void {
+    const all = hosts.map((kept) => {
+      const { findings, published } = this.#reports.merged(kept);
+      const followed = this.#targetsOf(kept, published?.values ?? [], ctx.now).map(({ probe, drain, value }) => ({
+        probe,
+        isDrained: drain !== null,
+        isPublished: published?.values.includes(value) ?? false,
+        stored: findings.find((each) => each.probe === probe.id),
+      }));
+      return { kept, followed };
+    });
+    this.#probes.follow(
+      all.flatMap(({ followed }) => followed),
+      ctx.now,
+    );
+    for (const { kept, followed } of all) {
+      const findings = followed.flatMap(({ probe }) => this.#probes.findingOf(probe) ?? []);
+      this.#reports.update(kept, { findings, fault: this.#writerOf(kept).fault }, ctx);
+    }
+  }
+
+  #startReads(states: readonly HostState[], ctx: DnsContext): void {
+    const { now } = ctx;
+    const due = states.map((state) => ({
+      state,
+      at: this.#writerOf(state.kept).follow(state, this.#turnIn(state), now),
+    }));
+    for (const { state, at } of due.sort((a, b) => a.at - b.at)) {
+      this.#nextAt = Math.min(this.#nextAt, ...state.targets.map(({ changesAt = NEVER }) => changesAt));
+      // The end of a call leads to another review.
+      if (this.#calls.has(keyOf(state.kept)) || this.#calls.size >= MAX_CALLS_AT_ONCE) continue;
+      if (!state.observers.mayWrite) continue;
+      const { fullAt, limitedUntil } = this.#budgetOf(state.kept);
+      const startAt = Math.max(at, limitedUntil, fullAt - BUDGET.burst * BUDGET.everyMs);
+      if (startAt <= now) this.#call(state, null, ctx);
+      else this.#nextAt = Math.min(this.#nextAt, startAt);
+    }
+  }
+
+  #reviewAlert(
+    alert: Alert,
+    namespace: string,
+    states: readonly HostState[],
+    pending: ReadonlyMap<string, Millis>,
+    ctx: Context,
+  ): void {
+    const cause = states.map((state) => alert.causeIn(state, this.#o.catalog)).find(Boolean);
+    const last = newestFlag(states.map(({ report }) => report[alert.flag]));
+    if (last.isOn === (cause !== undefined)) return;
+    const key = `${namespace} ${alert.flag}`;
+    const at = pending.get(key) ?? ctx.now + alert.afterMs;
+    if (ctx.now < at) {
+      this.#alertsAt.set(key, at);
+      this.#nextAt = Math.min(this.#nextAt, at);
+      return;
+    }
+    const next = { revision: nextRevision(last, ctx.now), isOn: !last.isOn };
+    for (const { kept } of states) this.#reports.update(kept, { [alert.flag]: next }, ctx);
+    this.#o.announce(alertOf(alert, namespace, next.isOn ? next : last, cause), ctx);
+  }
+
+  #call({ kept, report }: HostState, change: DnsChange | null, ctx: DnsContext): void {
+    const call = { id: keyOf(kept), settings: kept.settings, host: kept.host, change, timeoutMs: CALL_TIMEOUT_MS };
+    const budget = this.#budgetOf(kept);
+    budget.fullAt = Math.max(budget.fullAt, ctx.now) + BUDGET.everyMs;
+    this.#calls.set(call.id, { ...call, at: ctx.now, revision: report.published?.revision });
+    ctx.callDns(call);
+  }
+
+  #record(found: Found | null, state: HostState, ctx: Context): void {
+    if (!found) return;
+    const { kept, report } = state;
+    const published = publishedAfter(report.published, { ...found, hubId: this.#o.self }, ctx.now);
+    this.#reports.update(kept, { published }, ctx);
+    ctx.log("info", "dns_records_changed", { host: kept.host, records: found.values.join(), reason: found.reason });
+    const notice = noticeOf(found, state, ctx.now);
+    if (notice) this.#o.announce(notice, ctx);
+  }
+
+  #targetsOf(kept: KeptHost, published: readonly string[], now: Millis): Target[] {
+    const clusters = kept.clusters?.map((each) => withDrain(each, this.#o.catalog, kept.settings.ttl_ms, now));
+    return clusters ?? nodesOf(kept, this.#entrances, this.#o, published);
+  }
+
+  #stateOf(kept: KeptHost, observers: Observers, now: Millis): HostState {
+    const report = this.#reports.merged(kept);
+    const published = report.published?.values ?? [];
+    const targets = this.#targetsOf(kept, published, now);
+    const seen = observers.hubs.map((hub) => ({ ...hub, ...this.#reports.of(kept, hub.hubId) }));
+    const candidates = targets.map((target) => ({
+      ...target,
+      findings: seen.flatMap(({ name, findings }) => {
+        const finding = findings?.find(({ probe }) => probe === target.probe.id);
+        return finding ? { ...finding, from: name } : [];
+      }),
+    }));
+    const decision = decide({
+      candidates,
+      published,
+      // With the fallback in DNS, the nodes could never get their first certificate.
+      fallback: !kept.clusters && lacksCertificate(kept, this.#entrances) ? null : kept.fallback,
+      needed: observers.reached === 1 && observers.side !== "minority" ? 1 : 2,
+      hasRival: observers.side !== "majority" && (this.#writers.get(keyOf(kept))?.hasRival ?? false),
+    });
+    const faults = seen.flatMap(({ hubId, fault }) => (fault ? { hubId, detail: fault } : []));
+    return { kept, targets, report, observers, faults, decision };
+  }
+
+  #turnIn({ observers, faults }: HostState): Turn {
+    const { self, config, catalog } = this.#o;
+    const fails = (id: HubId): number => Number(faults.some(({ hubId }) => hubId === id));
+    const order = observers.hubs.map(({ hubId }) => hubId).sort((a, b) => fails(a) - fails(b));
+    const stampAt = (id: HubId): number => catalog.hub(id)?.record?.sitesStamp ?? 0;
+    return {
+      pace: paceOf(config),
+      rank: order.indexOf(self) + Number(observers.yields),
+      readEveryMs: Math.max(READ_EVERY.leastMs, this.#hosts.size * READ_EVERY.perHostMs),
+      // A newer declaration may no longer have the host.
+      mayWrite: observers.mayWrite && order.includes(self) && order.every((id) => stampAt(id) <= stampAt(self)),
+    };
+  }
+
+  #writerOf(kept: KeptHost): Writer {
+    const writer = this.#writers.get(keyOf(kept)) ?? new Writer(this.#reports.of(kept, this.#o.self)?.fault ?? null);
+    this.#writers.set(keyOf(kept), writer);
+    return writer;
+  }
+
+  #budgetOf({ namespace }: KeptHost): { fullAt: Millis; limitedUntil: Millis } {
+    const budget = this.#budgets.get(namespace) ?? { fullAt: 0, limitedUntil: 0 };
+    this.#budgets.set(namespace, budget);
+    return budget;
+  }
+}

@@ -1,0 +1,43 @@
+/** Says which hubs check addresses and write records, and what this hub's side of a partition may do (DNS-4, DNS-5). */
+import type { HubView } from "../../base/machine/catalog-view.ts";
+import { type HubId, TIERS } from "../../base/types.ts";
+import { isGone } from "../../base/wire/catalog.ts";
+import { DNS_SINCE } from "../../base/wire/versions.ts";
+import { MAX_OBSERVERS } from "../outside/targets.ts";
+
+export interface Observers {
+  /** In the order in which they write. */
+  readonly hubs: readonly { readonly hubId: HubId; readonly name: string }[];
+  /** The number of regions in reach. */
+  readonly reached: number;
+  readonly side: "majority" | "half" | "minority";
+  /** False on the minority's side, and while suspicions may be the beginning of that. */
+  readonly mayWrite: boolean;
+  /** True for the half that lets the other one write first. */
+  readonly yields: boolean;
+}
+
+export function observersAmong(known: readonly HubView[]): Observers {
+  const members = known
+    .filter(({ state }) => state !== "left")
+    .sort((a, b) => TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1));
+  // In a single region, each hub counts as one. Otherwise a local hub cannot see whether other regions are in reach.
+  const isSingle = members.every(({ region }) => region === members[0]?.region);
+  const regions = Map.groupBy(
+    members.filter(({ tier }) => isSingle || tier !== "local"),
+    ({ hubId, region }) => (isSingle ? hubId : region),
+  );
+  const reached = [...regions].flatMap(([name, hubs]) => {
+    const hub = hubs.find(({ state, record }) => !isGone(state) && (record?.protocol ?? 0) >= DNS_SINCE);
+    return hub ? { hubId: hub.hubId, name, isSure: hubs.some(({ state }) => state === "alive") } : [];
+  });
+  const lead = 2 * reached.length - regions.size;
+  const sureLead = 2 * reached.filter(({ isSure }) => isSure).length - regions.size;
+  return {
+    hubs: reached.slice(0, MAX_OBSERVERS),
+    reached: reached.length,
+    side: lead > 0 ? "majority" : lead === 0 ? "half" : "minority",
+    mayWrite: sureLead > 0 || (sureLead === 0 && lead === 0),
+    yields: lead === 0 && reached[0]?.name !== [...regions.keys()][0],
+  };
+}

@@ -1,0 +1,108 @@
+/** Finds the hosts whose records the hubs keep, the addresses that each may name, and how those are checked. */
+import { checkedUrls } from "../../base/checks/endpoints.ts";
+import { checkOptionsOf } from "../../base/checks/options.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { recordValue, targetOf, typeOf } from "../../base/network/dns-values.ts";
+import { hash32 } from "../../base/random.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { type Entrance, MAX_VALUES } from "../../base/wire/dns-records.ts";
+import type { Declaration, DeclaredService, DnsSettings } from "../declaration/declaration.ts";
+import { isInZone } from "../declaration/dns.ts";
+import { healthCheckOf } from "../declaration/registrations.ts";
+import { exampleOf } from "../declaration/service-hosts.ts";
+import type { Candidate } from "./decision.ts";
+import type { Probe } from "./probes.ts";
+
+export interface Target extends Omit<Candidate, "findings"> {
+  readonly probe: Probe;
+  /** When time alone changes `drain`. */
+  readonly changesAt?: Millis | undefined;
+}
+
+export interface KeptHost {
+  readonly namespace: string;
+  readonly host: string;
+  readonly settings: DnsSettings;
+  readonly fallback: string | null;
+  /** Null if the records name the nodes. */
+  readonly clusters: readonly Target[] | null;
+  /** The origin that is requested at each node. */
+  readonly url: string;
+}
+
+/** Time for the change itself, so that the TTL has passed when a maintenance window begins. */
+const CHANGE_WITHIN_MS: DurationMs = 10_000;
+
+export function keptHostsOf({ namespace, dns, sites, services }: Declaration, hasNodes: boolean): KeptHost[] {
+  if (!dns) return [];
+  return sites.flatMap(({ hosts, delivery, fallback = "", service, outside_check: given }) => {
+    const direct = delivery === "dns" && services.find(({ name }) => name === service);
+    if (!direct && !hasNodes) return [];
+    const names = hosts.filter(
+      (host) => isInZone(host, dns) && typeOf(host) === "CNAME" && !/(^|\.)localhost$/.test(host),
+    );
+    const shared = {
+      namespace,
+      settings: dns,
+      fallback: recordValue(fallback),
+      clusters: direct ? clustersOf(direct) : null,
+    };
+    // A node may have no certificate for a name that is guessed from a wildcard.
+    const named = (host: string): string => [host, ...names].find((each) => !each.startsWith("*")) ?? exampleOf(host);
+    const origin = typeof given === "string" ? new URL(given).origin : null;
+    return names.map((host) => ({ ...shared, host, url: origin ?? `https://${named(host)}` }));
+  });
+}
+
+function clustersOf(service: DeclaredService): Target[] {
+  return service.clusters.flatMap(({ id: clusterId, endpoints, priority = 0, check = service.check }) => {
+    if (!check) return [];
+    const urls = endpoints.map(({ url }) => url);
+    const { url: first, interval_ms: everyMs, timeout_ms: timeoutMs } = healthCheckOf(check, urls);
+    const checked = [...checkedUrls(first, urls).keys()];
+    return Array.from(new Set(urls.flatMap((url) => targetOf(url) ?? [])), (value): Target => {
+      const url = checked.find((each) => targetOf(each) === value) ?? first;
+      const request = { clusterId, options: checkOptionsOf(check) };
+      const probe = { id: hash32(`${clusterId} ${url}`), url, everyMs, timeoutMs, request };
+      return { value, server: clusterId, priority, drain: null, probe };
+    });
+  });
+}
+
+export function withDrain(target: Target, catalog: CatalogView, ttlMs: DurationMs, now: Millis): Target {
+  const { draining, maintenance } = catalog.cluster(target.server)?.record ?? {};
+  if (draining) return { ...target, drain: "is drained" };
+  if (!maintenance || now >= maintenance.endsAt) return target;
+  const leavesAt = maintenance.startsAt - ttlMs - CHANGE_WITHIN_MS;
+  return now < leavesAt
+    ? { ...target, changesAt: leavesAt }
+    : { ...target, drain: "has a maintenance window", changesAt: maintenance.endsAt };
+}
+
+export function lacksCertificate({ host, url }: KeptHost, entrances: ReadonlyMap<HubId, Entrance>): boolean {
+  return url.startsWith("https:") && ![...entrances.values()].some(({ ready }) => ready.includes(hash32(host)));
+}
+
+export function nodesOf(
+  kept: KeptHost,
+  entrances: ReadonlyMap<HubId, Entrance>,
+  { catalog, self }: { readonly catalog: CatalogView; readonly self: HubId },
+  published: readonly string[],
+): Target[] {
+  const nodes = [...entrances].sort(([a], [b]) => (a < b ? -1 : 1));
+  const isNamed = nodes.some(([, { addresses }]) => addresses.some((each) => published.includes(each)));
+  // An authority issues the first certificate only after DNS leads to a node.
+  const takesAnyAnswer = !isNamed && lacksCertificate(kept, entrances);
+  const url = takesAnyAnswer ? `http://${new URL(kept.url).hostname}` : kept.url;
+  const targets = nodes.flatMap(([server, { addresses, ready, leaving }]) => {
+    const hub = catalog.hub(server);
+    const isStopped = leaving || !hub || hub.state === "left";
+    const drain = isStopped ? "is being stopped" : hub.record?.draining ? "is drained" : null;
+    const isVouchedFor = server === self && (takesAnyAnswer || ready.includes(hash32(kept.host)));
+    return addresses.map((address): Target => {
+      const probe = { id: hash32(`${address} ${url}`), url, request: { address, takesAnyAnswer, isVouchedFor } };
+      return { value: address, server, priority: 0, drain, probe };
+    });
+  });
+  return targets.slice(0, MAX_VALUES);
+}
