@@ -22,6 +22,7 @@ export interface CliOptions {
   readonly demand: number | null;
   readonly operator: readonly string[] | null;
   readonly singleActive: boolean;
+  readonly dns: boolean;
   readonly outages: readonly Episode[] | null;
   readonly canaries: boolean;
   readonly nodes: boolean;
@@ -48,6 +49,7 @@ export const USAGE = `npm run simulate -- [options]
   --operator      an operator edits, renames, rolls back, drains, promotes, runs canaries and restores; implies --nodes
   --actions LIST  only these actions of the operator, separated by commas (default: a subset drawn by the seed)
   --single-active  add a service with one active cluster, and edges that are paused, cut off and given wrong clocks
+  --dns           the hubs keep DNS records, while servers and the provider fail
   --outages       sites fail or are deployed, and their incidents must match what visitors get
   --canaries      an operator starts and stops canaries of good and broken versions
   --nodes         hubs find each other through seeds, and their disks are replaced during the other faults
@@ -77,6 +79,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       operator: { type: "boolean", default: false },
       actions: { type: "string" },
       "single-active": { type: "boolean", default: false },
+      dns: { type: "boolean", default: false },
       outages: { type: "boolean", default: false },
       canaries: { type: "boolean", default: false },
       nodes: { type: "boolean", default: false },
@@ -89,6 +92,8 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   if (!profile) return `--profile ${values.profile}: one of ${PROFILES.join(", ")}`;
   if (values.operator && (values["single-active"] || values.group))
     return "--operator needs a federation and its own sites file, so leave out --group and --single-active";
+  if (values.dns && (values.outages || values.operator || values["single-active"] || values.group))
+    return "--dns needs a federation and its own sites file, so leave out --group, --operator, --outages and --single-active";
   if (values.outages && (values.operator || values["single-active"] || values.group))
     return "--outages needs a federation and its own sites file, so leave out --group, --operator and --single-active";
   const actions = values.actions?.split(",").map((name) => name.trim()) ?? ALL_ACTIONS;
@@ -131,6 +136,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     operator: values.operator ? actions : null,
     singleActive: values["single-active"],
     canaries,
+    dns: values.dns,
     outages: values.outages ? EPISODES : null,
     nodes: values.nodes || values.operator,
     jobs,

@@ -33,6 +33,7 @@ export function runSeed(options: CliOptions, seed: number, progress?: (progress:
       ...(options.clients === null ? {} : { clients: options.clients }),
       ...(options.demand === null ? {} : { demand: options.demand }),
       nodes: options.nodes,
+      dns: options.dns,
       outages: options.outages,
       canaries: options.canaries,
       ...(options.trace ? { print: (line: string) => console.log(line) } : {}),

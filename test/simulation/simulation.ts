@@ -1,9 +1,11 @@
 /** Runs one seed: start, settle, inject faults while checking invariants, heal and converge. */
+
 import { type DurationMs, invariant } from "../../hub-core/base/types.ts";
 import { convergenceBound, returnBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";
 import { Agreement, leftovers } from "./convergence.ts";
 import { Demand, type DemandReport } from "./demand/demand.ts";
+import { DnsTroubles } from "./dns/troubles.ts";
 import { type Failure, Violation } from "./failure.ts";
 import { Theatre } from "./faults/fault.ts";
 import { DAY_MS, MONTH_FAULTS } from "./faults/months.ts";
@@ -33,6 +35,7 @@ const STATE_WRITES_PER_MINUTE = 60;
 const STRONG_CLIENTS = 3;
 const RECOVERED_MS: DurationMs = 3_000;
 const LAST_EPISODE_MS: DurationMs = 240_000;
+const LONGEST_DAMPING_MS: DurationMs = 1_100_000;
 const DAY_WORK_MS: DurationMs = 15_000;
 
 export interface SimulationOptions {
@@ -57,6 +60,8 @@ export interface SimulationOptions {
   readonly operator?: readonly string[] | null;
   /** Outages of sites, whose incidents are compared with what visitors get. No other clusters or clients run. */
   readonly outages?: readonly Episode[] | null;
+  /** The hubs keep the DNS records of two hosts, whose servers and provider fail. */
+  readonly dns?: boolean;
   /** An operator starts and stops canaries. */
   readonly canaries?: boolean;
   /** Hubs are nodes that find each other through seeds, and their disks are replaced. */
@@ -143,7 +148,12 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const demand = options.demand === undefined ? null : new Demand(world, options.demand);
   stage.demand = demand;
   const clients = options.outages ? 0 : (options.clients ?? STRONG_CLIENTS);
-  const consultation = consult(world, groups, clients, clients > 0 || !(options.operator || options.outages));
+  const consultation = consult(
+    world,
+    groups,
+    clients,
+    clients > 0 || !(options.operator || options.outages || options.dns),
+  );
   stage.consultation = consultation;
   const told = teller(world, options);
   awaitAgreement(world, "formation", bound, () => told("formation", 0));
@@ -158,6 +168,8 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   awaitOperator();
   const outages = options.outages ? new Outages(world) : null;
   awaitQuiet(world, "visitors-are-served", bound, () => outages?.complaint() ?? null);
+  const dns = options.dns ? new DnsTroubles(world) : null;
+  awaitQuiet(world, "dns-is-right", bound, () => dns?.complaint() ?? null);
   const writers = writeState(world, options.stateWritesPerMinute ?? STATE_WRITES_PER_MINUTE);
   const hasOtherClusters = options.clusters !== 0 || !operator;
   const registrations = world.livesForMonths && hasOtherClusters ? new Registrations(world) : null;
@@ -174,6 +186,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   }
   operator?.begin(theatre);
   outages?.begin(theatre, options.outages ?? []);
+  dns?.begin();
   demand?.begin();
   demand?.loseRegions(theatre, trouble);
   for (let done = 0; done < trouble; done += POLL_MS) {
@@ -190,10 +203,12 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   rollouts?.rest();
   operator?.rest();
   outages?.rest();
+  dns?.rest();
   theatre.healAll();
   world.network.paths.frames = CLEAN;
   invariant(theatre.active === 0, "all faults end at the healing");
   awaitQuiet(world, "alerts-are-closed", bound + LAST_EPISODE_MS, () => outages?.complaint() ?? null);
+  awaitQuiet(world, "dns-is-right", bound + LONGEST_DAMPING_MS, () => dns?.complaint() ?? null);
   const converged = awaitConvergence(world, bound, () => told("convergence", 1));
   awaitQuiet(world, "tenants-are-served", bound, () => population.complaint());
   awaitQuiet(world, "clients-are-served", bound, () => demand?.complaint() ?? null);

@@ -44,6 +44,8 @@ const report = {
   namespace: id,
   host: name,
   findings: list(finding, MAX_VALUES),
+  /** After a restart, a hub lacks the records of peers that are away. It must still know their addresses and drains. */
+  targets: list(struct({ server: id, value: name, drain: nullable(id) }), MAX_VALUES),
   /** The reason why this hub cannot use the provider. */
   fault: nullable(text(REASON_BYTES)),
   // Of each of the following, the highest revision among all hubs counts.

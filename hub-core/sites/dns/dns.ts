@@ -11,7 +11,7 @@ import { answered, type Reply, refused } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type RecordBody, recordKeys } from "../../base/wire/catalog.ts";
-import { DNS_SLOTS, type Entrance, MAX_NODE_ADDRESSES } from "../../base/wire/dns-records.ts";
+import { DNS_SLOTS, type Entrance, type HostReport, MAX_NODE_ADDRESSES } from "../../base/wire/dns-records.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { hostName } from "../declaration/hosts.ts";
 import type { Announcement } from "../notifications/index.ts";
@@ -83,7 +83,7 @@ export class Dns {
   changed(origin: HubId, key: string, body: RecordBody | null): void {
     this.#isStale = true;
     if (key !== recordKeys.entrance) return this.#reports.changed(origin, key, body);
-    if (body?.kind === "entrance" && body.addresses.length > 0) this.#entrances.set(origin, body);
+    if (body?.kind === "entrance") this.#entrances.set(origin, body);
     else this.#entrances.delete(origin);
     this.#rules = null;
   }
@@ -248,7 +248,7 @@ export class Dns {
       this.#writers.clear();
       this.#alertsAt.clear();
       for (const kept of hosts)
-        if (this.#reports.of(kept, self)) this.#reports.update(kept, { findings: [], fault: null }, ctx);
+        if (this.#reports.of(kept, self)) this.#reports.update(kept, { findings: [], targets: [], fault: null }, ctx);
       return this.#probes.follow([], now);
     }
     // A region that returns brings findings from the time when it could reach nothing.
@@ -269,22 +269,24 @@ export class Dns {
 
   #shareFindings(hosts: readonly KeptHost[], ctx: Context): void {
     const all = hosts.map((kept) => {
-      const { findings, published } = this.#reports.merged(kept);
-      const followed = this.#targetsOf(kept, published?.values ?? [], ctx.now).map(({ probe, drain, value }) => ({
+      const report = this.#reports.merged(kept);
+      const { findings, published } = report;
+      const targets = this.#targetsOf(kept, report, ctx.now);
+      const followed = targets.map(({ probe, drain, value }) => ({
         probe,
         isDrained: drain !== null,
         isPublished: published?.values.includes(value) ?? false,
         stored: findings.find((each) => each.probe === probe.id),
       }));
-      return { kept, followed };
+      return { kept, followed, targets: targets.map(({ server, value, drain }) => ({ server, value, drain })) };
     });
     this.#probes.follow(
       all.flatMap(({ followed }) => followed),
       ctx.now,
     );
-    for (const { kept, followed } of all) {
+    for (const { kept, followed, targets } of all) {
       const findings = followed.flatMap(({ probe }) => this.#probes.findingOf(probe) ?? []);
-      this.#reports.update(kept, { findings, fault: this.#writerOf(kept).fault }, ctx);
+      this.#reports.update(kept, { findings, targets, fault: this.#writerOf(kept).fault }, ctx);
     }
   }
 
@@ -346,15 +348,15 @@ export class Dns {
     if (notice) this.#o.announce(notice, ctx);
   }
 
-  #targetsOf(kept: KeptHost, published: readonly string[], now: Millis): Target[] {
-    const clusters = kept.clusters?.map((each) => withDrain(each, this.#o.catalog, kept.settings.ttl_ms, now));
-    return clusters ?? nodesOf(kept, this.#entrances, this.#o, published);
+  #targetsOf(kept: KeptHost, report: HostReport, now: Millis): Target[] {
+    const clusters = kept.clusters?.map((each) => withDrain(each, report, this.#o.catalog, kept.settings.ttl_ms, now));
+    return clusters ?? nodesOf(kept, this.#entrances, this.#o, report);
   }
 
   #stateOf(kept: KeptHost, observers: Observers, now: Millis): HostState {
     const report = this.#reports.merged(kept);
     const published = report.published?.values ?? [];
-    const targets = this.#targetsOf(kept, published, now);
+    const targets = this.#targetsOf(kept, report, now);
     const seen = observers.hubs.map((hub) => ({ ...hub, ...this.#reports.of(kept, hub.hubId) }));
     const candidates = targets.map((target) => ({
       ...target,

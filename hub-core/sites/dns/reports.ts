@@ -53,12 +53,15 @@ export class Reports {
 
   /** This hub's own findings and fault, with the newest of each shared part. */
   merged({ namespace, host }: HostName): HostReport {
-    const all = this.#about({ namespace, host }).map(({ report }) => report);
+    const all = this.#about({ namespace, host })
+      .toSorted((a, b) => Number(b.origin === this.#self) - Number(a.origin === this.#self))
+      .map(({ report }) => report);
     const { findings = [], fault = null } = this.of({ namespace, host }, this.#self) ?? {};
     return {
       namespace,
       host,
       findings,
+      targets: all.find(({ targets }) => targets.length > 0)?.targets ?? [],
       fault,
       published: newestOf(all.flatMap(({ published }) => published ?? [])) ?? null,
       pause: newestFlag(all.map(({ pause }) => pause)),

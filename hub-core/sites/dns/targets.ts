@@ -5,7 +5,7 @@ import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { recordValue, targetOf, typeOf } from "../../base/network/dns-values.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
-import { type Entrance, MAX_VALUES } from "../../base/wire/dns-records.ts";
+import { type Entrance, type HostReport, MAX_VALUES } from "../../base/wire/dns-records.ts";
 import type { Declaration, DeclaredService, DnsSettings } from "../declaration/declaration.ts";
 import { isInZone } from "../declaration/dns.ts";
 import { healthCheckOf } from "../declaration/registrations.ts";
@@ -69,8 +69,16 @@ function clustersOf(service: DeclaredService): Target[] {
   });
 }
 
-export function withDrain(target: Target, catalog: CatalogView, ttlMs: DurationMs, now: Millis): Target {
-  const { draining, maintenance } = catalog.cluster(target.server)?.record ?? {};
+export function withDrain(
+  target: Target,
+  { targets }: HostReport,
+  catalog: CatalogView,
+  ttlMs: DurationMs,
+  now: Millis,
+): Target {
+  const record = catalog.cluster(target.server)?.record;
+  if (!record) return { ...target, drain: targets.find(({ server }) => server === target.server)?.drain ?? null };
+  const { draining, maintenance } = record;
   if (draining) return { ...target, drain: "is drained" };
   if (!maintenance || now >= maintenance.endsAt) return target;
   const leavesAt = maintenance.startsAt - ttlMs - CHANGE_WITHIN_MS;
@@ -87,10 +95,15 @@ export function nodesOf(
   kept: KeptHost,
   entrances: ReadonlyMap<HubId, Entrance>,
   { catalog, self }: { readonly catalog: CatalogView; readonly self: HubId },
-  published: readonly string[],
+  report: HostReport,
 ): Target[] {
-  const nodes = [...entrances].sort(([a], [b]) => (a < b ? -1 : 1));
-  const isNamed = nodes.some(([, { addresses }]) => addresses.some((each) => published.includes(each)));
+  const away = report.targets.flatMap(({ server, value, drain }): [HubId, Entrance][] =>
+    entrances.has(server) || !catalog.hub(server)
+      ? []
+      : [[server, { addresses: [value], ready: [], leaving: drain !== null }]],
+  );
+  const nodes = [...entrances, ...away].sort(([a], [b]) => (a < b ? -1 : 1));
+  const isNamed = nodes.some(([, { addresses }]) => addresses.some((each) => report.published?.values.includes(each)));
   // An authority issues the first certificate only after DNS leads to a node.
   const takesAnyAnswer = !isNamed && lacksCertificate(kept, entrances);
   const url = takesAnyAnswer ? `http://${new URL(kept.url).hostname}` : kept.url;

@@ -1,0 +1,207 @@
+import { expect, test } from "vitest";
+import { type Declaration, emptyDeclaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import { Scene } from "./scene.ts";
+import { COPIES, clusterAt, entranceOf, FALLBACK, FILES, FOREIGN, STANDBY, TTL_MS, WWW } from "./zone.ts";
+
+const [FIRST, SECOND] = COPIES;
+const aboutDns = ({ zone }: Scene): string[] => zone.messages.filter((text) => /DNS|leads to|not serve/.test(text));
+
+test.each([
+  [3, "responsive", 10_000],
+  [2, "responsive", 10_000],
+  [3, "economy", 45_000],
+] as const)(
+  "DNS-7: each of %i servers with %s leaves DNS within %i ms of its silent death",
+  (count, profile, aimMs) => {
+    const scene = new Scene(count, profile).open();
+    const { world, zone, hubs } = scene;
+    for (const [i, hub] of hubs.entries()) {
+      const [dead, other] = i % 2 === 0 ? [FIRST, SECOND] : [SECOND, FIRST];
+      world.kill(hub, "silent");
+      zone.dead.add(dead);
+      const survivors = hubs.filter((each) => each !== hub).map(entranceOf);
+      const tookMs = scene.until(FILES, [other]) + scene.until(WWW, survivors);
+      expect(tookMs).toBeLessThan(aimMs);
+      world.start(hub);
+      zone.dead.clear();
+      expect(scene.until(WWW, hubs.map(entranceOf))).toBeGreaterThan(30_000);
+      scene.until(FILES, COPIES);
+    }
+    expect(zone.changes).toHaveLength(4 * count);
+  },
+);
+
+test("DNS-4: a hub that is cut off changes nothing, even after a restart", () => {
+  const scene = new Scene(3).open();
+  const {
+    world,
+    zone,
+    hubs: [alone, ...others],
+  } = scene;
+  scene.separate(alone);
+  zone.blindSpots.set(alone.identity.region, FIRST);
+  world.run(30_000);
+  world.restart(alone);
+  world.run(50_000);
+  expect([...zone.records.values()]).toEqual([COPIES, others.map(entranceOf)]);
+  expect(zone.changes).toHaveLength(1);
+  expect(scene.ask({ kind: "dns-list" }).hosts[0]?.detail).toContain("cut off");
+});
+
+test("DNS-5: two servers in a partition end with both addresses, and do not fight", () => {
+  const scene = new Scene(2).open();
+  scene.separate(scene.hubs[0]);
+  scene.world.run(200_000);
+  expect(scene.zone.records.get(WWW)).toEqual(scene.hubs.map(entranceOf));
+  scene.separate(scene.hubs[0], "heal");
+  scene.world.run(20_000);
+  expect(scene.zone.changes).toHaveLength(2);
+});
+
+test("DNS-5: a server that returns after the other one has died takes its place", () => {
+  const scene = new Scene(2).open();
+  const {
+    world,
+    hubs: [a, b],
+  } = scene;
+  world.kill(b, "silent");
+  scene.until(WWW, [entranceOf(a)]);
+  world.kill(a, "silent");
+  world.start(b);
+  expect(scene.until(WWW, [entranceOf(b)])).toBeLessThan(50_000);
+});
+
+test("DNS-6: a flapping server is removed once, and returns after it has been stable", () => {
+  const scene = new Scene(3).open();
+  const { world, zone } = scene;
+  for (let i = 0; i < 9; i++) {
+    if (!zone.dead.delete(FIRST)) zone.dead.add(FIRST);
+    world.run(8_000);
+  }
+  zone.dead.clear();
+  expect(scene.until(FILES, COPIES)).toBeGreaterThan(30_000);
+  expect(zone.changes).toHaveLength(2);
+  zone.dead.add(FIRST);
+  scene.until(FILES, [SECOND]);
+  zone.dead.clear();
+  expect(scene.until(FILES, COPIES)).toBeGreaterThan(60_000);
+});
+
+test("DNS-1: the standby and then the fallback take over, and each change has its reason", () => {
+  const scene = new Scene(3).open();
+  for (const each of COPIES) scene.zone.dead.add(each);
+  scene.until(FILES, [STANDBY]);
+  scene.zone.dead.add(STANDBY);
+  scene.until(FILES, [FALLBACK]);
+  scene.world.run(10_000);
+  const { hosts } = scene.ask({ kind: "dns-list" }, scene.hubs[1]);
+  expect(hosts[0]).toMatchObject({ state: "in_sync", published: [{ type: "A", value: FALLBACK }] });
+  expect(hosts[0]?.changes[0]?.reason).toMatch(/fallback applies; 198.51.100.3 \(files-3\) fails from \S+ and/);
+  expect(aboutDns(scene).at(-1)).toContain(`${FILES} now leads to ${FALLBACK}`);
+  expect(scene.zone.messages.join()).toMatch(/trigger: .*files-/);
+});
+
+test("DNS-11: planned work leaves DNS a TTL ahead, returns at once, and causes no message", () => {
+  const scene = new Scene(2).open();
+  const {
+    world,
+    zone,
+    hubs: [a, b],
+  } = scene;
+  zone.leaving.add(a);
+  expect(scene.ask(zone.entranceRequest(a))).toEqual({ clear_in_ms: null, stays: null });
+  scene.until(WWW, [entranceOf(b)]);
+  expect(scene.ask(zone.entranceRequest(a)).clear_in_ms).toBeGreaterThan(TTL_MS - 1_000);
+  zone.dead.add(entranceOf(a));
+  world.run(TTL_MS);
+  expect(scene.ask(zone.entranceRequest(a)).clear_in_ms).toBe(0);
+  zone.leaving.add(b);
+  expect(scene.ask(zone.entranceRequest(b), b).stays).toContain("the last records stay");
+  zone.leaving.clear();
+  zone.dead.clear();
+  expect(scene.until(WWW, [a, b].map(entranceOf))).toBeLessThan(6_000);
+
+  zone.drainedUntil.set(FIRST, Number.POSITIVE_INFINITY);
+  const startsAt = world.hubNow(a) + 30_000;
+  scene.ask({ kind: "cluster-maintenance", clusterId: clusterAt(FIRST), startsAt, endsAt: startsAt + 5_000 });
+  expect(scene.until(FILES, [SECOND])).toBeGreaterThan(5_000);
+  expect(startsAt - world.hubNow(a)).toBeGreaterThan(TTL_MS);
+  scene.until(FILES, COPIES);
+  expect(world.hubNow(a)).toBeGreaterThan(startsAt + 5_000);
+  expect(aboutDns(scene)).toEqual([]);
+});
+
+test("DNS-8: an edit by hand is reported and corrected, except during a pause, which outlives its hub", () => {
+  const scene = new Scene(3).open();
+  const { world, zone, hubs } = scene;
+  zone.records.set(FILES, [FOREIGN]);
+  expect(scene.until(FILES, COPIES)).toBeLessThan(35_000);
+  expect(aboutDns(scene)).toEqual([expect.stringContaining(`${FOREIGN}: changed by hand`)]);
+  const pause = { kind: "dns-pause", namespace: "default", host: "Files.Shop.Test." } as const;
+  scene.ask({ ...pause, paused: true });
+  zone.records.set(FILES, [FOREIGN]);
+  world.kill(hubs[0], "silent");
+  for (const hub of hubs.slice(1)) world.restart(hub);
+  world.run(50_000);
+  expect([...zone.records.values()]).toEqual([[FOREIGN], hubs.slice(1).map(entranceOf)]);
+  scene.ask({ ...pause, paused: false }, hubs[1]);
+  expect(scene.until(FILES, COPIES)).toBeLessThan(5_000);
+});
+
+test("DNS-9: no call is made before the provider's rate limit has ended", () => {
+  const scene = new Scene(2).open();
+  const { world, zone } = scene;
+  zone.refusal = () => ({ kind: "failed", detail: "HTTP 429", retryAfterMs: 60_000 });
+  zone.dead.add(FIRST);
+  world.run(10_000);
+  zone.refusal = () => null;
+  zone.calls.length = 0;
+  world.run(45_000);
+  expect(zone.calls).toEqual([]);
+  expect(scene.until(FILES, [SECOND])).toBeLessThan(15_000);
+});
+
+test.each([
+  ["is revoked", 60_000, false],
+  ["may only read", 3_700_000, true],
+])("DNS-10: a token that %s causes one alert while all servers work", (_, withinMs, mayRead) => {
+  const scene = new Scene(2, "economy").open();
+  const { world, zone } = scene;
+  zone.refusal = ({ change }) => (mayRead && !change ? null : { kind: "failed", detail: "HTTP 403" });
+  world.run(withinMs);
+  expect(aboutDns(scene)).toEqual([expect.stringMatching(/^trigger: .*HTTP 403/)]);
+  zone.refusal = () => null;
+  world.run(90_000);
+  expect(aboutDns(scene).slice(1)).toEqual([expect.stringMatching(/^resolve/)]);
+});
+
+test("DNS-10: a node that runs but serves nobody causes an alert", () => {
+  const scene = new Scene(2).open();
+  scene.zone.dead.add(entranceOf(scene.hubs[1]));
+  scene.world.run(45_000);
+  expect(aboutDns(scene).at(-1)).toMatch(/^trigger: .*runs, but does not serve www/);
+});
+
+test("DNS-12: only the first plan takes over, nodes enter DNS for their first certificate, and a removal leaves the records", () => {
+  const scene = new Scene(2);
+  const { world, zone, hubs } = scene;
+  const takenOver = (declaration: Declaration): unknown => {
+    const asked = { namespace: "default", edges: [], cookieKey: "", request: "dry" };
+    const { takeOver } = scene.ask({ kind: "sites-plan", ...asked, wanted: { kind: "apply", declaration } });
+    return takeOver?.hosts.map(({ host, records }) => [host, records.length]);
+  };
+  expect(takenOver(zone.file)).toEqual([
+    [FILES, 3],
+    [WWW, 2],
+  ]);
+  expect(zone.calls).toEqual([]);
+  zone.hasCertificates = false;
+  scene.open();
+  expect(takenOver({ ...zone.file, notifications: [] })).toBeUndefined();
+  expect(JSON.stringify(scene.ask({ kind: "sites-export", namespace: "default" }))).not.toMatch(/top-secret|dns\.test/);
+  scene.apply(emptyDeclaration("default"));
+  zone.calls.length = 0;
+  world.run(40_000);
+  expect(zone.calls).toEqual([]);
+  expect([...zone.records.values()]).toEqual([COPIES, hubs.map(entranceOf)]);
+});
