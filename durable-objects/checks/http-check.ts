@@ -6,7 +6,7 @@ import {
   type HttpCheck,
   isCheckFault,
 } from "../../hub-core/base/checks/outcome.ts";
-import { nodeAddressOf } from "../../hub-core/base/network/endpoint-address.ts";
+import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
 import { requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, isTimeout, readResponse } from "../../lib/checks/response.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
@@ -60,7 +60,7 @@ async function send(
   const init = { ...request, signal, redirect: "manual", cache: "no-store" } as const;
   const network = privateNetworksOf(env).of(url);
   if (network) return decoded(await network.fetch(url, init));
-  if (env.ORIGINS && nodeAddressOf(url)) {
+  if (env.ORIGINS && isNodeEndpoint(url)) {
     // Without a site, the application gets a name that it accepts on loopback.
     const to = { origin, host: host === own ? own.replace(/^[^:]+/, "localhost") : host, servername: null };
     // `faultOf` could not reach this endpoint. The relay breaks off only after the request was sent.

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { addressOf, nodeAddressOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
-import { Restarting } from "../../lib/proxy/transport.ts";
+import type { Restarting } from "../../lib/proxy/transport.ts";
 import { Origin } from "../http/origin.ts";
 import { ask, type Callee, call, connectToApplication, MeshFault } from "./wire.ts";
 
@@ -88,7 +88,7 @@ class RemoteApplication {
       return await this.#open("connect");
     } catch (error) {
       if (!isMachineUp(error)) throw error;
-      throw new Restarting(() => (this.#return ??= this.#awaitReturn()), error as Error);
+      throw Object.assign(error as MeshFault, { isBack: (withinMs) => this.#isBack(withinMs) } satisfies Restarting);
     }
   }
 
@@ -105,6 +105,14 @@ class RemoteApplication {
       socket.unref().on("close", lost).resume();
     }, lost);
     return this.#watch;
+  }
+
+  #isBack(withinMs: number): Promise<boolean> {
+    this.#return ??= this.#awaitReturn();
+    return Promise.race([
+      this.#return,
+      sleep(Math.max(0, Math.min(withinMs, RESTARTS_WITHIN_MS)), false, { ref: false }),
+    ]);
   }
 
   async #awaitReturn(): Promise<boolean> {

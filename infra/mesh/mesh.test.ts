@@ -136,7 +136,9 @@ test("a node that stops finishes its requests, and its return is noticed", async
   expect([await slow, await closed]).toEqual(["finished", true]);
   // The node's own requests do not pass its mesh port.
   expect(await textOf(send(originAt(own, { address: HOST })))).toBe("hello");
-  const isBack = ((await unsentBecause(origin)) as Restarting).isBack();
+  const cause = (await unsentBecause(origin)) as Restarting;
+  expect(await cause.isBack(1)).toBe(false);
+  const isBack = cause.isBack(30_000);
   await restart();
   expect([await isBack, await textOf(send(origin))]).toEqual([true, "hello"]);
 });

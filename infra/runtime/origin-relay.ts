@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { DESTINATION_HEADER, type Destination, FAULT_HEADER } from "../../lib/proxy/relays.ts";
-import { Restarting, Unsent } from "../../lib/proxy/transport.ts";
+import { Unsent } from "../../lib/proxy/transport.ts";
 import { socketFault } from "../base/fetch-fault.ts";
 import { type Incoming, ownAnswer } from "../http/incoming.ts";
 import { originOf } from "../http/origin.ts";
@@ -47,7 +47,7 @@ async function pass(incoming: Incoming, authorities: readonly string[], mesh?: M
     new ClusterAnswer(await exchange.answer, exchange).deliver(incoming);
   } catch (error) {
     if (!(error instanceof Unsent)) return incoming.breakOff();
-    const cause = error.cause instanceof Restarting ? error.cause.cause : error.cause;
+    const { cause } = error;
     const fault = cause instanceof MeshFault ? cause.fault : (socketFault(cause) ?? "failed");
     incoming.respond(ownAnswer(/^(tls|certificate)_/.test(fault) ? 526 : 521, [FAULT_HEADER, fault], ""));
   }

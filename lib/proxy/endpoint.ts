@@ -5,8 +5,8 @@ import ipaddr from "ipaddr.js";
 import { isLoopback } from "../../hub-core/base/config/section-contradictions.ts";
 import {
   isHttp,
+  isNodeEndpoint,
   isTunnel,
-  nodeAddressOf,
   tunnelIndex,
   tunnelOrigin,
 } from "../../hub-core/base/network/endpoint-address.ts";
@@ -48,7 +48,7 @@ export function endpointOf(address: string): Endpoint {
     isPublic: isPublicHost(hostname),
     isBare: isAddress(hostname),
     isLoopback: isLoopback(hostname),
-    isAtNode: nodeAddressOf(origin) !== null,
+    isAtNode: isNodeEndpoint(origin),
   };
   if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value as string);
   known.set(address, endpoint);

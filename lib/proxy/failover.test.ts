@@ -5,7 +5,7 @@ import { type Call, type Choice, firstAnswer } from "./failover.ts";
 import { Outliers } from "./outliers.ts";
 import type { Payload } from "./payload.ts";
 import { RetryBudget } from "./retry-budget.ts";
-import { Restarting, Unsent } from "./transport.ts";
+import { Unsent } from "./transport.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -124,11 +124,12 @@ test.each([
   "a write waits for a restarting node only if it reached no other cluster: %j",
   async ({ b, backMs }, outcome) => {
     const startedAt = Date.now();
-    const isBack = () => new Promise<boolean>((resolve) => backMs && setTimeout(() => resolve(true), backMs));
+    const isBack = (withinMs: number) =>
+      new Promise<boolean>((resolve) => setTimeout(() => resolve(backMs !== null), backMs ?? withinMs));
     const send: Send<Response> = async (target, control) => {
       if (target.cluster_id === "b") return fixture({ b }).about.send(target, control);
       if (Date.now() > startedAt) return new Response();
-      throw new Unsent("", { cause: new Restarting(isBack, new Error()) });
+      throw new Unsent("", { cause: { isBack } });
     };
     expect(await fixture({ a: 0, b }, { method: "POST", send }).ask()).toMatchObject(outcome);
   },

@@ -13,7 +13,7 @@ import type { Circumstances } from "./outliers.ts";
 import { isSpent, type Payload, uploadMs } from "./payload.ts";
 import { budgetOf, type RetryBudget } from "./retry-budget.ts";
 import type { Trail } from "./trail.ts";
-import { type Answer, type BodyEnd, Restarting, type Signal, type Transport } from "./transport.ts";
+import type { Answer, BodyEnd, Restarting, Signal, Transport } from "./transport.ts";
 
 type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
 
@@ -147,11 +147,11 @@ export async function firstAnswer<A extends Answer>(
         isDown: outliers.isDown(attempt.key),
       });
       const mayAsk = (next === "free" || (next === "paid" && budget.spend())) && (await candidates.more());
-      const cause = (attempt.error as Error | undefined)?.cause;
-      if (cause instanceof Restarting) restart ??= { target: attempt.target, cause };
+      const cause = (attempt.error as { cause?: Restarting } | undefined)?.cause;
+      if (cause?.isBack) restart ??= { target: attempt.target, cause };
       if (restart && !restart.hasWaited && !mayAsk && unsent === asked.length && !isSpent(payload)) {
         restart.hasWaited = true;
-        if ((await isBackWithin(restart.cause, leftMs())) && !gone?.aborted) {
+        if ((await restart.cause.isBack(leftMs())) && !gone?.aborted) {
           ask(restart.target);
           continue;
         }
@@ -170,15 +170,6 @@ export async function firstAnswer<A extends Answer>(
   } finally {
     gone?.removeEventListener("abort", abandon);
   }
-}
-
-function isBackWithin({ isBack }: Restarting, withinMs: DurationMs): Promise<boolean> {
-  return new Promise((resolve) => {
-    const clock = setTimeout(() => resolve(false), Math.max(0, withinMs));
-    void isBack()
-      .then(resolve)
-      .finally(() => clearTimeout(clock));
-  });
 }
 
 /** Decides what an attempt says about its cluster. */

@@ -64,12 +64,7 @@ export interface Transport<A extends Answer> {
 export class Unsent extends Error {}
 
 /** The cause of an `Unsent` if the node in front of the endpoint is probably restarting. */
-export class Restarting extends Error {
-  /** Resolves to false if the node does not come back soon. */
-  readonly isBack: () => Promise<boolean>;
-
-  constructor(isBack: () => Promise<boolean>, cause: Error) {
-    super(cause.message, { cause });
-    this.isBack = isBack;
-  }
+export interface Restarting {
+  /** Resolves to false if the node does not come back in time. */
+  isBack(withinMs: number): Promise<boolean>;
 }

@@ -72,6 +72,10 @@ export function nodeEndpoint(address: string, port: number): string {
   return `http://${name.toLowerCase()}.node.internal:${port}`;
 }
 
+export function isNodeEndpoint(url: string): boolean {
+  return NODE_ENDPOINT.test(url);
+}
+
 /** The address in a `nodeEndpoint`, in the form of `addressOf`. Null for any other URL. */
 export function nodeAddressOf(url: string): string | null {
   const name = NODE_ENDPOINT.exec(url)?.[1]?.toLowerCase();

@@ -1,5 +1,5 @@
 /** The one rule for the `Host` and the TLS name of a request or a check to an endpoint. */
-import { isTunnel, nodeAddressOf } from "./endpoint-address.ts";
+import { isNodeEndpoint, isTunnel } from "./endpoint-address.ts";
 
 export interface SentHost {
   /** Null means the endpoint's own host and port. */
@@ -17,7 +17,7 @@ const NAMELESS = /^http:\/\/(localhost|[\d.]+|\[[^\]]+\])(:\d+)?($|[/?])/i;
  */
 export function sentHost(rule: string | undefined, endpoint: string, site: string | null): SentHost {
   if (rule === undefined)
-    return isTunnel(endpoint) || NAMELESS.test(endpoint) || nodeAddressOf(endpoint)
+    return isTunnel(endpoint) || NAMELESS.test(endpoint) || isNodeEndpoint(endpoint)
       ? { host: site, servername: null }
       : OWN;
   const host = rule === "site" ? site : rule === "endpoint" ? null : rule;
