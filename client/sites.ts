@@ -13,6 +13,7 @@ type SiteList = InferResponseType<Routes["$get"], 200>;
 type SiteVersions = InferResponseType<Routes["versions"]["$get"], 200>;
 type NotificationList = InferResponseType<EdgeApi["api"]["notifications"]["$get"], 200>;
 type NotificationTest = InferResponseType<EdgeApi["api"]["notifications"]["test"]["$post"], 200>;
+type DnsRecords = InferResponseType<EdgeApi["api"]["dns-records"]["$get"], 200>;
 type ActiveList = InferResponseType<EdgeApi["api"]["active"]["$get"], 200>;
 type ActiveService = ActiveList["services"][number];
 type PromotionResult = InferRequestType<EdgeApi["api"]["services"][":name"]["promotion"]["$post"]>["json"];
@@ -34,6 +35,8 @@ export interface ApplyOptions {
   readonly force?: boolean;
   /** Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version. */
   readonly allow?: string[];
+  /** Confirms that the hubs may change the existing DNS records of new hosts. */
+  readonly takeOver?: boolean;
 }
 
 export interface RollbackOptions extends ApplyOptions {
@@ -70,6 +73,11 @@ export interface SiteMethods {
   notifications(namespace?: string): Promise<NotificationList>;
   /** Sends a test message, by default to all receivers of the namespace. A failure is a `state` in the result. */
   testNotifications(to?: { readonly namespace?: string; readonly name?: string }): Promise<NotificationTest>;
+  /** Lists the wanted and the published DNS records of sites, with the reason for each change. */
+  dnsRecords(namespace?: string): Promise<DnsRecords>;
+  /** Stops changes of DNS records, by default for all hosts of the namespace. Needs no quorum. */
+  pauseDns(of?: { readonly namespace?: string; readonly host?: string }): Promise<DnsRecords>;
+  resumeDns(of?: { readonly namespace?: string; readonly host?: string }): Promise<DnsRecords>;
   /** Returns requests, errors, latency and uptime, by default of the last hour. Check `missing` for regions that it lacks. */
   traffic(query?: TrafficQuery): Promise<Traffic>;
   /** Returns at once. The hubs raise the version's share, and stop it if it is worse. */
@@ -84,13 +92,19 @@ export interface SiteMethods {
 
 export function siteMethods(call: Client["call"], callPatiently: Client["call"]): SiteMethods {
   return {
-    applySites: (declaration, { dryRun, force, allow } = {}) =>
+    applySites: (declaration, { dryRun, force, allow, takeOver } = {}) =>
       callPatiently(({ api }) =>
-        api.sites.apply.$post({ header: {}, json: { declaration, dry_run: dryRun, force, allow } }),
+        api.sites.apply.$post({
+          header: {},
+          json: { declaration, dry_run: dryRun, force, allow, take_over: takeOver },
+        }),
       ),
-    rollBackSites: ({ namespace, version, dryRun, force, allow } = {}) =>
+    rollBackSites: ({ namespace, version, dryRun, force, allow, takeOver } = {}) =>
       callPatiently(({ api }) =>
-        api.sites.rollback.$post({ header: {}, json: { namespace, version, dry_run: dryRun, force, allow } }),
+        api.sites.rollback.$post({
+          header: {},
+          json: { namespace, version, dry_run: dryRun, force, allow, take_over: takeOver },
+        }),
       ),
     exportSites: (namespace) => call(({ api }) => api.sites.export.$get({ query: { namespace } })),
     sites: (namespace) => call(({ api }) => api.sites.$get({ query: { namespace } })),
@@ -104,6 +118,9 @@ export function siteMethods(call: Client["call"], callPatiently: Client["call"])
       callPatiently(({ api }) => api.services[":name"].promotion.$post({ param: { name }, header: {}, json })),
     notifications: (namespace) => call(({ api }) => api.notifications.$get({ query: { namespace } })),
     testNotifications: (json = {}) => callPatiently(({ api }) => api.notifications.test.$post({ header: {}, json })),
+    dnsRecords: (namespace) => call(({ api }) => api["dns-records"].$get({ query: { namespace } })),
+    pauseDns: (json = {}) => call(({ api }) => api["dns-records"].pause.$post({ header: {}, json })),
+    resumeDns: (json = {}) => call(({ api }) => api["dns-records"].resume.$post({ header: {}, json })),
     traffic: (query = {}) => callPatiently(({ api }) => api.traffic.$get({ query })),
     startCanary: (service, json) =>
       call(({ api }) => api.canaries[":service"].start.$post({ header: {}, param: { service }, json })),

@@ -9,6 +9,7 @@ import { answered, type Reply } from "../hub-core/base/problem.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/base/types.ts";
 import { answerBytes, Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
+import type { DnsCall } from "../hub-core/sites/dns/calls.ts";
 import type { Unstored } from "../hub-core/sites/traffic/parts.ts";
 import { endpointOf, mayFetch } from "../lib/proxy/endpoint.ts";
 import { type AcceptSocket, acceptAwake, acceptHibernating } from "./accept-socket.ts";
@@ -18,6 +19,7 @@ import { AwakeTime } from "./awake-time.ts";
 import { CheckQueue, checkByName, checkBySupervisor, httpCheck } from "./checks/index.ts";
 import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf, reachOf } from "./deployment/index.ts";
+import { callDns } from "./dns/index.ts";
 import {
   CallBudget,
   MAX_POST_BYTES,
@@ -321,6 +323,7 @@ export class HubProcess {
       timersSet: () => this.#timers.replan(),
       check: (check) => this.#checks.submit(check),
       checkOutside: (check) => void this.#checkOutside(check),
+      callDns: (call) => void this.#callDns(call),
       post: (post) => void this.#post(post),
       reply: (id, reply) => this.#reply(id, reply),
       log,
@@ -353,6 +356,14 @@ export class HubProcess {
     const network = env.CLUSTERS ?? null;
     const outcome = await this.#awake.during(sendPost(post, reachOf(deployment, network), network));
     this.#runner.feed({ kind: "posted", id: post.id, outcome });
+  }
+
+  async #callDns(call: DnsCall): Promise<void> {
+    const { deployment, env } = this.#o;
+    const outcome = await this.#awake.during(
+      callDns(call, { env, connect, reach: reachOf(deployment, env.CLUSTERS ?? null) }),
+    );
+    this.#runner.feed({ kind: "called-dns", id: call.id, outcome });
   }
 
   #persist(writes: readonly StoredWrite[]): void {

@@ -27,6 +27,7 @@ function fixture(steps: Effect[][], world: Partial<World> = {}) {
       setTimer: (timer) => done.push(`timer ${timer}`),
       timersSet: () => done.push("timers set"),
       checkOutside: ({ url }) => done.push(`check ${url}`),
+      callDns: ({ id }) => done.push(`call-dns ${id}`),
       post: ({ id }) => done.push(`post ${id}`),
       check: ({ clusterId }) => done.push(`check ${clusterId}`),
       reply: (id) => done.push(`reply ${id}`),

@@ -8,6 +8,7 @@ import type { Check, Post, StoredWrite } from "../hub-core/base/machine/outbox.t
 import type { Reply } from "../hub-core/base/problem.ts";
 import { type DurationMs, type HubIdentity, type Millis, unreachable } from "../hub-core/base/types.ts";
 import type { Effect, HubEvent, LinkId } from "../hub-core/hub/contract.ts";
+import type { DnsCall } from "../hub-core/sites/dns/calls.ts";
 import type { Log } from "./logs/index.ts";
 
 export interface Machine {
@@ -28,6 +29,7 @@ export interface World {
   check(check: Check): void;
   checkOutside(check: OutsideCheck): void;
   post(post: Post): void;
+  callDns(call: DnsCall): void;
   reply(id: string, reply: Reply): void;
   readonly log: Log;
   /** Stops the hub, because its memory may hold state that was never stored. */
@@ -96,6 +98,8 @@ export class Runner {
         return world.checkOutside(effect.check);
       case "post":
         return world.post(effect.post);
+      case "call-dns":
+        return world.callDns(effect.call);
       case "reply":
         return world.reply(effect.id, effect.reply);
       case "log":

@@ -10,7 +10,12 @@ import { USER_AGENT } from "./version.ts";
 const TEXT_BYTES = 1_024;
 
 /** Never rejects. `network` is the one through which the proxy reaches clusters, or null for the global `fetch`. */
-export async function sendPost(post: Post, reach: Reach, network: Pick<Fetcher, "fetch"> | null): Promise<PostOutcome> {
+export async function sendPost(
+  post: Post,
+  reach: Reach,
+  network: Pick<Fetcher, "fetch"> | null,
+  textBytes = TEXT_BYTES,
+): Promise<PostOutcome> {
   const { origin, pathname, search, username, password } = new URL(post.url);
   if (!mayFetch(origin, reach)) return { kind: "forbidden" };
   try {
@@ -25,7 +30,7 @@ export async function sendPost(post: Post, reach: Reach, network: Pick<Fetcher, 
       const url = origin + pathname + search;
       const { status, headers: given, body } = await (network ? network.fetch(url, init) : fetch(url, init));
       const { bytes } = await readResponse({ status, headers: given, body, encoding: null }, post, 0, true);
-      const text = new TextDecoder().decode(bytes?.subarray(0, TEXT_BYTES)).trim();
+      const text = new TextDecoder().decode(bytes?.subarray(0, textBytes)).trim();
       return { kind: "answered", status, retryAfterMs: parseRetryAfter(given.get("retry-after")), text };
     });
   } catch (error) {

@@ -32,7 +32,7 @@ import { sliceRoutes } from "./api/routing/local-routing.ts";
 import { routingRoutes } from "./api/routing/route/index.ts";
 import { whatIfRoutes } from "./api/routing/what-if.ts";
 import { sessionRoutes } from "./api/sessions/index.ts";
-import { activeRoutes, siteRoutes } from "./api/sites/index.ts";
+import { activeRoutes, dnsRecordRoutes, siteRoutes } from "./api/sites/index.ts";
 import { trafficRoutes } from "./api/traffic/index.ts";
 import { watchRoutes } from "./api/watch/index.ts";
 import { staticRoutes } from "./console/serve/index.ts";
@@ -60,6 +60,7 @@ const routes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .route("/", servicesRoutes)
   .route("/", canaryRoutes)
   .route("/", notificationRoutes)
+  .route("/", dnsRecordRoutes)
   .route("/", siteRoutes)
   .route("/", activeRoutes)
   .route("/", trafficRoutes)

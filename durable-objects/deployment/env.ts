@@ -44,6 +44,8 @@ export interface Env {
   readonly MPREG_TUNNEL_URL?: string;
   /** Self-hosted only: the same gateway, for WebSockets. */
   readonly TUNNEL_UPGRADES?: Pick<Fetcher, "fetch">;
+  /** Replaces the address of Cloudflare's API for the DNS provider, as it does for wrangler. */
+  readonly CLOUDFLARE_API_BASE_URL?: string;
   readonly MPREG_LOG_LEVEL?: string;
   /** Caps the hubs' wire protocol version during a rolling update. */
   readonly MPREG_PROTOCOL_VERSION?: string;

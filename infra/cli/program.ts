@@ -63,6 +63,10 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       description: "List what failed, when, who saw it and where clients went.",
       load: async () => (await import("./commands/incidents.ts")).incidentsCommand,
     },
+    dns: {
+      description: "Show the public DNS records that the hubs keep, or pause their changes.",
+      load: async () => (await import("./commands/dns.ts")).dnsCommand,
+    },
     notifications: {
       description: "List deliveries of notifications, or send a test message.",
       load: async () => (await import("./commands/notifications.ts")).notificationsCommand,

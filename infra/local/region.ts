@@ -183,6 +183,7 @@ export class Region {
       MPREG_REGION: region,
       MPREG_FEDERATION: JSON.stringify(forWorker(federation)),
       MPREG_REGION_URLS: JSON.stringify(regionUrls),
+      CLOUDFLARE_API_BASE_URL: process.env.CLOUDFLARE_API_BASE_URL ?? "",
       MPREG_LOG_LEVEL: federation.settings.monitoring.logLevel,
       MPREG_BUILD: this.#bundle.hash,
       ...(this.#plan.platformLimits === "off" && { MPREG_SELF_HOSTED: "1" }),

@@ -47,6 +47,7 @@ const OPEN_TO_INFRA = [
   "hub-core/sites/active/{answers,text,timing}.ts",
   "hub-core/sites/{apply,notifications}/answers.ts",
   "hub-core/sites/{declaration,files}/**",
+  "hub-core/sites/dns/{answers,text}.ts",
   "hub-core/sites/store/feed.ts",
   "hub-core/sites/traffic/{answers,figures}.ts",
   "hub-core/protocols/consensus/recovery.ts",

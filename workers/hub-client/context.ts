@@ -1,6 +1,8 @@
 /** The parts of a request with which the edge reaches hubs. */
+
 import type { CheckEnv } from "../../durable-objects/checks/index.ts";
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
+import type { DnsAccess } from "../../durable-objects/dns/index.ts";
 import type { Refusal } from "../../hub-core/base/problem.ts";
 import type { GroupId, HubId } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
@@ -32,7 +34,7 @@ export interface HubAccess {
   /** Fallback for requests while this region's hubs are still starting. */
   readonly otherRegions: OtherRegions;
   readonly privateNetworks: PrivateNetworks;
-  readonly checkEnv: CheckEnv;
+  readonly checkEnv: CheckEnv & DnsAccess["env"];
   /** The gateway through which the edge reaches tunnelled clusters. */
   readonly tunnels: Tunnels["env"] | null;
 }

@@ -5,6 +5,7 @@ import type { ClusterId, RegionId } from "../../base/types.ts";
 import type { ClusterState } from "../../base/wire/catalog.ts";
 import type { ActiveService } from "../active/answers.ts";
 import type { Declaration, Revived, ServiceRules, Site, SiteVersion } from "../declaration/declaration.ts";
+import type { TakenOver } from "../dns/answers.ts";
 import type { AddressVerdict, Observation } from "../outside/verdict.ts";
 import type { Consequences } from "../what-if/index.ts";
 
@@ -52,6 +53,8 @@ export interface Applied {
   /** The hosts that have a site now, and would have none. */
   readonly dropped_hosts: readonly string[];
   readonly failing: readonly Failing[];
+  /** Present if the hubs begin to keep the DNS records of some hosts. */
+  readonly take_over?: readonly TakenOver[] | undefined;
   /** Present if the call asked for it. */
   readonly home_pages?: readonly HomePageFault[] | undefined;
   /** The clusters that hubs had not yet registered, updated or removed when the call returned. */

@@ -10,6 +10,7 @@ import {
   LIMITS,
   type Site,
 } from "./declaration.ts";
+import { isSigningSecret, SIGNING_SECRET_EXPECTED } from "./receivers.ts";
 
 const KEYS_OF: Readonly<Record<DnsSettings["provider"], readonly (keyof DnsSettings)[]>> = {
   cloudflare: ["token"],
@@ -54,6 +55,8 @@ function providerContradictions(dns: DnsSettings): Contradiction[] {
     found.push(
       wrong(["dns", "secret"], "base64, as in the name server's file", "the TSIG secret has other characters"),
     );
+  if (provider === "webhook" && secret && !isSigningSecret(secret))
+    found.push(wrong(["dns", "secret"], SIGNING_SECRET_EXPECTED, "the webhook cannot sign with this secret"));
   if (provider === "cloudflare" && ttl_ms < 30_000)
     found.push(wrong(["dns"], "at least 60s, or 30s on the Enterprise plan", "Cloudflare refuses this ttl"));
   return found;

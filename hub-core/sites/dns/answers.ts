@@ -80,3 +80,16 @@ export interface TakeOver {
   /** `records` are all that the hubs may publish. */
   readonly hosts: readonly { readonly host: string; readonly records: readonly ShownRecord[] }[];
 }
+
+/** A host of a take-over, after the edge has read its records. */
+export interface TakenOver {
+  readonly host: string;
+  /** Null if the provider did not list them. */
+  readonly present: readonly ShownRecord[] | null;
+  readonly candidates: readonly ShownRecord[];
+}
+
+/** A host without records has nothing to lose. */
+export function needsConfirmation(taken: readonly TakenOver[] = []): boolean {
+  return taken.some(({ present }) => present?.length !== 0);
+}

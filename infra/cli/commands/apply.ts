@@ -4,13 +4,16 @@ import type { Declaration } from "../../../client/sites.ts";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
 import { formatError } from "../../../hub-core/base/config/index.ts";
 import type { Applied, Change } from "../../../hub-core/sites/apply/answers.ts";
+import { needsConfirmation } from "../../../hub-core/sites/dns/answers.ts";
+import { takenOverText } from "../../../hub-core/sites/dns/text.ts";
 import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
 import { callOk, type Target } from "../../base/api.ts";
-import { EXIT, usageError } from "../../base/errors.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { publicHosts } from "../../deploy/deployable-sites.ts";
 import { undeployedHosts } from "../../deploy/deployed-hosts.ts";
 import { readText } from "../../runtime/files.ts";
 import { pagesBeside } from "../../runtime/sites-file.ts";
+import { confirm } from "../confirm.ts";
 import { print, progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
 import { projectSites, SITES_FILE } from "../project.ts";
@@ -24,6 +27,7 @@ interface ChangeOptions extends TargetOptions {
   readonly dryRun?: boolean;
   readonly force?: boolean;
   readonly allow?: string[];
+  readonly takeOver?: boolean | undefined;
 }
 
 interface RollbackOptions extends ChangeOptions {
@@ -40,6 +44,7 @@ function withChangeOptions(command: Command): Command {
     command
       .option("--dry-run", "change nothing; print the difference and the clients that would move")
       .option("--force", "go on even if a working site would be left without a healthy cluster")
+      .option("--take-over", "let the hubs change the existing DNS records of new hosts, without asking")
       .option(
         "--allow <clusters>",
         "let these clusters get requests although they are standbys, are drained, or have a stopped or replaced version",
@@ -87,25 +92,50 @@ export async function declarationIn(file: string, edited?: string): Promise<Decl
 export function applyDeclaration(
   target: Target,
   declaration: Declaration,
-  { dryRun, force, allow }: Pick<ChangeOptions, "dryRun" | "force" | "allow"> = {},
+  { dryRun, force, allow, takeOver }: Pick<ChangeOptions, "dryRun" | "force" | "allow" | "takeOver"> = {},
 ): Promise<Applied> {
   const json = { declaration, dry_run: dryRun, force, allow };
-  return callOk(target, ({ api }) => api.sites.apply.$post({ header: { prefer: "home-pages" }, json }), SLOW);
+  const header = { prefer: "home-pages" };
+  return confirmingTakeOver(takeOver, (take_over) =>
+    callOk(target, ({ api }) => api.sites.apply.$post({ header, json: { ...json, take_over } }), SLOW),
+  );
+}
+
+/** The confirmation is sent only when the edge asks for it, because an older edge refuses the field. */
+async function confirmingTakeOver(
+  isConfirmed: boolean | undefined,
+  send: (takeOver?: true) => Promise<Applied>,
+): Promise<Applied> {
+  try {
+    return await send();
+  } catch (error) {
+    const taken = error instanceof CommandError && (error.body as Partial<Applied> | undefined)?.take_over;
+    if (!taken || !(isConfirmed || process.stdin.isTTY)) throw error;
+    if (!isConfirmed) {
+      for (const host of taken) progress(visibleLine(takenOverText(host)));
+      await confirm("Let the hubs change these records?", "--take-over", "nothing was applied");
+    }
+    return send(true);
+  }
 }
 
 async function rollBack(options: RollbackOptions): Promise<void> {
   const { namespace, to: version, dryRun, force, allow } = options;
   const json = { namespace, version, dry_run: dryRun, force, allow };
   const target = await resolveTarget(options, OWN_ROLE);
-  report(await callOk(target, ({ api }) => api.sites.rollback.$post({ header: {}, json }), SLOW), options);
+  const applied = await confirmingTakeOver(options.takeOver, (take_over) =>
+    callOk(target, ({ api }) => api.sites.rollback.$post({ header: {}, json: { ...json, take_over } }), SLOW),
+  );
+  report(applied, options);
 }
 
-function report(applied: Applied, { json, force = false }: ChangeOptions): void {
+function report(applied: Applied, { json, force = false, takeOver }: ChangeOptions): void {
   // An older edge reports neither revived clusters nor dropped hosts.
   const { changes, unserved, failing, pending, revived = [], dropped_hosts: dropped = [] } = applied;
   const unasked = revived.filter(({ allowed }) => !allowed).map(({ cluster_id }) => cluster_id);
   const missing = [
     ...(unserved.length > 0 && !force ? ["--force"] : []),
+    ...(needsConfirmation(applied.take_over) && !takeOver ? ["--take-over"] : []),
     ...(unasked.length > 0 ? [`--allow ${unasked.join(",")}`] : []),
   ];
   // A pipeline that checks a change with a dry run must learn that the change itself would fail.
@@ -113,6 +143,7 @@ function report(applied: Applied, { json, force = false }: ChangeOptions): void 
   if (wouldBeRefused) process.exitCode = EXIT.failed;
   const paragraphs = (): string[][] => [
     changes.flatMap(changeLines),
+    (applied.take_over ?? []).map((host) => visibleLine(takenOverText(host))),
     applied.dry_run && applied.changed
       ? movesLines(applied.moves, dropped.length + revived.length + unserved.length > 0)
       : [],

@@ -216,9 +216,26 @@ async function notifications(api: Recorder, declaration: object): Promise<void> 
     await api.call("applySites", {}, { declaration: { ...declaration, notifications } });
     await api.call("testNotifications", {}, { namespace: "default" });
     await api.call("listNotifications");
+    await dnsRecords(api, url);
   } finally {
     receiver.close();
   }
+}
+
+async function dnsRecords(api: Recorder, url: string): Promise<void> {
+  const [namespace, host] = ["files", "files.shop.example"];
+  const declaration = {
+    namespace,
+    dns: { provider: "webhook", url, secret: btoa("a secret of 24 bytes or more") },
+    sites: [{ hosts: [host], service: "files", delivery: "dns" }],
+    services: [
+      { name: "files", check: { type: "http", path: "/" }, clusters: [{ id: "files-london", endpoints: [{ url }] }] },
+    ],
+  };
+  await api.call("applySites", {}, { declaration, take_over: true });
+  await api.call("listDnsRecords");
+  for (const action of ["pauseDns", "resumeDns"]) await api.call(action, {}, { namespace, host });
+  await api.call("applySites", {}, { declaration: { namespace, sites: [], services: [] } });
 }
 
 async function peers(api: Recorder): Promise<void> {

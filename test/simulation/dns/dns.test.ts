@@ -198,7 +198,7 @@ test("DNS-12: only the first plan takes over, nodes enter DNS for their first ce
   zone.hasCertificates = false;
   scene.open();
   expect(takenOver({ ...zone.file, notifications: [] })).toBeUndefined();
-  expect(JSON.stringify(scene.ask({ kind: "sites-export", namespace: "default" }))).not.toMatch(/top-secret|dns\.test/);
+  expect(JSON.stringify(scene.ask({ kind: "sites-export", namespace: "default" }))).not.toMatch(/TopSecret|dns\.test/);
   scene.apply(emptyDeclaration("default"));
   zone.calls.length = 0;
   world.run(40_000);

@@ -171,7 +171,13 @@ function fileFor(nodes: readonly SimHub[]): Declaration {
   );
   return {
     namespace: "default",
-    dns: { provider: "webhook", zone: "shop.test", url: "https://dns.test/hook", secret: "top-secret", ttl_ms: TTL_MS },
+    dns: {
+      provider: "webhook",
+      zone: "shop.test",
+      url: "https://dns.test/hook",
+      secret: "TopSecret".repeat(4),
+      ttl_ms: TTL_MS,
+    },
     sites: [
       { hosts: [FILES], service: "files", paths: [], delivery: "dns", fallback: FALLBACK },
       { hosts: [WWW, "www.elsewhere.test"], service: "files", paths: [] },

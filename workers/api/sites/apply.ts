@@ -6,6 +6,7 @@ import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { Plan, PlanRequest } from "../../../hub-core/hub/index.ts";
 import type { Applied, Unserved } from "../../../hub-core/sites/apply/answers.ts";
 import type { Revived } from "../../../hub-core/sites/declaration/declaration.ts";
+import { needsConfirmation } from "../../../hub-core/sites/dns/answers.ts";
 import { startOf } from "../../../hub-core/sites/traffic/figures.ts";
 import { sleep } from "../../base/timers.ts";
 import {
@@ -22,11 +23,13 @@ import {
 } from "../../hub-client/index.ts";
 import { simulate } from "../routing/simulation.ts";
 import { gatherParts } from "../traffic/index.ts";
+import { readTakeOver, unconfirmed } from "./take-over.ts";
 import { Trials } from "./trials.ts";
 
 export interface Intent extends Pick<PlanRequest, "namespace" | "wanted" | "allow" | "isAlone"> {
   readonly dryRun: boolean;
   readonly force: boolean;
+  readonly takeOver?: boolean | undefined;
   readonly visitsHomePages?: boolean;
 }
 
@@ -78,6 +81,10 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
     const failed = risks.filter((risk) => broken.some(({ service }) => service === risk.service));
     const revived = [...planned.value.revived, ...failed.flatMap(({ fallback }) => fallback)];
     const unasked = revived.filter(({ allowed }) => !allowed);
+    // The take-over of a backup's hosts was confirmed when they were applied.
+    const taken =
+      planned.value.takeOver && wanted.kind !== "restore" ? await readTakeOver(c, planned.value.takeOver, force) : null;
+    if (taken && !taken.ok) return taken;
     const found = {
       namespace,
       version,
@@ -90,6 +97,7 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
       dropped_hosts: planned.value.droppedHosts,
       failing,
       ...(intent.visitsHomePages && { home_pages: await trials.homePages(planned.value.homePages ?? [], tunnels) }),
+      ...(taken && { take_over: taken.value }),
       pending: [],
     };
     if (dryRun && wanted.kind === "restore") return unasked.length > 0 ? withheld(unasked, intent) : answered(found);
@@ -97,6 +105,7 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
     if (write === null) return answered({ ...found, pending: await pendingAt(c, members, namespace, version) });
     if (unserved.length > 0 && !force) return unsafe(unserved);
     if (unasked.length > 0) return withheld(unasked, intent);
+    if (taken && needsConfirmation(taken.value) && !intent.takeOver) return unconfirmed(taken.value);
     const idempotencyKey = crypto.randomUUID();
     const storing = { kind: "sites-write", action: wanted.kind, idempotencyKey, ...write } as const;
     const written = await askInTurn(c, members, storing, { withinMs, effect: "write", idempotencyKey: request });

@@ -1,4 +1,5 @@
 export { activeRoutes } from "./active.ts";
 export { applyHere } from "./apply.ts";
+export { dnsRecordRoutes } from "./dns-records.ts";
 export { siteRoutes } from "./routes.ts";
 export { sitesQuerySchema } from "./schemas.ts";

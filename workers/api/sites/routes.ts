@@ -80,7 +80,7 @@ const getHosts = createRoute({
 
 export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(postApply, async (c) => {
-    const { declaration, dry_run: dryRun, force, allow } = c.req.valid("json");
+    const { declaration, dry_run: dryRun, force, allow, take_over: takeOver } = c.req.valid("json");
     const reply = await apply(c, {
       namespace: declaration.namespace,
       wanted: { kind: "apply", declaration },
@@ -88,12 +88,13 @@ export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid 
       dryRun,
       force,
       allow,
+      takeOver,
     });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(postRollback, async (c) => {
-    const { namespace, version, dry_run: dryRun, force, allow } = c.req.valid("json");
-    const reply = await apply(c, { namespace, wanted: { kind: "rollback", version }, dryRun, force, allow });
+    const { namespace, version, dry_run: dryRun, force, allow, take_over: takeOver } = c.req.valid("json");
+    const reply = await apply(c, { namespace, wanted: { kind: "rollback", version }, dryRun, force, allow, takeOver });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(getSites, async (c) => {

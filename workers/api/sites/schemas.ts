@@ -1,6 +1,7 @@
 /** The requests and answers of the routes under /api/sites. */
 
 import { z } from "@hono/zod-openapi";
+import { RECORD_TYPES } from "../../../durable-objects/dns/index.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { OUTSIDE_STATES } from "../../../hub-core/base/wire/incident-records.ts";
 import { SITE_STATES } from "../../../hub-core/sites/apply/answers.ts";
@@ -19,6 +20,10 @@ const options = {
     .boolean()
     .default(false)
     .openapi({ description: "Apply even if a working site would have no healthy cluster" }),
+  take_over: z
+    .boolean()
+    .optional()
+    .openapi({ description: "Confirms that the hubs may change the existing DNS records of new hosts" }),
   allow: z.array(idSchema).max(1_000).optional().openapi({
     description:
       "Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version",
@@ -48,6 +53,8 @@ export const namespaceQuerySchema = z.object({ namespace });
 export const sitesQuerySchema = z.object({
   namespace: idSchema.optional().openapi({ description: "Default: all that the token may read" }),
 });
+
+export const dnsRecordSchema = z.looseObject({ type: z.enum(RECORD_TYPES), value: z.string() });
 
 export const appliedSchema = z
   .looseObject({
@@ -98,6 +105,18 @@ export const appliedSchema = z
     failing: z.array(z.object({ cluster_id: z.string(), reason: z.string() })).openapi({
       description: "The new or changed clusters that failed one check from the edge. It tries at most ten",
     }),
+    take_over: z
+      .array(
+        z.object({
+          host: z.string(),
+          present: z.array(dnsRecordSchema).nullable(),
+          candidates: z.array(dnsRecordSchema),
+        }),
+      )
+      .optional()
+      .openapi({
+        description: "The hosts whose DNS records the hubs begin to keep. `present` is null if it is unknown",
+      }),
     home_pages: z
       .array(z.object({ cluster_id: z.string(), reason: z.string(), is_certain: z.boolean() }))
       .optional()

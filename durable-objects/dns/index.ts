@@ -1,0 +1,36 @@
+/** Makes one call to a DNS provider. The hub decides when to call, and when to try again. */
+import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
+import { isTimeout } from "../../lib/checks/response.ts";
+import { withDeadline } from "../deadline.ts";
+import { cloudflare } from "./cloudflare.ts";
+import { type DnsAccess, ProviderError } from "./provider.ts";
+import { rfc2136 } from "./rfc2136.ts";
+import { webhook } from "./webhook.ts";
+
+export { type DnsAccess, RECORD_TYPES } from "./provider.ts";
+
+const PROVIDERS = { cloudflare, rfc2136, webhook };
+
+/** Never rejects. */
+export async function callDns({ change, ...asked }: Omit<DnsCall, "id">, access: DnsAccess): Promise<DnsOutcome> {
+  const { settings, timeoutMs } = asked;
+  const provider = PROVIDERS[settings.provider];
+  try {
+    return await withDeadline(timeoutMs, (signal) => {
+      const call = { ...asked, ...access, signal };
+      return new Promise<DnsOutcome>((resolve, reject) => {
+        // A socket that is still connecting cannot be aborted.
+        signal.addEventListener("abort", () => reject(signal.reason));
+        if (change) provider.change(call, change).then(() => resolve({ kind: "changed" }), reject);
+        else provider.read(call).then((records) => resolve({ kind: "read", records }), reject);
+      });
+    });
+  } catch (error) {
+    const names = { cloudflare: "Cloudflare", rfc2136: `the name server ${settings.server}`, webhook: "the webhook" };
+    const { message, retryAfterMs } =
+      error instanceof ProviderError
+        ? error
+        : new ProviderError(isTimeout(error) ? `did not respond within ${timeoutMs / 1_000} s` : "cannot be reached");
+    return { kind: "failed", detail: `${names[settings.provider]} ${message}`, ...(retryAfterMs && { retryAfterMs }) };
+  }
+}

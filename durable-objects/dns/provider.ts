@@ -1,0 +1,41 @@
+/** What every DNS provider gets, and how it fails. */
+import type { DurationMs } from "../../hub-core/base/types.ts";
+import type { DnsCall, DnsChange, DnsRecord } from "../../hub-core/sites/dns/calls.ts";
+import type { Reach } from "../../lib/proxy/endpoint.ts";
+import type { Connect } from "../checks/connection-fault.ts";
+import type { Env } from "../deployment/env.ts";
+
+export interface DnsAccess {
+  readonly env: Pick<Env, "CLUSTERS" | "CLOUDFLARE_API_BASE_URL">;
+  readonly reach: Reach;
+  readonly connect: Connect;
+}
+
+export interface ProviderCall extends DnsAccess, Pick<DnsCall, "settings" | "host" | "timeoutMs"> {
+  readonly signal: AbortSignal;
+}
+
+export interface Provider {
+  /** Returns null if the provider cannot list records. */
+  read(call: ProviderCall): Promise<DnsRecord[] | null>;
+  change(call: ProviderCall, change: DnsChange): Promise<void>;
+}
+
+export const RECORD_TYPES = ["A", "AAAA", "CNAME"] as const;
+/** Cloudflare refuses all calls for five minutes once its limit is exceeded. */
+export const LIMITED_FOR_MS: DurationMs = 300_000;
+export const PRIVATE_ADDRESS = "has a private address, which needs proxy.private_endpoints";
+
+/** Viewers read its message. The message of any other error is withheld, because it may contain a secret URL. */
+export class ProviderError extends Error {
+  readonly retryAfterMs: DurationMs | undefined;
+
+  constructor(message: string, retryAfterMs?: DurationMs) {
+    super(message);
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+export function isAlias({ type }: Pick<DnsRecord, "type">): boolean {
+  return type === "CNAME";
+}
