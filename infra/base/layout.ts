@@ -14,6 +14,7 @@ export const PROGRAMS = {
   cli: "infra/cli/main.ts",
   backend: "infra/local/backend.ts",
   "front-door": "infra/local/front-door.ts",
+  "caddy-keeper": "infra/caddy/main.ts",
   wan: "infra/wan/main.ts",
   "test-supervisor": "infra/testing/supervisor.ts",
   "before-wrangler": "infra/deploy/before-wrangler.ts",

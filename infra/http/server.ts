@@ -40,10 +40,10 @@ export class HttpServer {
     return this;
   }
 
-  /** Resolves to the port. `failed` gets later errors, such as a lack of file descriptors. */
+  /** Resolves to the port, or 0 for a Unix socket. `failed` gets later errors, such as a lack of file descriptors. */
   async listen(at: ListenOptions | { fd: number }, failed: (error: Error) => void = console.error): Promise<number> {
     await once(this.#server.listen(at, BACKLOG), "listening");
-    return (this.#server.on("error", failed).address() as AddressInfo).port;
+    return (this.#server.on("error", failed).address() as AddressInfo | null)?.port ?? 0;
   }
 
   /** Closes connections that are too slow, or have been idle for too long. */
@@ -51,15 +51,16 @@ export class HttpServer {
     for (const connection of this.#connections.values()) connection.sweep(passedMs);
   }
 
-  /** Stops accepting, and lets open requests finish. */
-  async close(withinMs = Infinity): Promise<void> {
+  /** Stops accepting, and lets open requests finish. For `patienceMs`, closing idle connections is left to clients. */
+  async close(withinMs = Infinity, patienceMs = 0): Promise<void> {
+    const sweepsFrom = performance.now() + patienceMs;
     const deadline = performance.now() + withinMs;
     const step = (): void => {
       for (const [socket, connection] of this.#connections) {
         if (performance.now() >= deadline) socket.destroy();
         else connection.close();
       }
-      this.sweep(CLOSING_SWEEP_MS);
+      if (performance.now() >= sweepsFrom) this.sweep(CLOSING_SWEEP_MS);
     };
     clearInterval(this.#sweeps);
     this.#sweeps = setInterval(step, CLOSING_SWEEP_MS);

@@ -24,25 +24,29 @@ export async function readCertificates(tls: TlsFiles, nodeFile: string): Promise
 }
 
 export async function readAuthorities({ ca }: TlsFiles, nodeFile: string): Promise<readonly string[]> {
-  return ca === null ? [] : (await readChain("ca_file", beside(nodeFile, ca))).map(String);
+  return ca === null ? [] : (await readChain("security.ca_file", beside(nodeFile, ca))).map(String);
 }
 
-const beside = (nodeFile: string, file: string): string => resolve(dirname(nodeFile), file);
+export const beside = (nodeFile: string, file: string): string => resolve(dirname(nodeFile), file);
 
-async function readKeyPair(certFile: string, keyFile: string): Promise<Certificates["keyPair"]> {
-  const chain = await readChain("cert_file", certFile);
-  const key = await readKey(keyFile);
+export async function readKeyPair(
+  certFile: string,
+  keyFile: string,
+  section = "security",
+): Promise<NonNullable<Certificates["keyPair"]>> {
+  const chain = await readChain(`${section}.cert_file`, certFile);
+  const key = await readKey(keyFile, section);
   const [own] = chain;
   if (!own.checkPrivateKey(key))
-    throw unusable("key_file", `${keyFile} is not the key of the first certificate in ${certFile}`);
+    throw unusable(`${section}.key_file`, `${keyFile} is not the key of the first certificate in ${certFile}`);
   if (Date.parse(own.validTo) < Date.now())
-    throw unusable("cert_file", `${certFile} expired on ${own.validTo}. Renew it`);
+    throw unusable(`${section}.cert_file`, `${certFile} expired on ${own.validTo}. Renew it`);
   if (Date.parse(own.validFrom) > Date.now())
-    throw unusable("cert_file", `${certFile} is not valid before ${own.validFrom}. Check the clock`);
+    throw unusable(`${section}.cert_file`, `${certFile} is not valid before ${own.validFrom}. Check the clock`);
   return { cert: chain.join(""), key: key.export({ type: "pkcs8", format: "pem" }).toString() };
 }
 
-async function readChain(setting: string, file: string): Promise<[X509Certificate, ...X509Certificate[]]> {
+export async function readChain(setting: string, file: string): Promise<[X509Certificate, ...X509Certificate[]]> {
   const [first = "", ...others] = (await readPem(setting, file)).split(/(?=-----BEGIN )/).filter(isCertificate);
   try {
     return [new X509Certificate(first), ...others.map((block) => new X509Certificate(block))];
@@ -53,12 +57,12 @@ async function readChain(setting: string, file: string): Promise<[X509Certificat
 
 const isCertificate = (block: string): boolean => block.startsWith("-----BEGIN CERTIFICATE-----");
 
-async function readKey(file: string): Promise<KeyObject> {
-  const text = await readPem("key_file", file);
+async function readKey(file: string, section: string): Promise<KeyObject> {
+  const text = await readPem(`${section}.key_file`, file);
   try {
     return createPrivateKey(text);
   } catch {
-    throw unusable("key_file", `${file} must contain a private key in PEM format, without a passphrase`);
+    throw unusable(`${section}.key_file`, `${file} must contain a private key in PEM format, without a passphrase`);
   }
 }
 
@@ -69,7 +73,7 @@ function readPem(setting: string, file: string): Promise<string> {
 }
 
 function unusable(setting: string, reason: string): UnusablePath {
-  return new UnusablePath(`security.${setting}: ${reason}`);
+  return new UnusablePath(`${setting}: ${reason}`);
 }
 
 /** A certificate for another name is only a warning, because a proxy at the advertised address may have its own. */

@@ -1,14 +1,19 @@
-/** Connects a node to its site processes and its gateway. */
+/** Connects a node to its site processes, its gateway and its Caddy. */
 
 import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
-import type { SiteRegion } from "../../hub-core/base/network/site-hosts.ts";
+import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
+import { allHosts, type SiteRegion } from "../../hub-core/base/network/site-hosts.ts";
+import { Caddy, caddyHome } from "../caddy/caddy.ts";
+import type { Question } from "../caddy/certificates.ts";
+import { SOCKETS } from "../caddy/config.ts";
 import { Gateway } from "../runtime/gateway.ts";
 import type { Secrets } from "../runtime/secrets.ts";
 import { Sites } from "../runtime/sites.ts";
 import type { TunnelLink } from "../runtime/workerd-config.ts";
-import type { Certificates } from "./certificates.ts";
+import { beside, type Certificates, readKeyPair } from "./certificates.ts";
+import { publicAddresses } from "./entrance.ts";
 import { bindAddress } from "./metrics-port.ts";
 import type { NodeLog } from "./node-log.ts";
 import type { NodeMesh } from "./node-mesh.ts";
@@ -67,6 +72,7 @@ export function openSites(
     home: join(home, "sites"),
     count: sites.processes ?? availableParallelism(),
     tunnels,
+    caddyPath: node.caddy ? join(caddyHome(home), SOCKETS.sites) : undefined,
     listen: sites.port === null ? undefined : { host: bindAddress(sites.host), port: sites.port },
     settings: () => ({
       peerKey: keys.peerKey,
@@ -83,6 +89,36 @@ export function openSites(
     output: (line) => log.fromRuntime(line),
     log: (line) => log.about("sites")("warn", line),
   });
+}
+
+export async function openCaddy(
+  { node, file, home, mesh, log }: Surroundings,
+  sites: Sites,
+): Promise<Caddy | undefined> {
+  const { caddy: settings } = node;
+  if (!settings || !mesh) return undefined;
+  const topic = "certificates";
+  const caddy = await Caddy.open({
+    home: caddyHome(home),
+    settings: { ...settings, acmeRoot: settings.acmeRoot && beside(file, settings.acmeRoot) },
+    own: settings.certificates.map(
+      ({ cert, key }) =>
+        () =>
+          readKeyPair(beside(file, cert), beside(file, key), "caddy.certificates"),
+    ),
+    hosts: () => allHosts(sites.link.hosts),
+    addresses: publicAddresses(node),
+    self: addressOf(node.hub.address).host,
+    peers: () =>
+      regionsOf(node, null, sites.hubs)
+        .slice(1)
+        .map(({ url }) => addressOf(url).host),
+    ask: (peer, question) => mesh.ask(peer, topic, question),
+    output: (line) => log.fromRuntime(`Caddy: ${line}`),
+    log: log.about("tls"),
+  });
+  mesh.answer(topic, (question) => caddy.certificates.answer(question as Question));
+  return caddy;
 }
 
 /** The node's own edge comes first. The seeds follow the known hubs, because they help even if this hub never ran. */

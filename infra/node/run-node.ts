@@ -1,24 +1,39 @@
-/** Supervises one hub as its own process: its runtime, the site processes, the gateway, discovery, the metrics port, and the renewal of certificates. */
+/** Supervises one hub as its own process: its runtime, the site processes, Caddy, the gateway, discovery, the metrics port, and the renewal of certificates. */
 
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join, relative } from "node:path";
 import type { Health, HubStatus } from "../../client/answers.ts";
 import { type NodeFile, schemeOf } from "../../hub-core/base/config/index.ts";
+import { allHosts, ENTRANCE_PATH } from "../../hub-core/base/network/site-hosts.ts";
 import { delayOf } from "../../hub-core/base/time/backoff.ts";
+import type { Clearance } from "../../hub-core/sites/dns/answers.ts";
+import { feedToken } from "../../lib/http/feed-token.ts";
+import type { Caddy } from "../caddy/caddy.ts";
 import { buildConsole, CONSOLE_FILES } from "../console/build.ts";
 import { bundleWorker } from "../runtime/bundle.ts";
 import { makeDirectory, useStateDirectory } from "../runtime/files.ts";
 import type { Gateway } from "../runtime/gateway.ts";
+import { AWAITS_NODE_MS } from "../runtime/hand-over.ts";
+import { localCall } from "../runtime/local-call.ts";
 import { pause } from "../runtime/pause.ts";
 import { loadPlatformSettings } from "../runtime/platform-settings.ts";
-import { withoutKeys, workerSecrets } from "../runtime/secrets.ts";
+import { type Secrets, withoutKeys, workerSecrets } from "../runtime/secrets.ts";
 import type { Sites } from "../runtime/sites.ts";
 import { RESTART, STABLE_MS } from "../runtime/supervised-process.ts";
 import { issueToken, type Role } from "../runtime/tokens.ts";
 import { CLOCK_SET_BACK } from "../runtime/workerd-process.ts";
-import { type Certificates, logCertificate, readAuthorities, readCertificates, renewal } from "./certificates.ts";
+import {
+  beside,
+  type Certificates,
+  logCertificate,
+  readAuthorities,
+  readCertificates,
+  readChain,
+  renewal,
+} from "./certificates.ts";
 import { checkNode } from "./changed-node.ts";
+import { keepEntrance, publicAddresses } from "./entrance.ts";
 import { hubApi } from "./hub-api.ts";
 import { Introducer } from "./introduction.ts";
 import { adviseUntilJoined } from "./join-advice.ts";
@@ -28,7 +43,7 @@ import { announcements, homeOf, recordAccess } from "./node-access.ts";
 import type { NodeLog } from "./node-log.ts";
 import { NodeMesh } from "./node-mesh.ts";
 import { givenKey, nodeSecrets, previousUserKeys } from "./node-secrets.ts";
-import { type HubRun, openGateway, openSites } from "./node-sites.ts";
+import { type HubRun, openCaddy, openGateway, openSites } from "./node-sites.ts";
 import {
   CannotStart,
   FINISHES_WITHIN_MS,
@@ -50,6 +65,8 @@ export interface NodeOptions {
   readonly ready: () => void;
   /** Stops the node gracefully. */
   readonly stop: AbortSignal;
+  /** Asked after `stop`. If true, Caddy and the site processes wait for the next node. */
+  readonly mayRestart: () => boolean;
   /** Stops the node immediately. */
   readonly kill: AbortSignal;
 }
@@ -70,38 +87,74 @@ interface Prepared extends RuntimeOptions {
   readonly sites: Sites;
   readonly gateway: Gateway | undefined;
   readonly mesh: NodeMesh | undefined;
+  readonly caddy: Caddy | undefined;
+  readonly keys: Secrets;
   readonly run: HubRun;
 }
 
 /** Resolves when the node has ended. The site processes start before the hub and stop after it, because its edge needs them. */
 export async function runNode(options: NodeOptions): Promise<Ending> {
-  const { node, stateDir, stop, kill, log } = options;
+  const { node, stateDir, kill, log } = options;
   const prepared = await prepare(options);
-  const { sites, gateway, mesh } = prepared;
+  const { sites, gateway, mesh, caddy } = prepared;
+  const ended = new AbortController();
+  const stop = outOfDns({ ...options, ...prepared }, AbortSignal.any([kill, ended.signal]));
   let deadline = 0;
   stop.addEventListener("abort", () => {
     deadline = Date.now() + FINISHES_WITHIN_MS;
   });
   kill.addEventListener("abort", () => void Promise.all([sites.stop(0), mesh?.stop(0)]));
-  void sites.follow();
-  void gateway?.follow();
   try {
+    if (caddy) {
+      await sites.start();
+      await caddy.start().catch(({ message }: Error) => Promise.reject(new CannotStart(message)));
+    }
+    void sites.follow();
+    void gateway?.follow();
     await mesh?.listen({
       peers: () => [...node.seeds, ...sites.hubs].map(({ url }) => url),
       isSettled: () => isSettled(prepared),
     });
-    const ending = await keepHubRunning({ ...options, ...prepared });
+    const ending = await keepHubRunning({ ...options, ...prepared, stop });
     const graceMs = Math.max(LEAST_GRACE_MS, deadline - Date.now());
-    const drained = await Promise.all([sites.stop(graceMs), mesh?.stop(graceMs)]);
+    const handsOver = caddy !== undefined && stop.aborted && options.mayRestart();
+    const drained = await Promise.all([handsOver || sites.stop(graceMs), mesh?.stop(graceMs)]);
+    if (handsOver && !kill.aborted) {
+      await Promise.all([sites.handOver(), caddy.end("wait")]);
+      log.about("shutdown")(
+        "info",
+        `Caddy serves the sites until the node starts again, for at most ${AWAITS_NODE_MS / 1_000} s`,
+      );
+    }
     if (!drained.includes(false)) return kill.aborted ? "cut-off" : ending;
     log.about("shutdown")("warn", "cut off the connections of visitors that were still open");
     return ending === "crashed" ? ending : "cut-off";
   } finally {
+    ended.abort();
+    await caddy?.end("stop");
     await sites.stop(0);
     await mesh?.stop(0);
     await gateway?.stop();
     await withdraw(announcements(stateDir), node.hub.hubId);
   }
+}
+
+/** Returns a signal that follows `stop` once the node has left DNS. Its hub must run until then. */
+function outOfDns({ node, sites, caddy, keys, run, stop, log }: RunOptions, kill: AbortSignal): AbortSignal {
+  if (!caddy && node.sites.port === null) return stop;
+  const ownAddresses = publicAddresses(node);
+  const state = async (leaving: boolean): Promise<Clearance | null> => {
+    const addresses = await ownAddresses();
+    if (run.url === null || addresses.length === 0) return null;
+    // Only the hubs' checks can judge the user's own proxy.
+    const ready = caddy?.certificates.ready ?? allHosts(sites.link.hosts);
+    const body = JSON.stringify({ addresses, ready, leaving });
+    const answer = await localCall(run.url + ENTRANCE_PATH, { token: await feedToken([keys.peerKey]), body });
+    return answer === null ? null : JSON.parse(answer);
+  };
+  const left = new AbortController();
+  void keepEntrance({ state, stop, kill, log: log.about("shutdown") }).finally(() => left.abort());
+  return AbortSignal.any([left.signal, kill]);
 }
 
 /**
@@ -116,7 +169,7 @@ async function keepHubRunning(options: RunOptions): Promise<Ending> {
     if (!wasReady) options.ready();
     wasReady = true;
   };
-  const servesSites = (): boolean => sites.hasHosts && (wasReady || node.sites.port !== null);
+  const servesSites = (): boolean => sites.hasHosts && (wasReady || node.sites.port !== null || node.caddy !== null);
   for (let failures = 0; !stop.aborted; ) {
     const startedAt = performance.now();
     let fault = "exited unexpectedly";
@@ -148,6 +201,8 @@ async function keepHubRunning(options: RunOptions): Promise<Ending> {
 async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions): Promise<Prepared> {
   const { hub, settings } = node;
   const run: HubRun = { url: null, authorities: await readAuthorities(node.tls, file) };
+  const acmeRoot = node.caddy?.acmeRoot;
+  const acmeRoots = acmeRoot ? (await readChain("caddy.acme_root", beside(file, acmeRoot))).map(String) : [];
   const home = homeOf(stateDir, hub.hubId);
   await useStateDirectory(stateDir);
   const other = await nodeOf(announcements(stateDir), hub.hubId);
@@ -174,13 +229,14 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
     openSites(surroundings, gateway?.link),
     buildConsole(),
   ]);
+  const caddy = await openCaddy(surroundings, sites);
   const build = { ...platform, bundle: relative(home, bundle.file), assets: CONSOLE_FILES };
   const expiresInMs = Math.min(TOKEN_MS, settings.security.tokenExpiryMs);
   const tokenFor = (role: Role): Promise<string> =>
     issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs });
   const children = (await neighbours(announcements(stateDir), hub.hubId)).filter(({ parent }) => parent === hub.hubId);
   const seedUrls = [...node.seeds.map(({ url }) => url), ...children.map(({ address }) => address)];
-  return { node, home, seedUrls, build, secrets, tokenFor, sites, gateway, mesh, run, log };
+  return { node, home, seedUrls, build, secrets, tokenFor, sites, gateway, mesh, caddy, acmeRoots, keys, run, log };
 }
 
 async function certificatesOf({ node, file, mesh }: RunOptions): Promise<Certificates> {

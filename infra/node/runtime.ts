@@ -24,6 +24,8 @@ import { mayAskPrivately } from "./private-clusters.ts";
 
 export interface RuntimeOptions {
   readonly node: NodeFile;
+  /** The roots of a private authority that certifies the sites. */
+  readonly acmeRoots: readonly string[];
   /** The directory of this node's files. */
   readonly home: string;
   /** The addresses of the hubs that may hold a log of this node's group. */
@@ -72,7 +74,10 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
       `data of ${hubId} was lost (${join(home, "damaged")}), so it founds no new group. If no other hub has the data, see "A damaged database" in docs/operation/RUNBOOKS.md`,
     );
   const configFile = join(home, "workerd.capnp");
-  const outside = await serveOutsideChecks({ ...certificates, mayBePrivate: mayAskPrivately(node) });
+  const outside = await serveOutsideChecks({
+    authorities: [...certificates.authorities, ...options.acmeRoots],
+    mayBePrivate: mayAskPrivately(node),
+  });
   const reserve = new DiskReserve(home, [join(home, "storage")], warn);
   const start = async (): Promise<WorkerdProcess> => {
     await writeWhole(configFile, await configOf(options, certificates, storage.key, lost, outside.port));

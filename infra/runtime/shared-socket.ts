@@ -3,10 +3,11 @@
  * in the kernel while a process starts, instead of being refused.
  */
 import { spawn } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rename, rm } from "node:fs/promises";
 import { createServer, type ListenOptions } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
+import { makeDirectory } from "./files.ts";
 
 export interface SharedSocket {
   readonly fd: number;
@@ -44,8 +45,22 @@ export async function openUnixSocket(): Promise<UnixSocket> {
   };
 }
 
-function open(at: ListenOptions): Promise<SharedSocket> {
+export interface NextSocket extends SharedSocket {
+  /** From then on, connections to the path arrive here. */
+  takeOver(): Promise<void>;
+}
+
+/** A Unix socket that will replace the one at `path`, without a moment in which connections are refused. */
+export async function openNextSocket(path: string): Promise<NextSocket> {
+  const next = `${path}.next`;
+  await makeDirectory(dirname(path));
+  await rm(next, { force: true });
+  return { ...(await open({ path: basename(next) }, dirname(path))), takeOver: () => rename(next, path) };
+}
+
+function open(at: ListenOptions, cwd?: string): Promise<SharedSocket> {
   const opener = spawn(process.execPath, ["--eval", OPENER, JSON.stringify(at)], {
+    cwd,
     stdio: ["ignore", "ignore", "ignore", "ipc"],
     env: { ...process.env, NODE_OPTIONS: "" },
   });

@@ -10,7 +10,7 @@ export type Launch = (environment: Record<string, string>) => Promise<WorkerdPro
 
 /** The argument of a site process on Node. */
 export interface NodeSiteConfig
-  extends Pick<SiteProcessesOptions, "sockets" | "tunnels">,
+  extends Pick<SiteProcessesOptions, "sockets" | "caddyPath" | "tunnels">,
     Pick<SiteSettings, "publicClusters" | "trustedProxies" | "accessLog"> {
   readonly controlFd: number;
 }
@@ -30,7 +30,7 @@ const MALLOC = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072", MALLOC
 const SYSTEM_AUTHORITIES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/cert.pem", "/etc/ssl/cert.pem"];
 
 export async function prepareNode(options: SiteProcessesOptions, settings: SiteSettings): Promise<Launch> {
-  const { home, sockets, tunnels, output } = options;
+  const { home, sockets, caddyPath, tunnels, output } = options;
   const { authorities, publicClusters, trustedProxies, accessLog } = settings;
   const script = resolve(home, await bundleNodeSite(home));
   const system = await Promise.all(SYSTEM_AUTHORITIES.map((file) => readFile(file, "utf8").catch(() => "")));
@@ -40,6 +40,7 @@ export async function prepareNode(options: SiteProcessesOptions, settings: SiteS
   const config: NodeSiteConfig = {
     controlFd: CONTROL_FD,
     sockets: inherited,
+    caddyPath,
     tunnels,
     publicClusters,
     trustedProxies,

@@ -7,6 +7,7 @@ import type { MeshSettings } from "../mesh/mesh-client.ts";
 import { all } from "../rollout/all.ts";
 import { bundleSite } from "./bundle.ts";
 import { makeDirectory, writeWhole } from "./files.ts";
+import { HAND_OVER_SIGNAL } from "./hand-over.ts";
 import { localCall } from "./local-call.ts";
 import { originRelay } from "./origin-relay.ts";
 import { loadPlatformSettings } from "./platform-settings.ts";
@@ -37,6 +38,8 @@ export interface SiteProcessesOptions {
   readonly count: number;
   /** The file descriptors of the listening sockets, by their names in `siteConfig`. */
   readonly sockets: Readonly<Record<string, number>>;
+  /** The path at which Caddy finds the socket `caddy`. */
+  readonly caddyPath?: string | undefined;
   readonly tunnels?: TunnelLink | undefined;
   /** The edges to follow, the nearest first. */
   readonly regions: () => readonly SiteRegion[];
@@ -150,6 +153,10 @@ export class SiteProcesses {
     this.#turn = (this.#turn + 1) % this.#processes.length;
     const port = this.#processes[this.#turn]?.process?.portOf(SUPERVISOR_SOCKET);
     if (port) await localCall(`http://${LOOPBACK}:${port}`, { token, body: JSON.stringify(this.#options.regions()) });
+  }
+
+  async handOver(): Promise<void> {
+    for (const process of this.#processes) (await process.release())?.detach(HAND_OVER_SIGNAL);
   }
 
   /** Returns false if connections were still open after `graceMs`. */

@@ -13,14 +13,15 @@ import {
 } from "../../hub-core/base/network/site-hosts.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { readDisposableJson, writeJson } from "./files.ts";
+import { DRAINS_WITHIN_MS } from "./hand-over.ts";
 import { localCall } from "./local-call.ts";
 import { pause } from "./pause.ts";
-import { openSharedSocket, type SharedSocket } from "./shared-socket.ts";
+import { type NextSocket, openNextSocket, openSharedSocket, type SharedSocket } from "./shared-socket.ts";
 import { SiteProcesses, type SiteProcessesOptions, type SiteSettings } from "./site-processes.ts";
 import type { SiteLink } from "./workerd-config.ts";
 
 export interface SitesOptions
-  extends Pick<SiteProcessesOptions, "runtime" | "home" | "count" | "tunnels" | "output" | "log"> {
+  extends Pick<SiteProcessesOptions, "runtime" | "home" | "count" | "caddyPath" | "tunnels" | "output" | "log"> {
   /** A port of their own. With one, the processes run even without a site. */
   readonly listen?: { readonly host: string | undefined; readonly port: number } | undefined;
   /** Read at every step. A change replaces the processes. */
@@ -33,18 +34,19 @@ export interface SitesOptions
   readonly changed?: () => void;
 }
 
+type Sockets = { readonly edge: SharedSocket; readonly site?: SharedSocket; readonly caddy?: NextSocket };
 type Known = Omit<SiteHosts, "synced" | "origins">;
 
 const LOOPBACK = "127.0.0.1";
 const STEP_MS = 1_000;
-/** How long replaced processes may finish their requests. On a node, a change of keys must not cut a long download. */
-const REPLACED_WITHIN_MS = { workerd: 30_000, node: 3_600_000 };
+/** How long replaced processes may finish their requests. */
+const REPLACED_WITHIN_MS = { workerd: 30_000, node: DRAINS_WITHIN_MS };
 
 const knownFile = (home: string): string => join(home, "hosts.json");
 
 export class Sites {
   readonly #options: SitesOptions;
-  readonly #sockets: { readonly edge: SharedSocket; readonly site?: SharedSocket };
+  readonly #sockets: Sockets;
   readonly #ending = new AbortController();
   /** The last one accepts connections, and the others drain. */
   readonly #running: SiteProcesses[] = [];
@@ -57,20 +59,21 @@ export class Sites {
 
   /** Opens the sockets. No process runs until `follow`. */
   static async open(options: SitesOptions): Promise<Sites> {
-    const { home, listen } = options;
-    const [stored, edge, site] = await Promise.all([
+    const { home, listen, caddyPath } = options;
+    const [stored, edge, site, caddy] = await Promise.all([
       readDisposableJson<Partial<Known>>(knownFile(home)),
       openSharedSocket(LOOPBACK, 0),
       listen && openSharedSocket(listen.host, listen.port),
+      caddyPath && openNextSocket(caddyPath),
     ]);
     return new Sites(
       options,
-      { edge, ...(site && { site }) },
+      { edge, ...(site && { site }), ...(caddy && { caddy }) },
       { hosts: stored?.hosts ?? {}, hubs: stored?.hubs ?? [] },
     );
   }
 
-  private constructor(options: SitesOptions, sockets: { edge: SharedSocket; site?: SharedSocket }, known: Known) {
+  private constructor(options: SitesOptions, sockets: Sockets, known: Known) {
     this.#options = options;
     this.#sockets = sockets;
     this.#known = known;
@@ -101,6 +104,11 @@ export class Sites {
     return !newest || isDeepStrictEqual(newest.settings, await this.#options.settings());
   }
 
+  /** Resolves when the processes that are needed now accept connections. */
+  async start(): Promise<void> {
+    await this.#run(await this.#options.settings());
+  }
+
   /** Starts from the stored list, and then follows the edge until `stop`. */
   async follow(): Promise<void> {
     do await this.#step();
@@ -127,14 +135,17 @@ export class Sites {
 
   /** New processes start before the old ones stop, so no connection is refused. */
   async #run(settings: SiteSettings): Promise<void> {
-    const { listen, regions, changed = () => undefined } = this.#options;
+    const { listen, caddyPath, regions, changed = () => undefined } = this.#options;
     const old = this.#running.at(-1);
-    const isAsNeeded = old ? isDeepStrictEqual(old.settings, settings) : !listen && !this.hasHosts;
+    const isAsNeeded = old ? isDeepStrictEqual(old.settings, settings) : !listen && !caddyPath && !this.hasHosts;
     if (isAsNeeded || this.#ending.signal.aborted) return;
     const sockets = Object.fromEntries(Object.entries(this.#sockets).map(([name, { fd }]) => [name, fd]));
     const options = { ...this.#options, sockets, changed, regions: () => regions(this.#known.hubs) };
     const next = new SiteProcesses(options, settings);
-    this.#starting = next.start().then(() => void this.#running.push(next));
+    this.#starting = next.start().then(async () => {
+      this.#running.push(next);
+      if (!old) await this.#sockets.caddy?.takeOver();
+    });
     await this.#starting;
     changed();
     void old?.stop(REPLACED_WITHIN_MS[options.runtime]).then(() => this.#running.splice(this.#running.indexOf(old), 1));
@@ -158,6 +169,15 @@ export class Sites {
     if (this.#running.length === 0 || this.#ending.signal.aborted || isDeepStrictEqual(known, this.#stored)) return;
     await writeJson(knownFile(this.#options.home), known);
     this.#stored = known;
+  }
+
+  /** Leaves the processes running for Caddy, until the next node replaces them. They close their other sockets. */
+  async handOver(): Promise<void> {
+    this.#ending.abort();
+    await this.#starting.catch(() => undefined);
+    const left = Promise.all(this.#running.splice(0).map((processes) => processes.handOver()));
+    this.#closed ??= Promise.all([this.#sockets.edge.close(left), this.#sockets.site?.close(left)]);
+    await this.#closed;
   }
 
   /** Lets requests in flight finish. Returns false if some were cut off after `graceMs`. A later call may shorten the wait. */

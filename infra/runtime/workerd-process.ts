@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
+import type { Socket } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readBatchedLines, withoutReadAhead } from "./batched-lines.ts";
@@ -19,6 +20,8 @@ export interface WorkerdProcess {
   /** Stops gracefully, waiting for open connections. Returns false if it had to kill the process after `graceMs`. */
   stop(graceMs: number): Promise<boolean>;
   kill(): Promise<void>;
+  /** Sends the signal, and lets the process outlive this one. */
+  detach(signal: NodeJS.Signals): void;
 }
 
 /** The runtime was killed because its timers stood still, and must be started again. */
@@ -110,6 +113,13 @@ export async function startRuntime(
       await exited;
       return inTime;
     },
+    detach(signal) {
+      stopWatching();
+      reaper?.kill("SIGKILL");
+      child.kill(signal);
+      child.unref();
+      for (const pipe of child.stdio) (pipe as Socket | null)?.unref();
+    },
     async kill() {
       child.kill("SIGKILL");
       await exited;
@@ -118,7 +128,7 @@ export async function startRuntime(
 }
 
 /** Starts a shell that kills `pid` when its pipe from this process closes, which also happens on SIGKILL. */
-function startReaper(pid: number): ChildProcess {
+export function startReaper(pid: number): ChildProcess {
   const reaper = spawn("/bin/sh", ["-c", 'read -r _; kill -9 "$1" 2>/dev/null', "mpreg-reaper", String(pid)], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,

@@ -5,8 +5,12 @@ import { createServer, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { promisify } from "node:util";
 import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
+import { caddyHome } from "../caddy/caddy.ts";
+import { isKept, refuseUsedPorts } from "../caddy/keeper.ts";
+import { caddyVersion } from "../caddy/program.ts";
 import { connectorOf } from "../http/connect.ts";
 import { bindAddress } from "../node/metrics-port.ts";
+import { homeOf } from "../node/node-access.ts";
 import { type Probe, probe } from "./reach.ts";
 
 export interface Finding {
@@ -22,12 +26,17 @@ const ok = (text: string): Finding => ({ level: "ok", text });
 const warning = (text: string): Finding => ({ level: "warning", text });
 const error = (text: string): Finding => ({ level: "error", text });
 
-/** `isRunning` is true if this machine's service runs, and is about to be restarted. */
-export async function checkServer(node: NodeFile, isRunning: boolean): Promise<Finding[]> {
+/** `isRunning` is true if this machine's service runs, and is about to be restarted. `stateDirs` may have a waiting Caddy. */
+export async function checkServer(
+  node: NodeFile,
+  isRunning: boolean,
+  stateDirs: readonly string[],
+): Promise<Finding[]> {
   const peers = Promise.all(node.seeds.map(({ url }) => probe(url)));
   const findings = await Promise.all([
     isRunning ? [] : addressFindings(node),
     isRunning ? [] : portFindings(node),
+    caddyFinding(node, stateDirs),
     peers.then(async (all) => clockFinding(all, await isSynchronized())),
     peers.then((all) => Promise.all(all.map((peer) => peerFinding(peer, node)))),
     Promise.all((node.mesh?.applicationPorts ?? []).map(applicationFinding)),
@@ -67,6 +76,18 @@ async function portFindings({ ports, sites, mesh, listenHost }: NodeFile): Promi
     }
   }
   return faults.length > 0 ? faults : [ok(`the ports ${wanted.join(", ")} are free`)];
+}
+
+async function caddyFinding({ caddy, hub, sites }: NodeFile, stateDirs: readonly string[]): Promise<Finding> {
+  if (!caddy) return ok(`Caddy is turned off. Let your own proxy send visitors to port ${sites.port}`);
+  try {
+    const version = await caddyVersion();
+    const kept = await Promise.all(stateDirs.map((folder) => isKept(caddyHome(homeOf(folder, hub.hubId)))));
+    if (!kept.includes(true)) await refuseUsedPorts(caddy);
+    return ok(`Caddy ${version} will serve the ports ${caddy.httpPort} and ${caddy.httpsPort}`);
+  } catch (thrown) {
+    return error((thrown as Error).message);
+  }
 }
 
 /** Null if the system does not say. */

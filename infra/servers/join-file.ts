@@ -64,6 +64,7 @@ export function joinText({ secrets, first, ports, servers }: Roster, server: Ser
     monitoring: { metrics_port: PORTS.metrics },
     security: { ...FIRST_SECURITY, authentication: { ...FIRST_SECURITY.authentication, secret_key: secrets[0] } },
   });
+  if (!file.hasIn(["caddy", "enabled"])) file.setIn(["caddy", "enabled"], true);
   file.commentBefore = ` Keep this file private, because it contains the key to all servers.\n On ${address}, run: mpreg join ${joinFileOf(server)} --install`;
   return file.toString({ lineWidth: 0 });
 }

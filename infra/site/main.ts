@@ -7,13 +7,14 @@ import type { SiteEnv } from "../../workers/site/env.ts";
 import { ownAnswer } from "../http/incoming.ts";
 import { HttpServer } from "../http/server.ts";
 import { MeshClient } from "../mesh/mesh-client.ts";
+import { CADDY_IDLE_MS, DRAINS_WITHIN_MS, HAND_OVER_SIGNAL, untilReplaced } from "../runtime/hand-over.ts";
 import type { NodeSiteConfig } from "../runtime/site-launch.ts";
 import { SUPERVISOR_SOCKET } from "../runtime/workerd-config.ts";
 import { AccessLog } from "./access-log.ts";
 import { FETCH_REGION, MESH, SITE_COPY } from "./bindings.ts";
 import { SiteServer } from "./site-server.ts";
 
-const { controlFd, sockets, tunnels, publicClusters, trustedProxies, accessLog } = JSON.parse(
+const { controlFd, sockets, caddyPath, tunnels, publicClusters, trustedProxies, accessLog } = JSON.parse(
   process.argv[2] as string,
 ) as NodeSiteConfig;
 
@@ -24,10 +25,10 @@ const mesh = MESH ? new MeshClient(MESH, peerKeys) : undefined;
 const log = accessLog ? new AccessLog(accessLog) : undefined;
 const sites = new SiteServer(env, { isPublicOnly: publicClusters, gateway, mesh }, trustedProxies, log);
 
-const servers: HttpServer[] = [];
+const servers = new Map<string, HttpServer>();
 for (const [name, fd] of Object.entries(sockets)) {
-  const server = new HttpServer((incoming) => sites.serve(incoming, name === "edge"));
-  servers.push(server);
+  const server = new HttpServer((incoming) => sites.serve(incoming, name));
+  servers.set(name, server);
   await server.listen({ fd });
 }
 const supervisor = new HttpServer(async (incoming) => {
@@ -38,13 +39,18 @@ const supervisor = new HttpServer(async (incoming) => {
 });
 const port = await supervisor.listen({ host: "127.0.0.1", port: 0 });
 
-process.once("SIGTERM", () => {
-  // The supervisor repeats the signal when it shortens the wait.
-  process.on("SIGTERM", () => undefined);
-  void Promise.all(servers.map((server) => server.close()))
-    .then(() => log?.flush())
-    .then(() => process.exit(0));
+const terminated = new Promise((resolve) => process.on("SIGTERM", resolve));
+const handedOver = new Promise((resolve) => process.on(HAND_OVER_SIGNAL, resolve));
+const closed = [...servers].map(async ([name, server]) => {
+  const isForCaddy = name === "caddy" && caddyPath !== undefined;
+  await Promise.race([terminated, isForCaddy ? handedOver.then(() => untilReplaced(caddyPath)) : handedOver]);
+  await server.close(DRAINS_WITHIN_MS, isForCaddy ? 2 * CADDY_IDLE_MS : 0);
 });
+void Promise.all(closed)
+  .then(() => log?.flush())
+  .then(() => process.exit(0));
+// Nobody reads the log after a hand-over.
+for (const output of [process.stdout, process.stderr]) output.on("error", () => undefined);
 // As in a Worker, an error on behalf of one visitor must not disconnect all others.
 process.on("uncaughtException", (error) => console.error(error));
 writeSync(controlFd, `${JSON.stringify({ event: "listen", socket: SUPERVISOR_SOCKET, port })}\n`);

@@ -12,7 +12,7 @@ import { type Incoming, ownAnswer } from "../http/incoming.ts";
 import { ClusterAnswer } from "../http/transport.ts";
 import type { AccessLog } from "./access-log.ts";
 import { type Network, NodeVisitor } from "./node-visitor.ts";
-import { behindProxies } from "./trusted-proxies.ts";
+import { asForwarded, behindProxies } from "./trusted-proxies.ts";
 
 /** A repeated `Host` fails this too, because its values are joined with a comma. */
 const AUTHORITY = /^([\w.-]*|\[[\da-f:.]+\])(:\d*)?$/i;
@@ -33,8 +33,9 @@ export class SiteServer {
     this.#corrected = behindProxies(trustedProxies);
   }
 
-  /** The edge of this machine names the visitor and the scheme in headers. */
-  async serve(incoming: Incoming, isFromEdge: boolean): Promise<void> {
+  /** `socket` is the name of the listening socket. The edge and Caddy name the visitor and the scheme in headers. */
+  async serve(incoming: Incoming, socket: string): Promise<void> {
+    const isFromEdge = socket === "edge";
     const { method, target, headers, address } = incoming;
     // RFC 9112 §3.2.2: a whole URL replaces `Host`.
     const absolute = target[0] === "/" ? null : ABSOLUTE_FORM.exec(target);
@@ -52,7 +53,8 @@ export class SiteServer {
         headers,
         this.#env,
       );
-      visitor = new NodeVisitor(incoming, this.#corrected(visit), written, this.#network);
+      const seen = socket === "caddy" ? asForwarded(visit) : this.#corrected(visit);
+      visitor = new NodeVisitor(incoming, seen, written, this.#network);
       return visitor;
     };
     const answer = await this.#worker.respond(visitorOf, this.#env, BACKGROUND);

@@ -15,15 +15,20 @@ export function behindProxies(proxies: readonly string[]): <V extends Seen>(visi
   /** Most requests come from the same proxy, whose address need not be parsed again. */
   let proxy: string | null = null;
   return (visit) => {
-    const { address: peer, headers } = visit;
+    const { address: peer } = visit;
     if (peer === null || (peer !== proxy && !(ipaddr.isValid(peer) && isTrusted(peer)))) return visit;
     proxy = peer;
-    const scheme = lastOf(headers.get("x-forwarded-proto")).toLowerCase();
-    return {
-      ...visit,
-      address: lastOf(headers.get("x-forwarded-for")) || peer,
-      scheme: scheme === "https" || scheme === "http" ? scheme : visit.scheme,
-    };
+    return asForwarded(visit);
+  };
+}
+
+export function asForwarded<V extends Seen>(visit: V): V {
+  const { address: peer, headers } = visit;
+  const scheme = lastOf(headers.get("x-forwarded-proto")).toLowerCase();
+  return {
+    ...visit,
+    address: lastOf(headers.get("x-forwarded-for")) || peer,
+    scheme: scheme === "https" || scheme === "http" ? scheme : visit.scheme,
   };
 }
 

@@ -1,4 +1,5 @@
 /** The defaults that `defaultOf` cannot find. They are read from the results of parsing files that set nothing optional. */
+import { resolveCaddy } from "../../hub-core/base/config/caddy.ts";
 import type { Parsed } from "../../hub-core/base/config/config-error.ts";
 import { parseFederationFile, parseNodeFile, resolveObservability } from "../../hub-core/base/config/index.ts";
 import { type RegistrationContext, recordOf } from "../../hub-core/catalog/registry/owned/registration.ts";
@@ -31,6 +32,7 @@ const federation = parsed(parseFederationFile(FEDERATION_FILE, {}));
 const { cors, oidc } = federation.settings.security;
 const { logs, traces, invocationLogs } = resolveObservability({ traces: {} });
 const node = parsed(parseNodeFile(NODE_FILE, {}));
+const caddy = resolveCaddy({ enabled: true });
 const agent = parsed(parseClusterFile(CLUSTER_FILE, {}));
 // The agent leaves some defaults to the hub. None of them depends on the context.
 const record = recordOf(registrationOf(registrationSchema.parse(agent.registration)), {} as RegistrationContext);
@@ -50,6 +52,10 @@ export const FILE_DEFAULTS: Readonly<Record<string, unknown>> = {
   "security.authentication.oidc.scopes": oidc?.scopes,
   "network.listen_host": node.listenHost,
   "network.listen_port": node.ports.listen,
+  "caddy.enabled": node.caddy !== null,
+  "caddy.http_port": caddy?.httpPort,
+  "caddy.https_port": caddy?.httpsPort,
+  "caddy.acme_directory": caddy?.acmeDirectory,
   "cluster.ttl": seconds(record.ttlMs),
   "cluster.namespace": record.namespace,
   "services[].weight": record.services[0]?.weight,

@@ -53,6 +53,17 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "node.hub_tier": "The hub's [tier](../guides/CONCEPTS.md#tiers-and-groups).",
   "node.coordinates": "The location of the hub.",
   "node.parent_hub": "The id of the parent. Every hub except the global hub needs one.",
+  "caddy.enabled":
+    "Whether the node runs Caddy for its sites. It needs `mesh`.",
+  "caddy.http_port": "Caddy's port for http, on all addresses. The authority must reach it as port 80.",
+  "caddy.https_port": "Caddy's TCP and UDP port for https.",
+  "caddy.email": "The contact of the account at the authority.",
+  "caddy.acme_directory": "The certificate authority, whose terms you accept by using it. Also `MPREG_ACME_DIRECTORY`.",
+  "caddy.acme_root":
+    "The roots of a private authority, for its directory and for checks from outside. Also `MPREG_ACME_ROOT`.",
+  "caddy.certificates[].cert_file":
+    "A certificate of your own, with its chain. None is ordered for the hosts that it covers.",
+  "caddy.certificates[].key_file": "Its private key. Changes to both files apply without a restart.",
   "mesh.port":
     "The port on `listen_host` at which other nodes reach this node's applications, as `http://ADDRESS.node.internal:PORT`. It is the same on all nodes. With `mesh`, the node serves HTTPS with a certificate that it derives from the signing secret.",
   "mesh.application_ports": "The only loopback ports that can be reached that way.",
@@ -109,6 +120,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "network.tunnel_url":
     "The address that agents dial, if a proxy is in front of `tunnel_port`. The default is the address of the node with that port.",
   "network.site_processes": "The number of processes that serve a node's sites. The default is one for each core.",
+  "network.public_addresses":
+    "The addresses that the hubs publish in DNS for this node, if not the host of `advertise_url`.",
   "network.access_log": "The file of a node's [access log](../operation/OWN-MACHINES.md#access-log).",
   "network.trusted_proxies":
     "Addresses or networks of the proxies in front of a node's sites. Only they may name the visitor's address and scheme.",

@@ -33,7 +33,7 @@ test("no description states a default value, which could differ from the code's"
 test("hub-core/base/config/resolve-settings.ts reads every shared setting", () => {
   // node-file.ts and ineffective-keys.ts read these.
   const readElsewhere =
-    /^network\.(\w+_host|\w+_port|site_processes|trusted_proxies|access_log|advertise_url|tunnel_url|seeds|tcp_\w+|connection_pooling)$|^security\.\w+_file$/;
+    /^network\.(\w+_host|\w+_port|site_processes|trusted_proxies|access_log|public_addresses|advertise_url|tunnel_url|seeds|tcp_\w+|connection_pooling)$|^security\.\w+_file$/;
   const ignored = SHARED_KEYS.filter((key) => standsAlone(key, SHARED_KEYS) && defaultOf(key, null) === undefined);
   expect(ignored.map(({ name }) => name).filter((name) => !readElsewhere.test(name))).toEqual([]);
 });

@@ -4,7 +4,13 @@ import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { MiddlewareHandler } from "hono";
 import { reachOf } from "../../durable-objects/deployment/index.ts";
 import { bearerToken } from "../../durable-objects/links/index.ts";
-import { SITE_HOSTS_PATH, type SiteHosts } from "../../hub-core/base/network/site-hosts.ts";
+import { ipAddress } from "../../hub-core/base/config/sections.ts";
+import {
+  ENTRANCE_PATH,
+  MAX_ENTRANCE_ADDRESSES,
+  SITE_HOSTS_PATH,
+  type SiteHosts,
+} from "../../hub-core/base/network/site-hosts.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
@@ -12,6 +18,7 @@ import { ACTIVE_SINCE, NEWEST_VERSION, SITES_SINCE } from "../../hub-core/base/w
 import { hasRunningCanary } from "../../hub-core/catalog/routing/index.ts";
 import type { Leases } from "../../hub-core/sites/active/lease.ts";
 import { LIMITS } from "../../hub-core/sites/declaration/declaration.ts";
+import type { Clearance } from "../../hub-core/sites/dns/answers.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { singleActiveNames, withoutSingleActive } from "../../hub-core/sites/store/single-active.ts";
 import { STATUS_CLASSES } from "../../hub-core/sites/traffic/figures.ts";
@@ -108,6 +115,29 @@ const getHosts = createRoute({
   },
 });
 
+const entranceSchema = z.object({
+  addresses: z.array(ipAddress).max(MAX_ENTRANCE_ADDRESSES),
+  ready: z.array(z.string().max(256)),
+  leaving: z.boolean(),
+});
+
+const postEntrance = createRoute({
+  operationId: "stateEntrance",
+  method: "post",
+  path: ENTRANCE_PATH,
+  tags: ["Peering"],
+  summary: "State a node's public addresses and the hosts that it can serve, as its supervisor",
+  middleware: [forPeers, proven] as const,
+  request: { body: body(entranceSchema) },
+  responses: {
+    200: jsonOf<Clearance>()(
+      z.object({ clear_in_ms: z.number().nullable(), stays: z.string().nullable() }),
+      "When DNS sends no more visitors to the node",
+    ),
+    ...problems,
+  },
+});
+
 const postLeases = createRoute({
   operationId: "getLeases",
   method: "post",
@@ -169,6 +199,11 @@ export const siteFeedRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
 
 siteFeedRoutes.openapi(getHosts, async (c) => {
   const { reply } = await c.env.hubs.ask({ kind: "site-hosts" });
+  return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+});
+
+siteFeedRoutes.openapi(postEntrance, async (c) => {
+  const { reply } = await c.env.hubs.ask({ kind: "dns-entrance", ...c.req.valid("json") });
   return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
 });
 

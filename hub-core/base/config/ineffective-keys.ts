@@ -8,6 +8,7 @@ const NODE_KEYS = [
   "site_processes",
   "trusted_proxies",
   "access_log",
+  "public_addresses",
   "tunnel_port",
   "tunnel_url",
 ] as const;

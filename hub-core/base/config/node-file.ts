@@ -1,6 +1,7 @@
 /** The node file, which configures one hub that runs as its own process. */
 import { z } from "zod";
 import { type HubIdentity, TIERS } from "../types.ts";
+import { type CaddySettings, caddySection, resolveCaddy } from "./caddy.ts";
 import type { Parsed } from "./config-error.ts";
 import { nodeWarnings } from "./ineffective-keys.ts";
 import { type NodeOverrides, nodeOverrides } from "./overrides.ts";
@@ -21,6 +22,7 @@ export const nodeFileSchema = z.strictObject({
     parent_hub: identifier.optional(),
   }),
   mesh: z.strictObject({ port, application_ports: z.array(port).max(256), server_key: secretKey }).optional(),
+  caddy: caddySection.optional(),
   profile: z.enum(PROFILES).optional(),
   ...sections,
 });
@@ -59,7 +61,9 @@ export interface NodeFile {
     readonly processes: number | null;
     readonly trustedProxies: readonly string[];
     readonly accessLog: string | null;
+    readonly publicAddresses: readonly string[];
   };
+  readonly caddy: CaddySettings | null;
   readonly mesh: {
     readonly port: number;
     readonly applicationPorts: readonly number[];
@@ -117,7 +121,9 @@ function resolveNode(input: NodeFileInput): NodeFile {
       processes: network.site_processes ?? null,
       trustedProxies: network.trusted_proxies ?? [],
       accessLog: network.access_log ?? null,
+      publicAddresses: network.public_addresses ?? [],
     },
+    caddy: resolveCaddy(input.caddy),
     mesh: input.mesh
       ? { port: input.mesh.port, applicationPorts: input.mesh.application_ports, serverKey: input.mesh.server_key }
       : null,
@@ -154,6 +160,7 @@ function nodeContradictions(input: NodeFileInput): Contradiction[] {
     ...parentage(input),
     ...ports(input, settings),
     ...wildcard(input),
+    ...caddyWithoutMesh(input),
     ...certificate(input),
     ...sectionContradictions(input, settings),
   ];
@@ -183,6 +190,7 @@ function parentage({ node }: NodeFileInput): Contradiction[] {
 
 function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
   const network = input.network ?? {};
+  const caddy = resolveCaddy(input.caddy);
   const used: [readonly [string, string], number | undefined][] = [
     [["network", "listen_port"], network.listen_port ?? DEFAULT_PORT],
     [["network", "gossip_port"], network.gossip_port],
@@ -190,6 +198,8 @@ function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
     [["network", "consensus_port"], network.consensus_port],
     [["network", "site_port"], network.site_port],
     [["network", "tunnel_port"], network.tunnel_port],
+    [["caddy", "http_port"], caddy?.httpPort],
+    [["caddy", "https_port"], caddy?.httpsPort],
     [["mesh", "port"], input.mesh?.port],
     [["monitoring", "metrics_port"], settings.monitoring.metricsEnabled ? settings.monitoring.metricsPort : undefined],
   ];
@@ -209,6 +219,12 @@ function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
     }
   }
   return found;
+}
+
+function caddyWithoutMesh({ caddy, mesh }: NodeFileInput): Contradiction[] {
+  if (!caddy?.enabled || mesh) return [];
+  const message = "caddy needs mesh, through which nodes share certificates. mpreg init --server writes both";
+  return [{ path: ["caddy", "enabled"], expected: "a section mesh", message }];
 }
 
 /** A wildcard listen address requires `advertise_url`, because other hubs cannot dial it. */

@@ -26,6 +26,8 @@ const NODE_ONLY: Readonly<Record<string, Path>> = {
   MPREG_PARENT_HUB: ["node", "parent_hub"],
   MPREG_LISTEN_HOST: ["network", "listen_host"],
   MPREG_ADVERTISE_URL: ["network", "advertise_url"],
+  MPREG_ACME_DIRECTORY: ["caddy", "acme_directory"],
+  MPREG_ACME_ROOT: ["caddy", "acme_root"],
   MPREG_SEEDS: ["network", "seeds"],
 };
 

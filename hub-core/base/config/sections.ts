@@ -1,7 +1,7 @@
 /** Schemas of the sections that node and federation files share. Keys are snake_case, and durations are in seconds. */
 import { z } from "zod";
 import { versionRange } from "../input/version-range.ts";
-import { MAX_SITE_PROCESSES } from "../network/site-hosts.ts";
+import { MAX_ENTRANCE_ADDRESSES, MAX_SITE_PROCESSES } from "../network/site-hosts.ts";
 import { LOG_LEVELS } from "../telemetry/log-events.ts";
 import { MAX_REPORT_DELAY_MS, MIN_FEED_INTERVAL_MS } from "../time/edge-pace.ts";
 import {
@@ -36,6 +36,8 @@ const seed = z
     "an address as in hub.example.com:8080 or https://hub.example.com",
   );
 
+export const ipAddress = z.string().refine((text) => z.ipv4().or(z.ipv6()).safeParse(text).success, "an IP address");
+
 const ADDRESSES = [z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()];
 const addressOrNetwork = z
   .string()
@@ -56,6 +58,7 @@ const networkSection = z.strictObject({
   tunnel_url: z.url({ protocol: /^https?$/ }).optional(),
   site_processes: count(1, MAX_SITE_PROCESSES).optional(),
   access_log: z.string().min(1).optional(),
+  public_addresses: z.array(ipAddress).max(MAX_ENTRANCE_ADDRESSES).optional(),
   trusted_proxies: z.array(addressOrNetwork).max(64).optional(),
   /** Base URL under which other machines reach this node; by default its listen address. */
   advertise_url: z.url({ protocol: /^https?$/ }).optional(),
@@ -227,7 +230,7 @@ const oidcSection = z.strictObject({
 /** A group's name may be an LDAP path. */
 const claimValues = z.array(z.string().min(1).max(512)).max(64).optional();
 
-const pemFile = z.string().min(1).max(4_096);
+export const pemFile = z.string().min(1).max(4_096);
 
 const securitySection = z.strictObject({
   tls_enabled: z.boolean().optional(),

@@ -4,6 +4,10 @@ import type { Coordinates } from "../types.ts";
 /** Answers with `SiteHosts` to the token of the site feed. */
 export const SITE_HOSTS_PATH = "/peer/sites/hosts";
 
+/** A supervisor describes its public entrance here, with the same token. */
+export const ENTRANCE_PATH = "/peer/sites/entrance";
+export const MAX_ENTRANCE_ADDRESSES = 4;
+
 /** On the socket between an edge and the site processes, workerd carries `request.cf` and the URL's scheme in these headers. */
 export const CF_HEADER = "x-mpreg-cf";
 export const SCHEME_HEADER = "x-mpreg-scheme";

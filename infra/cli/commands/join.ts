@@ -62,15 +62,16 @@ async function join(file: string, options: JoinOptions): Promise<void> {
   const home = homeOf(options.install ? SERVICE_STATE : options.stateDir, node.hub.hubId);
   const changed = (await storedOrder(home, node.mesh.serverKey))?.secrets ?? [];
   await trustServers([...changed, secretKey]);
-  if (options.checks) await check(node, Boolean(options.install) && (await isServiceActive()));
+  if (options.checks) await check(node, options);
   if (options.install) return install(file, node, options);
   const ended = new AbortController();
   void repairAfterLostDisk(node, changed[0] ?? secretKey, options.stateDir, ended.signal);
   await startNode(start).finally(() => ended.abort());
 }
 
-async function check(node: NodeFile, isRunning: boolean): Promise<void> {
-  const findings = await checkServer(node, isRunning);
+async function check(node: NodeFile, { install, stateDir }: JoinOptions): Promise<void> {
+  const isRunning = Boolean(install) && (await isServiceActive());
+  const findings = await checkServer(node, isRunning, install ? [stateDir, SERVICE_STATE] : [stateDir]);
   for (const { level, text } of findings) progress(`${level}: ${text}`);
   if (findings.some(({ level }) => level === "error"))
     throw new CommandError("nothing was started. Fix the errors, and run this again", EXIT.failed, { findings });

@@ -82,9 +82,13 @@ export async function startNode(options: StartNodeOptions): Promise<void> {
   const { stop, kill } = stopSignals(log.about("shutdown"));
   const ready = (): void => logReady(node, log);
   const storage = { stateDir: resolve(options.stateDir), leavesBehind: options.leaveBehind };
-  const ending = await runNode({ node, file, ...storage, log, ready, stop, kill }).catch((error: unknown) => {
-    throw error instanceof CannotStart ? new CommandError(error.message) : error;
-  });
+  // Service managers restart with SIGTERM. Nothing outlives the first process of a container.
+  const mayRestart = (): boolean => stop.reason === "SIGTERM" && process.pid !== 1;
+  const ending = await runNode({ node, file, ...storage, log, ready, stop, mayRestart, kill }).catch(
+    (error: unknown) => {
+      throw error instanceof CannotStart ? new CommandError(error.message) : error;
+    },
+  );
   const inOrder = ending === "in-order";
   log.milestone("stopped", inOrder ? "in order" : "not in order", { by_signal: stop.aborted, in_order: inOrder });
   if (ending === "crashed") throw new CommandError(`the runtime of ${node.hub.hubId} exited unexpectedly`);
@@ -133,9 +137,9 @@ function stopSignals(log: TopicLog): { readonly stop: AbortSignal; readonly kill
   const hasTerminal = process.stdout.isTTY || process.stderr.isTTY;
   if (!hasTerminal) process.on("SIGHUP", () => undefined);
   onStopSignal(
-    () => {
+    (signal) => {
       log("info", "leaving; a second signal stops it at once");
-      stop.abort();
+      stop.abort(signal);
     },
     () => {
       log("warn", "stopped at once, by a second signal");

@@ -179,6 +179,7 @@ async function sites(api: Recorder): Promise<void> {
   await api.call("getRequestsPart", { service: "checkout" });
   await api.call("getTrafficPart", { service: "checkout", since: 0, until: 60_000, step: "minute" });
   await api.call("getSiteHosts");
+  await api.call("stateEntrance", {}, { addresses: [], ready: ["www.shop.example"], leaving: false });
   await api.call("getLeases", {}, { namespace: "default", service: "web" });
   await api.call("getSiteFeed", {}, { protocol_version: 8, rules_digest: null, digests: [], unreachable: [] });
 }

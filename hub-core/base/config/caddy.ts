@@ -1,0 +1,39 @@
+/** The section of a node file that lets the node run Caddy. */
+import { z } from "zod";
+import { pemFile, port } from "./sections.ts";
+
+export const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
+
+export const caddySection = z.strictObject({
+  enabled: z.boolean().optional(),
+  http_port: port.optional(),
+  https_port: port.optional(),
+  email: z.email().optional(),
+  acme_directory: z.url({ protocol: /^https$/ }).optional(),
+  acme_root: pemFile.optional(),
+  certificates: z
+    .array(z.strictObject({ cert_file: pemFile, key_file: pemFile }))
+    .max(64)
+    .optional(),
+});
+
+export interface CaddySettings {
+  readonly httpPort: number;
+  readonly httpsPort: number;
+  readonly email: string | null;
+  readonly acmeDirectory: string;
+  readonly acmeRoot: string | null;
+  readonly certificates: readonly { readonly cert: string; readonly key: string }[];
+}
+
+export function resolveCaddy(input: z.infer<typeof caddySection> | undefined): CaddySettings | null {
+  if (!input?.enabled) return null;
+  return {
+    httpPort: input.http_port ?? 80,
+    httpsPort: input.https_port ?? 443,
+    email: input.email ?? null,
+    acmeDirectory: input.acme_directory ?? LETS_ENCRYPT,
+    acmeRoot: input.acme_root ?? null,
+    certificates: (input.certificates ?? []).map(({ cert_file: cert, key_file: key }) => ({ cert, key })),
+  };
+}

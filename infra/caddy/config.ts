@@ -1,0 +1,80 @@
+/** Caddy's configurations, as JSON for version 2.6 and later. Paths start at its working directory. */
+import type { CaddySettings } from "../../hub-core/base/config/caddy.ts";
+import { CADDY_IDLE_MS } from "../runtime/hand-over.ts";
+
+export const SOCKETS = { sites: "sites.sock", challenges: "challenges.sock", keeper: "keeper.sock" } as const;
+export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
+export const STORAGE = "storage";
+
+export type Ports = Pick<CaddySettings, "httpPort" | "httpsPort">;
+
+function common(level: string): object {
+  return {
+    admin: { disabled: true, config: { persist: false } },
+    logging: { logs: { default: { level, encoder: { format: "json" } } } },
+    storage: { module: "file_system", root: STORAGE },
+  };
+}
+
+function proxyTo(socket: string, transport: object = {}): object {
+  return {
+    handler: "reverse_proxy",
+    upstreams: [{ dial: `unix/${socket}` }],
+    transport: {
+      protocol: "http",
+      // The application is asked only for the encodings that the visitor accepts.
+      compression: false,
+      keep_alive: { idle_timeout: `${CADDY_IDLE_MS}ms`, max_idle_conns_per_host: 1_024 },
+      ...transport,
+    },
+  };
+}
+
+/** `keeper` is the URL at which Caddy gets certificates. */
+export function servingConfig({ httpPort, httpsPort }: Ports, keeper: string): object {
+  // Caddy repeats only GET requests, as after the death of a site process.
+  const sites = { handle: [{ ...proxyTo(SOCKETS.sites), load_balancing: { retries: 1 } }] };
+  // An unknown challenge may be the application's own.
+  const unknown = { match: { status_code: [404] }, routes: [sites] };
+  const challenges = {
+    handler: "subroute",
+    routes: [{ handle: [{ ...proxyTo(SOCKETS.challenges), handle_response: [unknown] }] }],
+    errors: { routes: [sites] },
+  };
+  const grpc = { header: { "Content-Type": ["application/grpc", "application/grpc+*", "application/grpc;*"] } };
+  const routes = [
+    { match: [{ method: ["GET"], path: [`${CHALLENGE_PATH}*`] }], handle: [challenges] },
+    { match: [grpc], handle: [proxyTo(SOCKETS.sites, { versions: ["h2c", "2"] })] },
+    sites,
+  ];
+  const server = { routes, automatic_https: { disable: true }, read_header_timeout: "60s" };
+  const servers = {
+    http: { ...server, listen: [`:${httpPort}`] },
+    https: { ...server, listen: [`:${httpsPort}`], tls_connection_policies: [{}] },
+  };
+  const policy = {
+    get_certificate: [{ via: "http", url: keeper }],
+    // Later versions fall back on an issuer, which is a public one by default.
+    issuers: [{ module: "acme", ca: new URL(keeper).origin }],
+  };
+  return {
+    ...common("ERROR"),
+    apps: {
+      http: { http_port: httpPort, https_port: httpsPort, grace_period: "2s", servers },
+      tls: { automation: { policies: [policy], on_demand: { ask: keeper } } },
+    },
+  };
+}
+
+/** Orders one certificate, and answers its challenge on `port` of loopback. */
+export function orderConfig(host: string, port: number, { acmeDirectory, acmeRoot, email }: CaddySettings): object {
+  const issuer = {
+    module: "acme",
+    ca: acmeDirectory,
+    ...(email && { email }),
+    ...(acmeRoot && { trusted_roots_pem_files: [acmeRoot] }),
+    challenges: { bind_host: "127.0.0.1", http: { alternate_port: port }, "tls-alpn": { disabled: true } },
+  };
+  const policies = [{ issuers: [issuer], disable_ocsp_stapling: true }];
+  return { ...common("INFO"), apps: { tls: { certificates: { automate: [host] }, automation: { policies } } } };
+}

@@ -1,0 +1,72 @@
+/** The keeper: it runs Caddy for one node after another, and ends when Caddy ends. It starts in Caddy's directory. */
+import { randomBytes, timingSafeEqual } from "node:crypto";
+import { once } from "node:events";
+import { rmSync } from "node:fs";
+import { createServer as createHttpServer } from "node:http";
+import { createServer, type Socket } from "node:net";
+import { AWAITS_NODE_MS } from "../runtime/hand-over.ts";
+import { splitLines } from "../runtime/lines.ts";
+import { listen } from "../runtime/listen.ts";
+import { type Ports, SOCKETS, servingConfig } from "./config.ts";
+import { entryOf, runCaddy } from "./program.ts";
+import { pemFor } from "./store.ts";
+
+const KILLS_AFTER_MS = 3_000;
+const MAX_UNSENT_BYTES = 65_536;
+
+const [ports, fingerprint] = JSON.parse(process.argv[2] as string) as [Ports, string];
+
+/** Caddy can fetch certificates only over TCP, where every user of the machine can connect. */
+const secret = Buffer.from(`/${randomBytes(32).toString("hex")}`);
+const certificates = createHttpServer({ keepAliveTimeout: 120_000 }, ({ url = "" }, response) => {
+  const [path = "", query] = url.split("?");
+  const given = Buffer.from(path);
+  if (given.length !== secret.length || !timingSafeEqual(given, secret)) return void response.writeHead(403).end();
+  const asked = new URLSearchParams(query);
+  const pem = pemFor(".", asked.get("server_name") ?? asked.get("domain") ?? "");
+  response.writeHead(pem === null ? 404 : 200).end(pem);
+});
+const url = `http://127.0.0.1:${await listen(certificates, 0)}${secret}`;
+
+let node: Socket | null = null;
+let isStopping = false;
+let deadline = setTimeout(stop, AWAITS_NODE_MS);
+
+function stop(): void {
+  isStopping = true;
+  caddy.kill("SIGTERM");
+  setTimeout(() => caddy.kill("SIGKILL"), KILLS_AFTER_MS);
+}
+
+/** A node sends its fingerprint, gets "held", and then gets Caddy's errors. It ends with "wait" or "stop". */
+async function serve(socket: Socket): Promise<void> {
+  socket.on("close", () => node === socket && stop());
+  for await (const line of splitLines(socket)) {
+    clearTimeout(deadline);
+    if (line === fingerprint && !isStopping) {
+      node = socket;
+      socket.write("held\n");
+    } else if (line === "wait") {
+      node = null;
+      deadline = setTimeout(stop, AWAITS_NODE_MS);
+    } else stop();
+  }
+}
+
+rmSync(SOCKETS.keeper, { force: true });
+const nodes = createServer((socket) => void serve(socket.on("error", () => undefined)).catch(() => undefined));
+await once(nodes.listen(SOCKETS.keeper), "listening");
+process.send?.("listening");
+// The first node must get the reason if Caddy cannot start.
+const [first] = (await once(nodes, "connection")) as [Socket];
+node = first;
+const caddy = runCaddy(servingConfig(ports, url), process.cwd());
+process.on("SIGTERM", stop);
+for await (const line of caddy.lines) {
+  const { level, msg, error = "" } = entryOf(line);
+  // Any stranger can ask for an unknown name.
+  if (level === "info" || level === "warn" || String(error).includes("got HTTP 404")) continue;
+  const text = (error ? `${msg}: ${error}` : msg).replaceAll(String(secret), "");
+  if (node && node.writableLength < MAX_UNSENT_BYTES) node.write(`${text}\n`);
+}
+process.exit(0);
