@@ -1,4 +1,6 @@
 /** Keeps a current certificate for each host. One server orders it, and the others copy it. */
+import { existsSync } from "node:fs";
+import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { delayOf } from "../../hub-core/base/time/backoff.ts";
 import { makeDirectory, readDisposableJson, writeJson, writeWhole } from "../runtime/files.ts";
@@ -14,8 +16,7 @@ export interface Authority {
 
 export type Question = {
   readonly host: string;
-} & /** `from` is null if the server would not order the certificate now. */
-(
+} /** `from` is null if the server would not order the certificate now. */ & (
   | { readonly kind: "want"; readonly from: string | null }
   | { readonly kind: "issued"; readonly pem: string }
   | { readonly kind: "challenge"; readonly token: string }
@@ -85,6 +86,8 @@ export class HostCertificates {
   /** The servers that may be ordering a host's certificate. This server may not know the host or those servers yet. */
   readonly #wanted = new Map<string, { readonly by: Set<string>; readonly until: number }>();
   #orderedAt: number[] = [];
+  #prunedAt = performance.now();
+  #steps = 0;
   #writing: Promise<unknown> = Promise.resolve();
 
   static async open(options: CertificatesOptions): Promise<HostCertificates> {
@@ -109,10 +112,28 @@ export class HostCertificates {
     for (const [name, { until }] of this.#wanted) if (until < now) this.#wanted.delete(name);
     for (const [name, { phase }] of this.#hosts) if (!names.has(name) && phase === "idle") this.#hosts.delete(name);
     const idle = [...names].map((name) => this.#host(name)).filter(({ phase }) => phase === "idle");
+    // One file is checked at each step, because Caddy cannot serve a host whose file was deleted.
+    const checked = idle[this.#steps++ % idle.length];
+    if (checked && !existsSync(fileOf(this.#options.home, checked.name))) checked.certificate = null;
     const due = idle.filter((host) => host.own !== own || (host.nextAt <= now && this.#isDue(host)));
     const free = Math.max(0, AT_ONCE - (names.size - idle.length));
     const rounds = due.sort((a, b) => a.nextAt - b.nextAt).slice(0, free);
     await Promise.all(rounds.map((host) => this.#round(host, own)));
+    if (now > this.#prunedAt + HOUR_MS) await this.#prune().catch(() => undefined);
+  }
+
+  /** A removed host keeps its certificate until that is due, so that a rollback needs no order. */
+  #prune(): Promise<void> {
+    const { home, hosts } = this.#options;
+    this.#prunedAt = performance.now();
+    return this.#inTurn(async () => {
+      const names = new Set(hosts());
+      for (const name of await readdir(join(home, CERTIFICATES))) {
+        if (names.has(name) || !this.#isDue(this.#host(name))) continue;
+        await rm(fileOf(home, name));
+        this.#hosts.delete(name);
+      }
+    });
   }
 
   /** Answers another server. */

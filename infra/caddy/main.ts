@@ -1,7 +1,7 @@
 /** The keeper: it runs Caddy for one node after another, and ends when Caddy ends. It starts in Caddy's directory. */
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
-import { rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { createServer, type Socket } from "node:net";
 import { AWAITS_NODE_MS } from "../runtime/hand-over.ts";
@@ -12,6 +12,7 @@ import { entryOf, runCaddy } from "./program.ts";
 import { pemFor } from "./store.ts";
 
 const KILLS_AFTER_MS = 3_000;
+const CHECK_SOCKET_MS = 500;
 const MAX_UNSENT_BYTES = 65_536;
 
 const [ports, fingerprint] = JSON.parse(process.argv[2] as string) as [Ports, string];
@@ -30,9 +31,10 @@ const url = `http://127.0.0.1:${await listen(certificates, 0)}${secret}`;
 
 let node: Socket | null = null;
 let isStopping = false;
-let deadline = setTimeout(stop, AWAITS_NODE_MS);
+let deadline = setTimeout(() => process.exit(1), AWAITS_NODE_MS);
 
 function stop(): void {
+  if (isStopping) return;
   isStopping = true;
   caddy.kill("SIGTERM");
   setTimeout(() => caddy.kill("SIGKILL"), KILLS_AFTER_MS);
@@ -62,6 +64,8 @@ const [first] = (await once(nodes, "connection")) as [Socket];
 node = first;
 const caddy = runCaddy(servingConfig(ports, url), process.cwd());
 process.on("SIGTERM", stop);
+// After the state directory was deleted, no node can find this process, and it would block the ports.
+setInterval(() => existsSync(SOCKETS.keeper) || stop(), CHECK_SOCKET_MS);
 for await (const line of caddy.lines) {
   const { level, msg, error = "" } = entryOf(line);
   // Any stranger can ask for an unknown name.

@@ -15,9 +15,9 @@ interface EntranceOptions {
   /** Ends all waiting. */
   readonly kill: AbortSignal;
   readonly log: TopicLog;
+  readonly stepMs?: number;
 }
 
-const STEP_MS = 1_000;
 /** The systemd units allow for this. */
 const LEAVES_WITHIN_MS = 360_000;
 const SILENT_STEPS = 5;
@@ -41,11 +41,11 @@ export function publicAddresses({ sites, hub, mesh }: NodeFile): () => Promise<r
 }
 
 /** Resolves after `stop`, when DNS sends no more visitors here, or when waiting would not help. */
-export async function keepEntrance({ state, stop, kill, log }: EntranceOptions): Promise<void> {
+export async function keepEntrance({ state, stop, kill, log, stepMs = 1_000 }: EntranceOptions): Promise<void> {
   let last: Clearance | null = null;
   const ending = AbortSignal.any([stop, kill]);
   do last = (await state(false)) ?? last;
-  while (await pause(STEP_MS, ending));
+  while (await pause(stepMs, ending));
   const deadline = performance.now() + LEAVES_WITHIN_MS;
   for (let step = 0, silent = 0; !kill.aborted; step++) {
     const answer = await state(true);
@@ -58,6 +58,6 @@ export async function keepEntrance({ state, stop, kill, log }: EntranceOptions):
       (performance.now() > deadline ? `it has waited for ${LEAVES_WITHIN_MS / 1_000} s` : null);
     if (stays !== null) return log("warn", `the node stops although DNS may still name it: ${stays}`);
     if (step === 0) log("info", "the node leaves DNS, and serves until the TTL has passed");
-    await pause(STEP_MS, kill);
+    await pause(stepMs, kill);
   }
 }

@@ -54,7 +54,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "node.coordinates": "The location of the hub.",
   "node.parent_hub": "The id of the parent. Every hub except the global hub needs one.",
   "caddy.enabled":
-    "Whether the node runs Caddy for its sites. It needs `mesh`.",
+    "Whether the node [runs Caddy](../operation/OWN-MACHINES.md#the-nodes-caddy) for its sites. It needs `mesh`.",
   "caddy.http_port": "Caddy's port for http, on all addresses. The authority must reach it as port 80.",
   "caddy.https_port": "Caddy's TCP and UDP port for https.",
   "caddy.email": "The contact of the account at the authority.",
