@@ -25,6 +25,11 @@ export const LONG_HUB_FILES = [
 ].map((name) => `test/hubs/${name}.test.ts`);
 
 /** These simulate one scenario at length. */
-export const LONG_SIMULATION_FILES = ["cut-road", "joiner", "outages/outages", "simulation", "strong-reads"].map(
-  (name) => `test/simulation/${name}.test.ts`,
-);
+export const LONG_SIMULATION_FILES = [
+  "cut-road",
+  "dns/dns",
+  "joiner",
+  "outages/outages",
+  "simulation",
+  "strong-reads",
+].map((name) => `test/simulation/${name}.test.ts`);

@@ -70,7 +70,7 @@ export class TrafficArchive {
   }
 
   /** Completes the core's answer to a query with what is stored. */
-  read(hub: HubId, { query, hosts, rows, departed }: Unstored, now: Millis): Reply<TrafficPart> {
+  read(hub: HubId, { query, hosts, rows, departed, uncounted }: Unstored, now: Millis): Reply<TrafficPart> {
     const { since, until, step } = query;
     const selected = and(
       eq(traffic.step, step),
@@ -92,7 +92,7 @@ export class TrafficArchive {
       .orderBy(desc(uptime.since), desc(uptime.id))
       .limit(MAX_ROWS_READ)
       .all();
-    return answered(partOf(hub, { query, rows: [...stored, ...rows], departed }, spans, now));
+    return answered(partOf(hub, { query, rows: [...stored, ...rows], departed, uncounted }, spans, now));
   }
 
   #add(step: Step, rows: readonly TrafficRow[], now: Millis): void {

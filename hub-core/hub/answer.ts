@@ -32,6 +32,7 @@ import {
 import { answerLocally, askGlobalGroup, type GlobalRequest, needsGlobalGroup } from "../sites/apply/requests.ts";
 import { withheldFrom, withheldFromTunnel } from "../sites/apply/secrets.ts";
 import { isSingleActive } from "../sites/store/single-active.ts";
+import { uncountedIn } from "../sites/traffic/parts.ts";
 import type { Asked } from "./contract.ts";
 import { setDraining } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
@@ -181,7 +182,10 @@ export function answerNow(
     case "requests-read":
       return answered(hub.traffic.requests(request.query, now));
     case "traffic-read":
-      return answered(hub.traffic.unstored(request.query));
+      return answered({
+        ...hub.traffic.unstored(request.query),
+        uncounted: hub.declarations.all().flatMap(({ declaration }) => uncountedIn(declaration, request.query)),
+      });
     case "mirror":
       return answered<AnswerTo<"mirror">>({
         ...catalogUpdate(hub, hub.mirror.since(request), now),

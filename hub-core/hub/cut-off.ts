@@ -9,13 +9,14 @@ const MARGIN_MS: DurationMs = 1_000;
 
 /**
  * Returns the time of the last message from the global group if the next is overdue. Returns null otherwise, or if this
- * hub is not a member or is alone.
+ * hub is not a member or is alone. With `outsideRegion`, only messages from other regions count.
  */
 export function cutOffSince(
   groups: readonly Pick<Group, "id" | "membership">[],
   { probeIntervalMs }: Pick<MembershipConfig, "probeIntervalMs">,
   now: Millis,
+  outsideRegion?: string,
 ): Millis | null {
-  const heardAt = groups.find(({ id }) => id === "global")?.membership.lastHeardAt() ?? null;
+  const heardAt = groups.find(({ id }) => id === "global")?.membership.lastHeardAt(outsideRegion) ?? null;
   return heardAt !== null && now - heardAt > PROBES_MISSED * probeIntervalMs + MARGIN_MS ? heardAt : null;
 }

@@ -1,14 +1,33 @@
 /** Connects failover by DNS to the parts of the hub from which it reads. */
+
+import type { HubView } from "../base/machine/catalog-view.ts";
 import { Dns } from "../sites/dns/dns.ts";
 import { observersAmong } from "../sites/dns/observers.ts";
+import { withheldByCanary } from "../sites/serving/serving.ts";
 import type { HubOptions } from "./contract.ts";
+import { cutOffSince } from "./cut-off.ts";
 import type { Hub } from "./hub.ts";
 
-type Parts = Pick<Hub, "catchUp" | "config" | "decisions" | "declarations" | "notifications" | "registry" | "self">;
+type Parts = Pick<
+  Hub,
+  | "canaries"
+  | "catchUp"
+  | "config"
+  | "decisions"
+  | "declarations"
+  | "groups"
+  | "known"
+  | "notifications"
+  | "now"
+  | "registry"
+  | "self"
+>;
 
 export function openDns(hub: Parts, outside: HubOptions["outside"]): Dns {
   const { self, config, declarations, registry } = hub;
   const { catalog } = registry;
+  // After a restart, the catalog lacks a peer until it answers or is declared failed. It must count all the same.
+  let unseen = hub.known().map((peer): HubView => ({ ...peer, state: "failed", incarnation: 0, record: null }));
   return new Dns({
     self: self.hubId,
     config,
@@ -17,9 +36,11 @@ export function openDns(hub: Parts, outside: HubOptions["outside"]): Dns {
     isNode: outside === "by-address",
     publish: (key, body, ctx) => registry.publish(key, body, "urgent", null, ctx),
     observers: () => {
-      const members = [...catalog.hubs()].filter(({ region }) => !hub.decisions.removed.has(region));
-      return observersAmong(members);
+      unseen = unseen.filter(({ hubId }) => !catalog.hub(hubId));
+      const members = [...catalog.hubs(), ...unseen].filter(({ region }) => !hub.decisions.removed.has(region));
+      return observersAmong(members, cutOffSince(hub.groups, config.membership, hub.now, self.region) !== null);
     },
+    withheld: (namespace, service) => withheldByCanary(catalog, hub.canaries.splits, namespace, service),
     isSynced: (now) => hub.catchUp.done(now),
     announce: (announcement, ctx) => hub.notifications.announce(announcement, ctx),
   });

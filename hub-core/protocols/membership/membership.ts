@@ -300,11 +300,12 @@ export class Membership {
   /**
    * Returns the time of the last sign of life from any other member. Null if there is no other member or all have left.
    */
-  lastHeardAt(): Millis | null {
+  lastHeardAt(outsideRegion?: string): Millis | null {
     const { roster, selfId } = this.#shared;
     let latest: Millis | null = null;
     for (const { identity, state, lastHeardAt } of roster.all()) {
-      if (identity.hubId !== selfId && state !== "left") latest = Math.max(latest ?? lastHeardAt, lastHeardAt);
+      if (identity.hubId !== selfId && state !== "left" && identity.region !== outsideRegion)
+        latest = Math.max(latest ?? lastHeardAt, lastHeardAt);
     }
     return latest;
   }

@@ -38,6 +38,8 @@ interface DnsOptions {
   /** Stores and gossips a record, and passes it to `changed`. */
   readonly publish: Publish;
   observers(): Observers;
+  /** The clusters whose version a canary has stopped or replaced, before the delivery was changed. */
+  withheld(namespace: string, service: string): readonly string[];
   isSynced(now: Millis): boolean;
   announce(announcement: Announcement, ctx: Context): void;
 }
@@ -48,6 +50,7 @@ interface DnsContext extends OutsideContext {
 
 const NEVER: Millis = Number.POSITIVE_INFINITY;
 const CALL_TIMEOUT_MS: DurationMs = 5_000;
+const RECONSIDER_MS: DurationMs = 1_000;
 const MAX_CALLS_AT_ONCE = 4;
 const READ_EVERY = { leastMs: 25_000, perHostMs: 6_000 };
 /** At most 300 calls in five minutes, a quarter of Cloudflare's limit. The burst lets all hosts fail over at once. */
@@ -300,7 +303,11 @@ export class Dns {
       this.#nextAt = Math.min(this.#nextAt, ...state.targets.map(({ changesAt = NEVER }) => changesAt));
       // The end of a call leads to another review.
       if (this.#calls.has(keyOf(state.kept)) || this.#calls.size >= MAX_CALLS_AT_ONCE) continue;
-      if (!state.observers.mayWrite) continue;
+      if (!state.observers.mayWrite) {
+        // The end of a silence changes nothing in the catalog.
+        this.#nextAt = Math.min(this.#nextAt, paceOf(this.#o.config).beat.from(now + RECONSIDER_MS));
+        continue;
+      }
       const { fullAt, limitedUntil } = this.#budgetOf(state.kept);
       const startAt = Math.max(at, limitedUntil, fullAt - BUDGET.burst * BUDGET.everyMs);
       if (startAt <= now) this.#call(state, null, ctx);
@@ -350,7 +357,11 @@ export class Dns {
 
   #targetsOf(kept: KeptHost, report: HostReport, now: Millis): Target[] {
     const clusters = kept.clusters?.map((each) => withDrain(each, report, this.#o.catalog, kept.settings.ttl_ms, now));
-    return clusters ?? nodesOf(kept, this.#entrances, this.#o, report);
+    if (!clusters) return nodesOf(kept, this.#entrances, this.#o, report);
+    const withheld = this.#o.withheld(kept.namespace, kept.service);
+    return clusters.map((each) =>
+      withheld.includes(each.server) ? { ...each, priority: Number.POSITIVE_INFINITY } : each,
+    );
   }
 
   #stateOf(kept: KeptHost, observers: Observers, now: Millis): HostState {

@@ -17,7 +17,8 @@ export interface Observers {
   readonly yields: boolean;
 }
 
-export function observersAmong(known: readonly HubView[]): Observers {
+/** `isSilent` means that messages from other regions are overdue. Unlike a suspicion, this has a fixed delay. */
+export function observersAmong(known: readonly HubView[], isSilent: boolean): Observers {
   const members = known
     .filter(({ state }) => state !== "left")
     .sort((a, b) => TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1));
@@ -37,7 +38,7 @@ export function observersAmong(known: readonly HubView[]): Observers {
     hubs: reached.slice(0, MAX_OBSERVERS),
     reached: reached.length,
     side: lead > 0 ? "majority" : lead === 0 ? "half" : "minority",
-    mayWrite: sureLead > 0 || (sureLead === 0 && lead === 0),
+    mayWrite: (sureLead > 0 && !isSilent) || (sureLead === 0 && lead === 0),
     yields: lead === 0 && reached[0]?.name !== [...regions.keys()][0],
   };
 }

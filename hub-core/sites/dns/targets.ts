@@ -22,6 +22,7 @@ export interface Target extends Omit<Candidate, "findings"> {
 export interface KeptHost {
   readonly namespace: string;
   readonly host: string;
+  readonly service: string;
   readonly settings: DnsSettings;
   readonly fallback: string | null;
   /** Null if the records name the nodes. */
@@ -35,7 +36,7 @@ const CHANGE_WITHIN_MS: DurationMs = 10_000;
 
 export function keptHostsOf({ namespace, dns, sites, services }: Declaration, hasNodes: boolean): KeptHost[] {
   if (!dns) return [];
-  return sites.flatMap(({ hosts, delivery, fallback = "", service, outside_check: given }) => {
+  return sites.flatMap(({ hosts, delivery, fallback = "", service = "", outside_check: given }) => {
     const direct = delivery === "dns" && services.find(({ name }) => name === service);
     if (!direct && !hasNodes) return [];
     const names = hosts.filter(
@@ -43,6 +44,7 @@ export function keptHostsOf({ namespace, dns, sites, services }: Declaration, ha
     );
     const shared = {
       namespace,
+      service,
       settings: dns,
       fallback: recordValue(fallback),
       clusters: direct ? clustersOf(direct) : null,

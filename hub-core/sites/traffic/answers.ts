@@ -29,6 +29,8 @@ export interface Traffic {
   readonly step: Step;
   /** The hubs that did not answer. The requests that they counted are not included. */
   readonly missing: readonly { readonly region: RegionId; readonly hub_id: HubId }[];
+  /** Hosts with `delivery: dns`, whose requests do not pass MPREG. Absent if there are none. */
+  readonly uncounted?: readonly string[] | undefined;
   readonly total: TrafficFigures;
   /** Steps without traffic are left out. */
   readonly points: readonly (TrafficFigures & { readonly at: string })[];
@@ -51,6 +53,7 @@ export function trafficOf(query: TrafficQuery, all: TrafficPart, missing: Traffi
     until: isoTime(query.until),
     step: query.step,
     missing,
+    ...(all.uncounted?.length && { uncounted: all.uncounted }),
     total: summary(total),
     points: grouped(all.points, ({ at }) => at).map((own) => ({ at: isoTime(own[0].at), ...summary(sumOf(own)) })),
     origins: Object.entries(total.origins)

@@ -1,7 +1,9 @@
 /** The question about traffic, and the part of the answer that one hub has. Parts are combined by concatenation. */
+
 import type { Figures, Offer, Series, Span, TrafficRow } from "../../base/machine/traffic-rows.ts";
 import { covers, type Namespaces } from "../../base/namespaces.ts";
 import type { ClusterId, HubId, Millis } from "../../base/types.ts";
+import type { Declaration } from "../declaration/declaration.ts";
 import { errorsOf, requestsOf, type Step, startOf, sumOf } from "./figures.ts";
 import { keyOf } from "./table.ts";
 import { type Uptime, uptimeOf } from "./uptime.ts";
@@ -19,7 +21,7 @@ export interface TrafficQuery {
 }
 
 /** The core's answer to a query. The runner completes it with the stored rows. */
-export interface Unstored extends Pick<TrafficPart, "departed"> {
+export interface Unstored extends Pick<TrafficPart, "departed" | "uncounted"> {
   /** The query with the caller's namespaces. */
   readonly query: TrafficQuery;
   /** All hosts of the site that the query names, because each may have been the first one. */
@@ -35,6 +37,8 @@ export interface TrafficPart {
   readonly hubs: readonly HubId[];
   /** The hubs that left before the period began. They have nothing to add, so they are not missing. */
   readonly departed: readonly HubId[];
+  /** The hosts with `delivery: dns` that the query is about. Older hubs omit them. */
+  readonly uncounted?: readonly string[] | undefined;
   readonly series: readonly SeriesPart[];
   readonly points: readonly (Figures & { readonly at: Millis })[];
   readonly uptimes: readonly (Offer & { readonly uptime: Uptime })[];
@@ -52,16 +56,25 @@ export function isOfferOf({ namespace, service, cluster, within = null }: Traffi
   );
 }
 
+export function uncountedIn({ namespace, sites, services }: Declaration, query: TrafficQuery): string[] {
+  return sites.flatMap(({ hosts, delivery, service = "" }) => {
+    if (delivery !== "dns" || (query.site !== undefined && !hosts.includes(query.site))) return [];
+    const clusters = services.find(({ name }) => name === service)?.clusters ?? [];
+    return clusters.some(({ id }) => isOfferOf(query, { namespace, service, cluster: id })) ? hosts : [];
+  });
+}
+
 /** `spans` are sorted with the newest first. */
 export function partOf(
   hub: HubId,
-  { query: { since, until, step }, rows, departed }: Omit<Unstored, "hosts">,
+  { query: { since, until, step }, rows, departed, uncounted }: Omit<Unstored, "hosts">,
   spans: readonly Span[],
   now: Millis,
 ): TrafficPart {
   return {
     hubs: [hub],
     departed,
+    ...(uncounted?.length && { uncounted }),
     series: grouped(rows, keyOf).map((own) => {
       const [{ namespace, service, site, cluster }] = own;
       const trend = own.map(
@@ -84,6 +97,7 @@ export function combined(parts: readonly TrafficPart[]): TrafficPart {
   return {
     hubs: parts.flatMap(({ hubs }) => hubs),
     departed: [...new Set(parts.flatMap(({ departed }) => departed))],
+    uncounted: [...new Set(parts.flatMap(({ uncounted = [] }) => uncounted))],
     series: parts.flatMap(({ series }) => series),
     points: parts.flatMap(({ points }) => points),
     uptimes: parts.flatMap(({ uptimes }) => uptimes),

@@ -66,7 +66,8 @@ async function trafficOf(target: Target, asked: Query): Promise<Traffic> {
   return traffic;
 }
 
-const isEmpty = ({ services, clusters }: Traffic): boolean => services.length + clusters.length === 0;
+const isEmpty = ({ services, clusters, uncounted }: Traffic): boolean =>
+  !uncounted && services.length + clusters.length === 0;
 
 /** `subject` is the cluster, the service or the site that the command names. */
 function trafficText(traffic: Traffic, subject: string | undefined, byStep: boolean): string {
@@ -90,6 +91,9 @@ function trafficText(traffic: Traffic, subject: string | undefined, byStep: bool
       ? [
           `${subject} had neither requests nor uptime. Check its name and letter case with mpreg sites or mpreg clusters`,
         ]
+      : []),
+    ...(traffic.uncounted
+      ? [`not counted: ${traffic.uncounted.join(", ")}. With delivery: dns, no request passes MPREG`]
       : []),
     ...missingNotes(missing),
   ];

@@ -1,5 +1,10 @@
 import { expect, test } from "vitest";
+import { DEFAULT_PLAN } from "../../../hub-core/sites/canary/requests.ts";
 import { type Declaration, emptyDeclaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import { realHubs } from "../hub-kind.ts";
+import { PROFILES } from "../hub-settings.ts";
+import { simulate } from "../simulation.ts";
+import { federation } from "../topology.ts";
 import { Scene } from "./scene.ts";
 import { COPIES, clusterAt, entranceOf, FALLBACK, FILES, FOREIGN, STANDBY, TTL_MS, WWW } from "./zone.ts";
 
@@ -31,8 +36,8 @@ test.each([
   },
 );
 
-test("DNS-4: a hub that is cut off changes nothing, even after a restart", () => {
-  const scene = new Scene(3).open();
+test.each(PROFILES)("DNS-4: with %s, a hub that is cut off changes nothing, even after a restart", (profile) => {
+  const scene = new Scene(3, profile).open();
   const {
     world,
     zone,
@@ -42,7 +47,7 @@ test("DNS-4: a hub that is cut off changes nothing, even after a restart", () =>
   zone.blindSpots.set(alone.identity.region, FIRST);
   world.run(30_000);
   world.restart(alone);
-  world.run(50_000);
+  world.run(90_000);
   expect([...zone.records.values()]).toEqual([COPIES, others.map(entranceOf)]);
   expect(zone.changes).toHaveLength(1);
   expect(scene.ask({ kind: "dns-list" }).hosts[0]?.detail).toContain("cut off");
@@ -204,4 +209,25 @@ test("DNS-12: only the first plan takes over, nodes enter DNS for their first ce
   world.run(40_000);
   expect(zone.calls).toEqual([]);
   expect([...zone.records.values()]).toEqual([COPIES, hubs.map(entranceOf)]);
+});
+
+test("the rules hold while hubs, servers and the provider fail at random", () => {
+  const small = { seed: 1, topology: federation(4, "economy", 3), clients: 0, clusters: 0, stateWritesPerMinute: 1 };
+  const { failure } = simulate(
+    { ...small, minutes: 4, faults: new Set(["partition", "crash"]), exactly: true, dns: true },
+    realHubs,
+  );
+  expect(failure && `${failure.invariant}: ${failure.detail}`).toBeNull();
+});
+
+test("a site with delivery: dns refuses a canary, and its traffic figures name it as uncounted", () => {
+  const scene = new Scene(2).open();
+  const query = { since: 0, until: 60_000, step: "minute" } as const;
+  const uncounted = (filter: object): unknown =>
+    scene.ask({ kind: "traffic-read", query: { ...query, ...filter } }).uncounted;
+  for (const filter of [{}, { site: FILES }, { cluster: "files-1" }]) expect(uncounted(filter)).toEqual([FILES]);
+  for (const filter of [{ site: WWW }, { service: "web" }, { within: ["other"] }])
+    expect(uncounted(filter)).toEqual([]);
+  const canary = { ...DEFAULT_PLAN, namespace: "default", service: "files", id: "1", version: "2" };
+  expect(() => scene.ask({ kind: "canary-start", ...canary })).toThrow("cannot work with delivery: dns");
 });

@@ -1,6 +1,8 @@
 /** Typical protocol bugs that the simulator must catch when they are injected. */
+
 import { ACTIVE_MUTANTS } from "./active-mutants.ts";
 import { CONSENSUS_MUTANTS } from "./consensus-mutants.ts";
+import { DNS_MUTANTS } from "./dns-mutants.ts";
 import { FAILOVER_MUTANTS } from "./failover-mutants.ts";
 import { LOAD_MUTANTS } from "./load-mutants.ts";
 import { MONTH_MUTANTS } from "./month-mutants.ts";
@@ -228,6 +230,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FAILOVER_MUTANTS,
   ...LOAD_MUTANTS,
   ...ACTIVE_MUTANTS,
+  ...DNS_MUTANTS,
   ...OPERATOR_MUTANTS,
   {
     name: "ends only the incidents that it has opened itself",

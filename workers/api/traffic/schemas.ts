@@ -78,6 +78,10 @@ export const trafficSchema = z
     missing: z
       .array(z.object({ region: z.string(), hub_id: z.string() }))
       .openapi({ description: "The hubs that did not answer. The requests that they counted are not included" }),
+    uncounted: z
+      .array(z.string())
+      .optional()
+      .openapi({ description: "Hosts with `delivery: dns`, whose requests do not pass MPREG" }),
     total: z.object(figures),
     points: z.array(z.object({ at: z.iso.datetime(), ...figures })),
     origins: z

@@ -42,11 +42,21 @@ export function figureColumns<Row>(
 
 /** Says that figures are too low because hubs did not answer. */
 export function Incomplete({ traffic }: { traffic: Traffic | null }) {
-  if (!traffic?.missing.length) return null;
+  if (!traffic) return null;
   return (
-    <p>
-      <Badge state="incomplete" tone="doubtful" /> The requests that were counted in{" "}
-      {listed(traffic.missing.map(({ region }) => region))} are missing, because hubs there do not answer.
-    </p>
+    <>
+      {traffic.uncounted && (
+        <p class="hint">
+          Requests to {listed(traffic.uncounted)} are not counted. With <code>delivery: dns</code>, they do not pass
+          MPREG.
+        </p>
+      )}
+      {traffic.missing.length > 0 && (
+        <p>
+          <Badge state="incomplete" tone="doubtful" /> The requests that were counted in{" "}
+          {listed(traffic.missing.map(({ region }) => region))} are missing, because hubs there do not answer.
+        </p>
+      )}
+    </>
   );
 }

@@ -1,0 +1,48 @@
+import { expect, test } from "vitest";
+import { type Candidate, decide } from "./decision.ts";
+
+const STATES = { "+": "passing", "-": "failing", "~": "recovering" } as const;
+const [A, B, A6, B6] = ["192.0.2.1", "192.0.2.2", "2001:db8::1", "2001:db8::2"];
+const STANDBY = { priority: 1 };
+
+/** `seen` has one sign for each observer. The last character of a value names its server. */
+function at(value: string, seen: string, more: Partial<Candidate> = {}): Candidate {
+  const findings = [...seen].map((sign, i) => ({ state: STATES[sign as "+"], detail: "", from: `region-${i}` }));
+  return { value, server: value.slice(-1), priority: 0, drain: null, findings, ...more };
+}
+
+function wanted(published: readonly string[], ...candidates: Candidate[]): readonly string[] {
+  return decide({ candidates, published, fallback: null, needed: 2, hasRival: false }).wanted;
+}
+
+test("DNS-1: the last records stay unless another address works", () => {
+  expect(wanted([A], at(A, "--"), at(B, "--"))).toEqual([A]);
+  expect(wanted([A], at(A, "++", { drain: "is drained" }))).toEqual([A]);
+  expect(wanted(["old.example"], at(A, ""))).toEqual(["old.example"]);
+  expect(wanted([A], at(A, "--"), at(B, "~~"))).toEqual([B]);
+  expect(wanted([B], at(A, "~~"), at(B, "++", STANDBY))).toEqual([B]);
+});
+
+test("DNS-2: one region can neither remove an address nor add one", () => {
+  for (const seen of ["-", "-+", "-++", "-~~"]) expect(wanted([A, B], at(A, seen), at(B, "++"))).toEqual([A, B]);
+  for (const seen of ["+", "+-", "+~~"]) expect(wanted([B], at(A, seen), at(B, "++"))).toEqual([B]);
+  expect(wanted([A, B], at(A, "--+"), at(B, "++"))).toEqual([B]);
+});
+
+test("DNS-3: a failure of one family leaves the other alone", () => {
+  expect(wanted([A, B, A6, B6], at(A, "++"), at(B, "++"), at(A6, "--"), at(B6, "++"))).toEqual([A, B, B6]);
+  expect(wanted([A, A6], at(A, "++"), at(A6, "--"))).toEqual([A, A6]);
+  expect(wanted([A, A6], at(A, "--"), at(A6, "++"))).toEqual([A, A6]);
+  expect(wanted([A, A6], at(A, "--"), at(A6, "++"), at(B, "++", STANDBY))).toEqual([B, A6]);
+});
+
+test("DNS-3: IPv6 leads neither to a dead server nor to an idle standby", () => {
+  for (const seen of ["--", ""]) expect(wanted([A, A6], at(A, "--"), at(A6, seen), at(B, "++", STANDBY))).toEqual([B]);
+  expect(wanted([A], at(A, "++"), at(B, "++", STANDBY), at(B6, "++", STANDBY))).toEqual([A]);
+});
+
+test("DNS-3: a name stands alone, and stays while it works", () => {
+  expect(wanted(["b.example"], at("a.example", "++"), at("b.example", "++"))).toEqual(["b.example"]);
+  expect(wanted([A], at(A, "--"), at("b.example", "++"))).toEqual(["b.example"]);
+  expect(wanted(["b.example"], at(A, "++"), at("b.example", "++"))).toEqual([A]);
+});
