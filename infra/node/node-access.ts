@@ -35,11 +35,15 @@ export function recordAccess(stateDir: string, hubId: string, access: NodeAccess
   return writeJson(accessFile(stateDir, hubId), access);
 }
 
+export function readAccess(stateDir: string, hubId: string): Promise<NodeAccess | null> {
+  return readDisposableJson(accessFile(stateDir, hubId));
+}
+
 /** The nodes that run or have run from this directory, ordered by id. */
 async function localNodes(stateDir: string): Promise<LocalNode[]> {
   const nodes: LocalNode[] = [];
   for (const hubId of (await readdir(homes(stateDir)).catch(() => [])).sort()) {
-    const access = await readDisposableJson<NodeAccess>(accessFile(stateDir, hubId));
+    const access = await readAccess(stateDir, hubId);
     if (access === null) continue;
     const key = access.usesStoredKey
       ? (await loadSecrets(stateDir)).userKey

@@ -8,11 +8,12 @@ export function firstSitesText(hosts: readonly string[], check: string, { server
   const clusters = servers.map(({ name, place, address }) => ({
     id: `web-${name}`,
     place,
+    region: name,
     endpoints: ports.map((port) => nodeEndpoint(address, port)),
   }));
   const file = new Document({
     sites: [{ hosts, service: "web" }],
-    services: [{ name: "web", host_header: "site", affinity: "cookie", check, clusters }],
+    services: [{ name: "web", host_header: "site", affinity: "cookie", drain_time: "30s", check, clusters }],
   });
   file.commentBefore =
     " Your site. After a change, run mpreg apply.\n ADDRESS.node.internal is the loopback interface of that server. mpreg servers edits these clusters.";
@@ -26,9 +27,10 @@ export function withServer(text: string, server: Server, others: readonly Server
     const on = ({ address }: Server): Scalar<string>[] => clusters.items.flatMap((each) => endpointsAt(each, address));
     if (on(server).length > 0 || others.some((other) => on(other).length === 0)) return;
     const model = clusters.items.findLast((each) => endpointsAt(each, others.at(-1)?.address).length > 0) as YAMLMap;
-    const { coordinates: _coordinates, region: _region, ...keys } = model.toJS(file);
+    const { coordinates: _coordinates, ...keys } = model.toJS(file);
     const endpoints = endpointsAt(model, others.at(-1)?.address).map(({ value }) => moved(value, server));
-    const cluster = { ...keys, id: `${service}-${server.name}`, place: server.place, endpoints };
+    // The default region is that of the nearest hub, and the server's own has not joined yet.
+    const cluster = { ...keys, id: `${service}-${server.name}`, place: server.place, region: server.name, endpoints };
     clusters.add(file.createNode(cluster, { flow: model.flow ?? false }));
   });
 }

@@ -5,7 +5,7 @@ import type { Command } from "commander";
 import type { NodeFile } from "../../../hub-core/base/config/index.ts";
 import { problemIn } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
-import { homeOf, runningNodes } from "../../node/node-access.ts";
+import { homeOf, readAccess, runningNodes } from "../../node/node-access.ts";
 import { storedOrder } from "../../node/node-mesh.ts";
 import { pause } from "../../runtime/pause.ts";
 import { ownToken } from "../../runtime/tokens.ts";
@@ -98,9 +98,11 @@ async function repairAfterLostDisk(
   signal: AbortSignal,
 ): Promise<void> {
   const attempt = async (): Promise<boolean> => {
-    const [own] = await runningNodes(stateDir);
+    const own = await readAccess(stateDir, hub.hubId);
+    // The port of an earlier run may now belong to another program.
+    if (own?.startedAt !== performance.timeOrigin) return false;
     const token = await ownToken({ key, security: settings.security }, "admin");
-    return own !== undefined && regainQuorum(callsTo({ url: own.url, token }, "global"), hub.hubId);
+    return regainQuorum(callsTo({ url: own.url, token }, "global"), hub.hubId);
   };
   // An outdated file's key is refused for good. Other failures pass when all servers run.
   const isRefused = (error: unknown): boolean => problemIn(error).status === 401;
