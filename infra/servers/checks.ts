@@ -61,7 +61,7 @@ async function addressFindings({ hub, seeds }: NodeFile): Promise<Finding[]> {
   ];
 }
 
-async function portFindings({ ports, sites, mesh, listenHost }: NodeFile): Promise<Finding[]> {
+export async function portFindings({ ports, sites, mesh, listenHost }: NodeFile): Promise<Finding[]> {
   const wanted = [ports.listen, mesh?.port, sites.port, ports.metrics].flatMap((port) => port ?? []);
   const faults: Finding[] = [];
   for (const port of wanted) {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { GroupLog } from "../../client/answers.ts";
 import { Servers, THREE_SERVERS } from "../../hub-core/hub/servers.test-helper.ts";
 import { answerOf, cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
-import { type GroupCalls, keepLog, type SavedLog } from "../../infra/cli/commands/keep-log-steps.ts";
+import { type GroupCalls, keepLog, regainQuorum, type SavedLog } from "../../infra/cli/commands/keep-log-steps.ts";
 
 const HOOK = { name: "hook", type: "webhook", url: "https://hook.example/", secret: "hush".repeat(8) } as const;
 const sites = (name: string, more = {}) => ({
@@ -112,4 +112,21 @@ test("RAFT-78, RAFT-80: a region splits if nobody remembers its local hub, and i
   expect(servers.start("l").health("b")).toContain("unhealthy: west: two logs");
   expect(await keep(callsTo(servers, "west"), "l", { isGlobal: false })).toMatchObject([{ keys: [{ key: "new" }] }]);
   expect(servers.get("b", "old", "west")).toBe(200);
+});
+
+test.each([
+  ["ab", "a", true],
+  ["ab", "b", true],
+  ["abc", "ab", false],
+])("RAFT-81: if %s lose the disks of %s, join repairs that only if no write can be lost", async (ids, lost, isSafe) => {
+  const servers = new Servers(THREE_SERVERS).start(...ids);
+  const [hub = ""] = lost;
+  servers.put("b", "old");
+  servers
+    .cutOff()
+    .loseDisks(...lost)
+    .start(...lost);
+  expect(await regainQuorum(callsTo(servers), hub)).toBe(false);
+  expect(await regainQuorum(callsTo(servers.cutOff()), hub)).toBe(isSafe);
+  expect(servers.get(hub, "old")).toBe(isSafe ? 200 : 503);
 });

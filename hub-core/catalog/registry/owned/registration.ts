@@ -1,6 +1,7 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
 
 import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
+import { nodeAddressOf } from "../../../base/network/endpoint-address.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
 import {
   type ClusterId,
@@ -156,13 +157,16 @@ interface Surroundings {
   readonly catalog: Catalog;
 }
 
-export function validateRegistration({ clusterId, region }: ClusterRegistration, around: Surroundings): Refusal | null {
+export function validateRegistration(cluster: ClusterRegistration, around: Surroundings): Refusal | null {
+  const { clusterId, region, coordinates, endpoints } = cluster;
   const { self, config, catalog } = around;
   const isHub = clusterId === self.hubId || config.seeds.some(({ hubId }) => hubId === clusterId);
   if (isHub || catalog.hub(clusterId)) {
     return refused(409, "id_taken", `${clusterId} is already the id of a hub. Choose another cluster_id.`);
   }
   if (region === undefined) return null;
+  // The region of a cluster behind a node appears only when that node joins.
+  if (coordinates && endpoints.some(({ url }) => nodeAddressOf(url) !== null)) return null;
   // A hub that has just started knows other regions only from the federation file.
   const configured = [self, ...config.seeds, ...config.above].map((hub) => hub.region);
   const regions = new Set([...configured, ...catalog.regions()]);

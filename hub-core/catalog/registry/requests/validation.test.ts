@@ -44,6 +44,10 @@ test("REG-71: an unknown region is refused with the list of known regions", () =
     problem: { status: 422, code: "region_unknown", extra: { regions: ["r1", "r2"] } },
   });
   expect(register("r1-l1", "c", { region: "r2" })).toMatchObject({ ok: true });
+  const placed = { region: "oslo", coordinates: { latitude: 60, longitude: 11 } };
+  const endpoints = [{ url: "http://192.0.2.4.node.internal:3000" }];
+  expect(register("r1-l1", "d", placed)).toMatchObject({ ok: false });
+  expect(register("r1-l1", "d", { ...placed, endpoints })).toMatchObject({ ok: true });
 });
 
 test.each([

@@ -1,0 +1,90 @@
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { assert, expect, onTestFinished, test } from "vitest";
+import { parse } from "yaml";
+import type { Health } from "../../client/answers.ts";
+import { type NodeFile, parseNodeFile } from "../../hub-core/base/config/index.ts";
+import { requiredVotes } from "../../hub-core/base/voting/required-votes.ts";
+import { listen } from "../runtime/listen.ts";
+import { clockFinding, portFindings } from "./checks.ts";
+import { joinText, type Roster, type Server } from "./join-file.ts";
+import { survivalOf } from "./roster.ts";
+import { firstSitesText, withAddress, withoutServer, withServer } from "./sites-text.ts";
+
+function server(name: string, address: string): Server {
+  return { name, place: name, address, coordinates: { latitude: 1, longitude: 2 }, key: name.repeat(16) };
+}
+
+function nodeOf(text: string): NodeFile {
+  const parsed = parseNodeFile(text, {});
+  assert(parsed.ok);
+  return parsed.value;
+}
+
+const [london, paris, oslo] = [
+  server("london", "192.0.2.1"),
+  server("paris", "192.0.2.10"),
+  server("oslo", "2001:db8::1"),
+];
+const roster: Roster = { secrets: ["1".repeat(64)], first: "london", ports: [3_000], servers: [london, paris] };
+const sitesOf = (...servers: Server[]): string => firstSitesText(["shop.example"], "/", { ...roster, servers });
+
+test("a rewritten join file has all other servers as seeds, and keeps the user's keys", () => {
+  const edited = joinText(roster, paris).replace("network:", "network:\n  access_log: visits.log");
+  const node = nodeOf(joinText({ ...roster, servers: [paris, oslo] }, paris, edited));
+  expect(node).toMatchObject({
+    hub: { tier: "regional", parent: "london" },
+    seeds: [{ url: "https://[2001:db8::1]:7440" }],
+    sites: { accessLog: "visits.log" },
+    warnings: [],
+  });
+});
+
+test("an edited sites file equals the one that init would write", () => {
+  const two = sitesOf(london, paris);
+  const three = withServer(two, oslo, roster.servers);
+  expect(three).toBe(sitesOf(london, paris, oslo));
+  expect(withServer(three, oslo, roster.servers)).toBe(three);
+  expect(withoutServer(three, london)).toBe(sitesOf(paris, oslo));
+  const moved = { ...london, address: "a.shop.example" };
+  expect(withAddress(three, london, moved)).toBe(sitesOf(moved, paris, oslo));
+});
+
+test("a service that runs on only some servers does not spread, and other endpoints stay", () => {
+  const endpoints = "[http://192.0.2.1.node.internal:4000, https://cms.example]";
+  const text = `${sitesOf(london, paris)}  - { name: cms, clusters: [{ id: cms, endpoints: ${endpoints} }] } # mine\n`;
+  const changed = withoutServer(withServer(text, oslo, roster.servers), london);
+  expect(parse(changed).services[1].clusters).toEqual([{ id: "cms", endpoints: ["https://cms.example"] }]);
+  expect(changed).toContain("# mine");
+});
+
+test.each([1, 2, 3, 4, 5, 6, 7])("what %i servers are said to survive follows from their quorum", (count) => {
+  expect(survivalOf(count)).toMatch(
+    [/no failure|need both/, /any one/, /any two/][count - requiredVotes(count, 0.6)] as RegExp,
+  );
+});
+
+test.each([
+  [[900], null, "ok"],
+  [[900], false, "warning"],
+  [[60_000, 60_000], null, "error"],
+  [[-60_000], false, "error"],
+  [[60_000, 0], null, "warning"],
+  [[60_000], true, "warning"],
+])("peers that are %j ms ahead, with NTP %s, give the finding %s", (offsets, isSynced, level) => {
+  const peers = offsets.map((aheadMs) => ({ url: "", aheadMs, health: { node_id: "paris" } as Health }));
+  expect(clockFinding(peers, isSynced).level).toBe(level);
+});
+
+test("a port in use is named", async () => {
+  const other = createServer();
+  const port = await listen(other, 0);
+  onTestFinished(async () => void (await once(other.close(), "close")));
+  const node = nodeOf(joinText(roster, london));
+  expect(
+    await portFindings({ ...node, listenHost: "127.0.0.1", ports: { ...node.ports, listen: port } }),
+  ).toContainEqual({
+    level: "error",
+    text: expect.stringContaining(`port ${port} is in use`),
+  });
+});
