@@ -13,6 +13,7 @@ import type { DurationMs, HubId, Millis } from "../base/types.ts";
 import { recordKeys } from "../base/wire/catalog.ts";
 import type { MirrorRequest } from "../catalog/mirror/index.ts";
 import {
+  askRouter,
   type LatencyObservation,
   latencyRecords,
   noActiveCluster,
@@ -39,6 +40,7 @@ import type { StepContext } from "./effects.ts";
 import { answerState } from "./eventual.ts";
 import type { Hub } from "./hub.ts";
 import { circumstancesOf } from "./loss-watch.ts";
+import { useOf } from "./reports/cluster-use.ts";
 import { configOf } from "./reports/config-view.ts";
 import { groupListOf } from "./reports/group-list.ts";
 import { healthOf } from "./reports/health.ts";
@@ -179,6 +181,8 @@ export function answerNow(
       return answered(configOf(hub));
     case "metrics":
       return reportMetrics(hub, request.within ?? null, ctx);
+    case "cluster-use":
+      return answered(useOf(hub, request.clusterId, ctx));
     case "requests-read":
       return answered(hub.traffic.requests(request.query, now));
     case "traffic-read":
@@ -251,7 +255,7 @@ export function answerNow(
       return route(hub, request, now);
     case "paths":
     case "topology":
-      return hub.router.request(request, now);
+      return askRouter(hub.router, request, now);
     case "state-eventual-put":
     case "state-eventual-get":
     case "state-eventual-delete":

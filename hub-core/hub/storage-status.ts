@@ -29,7 +29,7 @@ type Parts = Pick<Hub, "declarations" | "registry">;
 
 /** The requests that bring a site back may use the runner's reserve. They add little to what was stored before. */
 function isRepair(request: Request, { declarations, registry }: Parts): boolean {
-  if (request.kind === "sites-write") return request.action === "rollback";
+  if (request.kind === "sites-write") return request.action !== "apply" && request.action !== "restore";
   if (request.kind !== "cluster-register") return false;
   const { clusterId, namespace = DEFAULT_NAMESPACE, services } = request.cluster;
   const declared = declarations.of(namespace)?.declaration.services ?? [];

@@ -41,6 +41,10 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       description: "List hosts and services with their health.",
       load: async () => (await import("./commands/sites.ts")).sitesCommand,
     },
+    maintenance: {
+      description: "Show a site's maintenance page, or end that.",
+      load: async () => (await import("./commands/maintenance.ts")).maintenanceCommand,
+    },
     console: {
       description: "Print a link that signs you in to the web console.",
       load: async () => (await import("./commands/console.ts")).consoleCommand,

@@ -57,6 +57,10 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
     });
   }
 
+  whenDone(listener: () => void): void {
+    this.gone.whenDone(listener);
+  }
+
   editable(answer: ClusterAnswer): ClusterAnswer {
     return answer;
   }

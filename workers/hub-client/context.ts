@@ -34,7 +34,7 @@ export interface HubAccess {
   /** Fallback for requests while this region's hubs are still starting. */
   readonly otherRegions: OtherRegions;
   readonly privateNetworks: PrivateNetworks;
-  readonly checkEnv: CheckEnv & DnsAccess["env"];
+  readonly checkEnv: CheckEnv & DnsAccess["env"] & { readonly MPREG_SELF_HOSTED?: unknown };
   /** The gateway through which the edge reaches tunnelled clusters. */
   readonly tunnels: Tunnels["env"] | null;
 }

@@ -12,15 +12,16 @@ import {
   type SiteHosts,
 } from "../../hub-core/base/network/site-hosts.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
-import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/time/edge-pace.ts";
+import { feedWaitMs, MIN_FEED_INTERVAL_MS } from "../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { ACTIVE_SINCE, NEWEST_VERSION, SITES_SINCE } from "../../hub-core/base/wire/versions.ts";
+import { ACTIVE_SINCE, NEWEST_VERSION, OWN_ANSWERS_SINCE, SITES_SINCE } from "../../hub-core/base/wire/versions.ts";
 import { hasRunningCanary } from "../../hub-core/catalog/routing/index.ts";
 import type { Leases } from "../../hub-core/sites/active/lease.ts";
 import { LIMITS } from "../../hub-core/sites/declaration/declaration.ts";
 import type { Clearance } from "../../hub-core/sites/dns/answers.ts";
-import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
+import { FEED_PATH, type FeedAnswer, type FeedRequest, withoutOwnAnswers } from "../../hub-core/sites/store/feed.ts";
 import { singleActiveNames, withoutSingleActive } from "../../hub-core/sites/store/single-active.ts";
+import { MAX_BUSY } from "../../hub-core/sites/traffic/batches.ts";
 import { STATUS_CLASSES } from "../../hub-core/sites/traffic/figures.ts";
 import { MAX_SAMPLES, RESULTS } from "../../hub-core/sites/traffic/samples.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
@@ -37,7 +38,6 @@ import { meet } from "./links.ts";
 /** After an apply, the declared clusters take a moment to reach the mirror. A request waits for them this long. */
 const COMPLETE_WITHIN_MS: DurationMs = 1_000;
 const POLL_MS: DurationMs = 50;
-const MAX_WAIT_MS: DurationMs = 5_000;
 
 const count = z.int().min(0);
 const rowSchema = z.object({
@@ -77,6 +77,7 @@ const requestSchema = z.object({
       number: count,
       rows: z.array(rowSchema),
       requests: z.array(troubledRequestSchema).optional(),
+      busy: z.array(idSchema).max(MAX_BUSY).optional(),
       samples: z.array(sampleSchema).max(MAX_SAMPLES).optional(),
     })
     .optional(),
@@ -174,7 +175,9 @@ export const siteFeedRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
   const protocol = Math.min(asked.protocol_version, NEWEST_VERSION);
   const { proxy, gossip } = deployment.federation.settings;
   const isTooOld = protocol < ACTIVE_SINCE && singleActiveNames(sites.rules).size > 0;
-  const digest = isTooOld ? `${sites.digest}-older` : sites.digest;
+  const isPlain = protocol < OWN_ANSWERS_SINCE && sites.hasOwnAnswers;
+  const rules = isPlain ? withoutOwnAnswers(sites.rules) : sites.rules;
+  const digest = isTooOld || isPlain ? `${sites.digest}-older` : sites.digest;
   const answer: FeedAnswer = {
     hub_id: mirror.hubId,
     protocol_version: protocol,
@@ -182,7 +185,7 @@ export const siteFeedRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
     changed_at: mirror.changedAt,
     sections: slicesOf(mirror).update(sites.services, null, protocol, asked.digests),
     rules_digest: digest,
-    ...(asked.rules_digest !== digest && { rules: isTooOld ? withoutSingleActive(sites.rules) : sites.rules }),
+    ...(asked.rules_digest !== digest && { rules: isTooOld ? withoutSingleActive(rules) : rules }),
     splits,
     cautions: declared.cautions,
     proxy: {
@@ -190,7 +193,7 @@ export const siteFeedRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
       retry_budget: proxy.retryPart,
       private_endpoints: reachOf(deployment, null).mayBePrivate,
     },
-    wait_ms: Math.min(gossip.intervalMs / 2, MAX_WAIT_MS),
+    wait_ms: feedWaitMs(gossip.intervalMs),
     // A canary compares the versions over the same seconds, and its stop must arrive at once.
     freshness_ms: hasRunningCanary(splits) ? MIN_FEED_INTERVAL_MS : proxy.siteFreshnessMs,
   };

@@ -3,19 +3,25 @@
  * and of the endpoint. It reveals neither, and reading it is a look-up instead of a cryptographic operation.
  */
 import { hash32 } from "../../hub-core/base/random.ts";
+import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { hmac } from "../../lib/http/hmac.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";
+import type { Visit } from "./visit.ts";
 
 /** 96 bits, in base64. */
 const SIGNATURE_LENGTH = 16;
-/** The affinity cookie of any service. */
-const OUR_COOKIE = /^\s*(__Host-)?mpreg-[0-9a-f]{8}=/;
+/** The affinity cookie of any service, and the team's pass. */
+const OUR_COOKIE = /^\s*(__Host-|__Secure-)?mpreg-([0-9a-f]{8}|pass)=/;
+
+type Reach = NonNullable<ServiceRules["affinity_cookie"]>;
 
 export class Affinity {
   readonly #service: string;
   readonly #key: string;
   readonly #name: string;
+  readonly #formerName: string;
+  readonly #reach: Reach;
   /** By the cookie's value. A cluster's signature alone finds its first endpoint, for a cookie whose endpoint is gone. */
   #targets = new Map<string, Target>();
   /** By `nameOf`. */
@@ -24,10 +30,13 @@ export class Affinity {
   version = -1;
 
   /** `service` includes the namespace. */
-  constructor(service: string, key: string) {
+  constructor(service: string, key: string, reach: Reach = {}) {
     this.#service = service;
     this.#key = key;
-    this.#name = `mpreg-${hash32(service).toString(16).padStart(8, "0")}`;
+    this.#reach = reach;
+    this.#formerName = cookieName(service);
+    // A browser keeps cookies of different reach side by side, and the older would hide the newer under the same name.
+    this.#name = cookieName(service + (reach.domain ?? "") + (reach.partitioned ? " partitioned" : ""));
   }
 
   /** Signs the service's current endpoints. */
@@ -46,11 +55,11 @@ export class Affinity {
     this.version = version;
   }
 
-  /** The value of this service's cookie in a `Cookie` header. */
-  valueIn(cookies: string | null, scheme: string): string | undefined {
-    const start = `${this.#nameAt(scheme)}=`;
-    const at = cookies?.indexOf(start) ?? -1;
-    return at < 0 ? undefined : cookies?.slice(at + start.length, at + start.length + 2 * SIGNATURE_LENGTH);
+  /** The value of this service's cookie. One from before `affinity_cookie` was set still counts. */
+  valueIn(visit: Visit): string | undefined {
+    const cookies = visit.headers.get("cookie") ?? "";
+    const former = visit.scheme === "https" ? `__Host-${this.#formerName}` : this.#formerName;
+    return valueNamed(this.#nameAt(visit), cookies) ?? valueNamed(former, cookies);
   }
 
   /** False if the value's own endpoint is gone, so that `targetOf` gives another one of its cluster. */
@@ -62,24 +71,43 @@ export class Affinity {
     return this.#targets.get(value) ?? this.#targets.get(value.slice(0, SIGNATURE_LENGTH));
   }
 
-  /** The `Set-Cookie` header that keeps the visitor on `target` until the browser's session ends. */
-  async cookieFor(target: Target, scheme: string): Promise<string> {
+  /** The `Set-Cookie` header that keeps the visitor on `target`. */
+  async cookieFor(target: Target, visit: Visit): Promise<string> {
     const value = this.#values.get(nameOf(target)) ?? (await this.#sign(target));
     // A login at another site may return with a POST, which must reach the cluster that began it. Browsers accept
     // `SameSite=None` only over HTTPS.
-    const scope = scheme === "https" ? "Secure; SameSite=None" : "SameSite=Lax";
-    return `${this.#nameAt(scheme)}=${value}; Path=/; HttpOnly; ${scope}`;
+    const { domain, max_age_ms: ms, partitioned } = this.#reach;
+    const scope =
+      visit.scheme === "https" ? `Secure; SameSite=None${partitioned ? "; Partitioned" : ""}` : "SameSite=Lax";
+    const reach =
+      (this.#isInDomain(visit) ? `; Domain=${domain}` : "") + (ms ? `; Max-Age=${Math.ceil(ms / 1_000)}` : "");
+    return `${this.#nameAt(visit)}=${value}; Path=/; HttpOnly; ${scope}${reach}`;
   }
 
-  /** The prefix keeps other hosts of the domain from setting the cookie (RFC 6265bis §4.1.3.2). */
-  #nameAt(scheme: string): string {
-    return scheme === "https" ? `__Host-${this.#name}` : this.#name;
+  /** A service may also have hosts in other domains, where browsers would refuse the attribute. */
+  #isInDomain({ host }: Visit): boolean {
+    return this.#reach.domain !== undefined && `.${host}`.endsWith(`.${this.#reach.domain}`);
+  }
+
+  /** `__Host-` keeps other hosts of the domain from setting the cookie (RFC 6265bis §4.1.3.2). */
+  #nameAt(visit: Visit): string {
+    if (visit.scheme !== "https") return this.#name;
+    return (this.#isInDomain(visit) ? "__Secure-" : "__Host-") + this.#name;
   }
 
   async #sign(target: Target): Promise<string> {
     const signed = [target.cluster_id, nameOf(target)].map((text) => hmac(this.#key, `${this.#service} ${text}`));
     return (await Promise.all(signed)).map((signature) => signature.slice(0, SIGNATURE_LENGTH)).join("");
   }
+}
+
+function cookieName(subject: string): string {
+  return `mpreg-${hash32(subject).toString(16).padStart(8, "0")}`;
+}
+
+function valueNamed(name: string, cookies: string): string | undefined {
+  const at = cookies.indexOf(`${name}=`);
+  return at < 0 ? undefined : cookies.slice(at + name.length + 1, at + name.length + 1 + 2 * SIGNATURE_LENGTH);
 }
 
 function nameOf({ cluster_id, url }: Target): string {

@@ -29,10 +29,11 @@ import type { SiteEnv } from "./env.ts";
 import { Sampler } from "./sampler.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-export interface ServedSite {
+export interface ServedSite extends Pick<SiteRules["sites"][number], "redirect_to" | "https_only" | "pass"> {
   /** Its first host. */
   readonly name: string;
-  readonly service: Service;
+  /** Null if the site only redirects. */
+  readonly service: Service | null;
   readonly paths: readonly { readonly prefix: string; readonly service: Service; readonly strip: boolean }[];
   /** The text of the `when_down` page. */
   readonly downPage: string | null;
@@ -263,7 +264,7 @@ function servedBy(all: readonly SiteRules[], previous: Served | null): Served {
   for (const { namespace, cookie_key, sites, pages, services: declared } of all) {
     for (const rules of declared) {
       const key = `${namespace}/${rules.name}`;
-      const affinity = rules.affinity === "cookie" ? new Affinity(key, cookie_key) : null;
+      const affinity = rules.affinity === "cookie" ? new Affinity(key, cookie_key, rules.affinity_cookie) : null;
       const { outliers = new Outliers(), sampler = new Sampler() } = previous?.services.get(key) ?? {};
       services.set(key, { namespace, rules, affinity, outliers, sampler });
     }
@@ -275,7 +276,13 @@ function servedBy(all: readonly SiteRules[], previous: Served | null): Served {
     for (const site of sites) {
       const paths = site.paths.map((path) => ({ ...path, service: named(path.service) }));
       const downPage = (site.when_down && pages[site.when_down.page]) ?? null;
-      const served = { name: site.hosts[0] as string, service: named(site.service), paths, downPage };
+      const served = {
+        ...site,
+        name: site.hosts[0] as string,
+        service: site.service ? named(site.service) : null,
+        paths,
+        downPage,
+      };
       for (const host of site.hosts) hosts.push([host, served]);
     }
   }

@@ -1,8 +1,10 @@
 /** A site's part in each phase of a visitor's request. */
 
+import { UNDER_WAY_EVERY_MS } from "../../hub-core/base/time/edge-pace.ts";
 import type { Millis } from "../../hub-core/base/types.ts";
 import { longestPrefix } from "../../hub-core/sites/declaration/hosts.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
+import { hasFiniteBody } from "../../lib/proxy/ending.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
 import { bare, Trail } from "../../lib/proxy/trail.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
@@ -10,10 +12,11 @@ import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
 import { challengeAnswer, isChallenge } from "./acme.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
 import { choiceFor, RECONSIDER_MS, type SiteChoice } from "./choice.ts";
+import { turnedAway } from "./entrance.ts";
 import type { Follower, Scope } from "./follower.ts";
 import { leaseSourceOf } from "./leases.ts";
 import { clusterHeaders, HOPS_HEADER, visitorAnswer } from "./messages.ts";
-import { type Page, plainPage } from "./pages.ts";
+import { Page, plainPage } from "./pages.ts";
 import { Sampling } from "./sampling.ts";
 import type { Visit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
@@ -35,13 +38,14 @@ const STATUS_OF = {
 export function serve<A extends Answer>(
   visitor: Visitor<A>,
   site: ServedSite,
+  main: Service,
   follower: Follower,
   scope: Scope,
 ): Page | Promise<A | Page> {
   const { visit, request, isUpgrade, gone } = visitor;
-  const { method, scheme, position, origin } = visit;
+  const { method, position, origin } = visit;
   const below = longestPrefix(site.paths, visit.path);
-  const { service } = below ?? site;
+  const service = below?.service ?? main;
   const { namespace, rules, affinity } = service;
   const { proxy } = (follower.catalog as SiteCatalog).snapshot;
   const stripped = below?.strip ? below.prefix : null;
@@ -53,7 +57,7 @@ export function serve<A extends Answer>(
     isWholeSite: site.paths.length === 0,
     rewrite: (headers) => clusterHeaders(headers, visit, { secrets: rules.request_headers, stripped, hops }),
   };
-  const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
+  const value = affinity?.valueIn(visit);
   let pinned: Target | undefined;
   let choice: SiteChoice;
   let countedAt: Millis | undefined;
@@ -96,7 +100,9 @@ export function serve<A extends Answer>(
     },
     async answer(answer, { target, ending }) {
       const moves = affinity && (target === pinned ? !affinity.isCurrent(value ?? "") : choice.moves(target, ending));
-      const cookie = moves ? await affinity.cookieFor(target, scheme) : null;
+      // A cookie with a lifetime is renewed with the application's own, so that it does not end before the session.
+      const renews = rules.affinity_cookie && target === pinned && answer.headers.get("set-cookie");
+      const cookie = affinity && (moves || renews) ? await affinity.cookieFor(target, visit) : null;
       return visitorAnswer(answer, visitor, { endpoint: target.url, stripped, cookie });
     },
     refuse(failure, outcome) {
@@ -117,7 +123,9 @@ export function serve<A extends Answer>(
     },
     count({ status }, tried, tookMs) {
       const now = Date.now();
-      follower.traffic.count({ namespace, service: rules.name, site: site.name, tried, status, tookMs, origin }, now);
+      // Errors that the team meets during maintenance must not raise an alarm afterwards.
+      if (!site.pass)
+        follower.traffic.count({ namespace, service: rules.name, site: site.name, tried, status, tookMs, origin }, now);
       countedAt = now;
       trail.status = status;
       report(now);
@@ -138,15 +146,44 @@ export function serve<A extends Answer>(
   // An endpoint that leads back to the site must not multiply the request again.
   if (isChallenge(visit) && hops === 1 && !isUpgrade) {
     const targets = (follower.catalog as SiteCatalog).everyTarget(service);
-    return challengeAnswer(targets, visitor.transport(outbound, scope)).then((found) => found ?? forward(passage));
+    return challengeAnswer(targets, visitor.transport(outbound, scope)).then(
+      (found) => found ?? turnedAway(visit, site) ?? forward(passage),
+    );
   }
+  const own = turnedAway(visit, site);
+  if (own) return own;
   // The response to TRACE repeats the request's headers.
   const showsSecrets = method === "TRACE" && Object.keys(rules.request_headers).length > 0;
-  if (hops <= MAX_PASSES && !showsSecrets) return forward(passage);
+  if (hops <= MAX_PASSES && !showsSecrets) return reported(forward(passage), visitor, follower, scope);
   const page = plainPage(hops > MAX_PASSES ? 508 : 405, visit.id);
   trail.fault = hops > MAX_PASSES ? "loop" : "secrets";
   void passage.count?.(page, [], 0);
   return page;
+}
+
+/** Reports a long request until it ends, so that `drain --wait` waits for it. A stream without an end does not count. */
+async function reported<A extends Answer>(
+  pending: Promise<A | Page>,
+  visitor: Visitor<A>,
+  follower: Follower,
+  scope: Scope,
+): Promise<A | Page> {
+  const { visit, trail } = visitor;
+  const report = (): void => {
+    for (const { target } of trail?.attempts ?? []) follower.traffic.noteBusy(target.cluster_id);
+    follower.updateSoon(scope, visit.position);
+    timer = setTimeout(report, UNDER_WAY_EVERY_MS);
+  };
+  let timer = setTimeout(report, UNDER_WAY_EVERY_MS);
+  let answer: A | Page | undefined;
+  try {
+    answer = await pending;
+    return answer;
+  } finally {
+    if (visitor.whenDone && answer && !(answer instanceof Page) && hasFiniteBody(visit.method, answer))
+      visitor.whenDone(() => clearTimeout(timer));
+    else clearTimeout(timer);
+  }
 }
 
 /** The endpoint that the value of an affinity cookie names, if it still exists. */

@@ -3,8 +3,6 @@
  * costs beyond its requests, so successes wait for a call that is due anyway. Failures do not wait.
  */
 import {
-  BILLED_FRESHNESS_MS,
-  MAX_REPORT_DELAY_MS,
   MAX_SYNC_WAIT_MS,
   MIN_FEED_INTERVAL_MS,
   MIN_SHARED_FRESHNESS_MS,
@@ -12,6 +10,7 @@ import {
   REQUESTS_PER_REPORT,
   reportDelayMs,
   SHARED_REFRESH_AFTER,
+  siteFreshnessMs,
 } from "../../hub-core/base/time/edge-pace.ts";
 import { RateLimit } from "../../hub-core/base/time/rate-limit.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
@@ -101,8 +100,7 @@ export class Pace {
 }
 
 export function freshnessOf({ freshness_ms: chosenMs, wait_ms: waitMs }: Snapshot, env: SiteEnv): DurationMs {
-  const isBilled = chosenMs === null && !env.MPREG_SELF_HOSTED;
-  return bounded(chosenMs ?? (isBilled ? BILLED_FRESHNESS_MS : waitMs), MAX_REPORT_DELAY_MS);
+  return siteFreshnessMs(chosenMs, waitMs, Boolean(env.MPREG_SELF_HOSTED));
 }
 
 export function maxAgeOf(snapshot: Snapshot, env: SiteEnv): DurationMs {

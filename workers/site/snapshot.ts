@@ -28,8 +28,12 @@ export function isBehind(rules: readonly SiteRules[], held: readonly SiteRules[]
 
 function hasNewer(rules: readonly SiteRules[], than: readonly SiteRules[]): boolean {
   const others = new Map(than.map((other) => [other.namespace, other]));
-  return rules.some(({ namespace, version, cookie_key }) => {
+  return rules.some(({ namespace, version, cookie_key, switches = 0 }) => {
     const other = others.get(namespace);
-    return other?.cookie_key !== cookie_key || other.version < version;
+    return (
+      other?.cookie_key !== cookie_key ||
+      other.version < version ||
+      (other.version === version && (other.switches ?? 0) < switches)
+    );
   });
 }

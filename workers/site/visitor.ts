@@ -17,6 +17,8 @@ export interface Visitor<A extends Answer> {
   readonly gone: Signal | null;
   /** Set once the request has a service. */
   trail?: Trail;
+  /** Calls `listener` after the last byte of the response. A Worker cannot see that. */
+  whenDone?(listener: () => void): void;
   transport(outbound: Outbound, scope: Scope): Transport<A>;
   /** Returns the response with headers that may be changed. */
   editable(answer: A): A & { readonly headers: HeaderEditor };

@@ -5,6 +5,7 @@ import { OUTSIDE_HEADER } from "../../hub-core/base/checks/outside.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
+import { turnedAway } from "./entrance.ts";
 import type { SiteEnv } from "./env.ts";
 import { FetchVisitor } from "./fetch-visitor.ts";
 import { Follower, type Scope } from "./follower.ts";
@@ -44,8 +45,8 @@ export function siteWorker(): SiteWorker {
       }
       const site = follower.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
       follower.updateSoon(scope, visit.position);
-      if (site) return await serve(visitor, site, follower, scope);
-      return plainPage(follower.catalog ? 404 : 503, id);
+      if (site?.service) return await serve(visitor, site, site.service, follower, scope);
+      return (site && turnedAway(visit, site)) ?? plainPage(follower.catalog ? 404 : 503, id);
     } catch (error) {
       id ??= randomUuid();
       scope.log("error", "site_failed", { request_id: id, error: String(error) });

@@ -1,6 +1,6 @@
 /** Schemas of the sections that node and federation files share. Keys are snake_case, and durations are in seconds. */
 import { z } from "zod";
-import { versionRange } from "../input/version-range.ts";
+import { versionMatcher } from "../input/version-range.ts";
 import { MAX_ENTRANCE_ADDRESSES, MAX_SITE_PROCESSES } from "../network/site-hosts.ts";
 import { LOG_LEVELS } from "../telemetry/log-events.ts";
 import { MAX_REPORT_DELAY_MS, MIN_FEED_INTERVAL_MS } from "../time/edge-pace.ts";
@@ -131,7 +131,7 @@ const arm = z
     version: z
       .string()
       .max(64)
-      .refine((text) => versionRange(text) !== null, "a version or a range, such as ^2 or 2.x")
+      .refine((text) => versionMatcher(text) !== null, "a version or a range, such as ^2, 2.x or blue")
       .optional(),
     tags: z.array(z.string().min(1).max(64)).min(1).max(16).optional(),
     /** Fraction of the clients. 0.05 means one in twenty. */

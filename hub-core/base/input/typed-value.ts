@@ -78,18 +78,25 @@ const NAMES: Readonly<Record<string, string>> = {
 
 /** Returns the cleaned value, which may be empty, or an error that names the first invalid character. */
 export function typedValue(text: string, kind: TypedKind): TypedValue {
-  const characters = [...text];
-  const { start, end } = kind === "token" ? withoutScheme(characters) : bare(characters, kind);
-  const written = characters.slice(start, end).join("");
-  const value = kind === "secret" ? written.replace(/\r\n?/g, "\n") : written;
-  const { called, impossible } = RULES[kind];
-  const found = impossible.exec(value);
+  const { value, start, found } = cleaned(text, kind);
   if (!found) return { ok: true, value };
   const position = start + [...value.slice(0, found.index)].length + 1;
   return {
     ok: false,
-    reason: `contains ${characterName(found[0])} at character ${position}, which ${called} cannot have`,
+    reason: `contains ${characterName(found[0])} at character ${position}, which ${RULES[kind].called} cannot have`,
   };
+}
+
+/** `found` is the first invalid character. Small scripts use this, because it needs no names of characters. */
+export function cleaned(
+  text: string,
+  kind: TypedKind,
+): { value: string; start: number; found: RegExpExecArray | null } {
+  const characters = [...text];
+  const { start, end } = kind === "token" ? withoutScheme(characters) : bare(characters, kind);
+  const written = characters.slice(start, end).join("");
+  const value = kind === "secret" ? written.replace(/\r\n?/g, "\n") : written;
+  return { value, start, found: RULES[kind].impossible.exec(value) };
 }
 
 /** Describes a character for an error message, for example "a right double quotation mark (U+201D)". */

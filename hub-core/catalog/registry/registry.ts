@@ -59,7 +59,7 @@ import type { UsedToken } from "./owned/expiring-token.ts";
 import { LogRecovery } from "./owned/log-recovery.ts";
 import type { Withheld } from "./owned/maintenance-safety.ts";
 import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
-import { isLoaded, withoutLoad } from "./owned/owned-cluster.ts";
+import { isLoaded, type Readiness, withoutLoad } from "./owned/owned-cluster.ts";
 import { OwnedClusters } from "./owned/owned-clusters.ts";
 import { RememberedRegions } from "./owned/remembered-regions.ts";
 import { SelfRecords } from "./owned/self-records.ts";
@@ -283,6 +283,11 @@ export class Registry {
 
   get clustersOwned(): number {
     return this.#owned.size;
+  }
+
+  /** Undefined unless this hub owns the cluster. */
+  readiness(id: ClusterId, now: Millis): Readiness | undefined {
+    return this.#owned.readiness(id, now);
   }
 
   /** Call after an accepted request of the cluster's agent. */

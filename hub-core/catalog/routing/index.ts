@@ -14,7 +14,7 @@ export {
   type RoutingRequest,
   STRATEGIES,
 } from "./question.ts";
-export { type RouteAnswer, Router, type RoutingAnswers, type Share } from "./router.ts";
+export { askRouter, type RouteAnswer, Router, type RoutingAnswers, type Share } from "./router.ts";
 export { isEligible } from "./rules.ts";
 export { rankOf, tierOf } from "./score.ts";
 export { SELECTED_BY } from "./selection.ts";

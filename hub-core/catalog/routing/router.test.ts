@@ -8,7 +8,7 @@ import type { Explanation } from "./explain.ts";
 import { REPORT_FRESH_MS } from "./latency-model.ts";
 import type { RouteQuestion } from "./question.ts";
 import { STRATEGIES } from "./question.ts";
-import { type RouteAnswer, Router } from "./router.ts";
+import { askRouter, type RouteAnswer, Router } from "./router.ts";
 import { RULES } from "./rules.ts";
 import { clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
 import { plainQuestion } from "./testing/question.ts";
@@ -333,7 +333,7 @@ describe("paths and topology", () => {
   const router = routerOver(catalog);
 
   test("ROUTE-25: paths are answered shortest first, with a backup that shares no edge; unknown hubs are named", () => {
-    const reply = router.request({ kind: "paths", from: "a", to: "b", k: 2 }, 0);
+    const reply = askRouter(router, { kind: "paths", from: "a", to: "b", k: 2 }, 0);
     expect(reply).toMatchObject({
       ok: true,
       value: {
@@ -341,14 +341,14 @@ describe("paths and topology", () => {
         disjoint_backup: { hubs: ["a", "g", "b"], primary: { hubs: ["a", "b"] } },
       },
     });
-    const unknown = router.request({ kind: "paths", from: "a", to: "nobody", k: 2 }, 0);
+    const unknown = askRouter(router, { kind: "paths", from: "a", to: "nobody", k: 2 }, 0);
     expect(unknown).toMatchObject({ ok: false, problem: { status: 404, code: "hub_unknown" } });
-    const tooMany = router.request({ kind: "paths", from: "a", to: "b", k: 1_000 }, 0);
+    const tooMany = askRouter(router, { kind: "paths", from: "a", to: "b", k: 1_000 }, 0);
     expect(tooMany).toMatchObject({ ok: false, problem: { status: 400, code: "k_out_of_range" } });
   });
 
   test("ROUTE-26: the topology tells measured edges from estimated ones", () => {
-    const reply = router.request({ kind: "topology" }, 0);
+    const reply = askRouter(router, { kind: "topology" }, 0);
     expect(reply).toMatchObject({
       ok: true,
       value: {

@@ -93,6 +93,20 @@ export interface RouterOptions {
 /** Excludes latency reports, which the hub converts with `latencyRecords` and publishes. */
 export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-report" | "latency-bounds" }>;
 
+/** This is no method, so that the site Worker's script lacks the search for paths. */
+export function askRouter(router: Router, request: RouterRequest, now: Millis): Reply {
+  switch (request.kind) {
+    case "route":
+      return router.route(request.question, now);
+    case "paths":
+      return answerPaths(...router.network, request.from, request.to, request.k);
+    case "topology":
+      return answerTopology(...router.network);
+    default:
+      return unreachable(request);
+  }
+}
+
 export class Router {
   readonly #options: RouterOptions;
   readonly #tables: RoutingTables;
@@ -114,18 +128,8 @@ export class Router {
     return this.#tables.model();
   }
 
-  request(request: RouterRequest, now: Millis): Reply {
-    const { catalog } = this.#options;
-    switch (request.kind) {
-      case "route":
-        return this.route(request.question, now);
-      case "paths":
-        return answerPaths(catalog, this.#tables.graph(), request.from, request.to, request.k);
-      case "topology":
-        return answerTopology(catalog, this.#tables.graph());
-      default:
-        return unreachable(request);
-    }
+  get network(): readonly [CatalogView, ReturnType<RoutingTables["graph"]>] {
+    return [this.#options.catalog, this.#tables.graph()];
   }
 
   /**

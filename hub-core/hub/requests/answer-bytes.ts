@@ -42,6 +42,7 @@ export function answerBytes({ agreement, registry }: Pick<Hub, "agreement" | "re
     case "sites-export":
     case "sites-list":
     case "sites-plan":
+    case "sites-switch":
     case "lease-list":
     case "proposal-list":
     case "state-conflicts":

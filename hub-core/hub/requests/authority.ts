@@ -108,6 +108,7 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "cluster-drain":
     case "cluster-undrain":
     case "cluster-maintenance":
+    case "cluster-use":
     case "cluster-maintenance-end":
       return heldOutside(hub, request.clusterId, limit);
     case "active-list":
@@ -130,6 +131,7 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "sites-versions":
     case "sites-progress":
     case "sites-plan":
+    case "sites-switch":
     case "sites-write": {
       const { namespace } =
         request.kind === "traffic-read" || request.kind === "requests-read" ? request.query : request;

@@ -21,6 +21,7 @@ import type { CanaryAnswers, CanaryRequest } from "../../sites/canary/index.ts";
 import type { DnsAnswers, DnsRequest } from "../../sites/dns/answers.ts";
 import type { IncidentAnswers, IncidentEnd, IncidentRequest } from "../../sites/incidents/index.ts";
 import type { NotificationAnswers, NotificationRequest } from "../../sites/notifications/index.ts";
+import type { UseView } from "../../sites/traffic/cluster-use.ts";
 import type { TrafficPart, TrafficQuery } from "../../sites/traffic/parts.ts";
 import type { RequestQuery, RequestsPart } from "../../sites/traffic/request-list.ts";
 import type { Departed, Departing } from "../departure.ts";
@@ -85,6 +86,7 @@ export type HubRequest =
   | { readonly kind: "metrics"; readonly within?: Namespaces }
   /** Reads traffic and uptime. The core returns what is `Unstored`, which the runner completes to a `TrafficPart`. */
   | { readonly kind: "traffic-read"; readonly query: TrafficQuery }
+  | { readonly kind: "cluster-use"; readonly clusterId: string }
   | { readonly kind: "requests-read"; readonly query: RequestQuery }
   /** Returns catalog changes for an edge's mirror. With `waitMs` it is a long poll. */
   | ({ readonly kind: "mirror"; readonly waitMs?: DurationMs; readonly forSimulation?: boolean } & MirrorRequest)
@@ -126,6 +128,7 @@ interface HubAnswers {
   status: HubStatus;
   metrics: MetricsSnapshot;
   "traffic-read": TrafficPart;
+  "cluster-use": UseView;
   "requests-read": RequestsPart;
   mirror: CatalogUpdate & Partial<Circumstances>;
   "watch-cancel": null;

@@ -39,7 +39,7 @@ const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
 /** Rejects a conditional cluster write, because another hub may own the cluster by now. Returns null to proceed. */
 export function refusalWhileStarting(self: HubId, request: Request): Reply | null {
   // A plan must know the clusters of all hubs, whose ids it may not take.
-  if (request.kind === "sites-plan") return starting(self, "Nothing was changed.");
+  if (request.kind === "sites-plan" || request.kind === "sites-switch") return starting(self, "Nothing was changed.");
   if (request.kind === "active-promote") return starting(self, "Nothing was changed.");
   // Another hub may know a newer canary, which would supersede this change.
   if (request.kind === "canary-start" || request.kind === "canary-clear" || request.kind === "canary-restore")

@@ -53,6 +53,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "sites-write": true,
   // A plan writes nothing, but can keep the hub busy as long as many writes.
   "sites-plan": true,
+  "sites-switch": true,
   // The cluster's owner already limits how often it checks.
   "cluster-check": false,
   // Only observations that improve a prediction cause a write.
@@ -85,6 +86,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   paths: false,
   topology: false,
   "traffic-read": false,
+  "cluster-use": false,
   "requests-read": false,
   "registry-status": false,
   "cluster-list": false,

@@ -1,4 +1,4 @@
-/** The answers of the routes under /api/sites. None of them contains a secret. */
+/** The answers of the routes under /api/sites. Only `Maintenance` contains a secret. */
 
 import type { FailingEndpoint } from "../../base/checks/endpoints.ts";
 import type { ClusterId, RegionId } from "../../base/types.ts";
@@ -61,6 +61,14 @@ export interface Applied {
   readonly pending: readonly ClusterId[];
 }
 
+/** Only operators get it, because `link` is a secret. */
+export interface Maintenance {
+  readonly hosts: readonly string[];
+  /** Both are null while the site is open. */
+  readonly since: string | null;
+  readonly link: string | null;
+}
+
 export interface Exported {
   /** 0 if nothing was ever applied. */
   readonly version: number;
@@ -111,6 +119,9 @@ export interface ListedAddress {
 export interface SiteList {
   readonly sites: readonly (Omit<Site, "when_down" | "outside_check"> & {
     readonly namespace: string;
+    /** Empty if the site only redirects. */
+    readonly service: string;
+    readonly maintenance_since?: string | undefined;
     readonly state: SiteState;
     readonly outside?: readonly ListedAddress[] | undefined;
   })[];

@@ -5,7 +5,13 @@ import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { type Refusal, refused } from "../../base/problem.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { DNS_SLOTS } from "../../base/wire/dns-records.ts";
-import { ACTIVE_SINCE, DNS_SINCE, NOTIFICATIONS_SINCE } from "../../base/wire/versions.ts";
+import {
+  ACTIVE_SINCE,
+  DNS_SINCE,
+  MAIL_SINCE,
+  NOTIFICATIONS_SINCE,
+  OWN_ANSWERS_SINCE,
+} from "../../base/wire/versions.ts";
 import type { Links } from "../../protocols/links/index.ts";
 import { type Declaration, LIMITS, singleActiveIn } from "../declaration/declaration.ts";
 import { HostTable, hostName } from "../declaration/hosts.ts";
@@ -138,10 +144,20 @@ export function shortage(wanted: Declaration, present: Declaration, catalog: Cat
 export function tooNew(wanted: Declaration, catalog: CatalogView, links: Links): Refusal | null {
   const features = [
     ["DNS providers", DNS_SINCE, wanted.dns !== undefined],
+    [
+      "Sites with redirect_to or https_only",
+      OWN_ANSWERS_SINCE,
+      wanted.sites.some((site) => site.redirect_to || site.https_only),
+    ],
+    ["Notifications by e-mail", MAIL_SINCE, wanted.notifications?.some(({ type }) => String(type) === "email")],
     ["Services with failover: single_active", ACTIVE_SINCE, singleActiveIn(wanted).length > 0],
     ["Notifications", NOTIFICATIONS_SINCE, Boolean(wanted.notifications?.length)],
   ] as const;
-  const [feature, since = 0] = features.find(([, , isUsed]) => isUsed) ?? [];
+  const [feature = "", since = 0] = features.find(([, , isUsed]) => isUsed) ?? [];
+  return needsUpdate(feature, since, catalog, links);
+}
+
+export function needsUpdate(feature: string, since: number, catalog: CatalogView, links: Links): Refusal | null {
   const linked = new Map(links.greeted().map(({ peer, greeting }) => [peer, greeting?.version]));
   const hubs = [...catalog.hubs()].flatMap(({ hubId, state, record }) =>
     state !== "left" && record && (linked.get(hubId) ?? record.protocol) < since ? [hubId] : [],

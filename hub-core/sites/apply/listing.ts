@@ -5,6 +5,7 @@ import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ActiveService } from "../active/answers.ts";
 import type { Declaration, DeclaredService } from "../declaration/declaration.ts";
+import { servicesOf } from "../declaration/service-hosts.ts";
 import { urlsOf } from "../outside/targets.ts";
 import type { AddressVerdict } from "../outside/verdict.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
@@ -28,11 +29,11 @@ export function listSites(
         listService(service, namespace, catalog, splits, activeOf, sick, hasErrors(namespace, service.name)),
       ]),
     );
-    const withStates = sites.map(({ hosts, service, paths }) => {
-      const states = [service, ...paths.map((path) => path.service)].map((name) => listed.get(name)?.state);
+    const withStates = sites.map(({ hosts, service = "", paths, redirect_to }) => {
+      const states = servicesOf({ hosts, service, paths }).map((name) => listed.get(name)?.state);
       const state: SiteState =
         states[0] === "down" ? "down" : states.every((each) => each === "up") ? "up" : "degraded";
-      return { namespace, hosts, service, paths, state };
+      return { namespace, hosts, service, paths, state, ...(redirect_to && { redirect_to }) };
     });
     return { sites: withStates, services: [...listed.values()] };
   });

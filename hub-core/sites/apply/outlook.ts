@@ -31,7 +31,7 @@ export function flowsOf(present: Declaration, wanted: Declaration): Flow[] {
     for (const [site, alike] of Map.groupBy(ofOld, (host) => after.find(host))) {
       for (const { prefix } of [{ prefix: "/" }, ...(old?.paths ?? []), ...(site?.paths ?? [])]) {
         const [from, to] = [before, after].map((sites) => serviceAt(sites, alike[0] as string, prefix));
-        if (from === undefined) continue;
+        if (from === undefined || site?.redirect_to) continue;
         const flow = flows.get(`${from}/${to ?? ""}`) ?? { from, to, hosts: new Set() };
         for (const host of alike) flow.hosts.add(host);
         flows.set(`${from}/${to ?? ""}`, flow);

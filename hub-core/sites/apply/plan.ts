@@ -9,6 +9,7 @@ import type { ClusterId, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import type { KeyValues } from "../../base/wire/key-values.ts";
 import type { TransactionWrite } from "../../base/wire/log.ts";
+import { OWN_ANSWERS_SINCE } from "../../base/wire/versions.ts";
 import { definitionOf } from "../../catalog/registry/index.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
 import type { ActiveClusters } from "../active/active-clusters.ts";
@@ -22,10 +23,11 @@ import type { Dns } from "../dns/dns.ts";
 import { clustersOf, type Declarations } from "../store/declarations.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "../store/stored-form.ts";
 import type { Active, Supposition } from "../what-if/index.ts";
-import type { Change, Unserved } from "./answers.ts";
-import { excess, hostConflict, idConflict, shortage, tooNew } from "./conflicts.ts";
+import type { Change, Maintenance, Unserved } from "./answers.ts";
+import { excess, hostConflict, idConflict, needsUpdate, shortage, tooNew } from "./conflicts.ts";
 import { differenceOf } from "./difference.ts";
 import { type HomePage, homePagesOf } from "./home-pages.ts";
+import { carriedOver, type Switch, switched } from "./maintenance.ts";
 import { isUntried } from "./outlook.ts";
 import { type Judgement, judge, type Risk } from "./risks.ts";
 import { withEarlierSecrets, withStoredSecrets } from "./secrets.ts";
@@ -136,6 +138,8 @@ export function planOf(
   const packed = pack(wanted);
   const refusal = refusalOf(hub, asked, { wanted, present, packed }, caller, now);
   if (refusal) return refusal;
+  const closures = carriedOver(head, present, wanted);
+  if (!closures.ok) return closures;
   const recordsOf = (declaration: Declaration): ClusterRecord[] =>
     clustersOf(declaration).map((cluster) => registry.declared.recordFor(cluster, 0, now));
   const records = recordsOf(wanted);
@@ -152,7 +156,11 @@ export function planOf(
   });
   const { risks, revived, droppedHosts, typos, remembered } = judgement;
   const marks = asked.wanted.kind === "restore" && !head ? (asked.wanted.marks ?? []) : remembered;
-  const next = { ...nextHead(hub, asked, { wanted, packed, head }, caller, now), ...(marks.length > 0 && { marks }) };
+  const next = {
+    ...nextHead(hub, asked, { wanted, packed, head }, caller, now),
+    ...(marks.length > 0 && { marks }),
+    ...(closures.value.length > 0 && { closures: closures.value }),
+  };
   return answered({
     version,
     changes,
@@ -178,6 +186,33 @@ export function planOf(
       ],
     },
   });
+}
+
+export interface SwitchPlan extends Pick<Plan, "write"> {
+  readonly shown: Maintenance;
+}
+
+/** Stores the current version again under a new stamp, so that the switch travels as an apply does. */
+export function planSwitch(
+  hub: PlanParts,
+  keyValues: KeyValues,
+  namespace: string,
+  asked: Switch,
+  now: Millis,
+): Reply<SwitchPlan> {
+  const { head, declaration = emptyDeclaration(namespace) } = hub.declarations.of(namespace) ?? {};
+  const reply = switched(declaration, head, asked, now);
+  if (!reply.ok) return reply;
+  const { closures, shown } = reply.value;
+  if (!head || !closures) return answered({ shown, write: null });
+  const refusal = asked.on && needsUpdate("Sites in maintenance", OWN_ANSWERS_SINCE, hub.registry.catalog, hub.links);
+  if (refusal) return refusal;
+  const [current, ...earlier] = head.versions;
+  const { parts, ...sizes } = pack(declaration);
+  const versions = [{ ...current, ...sizes, stamp: nextStamp(hub.registry, now) }, ...earlier] as const;
+  const next = { ...head, versions, closures, switches: (head.switches ?? 0) + 1 };
+  const writes = writesOf(keyValues.secrets(), next, parts, versions);
+  return answered({ shown, write: { namespace, version: current.version, revision: keyValues.revision, writes } });
 }
 
 /** They are part of the apply's transaction, so that no hub ever knows a new name without its decision. */
@@ -272,11 +307,9 @@ function nextHead(
   const { namespace, wanted: source, cookieKey } = asked;
   const earlier = head?.versions ?? [];
   const saved = source.kind === "restore" ? source : null;
-  const stamps = [...registry.catalog.hubs()].map(({ record }) => record?.sitesStamp ?? 0);
   const current = {
     version: Math.max((earlier[0]?.version ?? 0) + 1, saved?.version ?? 0),
-    // The clock keeps stamps rising when the global group is founded again, while a region still has its copies.
-    stamp: Math.max(Math.floor(now), Math.max(registry.declared.stamp, ...stamps) + 1),
+    stamp: nextStamp(registry, now),
     applied_at: isoTime(now),
     applied_by: caller?.subject.slice(0, MAX_SUBJECT) ?? "",
     restores: source.kind === "rollback" ? (source.version ?? earlier[1]?.version ?? null) : null,
@@ -288,6 +321,12 @@ function nextHead(
     packed_bytes: packed.packed_bytes,
   };
   return { namespace, cookie_key: head?.cookie_key ?? cookieKey, versions: keptVersions(current, earlier) };
+}
+
+/** The clock keeps stamps rising when the global group is founded again, while a region still has its copies. */
+function nextStamp(registry: PlanParts["registry"], now: Millis): number {
+  const stamps = [...registry.catalog.hubs()].map(({ record }) => record?.sitesStamp ?? 0);
+  return Math.max(Math.floor(now), Math.max(registry.declared.stamp, ...stamps) + 1);
 }
 
 function fingerprintOf({ wanted }: PlanRequest): number {

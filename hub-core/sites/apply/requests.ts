@@ -14,10 +14,21 @@ import { emptyDeclaration } from "../declaration/declaration.ts";
 import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
 import type { Incidents } from "../incidents/index.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import { closureOf } from "../store/stored-form.ts";
 import type { Exported, SiteList, SiteVersions } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
 import { listSites, withAddresses } from "./listing.ts";
-import { type Plan, type PlanParts, type PlanRequest, planOf, type SavedDeclaration, type SitesWrite } from "./plan.ts";
+import type { Switch } from "./maintenance.ts";
+import {
+  type Plan,
+  type PlanParts,
+  type PlanRequest,
+  planOf,
+  planSwitch,
+  type SavedDeclaration,
+  type SitesWrite,
+  type SwitchPlan,
+} from "./plan.ts";
 import { withoutSecrets } from "./secrets.ts";
 
 /** Any hub answers these from what it knows, also without a quorum. */
@@ -38,9 +49,12 @@ export type GlobalRequest =
   | ({ readonly kind: "sites-plan" } & PlanRequest)
   | ({
       readonly kind: "sites-write";
-      readonly action: PlanRequest["wanted"]["kind"];
+      readonly action: PlanRequest["wanted"]["kind"] | "maintenance_on" | "maintenance_off";
+      /** The site whose maintenance is switched. */
+      readonly host?: string;
       readonly idempotencyKey: string;
     } & SitesWrite)
+  | ({ readonly kind: "sites-switch"; readonly namespace: string } & Switch)
   | { readonly kind: "sites-backup" };
 
 export type SitesRequest = LocalRequest | GlobalRequest;
@@ -53,6 +67,7 @@ export interface SitesAnswers {
   "sites-versions": SiteVersions;
   "sites-progress": { readonly version: number; readonly pending: readonly ClusterId[] };
   "sites-plan": Plan;
+  "sites-switch": SwitchPlan;
   "sites-write": GroupRevision;
   "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
 }
@@ -64,7 +79,7 @@ type SitesParts = PlanParts &
   };
 
 export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
-  return request.kind === "sites-plan" || request.kind === "sites-write" || request.kind === "sites-backup";
+  return ["sites-plan", "sites-switch", "sites-write", "sites-backup"].includes(request.kind);
 }
 
 /** Replies now or in a later step. */
@@ -90,6 +105,7 @@ export function askGlobalGroup(
     // The step that confirms the read may also have applied a new declaration.
     hub.declarations.read(hub.now);
     if (request.kind === "sites-plan") return planOf(hub, keyValues, request, caller, hub.now);
+    if (request.kind === "sites-switch") return planSwitch(hub, keyValues, request.namespace, request, hub.now);
     const declarations = hub.declarations.all().map(({ head, declaration }) => ({
       version: head.versions[0].version,
       declaration,
@@ -120,7 +136,11 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
       hub.passiveHealth.sick,
       (namespace, service) => hub.incidents.hasErrors(namespace, service),
     );
-    return answered(withAddresses(list, asked, hub.incidents.addresses()));
+    const sites = list.sites.map((site) => {
+      const closure = closureOf(declarations.of(site.namespace)?.head, site);
+      return closure ? { ...site, maintenance_since: closure.since } : site;
+    });
+    return answered(withAddresses({ ...list, sites }, asked, hub.incidents.addresses()));
   }
   const { namespace } = request;
   const { head, declaration = emptyDeclaration(namespace) } = declarations.of(namespace) ?? {};

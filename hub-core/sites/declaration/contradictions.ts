@@ -9,6 +9,10 @@ import { dnsContradictions } from "./dns.ts";
 import { failoverContradictions } from "./failover.ts";
 import { HostTable, hostName } from "./hosts.ts";
 import { receiverContradictions } from "./receivers.ts";
+import { servicesOf } from "./service-hosts.ts";
+
+/** Browsers give up after this many. */
+const MAX_REDIRECTS = 20;
 
 type Named = readonly [name: string, path: Path];
 
@@ -29,6 +33,8 @@ export function declarationContradictions(declaration: Omit<Declaration, "pages"
     ...sites.flatMap((site, i) => outsideContradictions(site, ["sites", i, "outside_check"])),
     ...services.flatMap((service, i) => serviceContradictions(service, ["services", i])),
     ...services.flatMap((service, i) => failoverContradictions(service, ["services", i])),
+    ...redirectContradictions(sites),
+    ...services.flatMap((service, i) => cookieContradictions(service, ["services", i, "affinity_cookie"], sites)),
     ...dnsContradictions(declaration),
     ...repeated("receiver", receivers, "give it another name"),
     ...notifications.flatMap(receiverContradictions),
@@ -48,7 +54,7 @@ function repeated(kind: string, all: readonly Named[], advice: string): Contradi
 function siteContradictions({ service, paths }: Site, at: Path, known: ReadonlySet<string>): Contradiction[] {
   const prefixes = paths.map(({ prefix }, i): Named => [prefix, [...at, "paths", i, "prefix"]]);
   const used: Named[] = [
-    [service, [...at, "service"]],
+    ...(service === undefined ? [] : [[service, [...at, "service"]] as const]),
     ...paths.map(({ service }, i): Named => [service, [...at, "paths", i, "service"]]),
   ];
   const unknown = used
@@ -60,6 +66,43 @@ function siteContradictions({ service, paths }: Site, at: Path, known: ReadonlyS
       nearest: () => nearestOf(name, [...known]),
     }));
   return [...repeated("prefix", prefixes, "a prefix leads to one service"), ...unknown];
+}
+
+function redirectContradictions(sites: readonly Site[]): Contradiction[] {
+  const table = new HostTable(sites.flatMap((site) => site.hosts.map((host) => [host, site] as const)));
+  const nextOf = new Map(
+    sites.map((site) => [site, table.find(hostName(URL.parse(site.redirect_to ?? "")?.host ?? ""))]),
+  );
+  return sites.flatMap((site, i) => {
+    const { service, paths, when_down, redirect_to: url } = site;
+    const needs = (expected: string): Contradiction => ({
+      path: url === undefined ? ["sites", i] : ["sites", i, "redirect_to"],
+      expected,
+      message: `the site ${site.hosts[0]} needs ${expected}`,
+    });
+    if (url === undefined) return service === undefined ? needs("a service, or redirect_to") : [];
+    if (service !== undefined || paths.length > 0 || when_down)
+      return needs("no service, paths or when_down, because it redirects every request");
+    if (/[?#]/.test(url)) return needs("a URL without ? and #, because the visitor's path and query are appended");
+    let next = nextOf.get(site);
+    for (let hops = 0; next && next !== site && hops < MAX_REDIRECTS; hops++) next = nextOf.get(next);
+    return next === site ? needs("a URL that does not lead back to it. To redirect HTTP to HTTPS, use https_only") : [];
+  });
+}
+
+function cookieContradictions(
+  { name, affinity, affinity_cookie: cookie }: DeclaredService,
+  path: Path,
+  sites: readonly Site[],
+): Contradiction[] {
+  if (!cookie) return [];
+  const needs = (expected: string): Contradiction[] => [
+    { path, expected, message: `affinity_cookie needs ${expected}` },
+  ];
+  if (affinity !== "cookie") return needs("affinity: cookie");
+  const hosts = sites.flatMap((site) => (servicesOf(site).includes(name) ? site.hosts : []));
+  const fits = !cookie.domain || hosts.length === 0 || hosts.some((host) => `.${host}`.endsWith(`.${cookie.domain}`));
+  return fits ? [] : needs(`a domain that contains a host of the service, such as ${hosts[0]}`);
 }
 
 function outsideContradictions({ hosts, outside_check: url }: Site, path: Path): Contradiction[] {

@@ -119,6 +119,30 @@ const promotion = mapping({
   }),
 });
 
+const affinityCookie = mapping({
+  domain: plain(
+    z
+      .string()
+      .trim()
+      .toLowerCase()
+      .max(253)
+      .overwrite((name) => name.replace(/^\*?\.|\.$/g, ""))
+      .regex(/^[a-z\d-]+(\.[a-z\d-]+)+$/, "a domain in ASCII, such as shop.example")
+      .optional(),
+    "The hosts in this domain share the cookie.",
+    { otherwise: "each host has its own" },
+  ),
+  // Browsers keep no cookie for longer.
+  max_age_ms: plain(
+    range(1_000, 400 * DAY_MS).optional(),
+    "Its lifetime, renewed whenever the application sets a cookie.",
+    { otherwise: "until the browser closes" },
+  ),
+  partitioned: plain(z.boolean().optional(), "With `true`, it also works in a frame on another site, over HTTPS.", {
+    otherwise: "`false`",
+  }),
+});
+
 /** An application that was written without MPREG in mind must not run into these defaults. */
 export const SERVICE = {
   name: plain(idSchema, "Agents, Consul and Kubernetes can add clusters under this name.", {
@@ -126,6 +150,7 @@ export const SERVICE = {
     identifies: "in its list",
   }),
   affinity: plain(z.enum(["none", "cookie"]).default("none"), "`cookie` keeps a visitor on one usable cluster.", EDGES),
+  affinity_cookie: plain(affinityCookie.optional(), "Give it the reach of the application's session cookie.", EDGES),
   drain_time_ms: plain(range(0, DAY_MS).default(600_000), "How long a draining cluster keeps its visitors.", EDGES),
   // Long polls usually end within 30 to 90 seconds.
   timeout_ms: plain(
@@ -205,7 +230,16 @@ export const SITE = {
     edges: true,
     identifies: "in its list",
   }),
-  service: plain(idSchema, "The service that gets every request which no entry of `paths` matches.", EDGES),
+  service: plain(idSchema.optional(), "The service that gets every request which no entry of `paths` matches.", EDGES),
+  redirect_to: plain(
+    httpUrlSchema.optional(),
+    "Instead of `service`: redirects to this URL, and keeps the path and the query.",
+    EDGES,
+  ),
+  https_only: plain(z.boolean().optional(), "With `true`, plain HTTP is redirected to HTTPS.", {
+    edges: true,
+    otherwise: "`false`",
+  }),
   paths: plain(z.array(path).max(100).default([]), "Prefixes for other services. The longest one wins.", EDGES),
   outside_check: plain(
     z.union([z.boolean(), httpUrlSchema], "false, or the site's URL, such as https://www.shop.example:8443").optional(),

@@ -31,7 +31,7 @@ const known = new WeakMap<Declared, ServiceHosts>();
 const rankOf = (host: string): number => Number(host.startsWith("*.")) + 2 * Number(host.endsWith(".localhost"));
 
 export function servicesOf({ service, paths }: Declared["sites"][number]): string[] {
-  return [service, ...paths.map((path) => path.service)];
+  return [...(service ? [service] : []), ...paths.map((path) => path.service)];
 }
 
 export function serviceHostsOf(declared: Declared): ServiceHosts {

@@ -89,7 +89,14 @@ export function findFaults(scene: Scene, recorded: readonly Fault[]): Found[] {
     const first = bySubject.get(subjectOf(fault));
     bySubject.set(subjectOf(fault), first ? { ...first, seen: [...first.seen, ...fault.seen].slice(0, 2) } : fault);
   }
-  return [...bySubject.values()];
+  const known = new Set(recorded.flatMap((fault) => (fault.end ? [] : subjectOf(fault))));
+  return [...bySubject.values()].filter((fault) => known.has(subjectOf(fault)) || !isPlanned(fault, scene));
+}
+
+/** An application may be stopped during maintenance. The site's addresses must still show the page. */
+function isPlanned({ kind, namespace, services }: Fault, { isClosed }: Scene): boolean {
+  if (namespace === null || services.length === 0 || OUTSIDE_KINDS.includes(kind)) return false;
+  return services.every((service) => isClosed(namespace, service));
 }
 
 /** Explains why a fault is no longer found. Returns null while nothing shows that it is over. */

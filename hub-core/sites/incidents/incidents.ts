@@ -18,10 +18,12 @@ import {
 import { INCIDENTS_SINCE, NEWEST_VERSION, OUTSIDE_SINCE } from "../../base/wire/versions.ts";
 import { describeKept, replayKept } from "../../catalog/replay/index.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
+import { servicesOf } from "../declaration/service-hosts.ts";
 import type { Announcement } from "../notifications/index.ts";
 import { OutsideChecks } from "../outside/outside-checks.ts";
 import { observersOf, type Target, targetsOf } from "../outside/targets.ts";
 import { type AddressVerdict, verdictsOf } from "../outside/verdict.ts";
+import type { AllRules } from "../store/declarations.ts";
 import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
@@ -88,6 +90,8 @@ export class Incidents {
   #targets: ReadonlyMap<string, Target> = new Map();
   /** Each `namespace/service` to which a site sends visitors. */
   #visited: ReadonlySet<string> = new Set();
+  /** Those of them whose sites are all in maintenance. */
+  #closed: ReadonlySet<string> = new Set();
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
@@ -131,17 +135,22 @@ export class Incidents {
   }
 
   /** `rules` stays the same until a declaration changes. */
-  declared(rules: unknown): void {
+  declared(rules: AllRules): void {
     if (rules === this.#rules) return;
     this.#rules = rules;
     const all = this.#o.sources.declarations();
     this.#hasDeclarations = all.length > 0;
     this.#targets = targetsOf(all);
-    this.#visited = new Set(
-      all.flatMap(({ namespace, sites }) =>
-        sites.flatMap((site) => [site, ...site.paths].map(({ service }) => `${namespace}/${service}`)),
-      ),
-    );
+    const used = (isClosed: boolean): string[] =>
+      rules.rules.flatMap(({ namespace, sites }) =>
+        sites
+          .filter(({ pass }) => Boolean(pass) === isClosed)
+          .flatMap(servicesOf)
+          .map((service) => `${namespace}/${service}`),
+      );
+    const open = new Set(used(false));
+    this.#closed = new Set(used(true).filter((service) => !open.has(service)));
+    this.#visited = new Set([...open, ...this.#closed]);
     this.#isStale = true;
   }
 
@@ -266,6 +275,7 @@ export class Incidents {
       targets: this.#targets,
       outside: [],
       hasOldHub: this.#hasOldHub,
+      isClosed: (namespace, service) => this.#closed.has(`${namespace}/${service}`),
       hasSite: (namespace, service) => this.#visited.has(`${namespace}/${service}`),
     };
     this.#publishAlarms(scene, ctx);

@@ -50,7 +50,7 @@ function unreachable({ target, address, verdict, seen }: AddressVerdict, { catal
     {
       ...aboutTarget(target),
       kind: verdict === "down" ? "site" : "address",
-      services: [target.service],
+      services: target.service ? [target.service] : [],
       since,
       seen: missed.map(({ hub, detail }) => seenBy(hub.hubId, at(address, detail), catalog)),
       occurrence: since,

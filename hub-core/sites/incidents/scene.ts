@@ -33,6 +33,8 @@ export interface Scene {
   isSettled(alarm: ErrorAlarm): boolean;
   /** True if a site sends its visitors to this service. */
   hasSite(namespace: string, service: string): boolean;
+  /** True if all its sites are in maintenance. */
+  isClosed(namespace: string, service: string): boolean;
 }
 
 export type Outcome = NonNullable<Fault["end"]>["outcome"];

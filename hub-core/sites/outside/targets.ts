@@ -10,6 +10,7 @@ import type { Declaration, Site } from "../declaration/declaration.ts";
 
 export interface Target extends OutsideCheck {
   readonly namespace: string;
+  /** Empty for a site that only redirects. */
   readonly service: string;
   /** The host, and the port unless it is the usual one. */
   readonly name: string;
@@ -52,7 +53,7 @@ export function targetsOf(declarations: readonly Declaration[]): ReadonlyMap<str
   const all = inTurns(
     declarations.map((declaration) => {
       const { namespace, sites } = declaration;
-      const ofSites = sites.map((site) => urlsOf(site).map((url) => ({ url, service: site.service })));
+      const ofSites = sites.map((site) => urlsOf(site).map((url) => ({ url, service: site.service ?? "" })));
       const own = [...inTurns(ofSites), ...endpointsOf(declaration)];
       return own.map((each): Target => ({ ...each, namespace, name: nameOf(each.url) }));
     }),

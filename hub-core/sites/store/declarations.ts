@@ -16,7 +16,7 @@ import { registrationsOf } from "../declaration/registrations.ts";
 import { asVisitor, serviceHostsOf } from "../declaration/service-hosts.ts";
 import type { Audience } from "../notifications/index.ts";
 import type { SiteRules } from "./feed.ts";
-import { type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
+import { closureOf, type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
 
 export interface Declared {
   readonly head: Head;
@@ -180,7 +180,11 @@ function rulesOf(all: readonly Declared[]): AllRules {
     ...atEdges(TOP_LEVEL, declaration),
     version: head.versions[0].version,
     cookie_key: head.cookie_key,
-    sites: declaration.sites.map((site) => atEdges(SITE, site)),
+    ...(head.switches && { switches: head.switches }),
+    sites: declaration.sites.map((site) => {
+      const closure = closureOf(head, site);
+      return { ...atEdges(SITE, site), ...(closure && { pass: closure.pass }) };
+    }),
     services: declaration.services.map((service) => atEdges(SERVICE, service)),
   }));
   return { digest: `${Math.max(0, ...stamps).toString(36)}-${hash32(stamps.join()).toString(36)}`, rules };

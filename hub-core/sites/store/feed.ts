@@ -9,6 +9,8 @@ import type { TrafficBatch } from "../traffic/batches.ts";
 import type { Caution } from "../traffic/samples.ts";
 
 export const FEED_PATH = "/peer/sites";
+/** The query parameter and the cookie with which the team reaches a site in maintenance. */
+export const PASS_NAME = "mpreg-pass";
 
 export interface FeedRequest {
   readonly protocol_version: number;
@@ -26,7 +28,10 @@ export interface SiteRules extends AtEdges<typeof TOP_LEVEL> {
   readonly version: number;
   /** Signs affinity cookies. It is made at the first `apply`, so that rotating other keys moves no visitor. */
   readonly cookie_key: string;
-  readonly sites: readonly AtEdges<typeof SITE>[];
+  /** Counts how often maintenance was switched within this version. */
+  readonly switches?: number;
+  /** A site with a `pass` is in maintenance. */
+  readonly sites: readonly (AtEdges<typeof SITE> & { readonly pass?: string })[];
   readonly services: readonly ServiceRules[];
 }
 
@@ -49,4 +54,20 @@ export interface FeedAnswer extends SliceUpdate {
   readonly wait_ms: DurationMs;
   /** The value of `proxy.site_freshness`, or null for its default. Older edges omit it. */
   readonly freshness_ms?: DurationMs | null;
+}
+
+/** An older site Worker would refuse all rules over a site without a service, and would ignore maintenance. */
+export function withoutOwnAnswers(all: readonly SiteRules[]): SiteRules[] {
+  return all.map((rules) => {
+    const sites = rules.sites.filter(({ service }) => service !== undefined);
+    const [model] = rules.services;
+    if (!model || !sites.some(({ pass }) => pass)) return { ...rules, sites };
+    // No cluster can offer this name, so the Worker answers with `when_down`.
+    const closed = { ...model, name: "(maintenance)", failover: undefined };
+    return {
+      ...rules,
+      sites: sites.map((site) => (site.pass ? { ...site, service: closed.name, paths: [] } : site)),
+      services: [...rules.services, closed],
+    };
+  });
 }

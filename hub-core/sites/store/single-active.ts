@@ -34,7 +34,7 @@ export function withoutSingleActive(all: readonly SiteRules[]): SiteRules[] {
       isSingleActive(all, rules.namespace, name) ? `${name} (single_active)` : name;
     const sites = rules.sites.map((site) => ({
       ...site,
-      service: named(site.service),
+      service: site.service && named(site.service),
       paths: site.paths.map((path) => ({ ...path, service: named(path.service) })),
     }));
     return { ...rules, sites, services: rules.services.map((service) => ({ ...service, name: named(service.name) })) };

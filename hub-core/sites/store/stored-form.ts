@@ -37,6 +37,15 @@ export interface Mark {
   readonly role: Revived["hold"] | "active" | "renamed";
 }
 
+/** A site that shows its page on purpose. */
+export interface Closure {
+  /** The site's first host in the current version. */
+  readonly host: string;
+  readonly since: string;
+  /** The secret of the team's link. */
+  readonly pass: string;
+}
+
 /** A head is never deleted, so that the versions of a namespace only rise. */
 export interface Head {
   readonly namespace: string;
@@ -44,6 +53,9 @@ export interface Head {
   readonly versions: readonly [current: StoredVersion, ...earlier: StoredVersion[]];
   /** The roles of endpoints that the current version no longer has. */
   readonly marks?: readonly Mark[];
+  readonly closures?: readonly Closure[];
+  /** Counts the changes of `closures` within the current version. */
+  readonly switches?: number;
 }
 
 export interface Packed extends Pick<StoredVersion, "json_bytes" | "packed_bytes"> {
@@ -59,6 +71,13 @@ export function headKey(namespace: string): string {
 export function headsIn(keys: SecretKeys): Map<string, Head> {
   const heads = [...keys.values()].flatMap(({ key, value }) => (key.endsWith(HEAD) ? [JSON.parse(value) as Head] : []));
   return new Map(heads.map((head) => [head.namespace, head]));
+}
+
+export function closureOf(
+  head: Head | undefined,
+  { hosts }: { readonly hosts: readonly string[] },
+): Closure | undefined {
+  return head?.closures?.find(({ host }) => host === hosts[0]);
 }
 
 export function stampOf(head: Head | undefined): number {

@@ -17,6 +17,8 @@ export interface TrafficBatch {
   readonly rows: readonly TrafficRow[];
   readonly requests?: readonly TroubledRequest[] | undefined;
   readonly samples?: readonly Sample[] | undefined;
+  /** The clusters that have a long request under way. */
+  readonly busy?: readonly ClusterId[] | undefined;
 }
 
 /** One request that has got its response. */
@@ -32,6 +34,7 @@ export interface Served extends Omit<Series, "cluster"> {
 export const MAX_BATCH_BYTES = 128 * 1_024;
 const REQUESTS_SIZE = 32 * 1_024;
 const MAX_SENDERS = 10_000;
+export const MAX_BUSY = 256;
 const FEW_SAMPLES = 8;
 
 export class TrafficOutbox {
@@ -39,6 +42,7 @@ export class TrafficOutbox {
   readonly #waiting = new TrafficTable();
   /** By service. */
   readonly #samples = new Map<string, Sample[]>();
+  readonly #busy = new Set<ClusterId>();
   #sampled = 0;
   readonly #drawId: () => string;
   #sender: string | null = null;
@@ -105,6 +109,10 @@ export class TrafficOutbox {
     this.#hasFailure ||= isUrgent;
   }
 
+  noteBusy(cluster: ClusterId): void {
+    if (this.#busy.size < MAX_BUSY) this.#busy.add(cluster);
+  }
+
   /** Adds what another isolate has counted. */
   relay(rows: readonly TrafficRow[]): void {
     for (const row of rows) this.#waiting.add(row);
@@ -112,7 +120,7 @@ export class TrafficOutbox {
 
   /** The batch to send now, if there is any. */
   next(): TrafficBatch | undefined {
-    if (this.#unacknowledged || (this.#waiting.size + this.#sampled === 0 && this.troubled.isEmpty))
+    if (this.#unacknowledged || (this.#waiting.size + this.#sampled + this.#busy.size === 0 && this.troubled.isEmpty))
       return this.#unacknowledged;
     let bytes = 0;
     const rows = this.#waiting.take((row) => {
@@ -130,8 +138,10 @@ export class TrafficOutbox {
       rows,
       ...(!this.troubled.isEmpty && { requests: this.troubled.take() }),
       ...(this.#sampled > 0 && { samples: [...this.#samples.values()].flat() }),
+      ...(this.#busy.size > 0 && { busy: [...this.#busy] }),
     };
     this.#samples.clear();
+    this.#busy.clear();
     this.#sampled = 0;
     return this.#unacknowledged;
   }

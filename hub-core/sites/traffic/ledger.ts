@@ -5,11 +5,11 @@
 
 import type { Context, StoredJournal } from "../../base/machine/outbox.ts";
 import type { TrafficRow } from "../../base/machine/traffic-rows.ts";
-import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { HostTable } from "../declaration/hosts.ts";
-import { type TrafficBatch, TrafficInbox } from "./batches.ts";
+import { MAX_BUSY, type TrafficBatch, TrafficInbox } from "./batches.ts";
 import { STEP_MS, startOf } from "./figures.ts";
 import { isOfferOf, type TrafficQuery, type Unstored } from "./parts.ts";
 import { RequestList, type RequestQuery, type RequestsPart, selected } from "./request-list.ts";
@@ -32,6 +32,8 @@ type LedgerParts = Pick<HubParts, "config" | "departure" | "registry" | "storage
 export class Ledger {
   /** Everything since the hub's start, for metrics. */
   readonly totals = new TrafficTable();
+  /** When a request was last reported as under way at each drained cluster. The oldest comes first. */
+  readonly busyAt = new Map<ClusterId, Millis>();
   readonly #hub: LedgerParts;
   readonly #inbox = new TrafficInbox();
   readonly #open = new TrafficTable();
@@ -53,6 +55,11 @@ export class Ledger {
   /** Returns the rows that are new. */
   receive(batch: TrafficBatch | undefined, now: Millis): readonly TrafficRow[] {
     const rows = this.#inbox.accept(batch);
+    for (const cluster of batch?.busy ?? []) {
+      this.busyAt.delete(cluster);
+      if (this.#hub.registry.catalog.cluster(cluster)?.record.draining) this.busyAt.set(cluster, now);
+      if (this.busyAt.size > MAX_BUSY) this.busyAt.delete(this.busyAt.keys().next().value as ClusterId);
+    }
     // A request that arrives twice is listed once.
     for (const request of batch?.requests ?? []) this.#requests.add(request);
     this.#hasNewRequests ||= batch?.requests !== undefined;

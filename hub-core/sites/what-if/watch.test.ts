@@ -13,7 +13,7 @@ import { LossWatch, policyOf } from "./index.ts";
 import { at, catalogOf } from "./scenes.test-helper.ts";
 
 const PERIOD_MS = 30_000;
-const DRAINED = { state: "draining" } as const;
+const DRAINED = { state: "draining", stateSince: -3_600_000 } as const;
 const ALONE = "web would not survive the loss of web-london: no other cluster is left.";
 
 /** Three hubs that share one catalog, and get each other's records at once. `ap-east` watches first. */
@@ -165,4 +165,10 @@ test("WHATIF-9: weak spots that follow an announcement wait for five minutes, an
   for (const name of names) lab.put(at("tokyo", { name }, DRAINED)).run(1.5);
   expect(lab.announced).toHaveLength(1);
   expect(lab.run(3).announced.slice(1)).toMatchObject([{ impact: expect.stringMatching(/weak spots in c\.$/) }]);
+});
+
+test("a drain for a release is no weak spot, but a forgotten one is", () => {
+  const lab = new Lab([at("london"), at("tokyo")]).run(5);
+  expect(lab.put(at("tokyo", {}, { ...DRAINED, stateSince: 5 * 60_000 })).run(25).said).toEqual([]);
+  expect(lab.run(20).said).toEqual([ALONE]);
 });

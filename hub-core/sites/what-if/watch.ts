@@ -51,6 +51,8 @@ const RECOVERED_AFTER_MS: DurationMs = 3_600_000;
 const RECOVERED_BELOW = 0.9;
 /** A namespace gets one announcement within this many periods. Later weak spots wait, and share the next one. */
 const QUIET_FOR = 10;
+/** A shorter drain belongs to a release, and is no weak spot. */
+const RELEASE_MS: DurationMs = 1_800_000;
 const BETWEEN_SLICES_MS: DurationMs = 50;
 const MOST_NAMED = 3;
 const NEW = { revision: 0, spare: 0, isOverloadable: false } as const;
@@ -133,7 +135,7 @@ export class LossWatch {
       for (const subject of losses.subjects(name)) {
         const key = hash32(serviceKey(subject));
         const threshold = standings.get(key)?.isOverloadable ? RECOVERED_BELOW : 1;
-        const clusters = subject.clusters.map((cluster) => recovered(cluster, subject));
+        const clusters = subject.clusters.map((cluster) => recovered(cluster, subject, now));
         const isTroubled = clusters.some((cluster, i) => cluster !== subject.clusters[i]);
         findings.set(key, { key, isTroubled, ...(yield* losses.judge(subject, threshold, clusters)) });
       }
@@ -216,13 +218,14 @@ function saysAnything({ spare, isOverloadable }: Standing): boolean {
   return spare > 0 || isOverloadable;
 }
 
-/** Returns the same object unless the cluster has failed, or its hub has. */
-function recovered(cluster: ClusterView, { service }: Subject): ClusterView {
+/** Returns the same object unless the cluster or its hub has failed, or the cluster is drained for a release. */
+function recovered(cluster: ClusterView, { service }: Subject, now: Millis): ClusterView {
   const { owner, vouched, record } = cluster;
-  if (record.state === "draining" || record.state === "maintenance") return cluster;
+  const isLeftDrained = record.state === "draining" && now - record.stateSince >= RELEASE_MS;
+  if (isLeftDrained || record.state === "maintenance") return cluster;
   if (vouched && isHealthy(cluster, service)) return cluster;
   const services = record.services.map((offered) => ({ ...offered, healthy: true }));
-  return { owner, vouched: true, record: { ...record, state: "passing", services } };
+  return { owner, vouched: true, record: { ...record, state: "passing", draining: false, services } };
 }
 
 function announcementOf([{ spot, standing }, ...others]: readonly [Decline, ...Decline[]]): Announcement {

@@ -10,6 +10,7 @@ import { print } from "../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../parse-time.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
+import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
 import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "./preview.ts";
 
 interface ListOptions extends TargetOptions {
@@ -17,6 +18,11 @@ interface ListOptions extends TargetOptions {
   readonly state?: Cluster["state"];
   readonly tag?: string;
   readonly namespace?: string;
+}
+
+interface WaitOptions extends PreviewOptions {
+  readonly wait?: boolean;
+  readonly timeout: string;
 }
 
 interface WindowOptions {
@@ -49,10 +55,14 @@ export function clustersCommand(clusters: Command): Command {
     .option("--namespace <name>", "only clusters in this namespace")
     .action(list);
   verb("show", "Show one cluster, and why it is in its state.").action(show);
-  withDryRun(verb("drain", "Stop sending new clients to a cluster.")).action(drain);
-  verb("undrain", "Send clients to a drained cluster again.").action((id: string, options: TargetOptions) =>
-    change(id, options, (cluster, input) => cluster.undrain.$post(input)),
-  );
+  withDryRun(verb("drain", "Stop sending new clients to a cluster."))
+    .option("--wait", "return when it is safe to stop the application, and refuse a site's last healthy copy")
+    .option("--timeout <time>", "how long --wait waits, not counting drain_time and the TTL of DNS", "5m")
+    .action(drain);
+  verb("undrain", "Send clients to a drained cluster again.")
+    .option("--wait", "undrain once the application passes its check, and return when it serves")
+    .option("--timeout <time>", "how long --wait waits for each of the two", "5m")
+    .action(undrain);
   verb("check", "Check a cluster's health now, and exit with 1 if it is critical.").action(check);
   verb("maintenance", "Take a cluster out of service for a time, if the others can carry its load.")
     .option("--from <when>", "the start, as a time or a duration from now (default: now)")
@@ -104,12 +114,27 @@ async function change(
   print(options.json, changed, () => clusterSummary(changed));
 }
 
-async function drain(id: string, options: PreviewOptions): Promise<void> {
+const timeoutOf = ({ timeout }: WaitOptions): number =>
+  durationMs(timeout, "--timeout", { unit: "s", mostMs: FURTHEST_MS });
+
+async function undrain(id: string, options: WaitOptions): Promise<void> {
+  if (!options.wait) return change(id, options, (cluster, input) => cluster.undrain.$post(input));
+  const { target, cluster } = await find(id, options);
+  const undrained = await undrainAndWait(target, cluster, timeoutOf(options));
+  print(options.json, undrained, () => `${cluster.cluster_id} is in service again`);
+}
+
+async function drain(id: string, options: WaitOptions): Promise<void> {
   const target = await resolveTarget(options, options.dryRun ? "viewer" : "operator");
-  const { cluster_id, services } = await clusterNamed(target, id, options);
+  const cluster = await clusterNamed(target, id, options);
+  const { cluster_id, services } = cluster;
   const supposed = { drain: [cluster_id], services: services.map(({ name }) => name) };
   if (options.dryRun) return printDryRun(target, supposed, options);
   await warnIfUnsafe(target, supposed);
+  if (options.wait) {
+    const idle = await drainAndWait(target, cluster, timeoutOf(options));
+    return print(options.json, idle, () => `${cluster_id} is drained, and it is safe to stop its application`);
+  }
   const input = { param: { id: segment(cluster_id) }, header: {} };
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(input));
   print(options.json, drained, () => clusterSummary(drained));

@@ -55,9 +55,9 @@ export function exportCommand(command: Command): Command {
 const nothingApplied = (namespace: string): string => `nothing has been applied to the namespace ${namespace}`;
 
 function listText({ sites, services }: SiteList, incidents: readonly string[]): string {
-  if (services.length === 0) return "no sites: declare them in a file, and run mpreg apply FILE";
+  if (sites.length + services.length === 0) return "no sites: declare them in a file, and run mpreg apply FILE";
   const width = terminalWidth();
-  const isPlain = services.every(({ namespace }) => namespace === "default");
+  const isPlain = [...sites, ...services].every(({ namespace }) => namespace === "default");
   const namespace: Column<{ readonly namespace: string }>[] = isPlain
     ? []
     : [{ title: "namespace", value: (one) => one.namespace }];
@@ -74,8 +74,8 @@ function listText({ sites, services }: SiteList, incidents: readonly string[]): 
       [
         { title: "host", value: ({ host }) => host },
         ...namespace,
-        { title: "state", value: ({ state }) => state },
-        { title: "service", value: ({ service }) => service },
+        { title: "state", value: ({ state, maintenance_since }) => (maintenance_since ? "maintenance" : state) },
+        { title: "service", value: ({ service, redirect_to }) => service || `→ ${redirect_to}` },
         { title: "paths", value: ({ paths }) => paths.map((to) => `${to.prefix} → ${to.service}`).join(", ") || null },
       ] satisfies Column<(typeof hosts)[number]>[],
       hosts,

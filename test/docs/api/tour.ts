@@ -171,11 +171,14 @@ async function sites(api: Recorder): Promise<void> {
   for (const secret of ["first", "second"]) await api.call("applySites", {}, declared(secret));
   await api.call("rollBackSites", {}, { namespace: "default" });
   for (const read of ["listSites", "exportSites", "listSiteVersions", "listServiceHosts"]) await api.call(read);
+  for (const on of [true, false])
+    await api.call("switchSiteMaintenance", {}, { host: declared("").declaration.sites[0]?.hosts[0], on });
   await notifications(api, declared("first").declaration);
   await activeClusters(api);
   await canary(api);
   await api.call("getTraffic", { service: "checkout", since: "5m" });
   await api.call("listRequests", { service: "checkout", kind: "failed" });
+  await api.call("getClusterUse", { cluster: "london-1" });
   await api.call("getRequestsPart", { service: "checkout" });
   await api.call("getTrafficPart", { service: "checkout", since: 0, until: 60_000, step: "minute" });
   await api.call("getSiteHosts");

@@ -87,7 +87,7 @@ export class SiteWorker {
   /** Visitors keep to an application's first host until the operator gives it up, and then follow the file. */
   #hostOf(application: Application, catalog: SiteCatalog): string {
     const first = `${application}.${NAMESPACE}.test`;
-    const declared = catalog.snapshot.rules[0]?.sites.find(({ service }) => service.startsWith(application))?.hosts[0];
+    const declared = catalog.snapshot.rules[0]?.sites.find(({ service }) => service?.startsWith(application))?.hosts[0];
     if (declared && !catalog.siteOf(first) && !this.#decisions.abandoned.has(first))
       throw new Violation("host-stays-served", `${this.name} answers 404 for ${first}, which has visitors`);
     return declared ?? first;
@@ -97,7 +97,7 @@ export class SiteWorker {
   #visit(application: Application): TrafficRow | null {
     const [world, catalog] = [this.#world, this.#catalog];
     const site = catalog?.siteOf(this.#hostOf(application, catalog));
-    if (!catalog || !site) return null;
+    if (!catalog || !site?.service) return null;
     const { service } = site;
     const { name, failover } = service.rules;
     const lease = failover === "single_active" ? this.#leases.of(NAMESPACE, name, world.clock.now) : null;

@@ -59,7 +59,9 @@ export function withClusters(
 }
 
 export function withHosts(file: Declaration, application: Application, hosts: readonly string[]): Declaration {
-  const sites = file.sites.map((site) => (applicationOf(site.service) === application ? { ...site, hosts } : site));
+  const sites = file.sites.map((site) =>
+    applicationOf(site.service ?? "") === application ? { ...site, hosts } : site,
+  );
   return { ...file, sites };
 }
 

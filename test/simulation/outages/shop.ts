@@ -78,7 +78,7 @@ export class Shop {
   #visit(name: SiteName, address: string, rows: TrafficRow[]): Result {
     const catalog = this.#catalog;
     const site = catalog?.siteOf(`${name}.${NAMESPACE}.test`);
-    if (!catalog || !site || this.defects.has(address)) return "no-connection";
+    if (!catalog || !site?.service || this.defects.has(address)) return "no-connection";
     const at = this.#world.hubNow(this.#home);
     const lease = name === "db" ? this.#leases.of(NAMESPACE, name, this.#world.clock.now) : null;
     const position = { ...this.#home.identity.coordinates, source: "request" } as const;

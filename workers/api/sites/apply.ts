@@ -4,7 +4,7 @@ import { answered, type Refusal, type Reply, refused } from "../../../hub-core/b
 import type { ClusterId, DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { Plan, PlanRequest } from "../../../hub-core/hub/index.ts";
-import type { Applied, Unserved } from "../../../hub-core/sites/apply/answers.ts";
+import type { Applied, Maintenance, Unserved } from "../../../hub-core/sites/apply/answers.ts";
 import type { Revived } from "../../../hub-core/sites/declaration/declaration.ts";
 import { needsConfirmation } from "../../../hub-core/sites/dns/answers.ts";
 import { startOf } from "../../../hub-core/sites/traffic/figures.ts";
@@ -40,18 +40,57 @@ const REGISTERED_WITHIN_MS: DurationMs = 4_000;
 const POLL_MS: DurationMs = 50;
 const VISITED_WITHIN_MS: DurationMs = 3_600_000;
 const MAX_NAMED = 3;
+const CONTENDED = refused(
+  429,
+  "too_many_writes",
+  "Other applies kept changing the sites, so nothing was changed. Try again.",
+);
 
-/** Applies here, or at the nearest edge that has a working hub of the global group. */
-export async function apply(c: HubContext, intent: Intent): Promise<Reply<Applied>> {
+export function apply(c: HubContext, intent: Intent): Promise<Reply<Applied>> {
+  return atGlobalGroup(c, (request) => applyHere(c, intent, request));
+}
+
+export function switchMaintenance(
+  c: HubContext,
+  asked: { readonly namespace: string; readonly host: string; readonly on: boolean },
+): Promise<Reply<Maintenance>> {
+  return atGlobalGroup(c, async (request) => {
+    const members = membersHere(c);
+    const withinMs = agreementWithin(c.env.deployment.federation.settings.consensus);
+    const question = { kind: "sites-switch", ...asked, pass: crypto.randomUUID().replaceAll("-", "") } as const;
+    const action = asked.on ? "maintenance_on" : "maintenance_off";
+    for (let plans = 1; plans <= MAX_PLANS; plans++) {
+      const planned = await onceStarted(() => askInTurn(c, members, question, { withinMs, effect: "read" }));
+      if (!planned.ok) return planned;
+      const { shown, write } = planned.value;
+      if (write === null) return answered(shown);
+      const storing = {
+        kind: "sites-write",
+        action,
+        host: asked.host,
+        idempotencyKey: crypto.randomUUID(),
+        ...write,
+      } as const;
+      const written = await askInTurn(c, members, storing, { withinMs, effect: "write", idempotencyKey: request });
+      if (written.ok) return answered(shown);
+      if (written.problem.code !== "prefix_changed") return written;
+      await sleep(Math.random() * plans * POLL_MS);
+    }
+    return CONTENDED;
+  });
+}
+
+/** Runs `here`, or hands the call to the nearest edge that has a working hub of the global group. */
+async function atGlobalGroup<T>(c: HubContext, here: (request: string) => Promise<Reply<T>>): Promise<Reply<T>> {
   const { deployment, hubs, addressed, telemetry } = c.env;
   const idempotencyKey = writeKey(c);
-  let reply = membersHere(c).length > 0 ? await applyHere(c, intent, idempotencyKey) : null;
+  let reply = membersHere(c).length > 0 ? await here(idempotencyKey) : null;
   if (reply && (addressed !== null || !mayWorkElsewhere(reply))) return reply;
   for await (const hub of membersElsewhere(deployment, hubs)) {
     const answer = await handOn(c, hub, 0, { idempotencyKey });
     const there =
       answer instanceof Response
-        ? await replyOf<Applied>(answer).catch((error: unknown) => regionUnreachable(hub, error, telemetry))
+        ? await replyOf<T>(answer).catch((error: unknown) => regionUnreachable(hub, error, telemetry))
         : answer;
     if (!mayWorkElsewhere(there)) return there;
     reply ??= there;
@@ -118,7 +157,7 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
     if (written.problem.code !== "prefix_changed") return written;
     await sleep(Math.random() * plans * POLL_MS);
   }
-  return refused(429, "too_many_writes", "Other applies kept changing the sites, so nothing was changed. Try again.");
+  return CONTENDED;
 }
 
 function membersHere({ env }: HubContext): HubId[] {

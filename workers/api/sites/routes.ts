@@ -1,22 +1,25 @@
 /** Routes that apply, export, list and roll back the declarations of sites. */
 import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import type { Applied } from "../../../hub-core/sites/apply/answers.ts";
+import type { Applied, Maintenance } from "../../../hub-core/sites/apply/answers.ts";
 import { askBroadest } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
-import { apply } from "./apply.ts";
+import { delaysAt } from "../traffic/index.ts";
+import { apply, switchMaintenance } from "./apply.ts";
 import {
   appliedSchema,
   applySchema,
   exportedSchema,
+  maintenanceSchema,
   namespaceQuerySchema,
   preferences,
   rollbackSchema,
   serviceHostsSchema,
   siteListSchema,
   sitesQuerySchema,
+  switchSchema,
   versionsSchema,
 } from "./schemas.ts";
 
@@ -39,6 +42,18 @@ const postRollback = createRoute({
   summary: "Apply an earlier version again",
   request: { headers: idempotencyHeader, body: body(rollbackSchema) },
   responses: { 200: jsonOf<Applied>()(appliedSchema, "What changed, or would change"), ...problems },
+});
+
+const postMaintenance = createRoute({
+  ...writing,
+  operationId: "switchSiteMaintenance",
+  path: "/api/sites/maintenance",
+  summary: "Show a site's when_down page on purpose, or open the site again",
+  request: { headers: idempotencyHeader, body: body(switchSchema) },
+  responses: {
+    200: jsonOf<Maintenance & { spread_ms: number }>()(maintenanceSchema, "The site's new state"),
+    ...problems,
+  },
 });
 
 const getSites = createRoute({
@@ -96,6 +111,10 @@ export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid 
     const { namespace, version, dry_run: dryRun, force, allow, take_over: takeOver } = c.req.valid("json");
     const reply = await apply(c, { namespace, wanted: { kind: "rollback", version }, dryRun, force, allow, takeOver });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+  })
+  .openapi(postMaintenance, async (c) => {
+    const reply = await switchMaintenance(c, c.req.valid("json"));
+    return reply.ok ? c.json({ ...reply.value, spread_ms: delaysAt(c).spread_ms }, 200) : sendProblem(c, reply.problem);
   })
   .openapi(getSites, async (c) => {
     const reply = await askBroadest(c, { kind: "sites-list", ...c.req.valid("query") });

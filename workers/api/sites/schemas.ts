@@ -2,6 +2,7 @@
 
 import { z } from "@hono/zod-openapi";
 import { RECORD_TYPES } from "../../../durable-objects/dns/index.ts";
+import { siteHostSchema } from "../../../hub-core/base/input/http-schemas.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { OUTSIDE_STATES } from "../../../hub-core/base/wire/incident-records.ts";
 import { SITE_STATES } from "../../../hub-core/sites/apply/answers.ts";
@@ -48,6 +49,19 @@ export const rollbackSchema = z
     ...options,
   })
   .openapi("RollBackSites");
+
+export const switchSchema = z
+  .strictObject({ namespace, host: siteHostSchema, on: z.boolean() })
+  .openapi("SwitchMaintenance");
+
+export const maintenanceSchema = z
+  .looseObject({
+    hosts: z.array(z.string()),
+    since: z.iso.datetime().nullable(),
+    link: z.string().nullable().openapi({ description: "Lets a browser through until the maintenance ends" }),
+    spread_ms: z.number().openapi({ description: "The time until the change applies to every visitor" }),
+  })
+  .openapi("SiteMaintenance");
 
 export const namespaceQuerySchema = z.object({ namespace });
 export const sitesQuerySchema = z.object({
@@ -187,7 +201,9 @@ export const siteListSchema = z
       z.looseObject({
         namespace: z.string(),
         hosts: z.array(z.string()),
-        service: z.string(),
+        service: z.string().openapi({ description: "Empty if the site only redirects" }),
+        redirect_to: z.string().optional(),
+        maintenance_since: z.iso.datetime().optional(),
         paths: z.array(z.unknown()),
         state,
         outside: z

@@ -14,7 +14,7 @@ export const REQUESTS_PART_PATH = "/api/requests/part";
 
 /** The platform lets six calls wait for their headers. */
 const AT_ONCE = 6;
-const HUB_WITHIN_MS: DurationMs = 2_000;
+export const HUB_WITHIN_MS: DurationMs = 2_000;
 const EDGE_WITHIN_MS: DurationMs = 3_000;
 /** No further edge is asked after this time, so that the answer arrives before the client gives up. */
 const LAST_ASKED_AFTER_MS: DurationMs = 4_000;
@@ -28,7 +28,7 @@ interface Holder {
 }
 
 /** A question of which each hub answers a part. Other edges answer it at `path`. */
-interface Question<Part> {
+export interface Question<Part> {
   readonly path: string;
   readonly query: object;
   ask(c: HubContext, hub: HubId): Promise<{ readonly reply: Reply<Part> }>;
@@ -123,7 +123,7 @@ function joined<Part>({ combine }: Question<Part>, replies: readonly Reply<Part>
 }
 
 /** The hubs of the catalog, and those of the federation file that it lacks. */
-async function holdersOf({ env: { deployment, hubs } }: HubContext): Promise<Holder[]> {
+export async function holdersOf({ env: { deployment, hubs } }: HubContext): Promise<Holder[]> {
   const { reply } = await hubs.ask({ kind: "registry-status" }, HUB_WITHIN_MS);
   const holders = new Map<HubId, Holder>();
   for (const { id, region } of deployment.federation.hubs)

@@ -10,6 +10,7 @@ import type { HubContext } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
+import { useRoutes } from "./cluster-use.ts";
 import {
   aboutRequests,
   aboutTraffic,
@@ -98,7 +99,8 @@ export const trafficRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
   .openapi(getPart, async (c) => {
     const reply = await hostedPart(c, aboutTraffic(c.req.valid("query")));
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  });
+  })
+  .route("/", useRoutes);
 
 async function finestAnswer(c: HubContext, [query, ...coarser]: readonly TrafficQuery[]): Promise<Reply<Traffic>> {
   const reply = await gatherTraffic(c, query as TrafficQuery);

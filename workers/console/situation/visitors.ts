@@ -12,11 +12,13 @@ export function visitorFaults(declared: SiteList | null, recent: Traffic | null)
 function downSites({ sites, services }: SiteList): Fault[] {
   const isDown = (namespace: string, service: string): boolean =>
     services.some((one) => one.namespace === namespace && one.name === service && one.state === "down");
-  const down = sites.flatMap(({ namespace, hosts: [host], service, paths }) =>
-    [{ prefix: "", service }, ...paths]
-      .filter((path) => isDown(namespace, path.service) && (path.prefix === "" || !isDown(namespace, service)))
-      .map((path) => ({ address: `${host}${path.prefix}`, name: path.service, namespace })),
-  );
+  const down = sites
+    .filter((site) => !site.maintenance_since)
+    .flatMap(({ namespace, hosts: [host], service, paths }) =>
+      [{ prefix: "", service }, ...paths]
+        .filter((path) => isDown(namespace, path.service) && (path.prefix === "" || !isDown(namespace, service)))
+        .map((path) => ({ address: `${host}${path.prefix}`, name: path.service, namespace })),
+    );
   const [first] = down;
   if (!first) return [];
   return [

@@ -6,6 +6,7 @@ import type { AllRules } from "../../../hub-core/hub/index.ts";
 import type { ServiceRules } from "../../../hub-core/sites/declaration/declaration.ts";
 import { defaultOf } from "../../../hub-core/sites/declaration/key.ts";
 import { SERVICE } from "../../../hub-core/sites/declaration/keys.ts";
+import { servicesOf } from "../../../hub-core/sites/declaration/service-hosts.ts";
 import { isSingleActive, singleActiveNames } from "../../../hub-core/sites/store/single-active.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
@@ -17,15 +18,16 @@ export class HeldSites implements AllRules {
   readonly services: readonly string[];
   /** The longest timeout of any service. */
   readonly timeoutMs: number;
+  /** True if a site redirects or is in maintenance. */
+  readonly hasOwnAnswers: boolean;
   readonly #declared = new Map<string, ServiceRules>();
 
   constructor({ digest, rules }: AllRules) {
     this.digest = digest;
     this.rules = rules;
     const sites = rules.flatMap((each) => each.sites);
-    this.services = [
-      ...new Set(sites.flatMap(({ service, paths }) => [service, ...paths.map((path) => path.service)])),
-    ];
+    this.hasOwnAnswers = sites.some(({ service, pass }) => !service || pass);
+    this.services = [...new Set(sites.flatMap(servicesOf))];
     for (const { namespace, services } of rules)
       for (const service of services) this.#declared.set(`${namespace}/${service.name}`, service);
     this.timeoutMs = [...this.#declared.values()].reduce((most, { timeout_ms }) => Math.max(most, timeout_ms), 0);

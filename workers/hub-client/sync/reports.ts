@@ -42,6 +42,7 @@ export class Reports {
   }
 
   relay(batch: TrafficBatch): void {
+    for (const cluster of batch.busy ?? []) this.traffic.noteBusy(cluster);
     for (const sample of batch.samples ?? []) this.traffic.sample(sample, false);
     for (const request of batch.requests ?? []) this.traffic.troubled.add(request);
     this.traffic.relay(this.#fromSites.accept(batch));

@@ -66,6 +66,8 @@ export class Checker {
   secondOpinion: SecondOpinion | null = null;
   /** When the latest check that got no response began. */
   unansweredAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the last check began, or null unless it has passed. */
+  passedAt: Millis | null = null;
   running: { readonly token: number; readonly startedAt: Millis; readonly giveUpAt: Millis } | null = null;
   readonly #shared: Checking;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
@@ -150,6 +152,7 @@ export class Checker {
     if (!results) return this.#probed(outcome, intervalMs, now);
     const before = results.ownVerdict;
     results.checked(outcome, timeoutMs, excused);
+    this.passedAt = results.lastCheckFailed ? null : check.startedAt;
     if (results.lastCheckFailed) {
       this.secondOpinion ??= new SecondOpinion(before, now);
       this.secondOpinion.failed(now);

@@ -199,6 +199,15 @@ export class OwnedCluster {
     for (const checker of this.checkers) checker.suspect(now);
   }
 
+  readiness(now: Millis): Readiness {
+    const { state, reason } = clusterVerdict(this.#verdictOfChecks(), this.#missedHeartbeat, this.#services);
+    const passed = this.checkers.flatMap(({ results, passedAt }) => (results ? [passedAt] : []));
+    if (state === "critical") return { fault: reason, age_ms: 0 };
+    if (passed.includes(null) || this.#endpointFaults().size > 0)
+      return { fault: "an endpoint fails its check", age_ms: 0 };
+    return { fault: null, age_ms: now - Math.min(now, ...(passed as Millis[])) };
+  }
+
   setDraining(draining: boolean, directedAt: Millis, byAgent: boolean): void {
     this.#isDrainedByAgent = byAgent && (this.#isDrainedByAgent || !this.#draining);
     this.#draining = draining;
@@ -486,4 +495,11 @@ export function withoutLoad(record: ClusterRecord): ClusterRecord {
 
 function sameWindow(a: Maintenance | null, b: Maintenance | null): boolean {
   return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
+}
+
+/** The health that the state of a drained cluster hides. */
+export interface Readiness {
+  readonly fault: string | null;
+  /** Every endpoint has passed a check that began within this time. It is 0 if hubs run no check. */
+  readonly age_ms: DurationMs;
 }

@@ -16,7 +16,13 @@ import type { OwnLog } from "../records/own-log.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import { expiringTokenOf, type UsedToken } from "./expiring-token.ts";
 import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
-import { type Announcement, type HeartbeatReport, OwnedCluster, type Surroundings } from "./owned-cluster.ts";
+import {
+  type Announcement,
+  type HeartbeatReport,
+  OwnedCluster,
+  type Readiness,
+  type Surroundings,
+} from "./owned-cluster.ts";
 
 export interface OwnedClustersOptions {
   readonly config: HubConfig;
@@ -76,6 +82,10 @@ export class OwnedClusters {
 
   record(id: ClusterId): ClusterRecord | undefined {
     return this.#clusters.get(id)?.record;
+  }
+
+  readiness(id: ClusterId, now: Millis): Readiness | undefined {
+    return this.#clusters.get(id)?.readiness(now);
   }
 
   inFlight(id: ClusterId): number | undefined {

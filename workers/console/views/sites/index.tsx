@@ -101,7 +101,7 @@ function requests(title: string, tallyFor: (row: Row) => Tally | null): Column<R
 function Name({ of: { name, namespace, service } }: { of: Row }) {
   return (
     <>
-      <a href={linkTo("service", { name: service, namespace })}>{name}</a>{" "}
+      {service ? <a href={linkTo("service", { name: service, namespace })}>{name}</a> : name}{" "}
       {namespace !== null && namespace !== "default" && <span class="dim">{namespace}</span>}
     </>
   );

@@ -14,20 +14,24 @@ export interface Row {
   readonly service: string;
   readonly detail: string;
   /** `failing` means that clusters are healthy, but visitors get errors. */
-  readonly state: SiteState | "failing";
+  readonly state: SiteState | "failing" | "maintenance";
   /** Picks the row's figures from an answer, one entry for each namespace. */
   readonly countedIn: (traffic: Traffic) => Counted[];
 }
 
-const WORST_FIRST: readonly Row["state"][] = ["down", "failing", "degraded", "up"];
+const WORST_FIRST: readonly Row["state"][] = ["down", "failing", "degraded", "maintenance", "up"];
 
 export function siteRows({ sites }: SiteList, recent: Traffic | null): Row[] {
-  const rows = sites.map(({ namespace, hosts: [name = ""], service, paths, state }): Row => {
-    const detail = [...new Set([service, ...paths.map((path) => path.service)])].join(", ");
-    const countedIn = (traffic: Traffic) =>
-      traffic.sites.filter((one) => one.namespace === namespace && one.site === name);
-    return { name, namespace, service, detail, state, countedIn };
-  });
+  const rows = sites.map(
+    ({ namespace, hosts: [name = ""], service, paths, state, redirect_to, maintenance_since }): Row => {
+      const detail = redirect_to
+        ? `redirects to ${redirect_to}`
+        : [...new Set([service, ...paths.map((path) => path.service)])].join(", ");
+      const countedIn = (traffic: Traffic) =>
+        traffic.sites.filter((one) => one.namespace === namespace && one.site === name);
+      return { name, namespace, service, detail, state: maintenance_since ? "maintenance" : state, countedIn };
+    },
+  );
   return judged(rows, recent);
 }
 
