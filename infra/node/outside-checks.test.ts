@@ -52,3 +52,8 @@ test("an endpoint's certificate is read without a request, and a private address
   expect([first?.certificate?.until, hosts]).toEqual([expect.any(Number), []]);
   expect(await check({}, [pem], false)).toEqual([]);
 });
+
+test("a node's entrance is checked even at a private address", async () => {
+  const at = { address: "127.0.0.1", token: 1, timeoutMs: 10_000 };
+  expect(await check({ at }, [pem], false)).toMatchObject([{ state: "served" }]);
+});

@@ -45,7 +45,8 @@ export async function serveOutsideChecks(around: Surroundings): Promise<{ port: 
   const run = async (check: OutsideCheck): Promise<OutsideResult[]> => {
     const trust = contextOf(authorities.join("\n") || undefined);
     const found = check.at ? [check.at.address] : await resolve(bare(new URL(check.url).hostname));
-    const allowed = [...new Set(found)].filter((address) => mayBePrivate || isPublicHost(address));
+    // `at` is the address that a node has stated as its own, so the author of a site cannot choose it.
+    const allowed = [...new Set(found)].filter((address) => mayBePrivate || check.at || isPublicHost(address));
     const chosen = allowed.sort().slice(0, MAX_ADDRESSES);
     return (await Promise.all(chosen.map((address) => visit(check, address, trust)))).flat();
   };

@@ -129,13 +129,13 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
     });
     try {
       edit(net.laptop, "sites.yaml", ({ sites, services }) => {
-        sites.push({ hosts: [APEX], service: "web" }, { hosts: [WILDCARD], service: "grpc" });
+        sites.push({ hosts: [APEX], redirect_to: `https://${WWW}` }, { hosts: [WILDCARD], service: "grpc" });
         const endpoints = [`http://${london.address}.node.internal:3001`];
         services.push({ name: "grpc", clusters: [{ id: "grpc", place: "London", endpoints }] });
       });
       await net.setRecords(APEX, [singapore.address]);
       await mpreg("apply");
-      await serves(london, APEX, 200);
+      await serves(london, APEX, 301);
       expect(await nodes.get(london)?.stop("SIGTERM")).toMatchObject({ code: 0 });
       start(london);
       await logs(london, '"event":"ready"');
