@@ -54,10 +54,17 @@ export class PushPull {
     if (links.size === 0) this.#nextRoundAt = Number.POSITIVE_INFINITY;
     else if (this.#nextRoundAt === Number.POSITIVE_INFINITY) {
       const { random, beat } = options;
-      this.#nextRoundAt = joining
-        ? now + random.jitter(JOINING_ROUND_MS, 0.2)
-        : beat.from(now + random.jitter(this.#roundMs(), 0.2));
+      this.#nextRoundAt =
+        joining || this.#isOnlyPeerJoining()
+          ? now + random.jitter(JOINING_ROUND_MS, 0.2)
+          : beat.from(now + random.jitter(this.#roundMs(), 0.2));
     }
+  }
+
+  /** A returning peer counts as joining until it says otherwise, and no other member can repeat that. */
+  #isOnlyPeerJoining(): boolean {
+    const { links, roster } = this.#shared;
+    return links.size === 1 && [...links.keys()].every((peer) => roster.get(peer)?.state === "joining");
   }
 
   /** The push/pull interval, which is at least ten probe intervals. */
