@@ -217,7 +217,7 @@ export class Hub {
       self: this.self.hubId,
       catalog,
       configured: () => config.routing.splits,
-      isSynced: (at) => this.catchUp.done(at),
+      isSynced: (at) => this.catchUp.done(at) && !this.registry.mayLackClusters(at),
       declaredVersions: ({ namespace, service }) => {
         const declared = this.declarations.of(namespace)?.declaration.services.find(({ name }) => name === service);
         return declared?.clusters.map(({ version }) => version ?? null) ?? [];

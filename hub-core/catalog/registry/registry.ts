@@ -339,6 +339,11 @@ export class Registry {
     this.#settle(ctx);
   }
 
+  /** A hub with a new disk has the other hubs' clusters before its own and the declared ones. */
+  mayLackClusters(now: Millis): boolean {
+    return now < this.#recovery.expectedUntil || this.declared.isOutdated;
+  }
+
   /** Call when a peer addresses the replica that this hub was before it lost its storage. */
   mistakenForFormerReplica(now: Millis): void {
     this.selfRecords.correctReplicaId(now);

@@ -4,7 +4,7 @@ import type { Reply } from "../../base/problem.ts";
 import type { HubId } from "../../base/types.ts";
 import { plainQuestion } from "../../catalog/routing/testing/question.ts";
 import type { Hub } from "../../hub/hub.ts";
-import { HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.ts";
+import { HubWorld, EMPTY, type WorldHub } from "../../hub/hub-world.test-helper.ts";
 import { Applier, answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
 import type { Canary } from "../canary/answers.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
@@ -34,16 +34,16 @@ class Lab {
     for (const version of ["1", "2"]) this.register(version);
   }
 
-  register(version: string, clusterId = `web-${version}`): void {
+  register(version: string, clusterId = `web-${version}`, at = "west"): void {
     const endpoints = [{ url: `https://${clusterId}.example` }];
     const cluster = {
       clusterId,
-      region: "west",
+      region: at,
       endpoints,
       services: [{ name: "web", version }],
       healthCheck: endpoints[0],
     };
-    answerOf(this.api.ask("west", { kind: "cluster-register", cluster, assigned: true }));
+    answerOf(this.api.ask(at, { kind: "cluster-register", cluster, assigned: true }));
     this.world.run(500);
   }
 
@@ -263,6 +263,16 @@ function finished(): Lab {
   lab.serve(12, ["west"]);
   return lab;
 }
+
+test("CANARY-8: a hub with a new disk does not clear a promotion before it has its own clusters back", () => {
+  const lab = finished();
+  lab.register("1", "web-old", "east");
+  lab.register("2", "web-1");
+  lab.world.kill("east");
+  lab.world.boot("east", EMPTY, 8);
+  lab.world.run(15_000);
+  expect(lab.status()?.state).toBe("promoted");
+});
 
 test("CANARY-9: a hotfix gets the clients of the promoted version, also after a restart and in the next canary", () => {
   const lab = finished();

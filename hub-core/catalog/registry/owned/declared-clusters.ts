@@ -76,6 +76,11 @@ export class DeclaredClusters {
     this.#o = options;
   }
 
+  /** True if a live hub has a newer declaration. */
+  get isOutdated(): boolean {
+    return this.#isBehind(({ state }) => state === "alive");
+  }
+
   /** The stamp of the newest declaration that this hub knows, or 0. */
   get stamp(): number {
     return this.#stamp;
@@ -139,7 +144,7 @@ export class DeclaredClusters {
    */
   isComplete(now: Millis): boolean {
     const { catalog } = this.#o;
-    if (!this.#isSynced || this.#isBehind(({ state }) => state === "alive") || this.#awaitsClusters(now)) return false;
+    if (!this.#isSynced || this.isOutdated || this.#awaitsClusters(now)) return false;
     // New rules must not meet a standby that their declaration has removed.
     if (now < this.#changedAt + 2 * SPREAD_MS && [...this.#open.keys()].some((id) => !this.#wanted.has(id)))
       return false;
