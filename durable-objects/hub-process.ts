@@ -354,7 +354,9 @@ export class HubProcess {
   async #post(post: Post): Promise<void> {
     const { deployment, env } = this.#o;
     const network = env.CLUSTERS ?? null;
-    const outcome = await this.#awake.during(sendPost(post, reachOf(deployment, network), network));
+    // The mail library is evaluated at its first use, so that it delays no start.
+    const send = post.mail ? (await import("./send-mail.ts")).sendMail : sendPost;
+    const outcome = await this.#awake.during(send(post, reachOf(deployment, network), network));
     this.#runner.feed({ kind: "posted", id: post.id, outcome });
   }
 

@@ -22,6 +22,7 @@ export const LONG_HUB_FILES = [
   "storage",
   "versions",
   "watch",
+  "mail",
 ].map((name) => `test/hubs/${name}.test.ts`);
 
 /** These simulate one scenario at length. */

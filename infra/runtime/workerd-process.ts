@@ -65,7 +65,13 @@ export async function startRuntime(
       stdio: ["ignore", log, log, "pipe", ...Object.values(sockets)],
       // GLIBC_TUNABLES=glibc.pthread.rseq=0 would enable the allocator's per-CPU caches and give about 10 % more routes,
       // but those caches crash on Linux 6.19 (https://github.com/google/tcmalloc/issues/292).
-      env: { PATH: process.env.PATH, HOME: process.env.HOME, TZ: "UTC", ...secrets },
+      env: {
+        PATH: process.env.PATH,
+        HOME: process.env.HOME,
+        SSL_CERT_FILE: process.env.SSL_CERT_FILE,
+        TZ: "UTC",
+        ...secrets,
+      },
       // Use a separate process group, so that Ctrl-C reaches only the supervisor, which stops it gracefully.
       detached: true,
     }),

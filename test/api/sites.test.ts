@@ -284,3 +284,42 @@ test.each([
   expect(await join("admin", "y")).toEqual([201, 501]);
   expect(await join("operator", "z", "other")).toEqual([201, 501]);
 });
+
+test("SITE-32: maintenance outlasts an apply, a rollback and a new host, and viewers cannot read its link", async () => {
+  const turn = (on: boolean, host = "web.default.test", role: Role = "operator") =>
+    send(edge, "/api/sites/maintenance", { host, on }, role);
+  await apply(edge, shop());
+  expect(await turn(true, undefined, "viewer")).toMatchObject({ status: 403 });
+  expect(await turn(true, "other.test")).toMatchObject({ code: "site_unknown" });
+  const pass = String((await turn(true)).link).split("=")[1] as string;
+  const passInForce = () => edge.hub.declarations.rules.rules[0]?.sites[0]?.pass;
+  expect(await apply(edge, shop([a]))).toMatchObject({ version: 2 });
+  expect(await send(edge, "/api/sites/rollback", {})).toMatchObject({ version: 3 });
+  await apply(edge, { ...shop(), sites: [{ hosts: ["new.test"], service: "web", paths: [] }] });
+  expect(passInForce()).toBe(pass);
+  expect((await turn(true, "new.test")).link).toBe(`https://new.test/?mpreg-pass=${pass}`);
+  for (const path of ["sites", "sites/export", "sites/versions", "state"])
+    expect(JSON.stringify(await send(edge, `/api/${path}`, undefined, "viewer"))).not.toContain(pass);
+  expect(await turn(false, "new.test")).toMatchObject({ link: null });
+  expect(passInForce()).toBeUndefined();
+  expect((await turn(true, "new.test")).link).not.toContain(pass);
+});
+
+test("a site that only redirects is applied and listed, and a wrong redirect or cookie is named", async () => {
+  const withSite = (more: object) =>
+    apply(edge, { ...shop(), sites: [{ hosts: ["web.default.test"], paths: [], ...more }] });
+  const withCookie = (affinity: "none" | "cookie", domain: string) =>
+    apply(edge, declaration([service("web", [a], { affinity, affinity_cookie: { domain } })]));
+  expect(await withCookie("cookie", ".Default.test")).toMatchObject({ version: 1 });
+  for (const [answer, cause] of [
+    [await withSite({}), "a service, or redirect_to"],
+    [await withSite({ redirect_to: "https://WEB.default.test" }), "use https_only"],
+    [await withSite({ redirect_to: "https://b.test", service: "web" }), "no service"],
+    [await withSite({ redirect_to: "https://b.test/?a" }), "without ? and #"],
+    [await withCookie("none", "default.test"), "affinity: cookie"],
+    [await withCookie("cookie", "other.test"), "contains a host"],
+  ] as const)
+    expect(JSON.stringify(answer)).toContain(cause);
+  expect(await withSite({ redirect_to: "https://b.test" })).toMatchObject({ version: 2, dropped_hosts: [] });
+  expect(await send(edge, "/api/sites")).toMatchObject({ sites: [{ state: "up", redirect_to: "https://b.test" }] });
+});

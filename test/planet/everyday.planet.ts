@@ -7,9 +7,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { SMTPServer } from "smtp-server";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freshKey } from "../../infra/runtime/secrets.ts";
 import { issueToken } from "../../infra/runtime/tokens.ts";
+import { CertificateAuthority } from "../hubs/certificates.ts";
 import { freePort } from "../ports.ts";
 import { until } from "./local-planet.ts";
 import { COMMAND, NodeProcesses } from "./node-process.ts";
@@ -23,6 +25,8 @@ const SECURITY = { issuer: "shop", audience: null, adminRoles: ["admin"], operat
 const token = await issueToken(SECRET, SECURITY, { role: "admin", subject: "test", expiresInMs: 600_000 });
 
 let processes: NodeProcesses;
+let smtp: SMTPServer;
+const mails: string[] = [];
 let download: ServerResponse | undefined;
 const broken = new Set<string>();
 const copies = Object.entries(ADDRESSES).map(([name, address]) =>
@@ -54,6 +58,17 @@ const incidents = async (): Promise<unknown> => JSON.parse((await mpreg("inciden
 
 beforeAll(async () => {
   processes = await NodeProcesses.open();
+  const authority = new CertificateAuthority(processes.directory);
+  smtp = new SMTPServer({
+    ...authority.issue("mail", { names: "DNS:localhost" }),
+    disableReverseLookup: true,
+    onAuth: ({ username }, _, done) => done(null, { user: username }),
+    async onData(stream, _, done) {
+      mails.push(await text(stream));
+      done();
+    },
+  }).on("error", () => undefined);
+  smtp.listen(port + 2, "127.0.0.1");
   for (const [name, address] of Object.entries(ADDRESSES)) {
     const file = await written(
       `${name}.yaml`,
@@ -64,13 +79,15 @@ registry: { ramp_up: 0 }
 monitoring: { metrics_enabled: false }
 security: { authentication: { issuer: shop }, authorization: { admin_roles: [admin] } }`,
     );
-    processes.start(name, ["--config", file], { JWT_SECRET_KEY: SECRET });
+    processes.start(name, ["--config", file], { JWT_SECRET_KEY: SECRET, SSL_CERT_FILE: authority.file });
   }
   const file = await written(
     "sites.yaml",
     `sites:
   - { hosts: [${HOST}], service: web }
   - { hosts: [shop.example], redirect_to: "https://${HOST}" }
+notifications:
+  - { name: team, type: email, url: "smtp://me:secret@localhost:${port + 2}", from: mpreg@shop.example, to: ops@shop.example }
 services:
   - name: web
     affinity: cookie
@@ -87,6 +104,7 @@ services:
 
 afterAll(async () => {
   await processes.close();
+  smtp.close();
   for (const copy of copies) copy.close().closeAllConnections();
 });
 
@@ -131,4 +149,9 @@ test("SITE-32: during maintenance only the team gets through, and a stopped appl
   await mpreg("maintenance", "off", HOST);
   await until("the site is open", PATIENCE_MS, async () => (await visit()).status === 200);
   expect(await incidents()).toEqual([]);
+});
+
+test("neither has sent a message, although the receiver works", async () => {
+  expect((await mpreg("notifications", "test")).stdout).toBe("team: delivered\n");
+  expect(mails).toEqual([expect.stringMatching(/^Subject: .*test/im)]);
 });

@@ -3,11 +3,10 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { connect } from "../../client/index.ts";
-import { RECEIVER_TYPES } from "../../hub-core/sites/declaration/declaration.ts";
 import { Service } from "../hubs/service.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
-import { type Received, Receivers, TOKEN } from "./receivers.ts";
+import { HTTP_TYPES, type Received, Receivers, TOKEN } from "./receivers.ts";
 
 const receivers = new Receivers();
 let planet: LocalPlanet;
@@ -33,10 +32,10 @@ const typesReceived = (): string[] => receivers.received.map(({ type }) => type)
 /** Waits until nothing is pending, and returns the one message that each service has got since the last call. */
 async function oneForEach(region = "eu-west"): Promise<Record<string, Received>> {
   await until("every service has a message", PATIENCE_MS, async () => {
-    const hasAll = new Set(typesReceived()).size === RECEIVER_TYPES.length;
+    const hasAll = new Set(typesReceived()).size === HTTP_TYPES.length;
     return hasAll && (await client(region).notifications()).receivers.every(({ waiting }) => waiting === 0);
   });
-  expect(typesReceived(), receivers.received.map(({ text }) => text).join("\n")).toEqual(RECEIVER_TYPES.toSorted());
+  expect(typesReceived(), receivers.received.map(({ text }) => text).join("\n")).toEqual(HTTP_TYPES.toSorted());
   return Object.fromEntries(receivers.received.splice(0).map((each) => [each.type, each]));
 }
 
@@ -63,16 +62,16 @@ afterAll(async () => {
 
 test("every service accepts the test message, also after the export was applied", async () => {
   expect(await mpreg(0, "apply", await saved(await mpreg(0, "export")))).toContain("nothing changed");
-  expect(await mpreg(0, "notifications", "test")).toBe(RECEIVER_TYPES.map((type) => `${type}: delivered\n`).join(""));
+  expect(await mpreg(0, "notifications", "test")).toBe(HTTP_TYPES.map((type) => `${type}: delivered\n`).join(""));
   // The second message to PagerDuty resolves the alert of the test.
-  await expect.poll(typesReceived, { timeout: PATIENCE_MS }).toEqual([...RECEIVER_TYPES, "pagerduty"].sort());
+  await expect.poll(typesReceived, { timeout: PATIENCE_MS }).toEqual([...HTTP_TYPES, "pagerduty"].sort());
   for (const { text } of receivers.received) expect(text).toContain("This is a test");
 });
 
 test("messages that are sent together stay within every rate limit", async () => {
   await Promise.all([1, 2, 3].map(() => client().testNotifications()));
   expect(receivers.refusals).toEqual([]);
-  await expect.poll(typesReceived, { timeout: PATIENCE_MS }).toHaveLength(3 * (RECEIVER_TYPES.length + 1));
+  await expect.poll(typesReceived, { timeout: PATIENCE_MS }).toHaveLength(3 * (HTTP_TYPES.length + 1));
 });
 
 test("a revoked URL fails the test command, and is listed with its reason", async () => {
@@ -81,7 +80,7 @@ test("a revoked URL fails the test command, and is listed with its reason", asyn
   await client().testNotifications();
   expect(await mpreg(0, "notifications")).toMatch(/^webhook is failing: status 410/m);
   const listed = await client().notifications();
-  expect(listed.receivers.map(({ state }) => state)).toEqual(RECEIVER_TYPES.map(() => "failing"));
+  expect(listed.receivers.map(({ state }) => state)).toEqual(HTTP_TYPES.map(() => "failing"));
   expect(await mpreg(1, "notifications", "test", "sms")).toContain("Its receivers are webhook, slack");
   expect(await mpreg(0, "audit")).toContain("notifications.test");
   expect(await mpreg(0, "logs")).toContain("notification_failed");
@@ -114,7 +113,7 @@ test("NOTIFY-3: a drain causes no message, and a failure is reported after refus
   await until(
     "every service has refused",
     PATIENCE_MS,
-    async () => new Set(receivers.refusals).size === RECEIVER_TYPES.length,
+    async () => new Set(receivers.refusals).size === HTTP_TYPES.length,
   );
   await planet.stop();
   receivers.refuses = null;

@@ -7,7 +7,9 @@ import { Webhook } from "standardwebhooks";
 import { z } from "zod";
 import { RECEIVER_TYPES, type Receiver } from "../../hub-core/sites/declaration/declaration.ts";
 
-type Type = Receiver["type"];
+export const HTTP_TYPES = RECEIVER_TYPES.filter((type) => type !== "email");
+
+type Type = (typeof HTTP_TYPES)[number];
 type Answer = readonly [status: number, body: string, headers?: Record<string, string>];
 
 interface Service {
@@ -145,7 +147,7 @@ export class Receivers {
     const secrets: Partial<Record<Type, string>> = { webhook: SIGNING_SECRET, pagerduty: ROUTING_KEY };
     const urlOf = (type: Type): string =>
       `http://127.0.0.1:${port}/${type}/${TOKEN}${type === "pagerduty" ? "/v2/enqueue" : ""}`;
-    return RECEIVER_TYPES.map((type) => ({ name: type, type, url: urlOf(type), secret: secrets[type] }));
+    return HTTP_TYPES.map((type) => ({ name: type, type, url: urlOf(type), secret: secrets[type] }));
   }
 
   stop(): void {

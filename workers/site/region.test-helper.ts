@@ -22,7 +22,7 @@ import { TrafficTable } from "../../hub-core/sites/traffic/table.ts";
 export const HERE = { latitude: 0, longitude: 0 };
 export const PEER_KEY = "the key by which the hubs of this test know each other";
 
-type Written = Partial<Site> & Pick<Site, "hosts" | "service">;
+type Written = Partial<Site> & Pick<Site, "hosts"> & { readonly pass?: string };
 
 const DEFAULT_RULES = {
   affinity: "none",

@@ -50,6 +50,10 @@ services: [{ name: checkout, version: 1.10, tags: [1.0, on, null, 2026-12-24] }]
     cluster_id: "007",
     services: [{ version: "1.10", tags: ["1.0", "on", "2026-12-24"] }],
   });
+  for (const version of ["blue", "3f9a2c1", "1.2.3.4"])
+    expect(
+      settings(`routing: { splits: { web: [{ version: ${version}, share: 0.1 }] } }`).routing.splits,
+    ).toMatchObject({ web: [{ version }] });
   const split = settings("routing: { splits: { checkout: [{ version: 1.20, share: 0.1 }] } }").routing.splits;
   expect(split.checkout).toMatchObject([{ version: "1.20" }]);
 });

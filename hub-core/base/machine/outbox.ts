@@ -142,7 +142,17 @@ export interface Post {
   readonly body: string;
   /** If this is set, the runner signs the request as Standard Webhooks specifies. */
   readonly signingSecret: string | null;
+  /** If this is set, `url` names an SMTP server, and `body` is the text of an e-mail. */
+  readonly mail?: Mail;
   readonly timeoutMs: DurationMs;
+}
+
+export interface Mail {
+  readonly from: string;
+  readonly to: readonly string[];
+  readonly subject: string;
+  /** Equal for all messages about one event. */
+  readonly thread: string;
 }
 
 export type DialFailure = "refused" | "timeout" | "unauthorized" | "unreachable";

@@ -149,7 +149,7 @@ export function tooNew(wanted: Declaration, catalog: CatalogView, links: Links):
       OWN_ANSWERS_SINCE,
       wanted.sites.some((site) => site.redirect_to || site.https_only),
     ],
-    ["Notifications by e-mail", MAIL_SINCE, wanted.notifications?.some(({ type }) => String(type) === "email")],
+    ["Notifications by e-mail", MAIL_SINCE, wanted.notifications?.some(({ type }) => type === "email")],
     ["Services with failover: single_active", ACTIVE_SINCE, singleActiveIn(wanted).length > 0],
     ["Notifications", NOTIFICATIONS_SINCE, Boolean(wanted.notifications?.length)],
   ] as const;

@@ -17,7 +17,7 @@ export const LIMITS = {
 } as const;
 
 export const PROMOTION_TIMEOUT_MS: DurationMs = 60_000;
-export const RECEIVER_TYPES = ["webhook", "slack", "discord", "teams", "pagerduty"] as const;
+export const RECEIVER_TYPES = ["webhook", "slack", "discord", "teams", "pagerduty", "email"] as const;
 
 export type Declaration = Stored<typeof TOP_LEVEL>;
 export type Site = Stored<typeof SITE>;

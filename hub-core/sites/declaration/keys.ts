@@ -28,7 +28,7 @@ import { DEFAULT_NAMESPACE } from "../../base/types.ts";
 import { authoritiesSchema } from "./authorities.ts";
 import { LIMITS, PROMOTION_TIMEOUT_MS, RECEIVER_TYPES } from "./declaration.ts";
 import { type FileForm, mapping, plain, secret, type Values } from "./key.ts";
-import { secretUrlSchema } from "./receivers.ts";
+import { mailboxSchema, receiverUrlSchema, secretUrlSchema } from "./receivers.ts";
 
 const DAY_MS = 86_400_000;
 const GIB = 1_024 ** 3;
@@ -262,10 +262,22 @@ export const SITE = {
 export const RECEIVER = {
   name: plain(idSchema, "The receiver's unique name.", { identifies: "in its list" }),
   type: plain(z.enum(RECEIVER_TYPES), "Its [type](../guides/NOTIFICATIONS.md#types).", { identifies: "in its list" }),
-  url: secret(secretUrlSchema.optional(), "Where messages are sent. Optional for `pagerduty`.", {
-    sentTo: "its own URL",
-  }),
+  url: secret(
+    receiverUrlSchema.optional(),
+    "Where messages are sent. Optional for `pagerduty`. For `email`, the SMTP server.",
+    {
+      sentTo: "its own URL",
+    },
+  ),
   secret: secret(z.string().max(256).optional(), "The signing secret of a webhook, or PagerDuty's integration key."),
+  from: plain(mailboxSchema.optional(), "For `email`: the sender, as `ADDRESS` or `NAME <ADDRESS>`."),
+  to: plain(z.array(mailboxSchema).min(1).max(20).optional(), "For `email`: the recipients.", {
+    file: {
+      schema: (list) =>
+        z.union([mailboxSchema, list], "an e-mail address, or a list such as [a@shop.example, b@shop.example]"),
+      read: (to) => to && [to].flat(),
+    },
+  }),
 };
 
 export const DNS = {

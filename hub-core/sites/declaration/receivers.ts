@@ -1,6 +1,7 @@
 /** The URL and the secret that each type of receiver needs. */
 import { z } from "zod";
 import type { Contradiction } from "../../base/config/read-file.ts";
+import { mailServerOf } from "../../base/network/mail-server.ts";
 import { KEPT_SECRET, type Receiver } from "./declaration.ts";
 
 /** Standard Webhooks asks for a key of at least 24 bytes, which are 32 characters of base64. */
@@ -13,6 +14,23 @@ export const secretUrlSchema = z
   .max(2_048)
   .refine((url) => url === KEPT_SECRET || isWebAddress(url), "a URL that begins with https:// or http://");
 
+export const receiverUrlSchema = z
+  .string()
+  .max(2_048)
+  .refine(
+    (url) => url === KEPT_SECRET || isWebAddress(url) || /^smtps?:/i.test(url),
+    "a URL that begins with https:// or http://, or with smtps:// or smtp:// for email",
+  );
+
+const ADDRESS = String.raw`[^\s\p{C}@<>,;:"()]+@[^\s\p{C}@<>,;:"()]+`;
+const MAILBOX = new RegExp(String.raw`^(${ADDRESS}|("[^\p{C}"]*" *|[^\p{C}@<>,;:"]*)<${ADDRESS}>)$`, "u");
+
+export const mailboxSchema = z
+  .string()
+  .trim()
+  .max(256)
+  .refine((text) => MAILBOX.test(text), "one e-mail address, such as ops@shop.example");
+
 export const SIGNING_SECRET_EXPECTED =
   "a secret of at least 24 bytes in base64, with or without whsec_. Run openssl rand -base64 32";
 
@@ -21,11 +39,24 @@ export function isSigningSecret(secret = ""): boolean {
 }
 
 /** No message contains a URL or a secret. */
-export function receiverContradictions({ name, type, url, secret }: Receiver, index: number): Contradiction[] {
+export function receiverContradictions(
+  { name, type, url, secret, from, to }: Receiver,
+  index: number,
+): Contradiction[] {
   const found: Contradiction[] = [];
   const expect = (key: string, expected: string): number =>
     found.push({ path: ["notifications", index, key], expected, message: `the receiver ${name} needs ${expected}` });
   if (type !== "pagerduty" && url === undefined) expect("url", "a url");
+  const given = url === KEPT_SECRET ? undefined : url;
+  if (type === "email") {
+    if (given && !mailServerOf(given))
+      expect("url", "a url such as smtps://USER:PASSWORD@HOST, or smtp://USER:PASSWORD@HOST:587 for STARTTLS");
+    if (!from) expect("from", "the sender's address in from");
+    if (!to) expect("to", "the recipients in to");
+  } else {
+    if (given && /^smtp/i.test(given)) expect("url", "a url that begins with https:// or http://, or type: email");
+    if (from || to) expect(from ? "from" : "to", "type: email for from and to");
+  }
   if (type === "webhook") {
     if (!isSigningSecret(secret)) expect("secret", SIGNING_SECRET_EXPECTED);
   } else if (type === "pagerduty") {

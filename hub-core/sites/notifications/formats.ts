@@ -13,7 +13,7 @@ interface Message extends Notification {
 interface Format {
   /** The least time between two requests that stays within the service's rate limit. */
   readonly gapMs: DurationMs;
-  body(message: Message, receiver: Receiver): object;
+  body(message: Message, receiver: Receiver): object | string;
 }
 
 /** Standard Webhooks recommends 15 to 30 s. */
@@ -78,6 +78,10 @@ export const FORMATS: Readonly<Record<Receiver["type"], Format>> = {
       ],
     }),
   },
+  email: {
+    gapMs: 1_000,
+    body: ({ text, link, at }) => `${text}\n\n${isoTime(at)}\n${LINK_TEXT}: ${link}\n`,
+  },
   pagerduty: {
     gapMs: 0,
     // Two sentences stay below the 1,024 characters of a summary.
@@ -103,6 +107,12 @@ export function postOf(notification: Notification, receiver: Receiver, address: 
   const { id, summary, impact, flaps, path } = notification;
   const since = flaps ? ` It failed ${flaps} more ${flaps === 1 ? "time" : "times"} since the last message.` : "";
   const message = { ...notification, text: `${summary} ${impact}${since}`, link: address.replace(/\/+$/, "") + path };
+  const body = FORMATS[receiver.type].body(message, receiver);
+  if (typeof body === "string") {
+    const { url = "", from = "", to = [] } = receiver;
+    const mail = { from, to, subject: `[MPREG] ${summary}`, thread: notification.eventId };
+    return { id, url, body, mail, signingSecret: null, timeoutMs: POST_TIMEOUT_MS };
+  }
   const url = new URL(receiver.url ?? PAGERDUTY_URL);
   if (receiver.type === "pagerduty" && notification.phase === "notice")
     url.pathname = url.pathname.replace(/\/enqueue\/?$/, "/change/enqueue");
@@ -111,7 +121,7 @@ export function postOf(notification: Notification, receiver: Receiver, address: 
   return {
     id,
     url: url.href,
-    body: JSON.stringify(FORMATS[receiver.type].body(message, receiver)),
+    body: JSON.stringify(body),
     signingSecret: receiver.type === "webhook" ? (receiver.secret ?? null) : null,
     timeoutMs: POST_TIMEOUT_MS,
   };

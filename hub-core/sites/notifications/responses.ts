@@ -5,7 +5,7 @@ import type { Notification } from "../../base/wire/notification-records.ts";
 import type { Receiver } from "../declaration/declaration.ts";
 
 export type PostOutcome =
-  /** `text` is the start of the body. `retryAfterMs` is 0 without that header. */
+  /** `text` is the start of the body, or advice about an SMTP reply. `retryAfterMs` is 0 without that header. */
   | { readonly kind: "answered"; readonly status: number; readonly retryAfterMs: DurationMs; readonly text: string }
   | { readonly kind: keyof typeof UNANSWERED };
 
@@ -27,6 +27,11 @@ export function afterAttempt(sent: Notification, type: Receiver["type"], outcome
   if (outcome.kind !== "answered")
     return { ...tried, state: unlessFinal, unanswered: sent.unanswered + 1, detail: UNANSWERED[outcome.kind] };
   const { text, retryAfterMs } = outcome;
+  if (type === "email") {
+    // In SMTP, 4xx is temporary and 5xx is final (RFC 5321 §4.2.1).
+    const state = outcome.status < 300 ? "delivered" : outcome.status < 500 ? unlessFinal : "failed";
+    return { ...tried, state, detail: `SMTP ${outcome.status}${text && `. ${text}`}` };
+  }
   // The older connectors of Teams report errors in the body of a 200.
   const status = Number((type === "teams" && /returned HTTP error (\d{3})/i.exec(text)?.[1]) || outcome.status);
   if (status >= 200 && status < 300) return { ...tried, state: "delivered", detail: `status ${status}` };

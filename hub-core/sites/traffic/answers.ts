@@ -112,3 +112,5 @@ function summary(figures: Figures): TrafficFigures {
 export interface RecentRequests extends Pick<Traffic, "missing"> {
   readonly requests: readonly TroubledRequest[];
 }
+
+export type { ClusterUse, UseView } from "./cluster-use.ts";

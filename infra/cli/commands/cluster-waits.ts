@@ -2,7 +2,7 @@
 import type { Cluster } from "../../../client/answers.ts";
 import type { SiteList } from "../../../hub-core/sites/apply/answers.ts";
 import { servicesOf } from "../../../hub-core/sites/declaration/service-hosts.ts";
-import type { ClusterUse, UseView } from "../../../hub-core/sites/traffic/cluster-use.ts";
+import type { ClusterUse, UseView } from "../../../hub-core/sites/traffic/answers.ts";
 import { callOk, segment, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
 import { endSteps, step } from "../output.ts";

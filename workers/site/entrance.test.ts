@@ -1,0 +1,100 @@
+import { expect, test, vi } from "vitest";
+import { OUTSIDE_HEADER } from "../../hub-core/base/checks/outside.ts";
+import { withoutOwnAnswers } from "../../hub-core/sites/store/feed.ts";
+import { delaysOf } from "../../hub-core/sites/traffic/cluster-use.ts";
+import { isBehind } from "./snapshot.ts";
+import { World } from "./world.test-helper.ts";
+
+const SITE = { hosts: ["www.shop.example"], service: "web", when_down: { page: "down.html" } };
+const APEX = { hosts: ["shop.example"], redirect_to: "https://www.shop.example/" };
+const CHALLENGE = `http://www.shop.example/.well-known/acme-challenge/${"a".repeat(43)}`;
+const cookieOf = ({ headers }: Response): string => headers.get("set-cookie")?.split(";")[0] ?? "";
+
+function worldWith(...sites: Parameters<World["region"]["apply"]>[0]): World {
+  const world = new World();
+  world.region.apply(sites, [{ name: "web" }]);
+  return world;
+}
+
+test.each([
+  ["GET", "http://shop.example/a%20b?c=d", 301, "https://www.shop.example/a%20b?c=d"],
+  ["POST", "https://shop.example//other.example", 308, "https://www.shop.example//other.example"],
+  ["GET", "http://www.shop.example:8080/a?b", 301, "https://www.shop.example/a?b"],
+  ["GET", "https://www.shop.example/", 200, null],
+  ["GET", "http://shop.localhost:8080/", 200, null],
+  ["GET", CHALLENGE, 200, null],
+])("with redirect_to and https_only, %s %s gets %i", async (method, url, ...expected) => {
+  const world = worldWith({ ...SITE, hosts: [...SITE.hosts, "shop.localhost"], https_only: true }, APEX);
+  const { status, headers } = await world.visit(url, {}, { method });
+  expect([status, headers.get("location")]).toEqual(expected);
+});
+
+test("SITE-32: maintenance lets only the team, challenges and checks through, and counts no error", async () => {
+  const world = worldWith({ ...SITE, pass: "secret" });
+  for (const wrong of ["", "secre", "secrets"])
+    expect(await world.read(`/?mpreg-pass=${wrong}`, { cookie: `mpreg-pass=${wrong}` })).toContain("Back soon");
+  const entered = await world.visit("/admin?mpreg-pass=secret&a=1");
+  expect(entered.headers.get("location")).toBe("https://www.shop.example/admin?a=1");
+  expect((await world.visit("/", { cookie: `own=1; ${cookieOf(entered)}` })).status).toBe(200);
+  expect(world.received.request.headers.get("cookie")).toBe("own=1");
+  expect((await world.visit("/", { [OUTSIDE_HEADER]: "1" })).status).toBe(204);
+  expect((await world.visit(CHALLENGE)).status).toBe(200);
+  world.does.a = world.does.b = () => new Response("the application", { status: 404 });
+  expect(await world.read(CHALLENGE)).toContain("Back soon");
+  await world.update();
+  expect(world.region.traffic.size).toBe(0);
+});
+
+test("SITE-32: neither an older Worker nor a region that lags opens the site", async () => {
+  const world = worldWith({ ...SITE, pass: "secret" }, APEX);
+  const { rules } = world.region;
+  expect(
+    isBehind(
+      rules,
+      rules.map((each) => ({ ...each, switches: 1 })),
+    ),
+  ).toBe(true);
+  world.region.rules = withoutOwnAnswers(rules);
+  expect(await world.read("/", { cookie: "mpreg-pass=secret" })).toContain("Back soon");
+  expect(world.region.rules[0]?.sites).toHaveLength(1);
+});
+
+test("SITE-31: a quiet isolate on Cloudflare reports a long write in time, and stops with it", async () => {
+  const world = new World();
+  world.region.pace = { wait_ms: 5_000, freshness_ms: null };
+  const { report_ms } = delaysOf(null, 5_000, false);
+  await world.visit();
+  const written = Promise.withResolvers<Response>();
+  world.does.a = world.does.b = () => written.promise;
+  const feed = vi.spyOn(world.region, "answer");
+  const isReported = async (): Promise<boolean> => {
+    feed.mockClear();
+    for (let ms = 0; ms < report_ms; ms += 1_000) await world.pass(1_000);
+    return feed.mock.calls.some(([{ traffic }]) => traffic?.busy?.length === 1);
+  };
+  const answer = world.start("/", {}, { method: "POST" });
+  expect([await isReported(), await isReported()]).toEqual([true, true]);
+  written.resolve(new Response());
+  await answer;
+  await isReported();
+  expect(await isReported()).toBe(false);
+});
+
+test("affinity_cookie widens the cookie, moves no visitor, and is renewed with the session", async () => {
+  const world = new World({ affinity: "cookie" });
+  const first = await world.visit();
+  const affinity_cookie = { domain: "shop.example", max_age_ms: 60_000, partitioned: true };
+  world.region.apply(
+    [{ ...SITE, hosts: ["*.shop.example", "myshop.example"] }],
+    [{ name: "web", affinity: "cookie", affinity_cookie }],
+  );
+  await world.update();
+  expect(cookieOf(await world.visit("/", { cookie: cookieOf(first) }))).toBe("");
+  const wide = await world.visit();
+  expect(wide.headers.get("set-cookie")).toMatch(/^__Secure-.*; Partitioned; Domain=shop.example; Max-Age=60$/);
+  expect(cookieOf(await world.visit("https://api.shop.example", { cookie: cookieOf(wide) }))).toBe("");
+  expect(world.received.request.headers.get("cookie")).toBeNull();
+  expect((await world.visit("https://myshop.example")).headers.get("set-cookie")).toMatch(/^__Host-(?!.*Domain)/);
+  world.does.a = world.does.b = () => new Response("", { headers: { "set-cookie": "session=1" } });
+  expect((await world.visit("/", { cookie: cookieOf(wide) })).headers.get("set-cookie")).toContain(cookieOf(wide));
+});
