@@ -29,7 +29,7 @@ const entryFile = (directory: string, hubId: string): string => join(directory, 
 /** Returns null if no running node has this hub id. */
 export async function nodeOf(directory: string, hubId: string): Promise<NodeEntry | null> {
   const entry = await readDisposableJson<NodeEntry>(entryFile(directory, hubId));
-  return entry && (await isStillThere(entry.pid, /\bstart-node\b/)) ? entry : null;
+  return entry && (await isStillThere(entry.pid, /\bstart-node\b| join /)) ? entry : null;
 }
 
 export function announce(directory: string, hub: HubIdentity): Promise<void> {

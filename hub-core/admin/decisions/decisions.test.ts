@@ -256,3 +256,16 @@ test("DECIDE-5: a hub publishes its changed cluster limit", () => {
   world.run(5_000);
   for (const id of ["r-west", "l-east", "r-south"]) expect(hub("g").registry.catalog.hub(id)?.record?.capacity).toBe(3);
 });
+
+test("HUB-14: the last hub is healthy once its parent's region is removed", () => {
+  world = new HubWorld([
+    { id: "a", region: "west", tier: "global", parent: null },
+    { id: "b", region: "east", tier: "regional", parent: "a" },
+  ]);
+  world.run(5_000);
+  ask("a", { kind: "shutdown" });
+  world.run(5_000);
+  expect(healthOf(hub("b"), world.now).status).toBe("degraded");
+  decide("mpreg/regions/west", { state: "removed" }, "b");
+  expect(healthOf(hub("b"), world.now).status).toBe("healthy");
+});

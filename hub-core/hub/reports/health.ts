@@ -116,7 +116,7 @@ function backlogFaults({ registry: { backlog } }: Pick<Hub, "registry">): Fault[
   return backlog === null ? [] : [{ status: "degraded", message: `tombstones fill half of their space. ${backlog}` }];
 }
 
-function gossipFaults(hub: Pick<Hub, "groups" | "links" | "self">): Fault[] {
+function gossipFaults(hub: HealthParts): Fault[] {
   return hub.groups.flatMap((group): Fault[] => {
     const { id, gossip } = group;
     const { overdue } = gossip.stats();
@@ -183,9 +183,16 @@ function membershipNote({ id, membership }: Group): string {
 }
 
 /** True if the group should have other members but we have no link to a live one. */
-function isCutOff(hub: Pick<Hub, "links" | "self">, { membership, role }: Group): boolean {
+function isCutOff(
+  hub: Pick<Hub, "agreement" | "decisions" | "links" | "self">,
+  { id, membership, role }: Group,
+): boolean {
   const others = membership.members().filter(({ identity }) => identity.hubId !== hub.self.hubId);
-  const expected = role === "up" ? hub.self.parent !== null : others.some(({ state }) => state !== "left");
+  // The parent's region may have been removed, together with all others.
+  const voters =
+    id === "global" && hub.decisions.removed.size > 0 ? hub.agreement.of(id)?.raft.state.configuration.voters : [];
+  const isLast = voters?.length === 1 && voters[0]?.hubId === hub.self.hubId;
+  const expected = role === "up" && !isLast ? hub.self.parent !== null : others.some(({ state }) => state !== "left");
   return (
     expected &&
     !others.some(({ identity, state }) => state !== "failed" && state !== "left" && hub.links.connected(identity.hubId))

@@ -199,7 +199,9 @@ function copiesOf(typed: string): Copy[] {
 /** Asks for what the flags leave open. */
 async function asked(typed: InitOptions): Promise<InitOptions> {
   if (!process.stdin.isTTY)
-    throw usageError("cannot ask without a terminal: give --host, and --copy PLACE=URL for each copy");
+    throw usageError(
+      "cannot ask without a terminal: give --host, and --copy PLACE=URL for each copy, or --port and --server PLACE=ADDRESS for each server",
+    );
   // Examples stand for the open answers, so that a mistake is found while it can still be corrected.
   const verify = (given: InitOptions): Declaration =>
     declarationOf(

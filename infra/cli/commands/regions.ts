@@ -1,6 +1,6 @@
 /** `mpreg regions`: lists regions, and removes or adds one by ballot. */
 import type { Command } from "commander";
-import { callOk } from "../../base/api.ts";
+import { callOk, type Target } from "../../base/api.ts";
 import { counted } from "../../base/plural.ts";
 import { passBallot } from "../ballot.ts";
 import { regionAt } from "../hubs-named.ts";
@@ -20,7 +20,7 @@ interface RemoveOptions extends TargetOptions {
   readonly force?: boolean;
 }
 
-const PREFIX = "mpreg/regions/";
+export const PREFIX = "mpreg/regions/";
 
 export function regionsCommand(regions: Command): Command {
   withTarget(regions.command("list", { isDefault: true }).description("List the regions and their state.")).action(
@@ -45,14 +45,18 @@ export function regionsCommand(regions: Command): Command {
   return regions;
 }
 
+export async function decidedStates(target: Target): Promise<Map<string, Region["state"]>> {
+  const query = { consistency: "stale", prefix: PREFIX, limit: "1000" } as const;
+  const decided = await callOk(target, ({ api }) => api.state.$get({ query }));
+  return new Map(
+    decided.keys.map(({ key, value }) => [key.slice(PREFIX.length), (value as Pick<Region, "state">).state]),
+  );
+}
+
 async function list(options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const { hubs } = await callOk(target, ({ api }) => api.registry.status.$get());
-  const query = { consistency: "stale", prefix: PREFIX, limit: "1000" } as const;
-  const decided = await callOk(target, ({ api }) => api.state.$get({ query }));
-  const states = new Map(
-    decided.keys.map(({ key, value }) => [key.slice(PREFIX.length), (value as Pick<Region, "state">).state]),
-  );
+  const states = await decidedStates(target);
   const names = [...new Set([...hubs.map(({ region }) => region), ...states.keys()])].sort();
   const all: Region[] = names.map((region) => {
     const there = hubs.filter((hub) => hub.region === region);

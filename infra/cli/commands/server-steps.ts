@@ -1,4 +1,5 @@
 /** What the hubs must do when a server leaves or returns. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { requiredVotes } from "../../../hub-core/base/voting/required-votes.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
@@ -9,8 +10,12 @@ import { acceptsWrites, probe } from "../../servers/reach.ts";
 import { passBallot } from "../ballot.ts";
 import { endSteps, step } from "../output.ts";
 import { accessOf } from "../target.ts";
+import { decidedStates, PREFIX } from "./regions.ts";
 
 const HAND_OVER_MS = 30_000;
+const LEAVES_DNS_WITHIN_MS = 90_000;
+const POLL_MS = 500;
+/** The default share of the votes that a write needs. */
 const THRESHOLD = 0.6;
 
 export async function refuseWithoutQuorum({ name }: Server, others: readonly Server[]): Promise<void> {
@@ -41,10 +46,26 @@ export async function retire(target: Target, server: Server): Promise<void> {
   }
   step(`${name} hands over its work`);
   await drained(accessOf(target), name, { withinMs: HAND_OVER_MS });
+  await leftDns(target, server);
   const departure = await departed(accessOf(target), name, { withinMs: HAND_OVER_MS, keepsQuorum: true });
   endSteps();
   if (departure.state !== "left")
     throw new CommandError(`${name} has yet to finish ${unfinishedText(departure)}. Run this command again`);
+}
+
+/** The records of a drained hub are removed, and resolvers then keep them for their TTL. */
+async function leftDns(target: Target, { name }: Server): Promise<void> {
+  for (const until = performance.now() + LEAVES_DNS_WITHIN_MS; ; await sleep(POLL_MS)) {
+    const { hosts } = await callOk(target, ({ api }) => api["dns-records"].$get({ query: {} }));
+    const own = hosts.flatMap(({ addresses }) => addresses.filter(({ hub_id }) => hub_id === name));
+    if (own.every(({ clear_in_ms }) => clear_in_ms === 0)) return;
+    const named = own.find(({ clear_in_ms }) => clear_in_ms === null);
+    if (named && performance.now() > until)
+      throw new CommandError(
+        `${name} is drained, but DNS still names it${named.stays ? ` (${named.stays})` : ""}. Read mpreg dns, and run this command again`,
+      );
+    step(named ? `${name} leaves DNS` : `resolvers keep the address of ${name} until its TTL ends`);
+  }
 }
 
 /** A hub that has only left would return when its machine reboots. */
@@ -53,15 +74,9 @@ export async function exclude(target: Target, server: Server): Promise<void> {
 }
 
 export async function admit(target: Target, server: Server): Promise<void> {
-  const query = { prefix: keyOf(server) };
-  const { keys } = await callOk(target, ({ api }) => api.state.$get({ query }));
-  if (keys.some(({ key }) => key === keyOf(server))) await decide(target, server, { state: "active" });
-}
-
-function keyOf({ name }: Server): string {
-  return `mpreg/regions/${name}`;
+  if ((await decidedStates(target)).has(server.name)) await decide(target, server, { state: "active" });
 }
 
 function decide(target: Target, server: Server, value: object): Promise<unknown> {
-  return passBallot(target, { key: keyOf(server), value }, server.name, DEFAULT_STATE_DIR);
+  return passBallot(target, { key: `${PREFIX}${server.name}`, value }, server.name, DEFAULT_STATE_DIR);
 }

@@ -100,7 +100,14 @@ async function add(typed: readonly string[], { json }: Options): Promise<void> {
   await writeFile(SITES_FILE, text);
   await writeRoster({ ...roster, servers });
   const rest = await applyIfPossible(roster, roster.servers, sites, text);
-  const lines = [...added.map(wroteLine), survivalOf(servers.length), "", ...joinSteps(added), ...rest];
+  const lines = [
+    ...added.map(wroteLine),
+    "Its copy counts as failed until the server has joined.",
+    survivalOf(servers.length),
+    "",
+    ...joinSteps(added),
+    ...rest,
+  ];
   if (!hasDns(text))
     lines.push(`Then add ${added.map(({ address }) => address).join(", ")} to the site's DNS records.`);
   print(json, { files: added.map(joinFileOf), applied: rest.length === 0 }, () => lines.join("\n"));

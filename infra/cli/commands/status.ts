@@ -16,6 +16,7 @@ import { activeParagraph, activeServices } from "./active-clusters.ts";
 import { canaryLines } from "./canary.ts";
 import { hubTable } from "./hub-table.ts";
 import { openIncidents } from "./open-incidents.ts";
+import { decidedStates } from "./regions.ts";
 import {
   answeringHub,
   damagedLines,
@@ -59,7 +60,7 @@ export function statusCommand(command: Command): Command {
         print(options.json, one, () => JSON.stringify(one, null, 2));
         return;
       }
-      const registry = await callOk(target, ({ api }) => api.registry.status.$get());
+      const registry = await registryAt(target);
       const askedWeakSpots = weakSpotsAt(target);
       const state = options.url === undefined ? await readFederationState(options.stateDir) : null;
       const regions = state ? await regionLines(state, target) : [];
@@ -92,6 +93,15 @@ export function statusCommand(command: Command): Command {
       if (registry.hubs.some((hub) => hub.state !== "alive") || health?.status === "unhealthy")
         process.exitCode = EXIT.failed;
     });
+}
+
+/** Leaves out removed servers, which the catalog still lists. */
+async function registryAt(target: Target): Promise<RegistryStatus> {
+  const registry = await callOk(target, ({ api }) => api.registry.status.$get());
+  const states = target.servers && (await decidedStates(target).catch(() => null));
+  if (!states) return registry;
+  const stays = ({ region }: { readonly region: string }): boolean => states.get(region) !== "removed";
+  return { ...registry, hubs: registry.hubs.filter(stays), summaries: registry.summaries.filter(stays) };
 }
 
 const MOST_CRITICAL = 10;
