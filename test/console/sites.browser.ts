@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import type { Browser, Locator, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { LocalPlanet } from "../planet/local-planet.ts";
 import { listen } from "../planet/site-lab.ts";
 import { pageOf, SHOP } from "../planet/visitors.ts";
@@ -164,4 +164,28 @@ test("a canary is listed with the reason why it waits, and then as stopped", asy
   await planet.mpregJson("canary", "stop", "web");
   await rowOf("Canaries", "Version 2.5.0 of web was stopped").waitFor();
   await visitor.findsItGood();
+});
+
+test("a host's DNS records are shown with their reason, and a pause is shared with the command", async () => {
+  const [namespace, host] = ["files", "files.shop.test"];
+  // This server is both the cluster and a webhook that cannot list records.
+  const server = createServer((_, response) => response.end());
+  onTestFinished(() => server.close().closeAllConnections());
+  const url = await listen(server);
+  const dns = { provider: "webhook", url, secret: btoa("a secret of 24 bytes or more") };
+  const sites = [{ hosts: [host], service: "files", delivery: "dns" }];
+  const services = [{ name: "files", check: "/", clusters: [{ id: "files-1", place: "Dublin", endpoints: [url] }] }];
+  const file = join(planet.stateDir, "files.yaml");
+  await writeFile(file, JSON.stringify({ namespace, dns, sites, services }));
+  await planet.mpregJson("apply", file, "--take-over");
+  await visitor.open("", planet.state.tokens.admin);
+  await rowOf(`Changes of ${host}`, "127.0.0.1 (files-1) passes its checks").waitFor();
+  await visitor.findsItGood();
+  await page.getByRole("button", { name: "Pause failover" }).click();
+  await page.getByRole("button", { name: "Resume failover" }).waitFor();
+  await planet.mpregJson("dns", "resume", host, "--namespace", namespace);
+  await page
+    .getByRole("region", { name: `DNS of ${host}` })
+    .getByText("in sync")
+    .waitFor();
 });

@@ -232,9 +232,7 @@ async function dnsRecords(api: Recorder, url: string): Promise<void> {
     namespace,
     dns: { provider: "webhook", url, secret: btoa("a secret of 24 bytes or more") },
     sites: [{ hosts: [host], service: "files", delivery: "dns" }],
-    services: [
-      { name: "files", check: { type: "http", path: "/" }, clusters: [{ id: "files-london", endpoints: [{ url }] }] },
-    ],
+    services: [{ name: "files", check: { path: "/" }, clusters: [{ id: "files-london", endpoints: [{ url }] }] }],
   };
   await api.call("applySites", {}, { declaration, take_over: true });
   await api.call("listDnsRecords");

@@ -14,6 +14,7 @@ import { Errors, Incomplete } from "../../parts/traffic.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { useDeclared, useOffered } from "../../services.ts";
 import { useRecentTraffic, useTraffic } from "../../traffic.ts";
+import { DnsRecords } from "./dns-records.tsx";
 import { type Row, serviceRows, siteRows } from "./rows.ts";
 import { Sparkline } from "./sparkline.tsx";
 import "./sites.css";
@@ -55,6 +56,7 @@ export default function SitesView() {
         </Empty>
       )}
       {services.length > 0 && table("Services", "Service", "Healthy clusters", services)}
+      <DnsRecords />
       <Requests />
     </>
   );

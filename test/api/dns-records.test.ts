@@ -1,0 +1,61 @@
+/** The take-over of DNS records by an apply, and the routes under /api/dns-records. */
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
+
+vi.mock("cloudflare:sockets", () => ({ connect: vi.fn() }));
+
+const host = "files.shop.test";
+const present = [{ type: "A", value: "192.0.2.9" }];
+const clusters = [{ id: "a", endpoints: [{ url: "https://a.shop.test" }] }];
+const declaration = {
+  dns: { provider: "webhook", url: "https://hook.example/hunter2", secret: "hunter2A".repeat(4) },
+  sites: [{ hosts: [host], service: "files", delivery: "dns" }],
+  services: [{ name: "files", check: { path: "/" }, clusters }],
+};
+
+let edge: Edge;
+let respond: () => Response;
+beforeEach(async () => {
+  respond = () => Response.json({ records: present });
+  vi.stubGlobal("fetch", async () => respond());
+  edge = await startEdge(Date.now());
+});
+afterEach(() => void vi.unstubAllGlobals());
+
+async function send(path: string, body?: object, role: Role = "admin"): Promise<unknown> {
+  const response = await edge.send(`/api/${path}`, {
+    role,
+    ...(body && { method: "POST", body: JSON.stringify(body) }),
+  });
+  const text = await response.text();
+  expect(text).not.toContain("hunter2");
+  return JSON.parse(text);
+}
+const apply = (more = {}): Promise<unknown> => send("sites/apply", { declaration, ...more });
+
+test("existing records need a confirmation once, and again when a rollback brings their host back", async () => {
+  const take_over = [{ host, present, candidates: [{ type: "CNAME", value: "a.shop.test" }] }];
+  expect(await apply({ dry_run: true })).toMatchObject({ version: 0, take_over });
+  expect(await apply({ force: true })).toMatchObject({ code: "take_over_unconfirmed", take_over });
+  expect(await apply({ take_over: true })).toMatchObject({ version: 1, take_over });
+  expect(await apply()).not.toHaveProperty("take_over");
+  await apply({ declaration: { sites: [], services: [] } });
+  expect(await send("sites/rollback", {})).toMatchObject({ code: "take_over_unconfirmed" });
+  expect(await send("sites/rollback", { take_over: true })).toMatchObject({ version: 3 });
+});
+
+test("a failing provider stops the first apply, and unknown records need a confirmation", async () => {
+  respond = () => new Response(null, { status: 401 });
+  expect(await apply({ take_over: true })).toMatchObject({ code: "dns_provider_failed" });
+  expect(await apply({ force: true })).toMatchObject({ status: 409, take_over: [{ present: null }] });
+});
+
+test("a host without records needs no confirmation, and a viewer cannot pause it", async () => {
+  respond = () => Response.json({ records: [] });
+  expect(await apply()).toMatchObject({ version: 1 });
+  expect(await send("dns-records/pause", {}, "viewer")).toMatchObject({ status: 403 });
+  expect(await send("dns-records/pause", { host: "other.test" })).toMatchObject({ code: "dns_host_unknown" });
+  await send("dns-records/pause", { host: "Files.Shop.Test" }, "operator");
+  expect(await send("dns-records", undefined, "viewer")).toMatchObject({ hosts: [{ host, state: "paused" }] });
+  expect(await send("dns-records/resume", {}, "operator")).toMatchObject({ hosts: [{ state: "unread" }] });
+});
