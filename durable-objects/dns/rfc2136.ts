@@ -10,6 +10,8 @@ import { sign, wordAt, words } from "./tsig.ts";
 const UPDATE_FLAGS = 5 << 11;
 /** It marks a record to delete, or a type that must be absent. The library has no name for it. */
 const CLASS_NONE = 254;
+const CLASS_IN = 1;
+const TYPE_SOA = 6;
 const NXDOMAIN = 3;
 /** NS, SOA, MX, TXT, SRV, SSHFP, HTTPS and CAA. */
 const USUAL_TYPES = [2, 6, 15, 16, 33, 44, 65, 257];
@@ -62,7 +64,7 @@ async function update(call: ProviderCall, wanted: readonly DnsRecord[], unwanted
     ? USUAL_TYPES.map((type) => joined([name, words(type, CLASS_NONE, 0, 0, 0)]))
     : [];
   const header = words(randomId(), UPDATE_FLAGS, 1, absent.length, updates.length, 0);
-  const zone = packets.question.encode({ name: recordValue(call.settings.zone ?? "") ?? "", type: "SOA" });
+  const zone = joined([packets.name.encode(recordValue(call.settings.zone ?? "") ?? ""), words(TYPE_SOA, CLASS_IN)]);
   await exchange(call, joined([header, zone, ...absent, ...updates]));
 }
 
