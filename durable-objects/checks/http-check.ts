@@ -73,7 +73,11 @@ async function send(
   if (host === own) return decoded(await fetch(url, init));
   if (!env.CLUSTERS && visitor?.servername && endpointOf(url).isPublic) {
     const answer = await callInZone(relayHostOf(visitor.site), { url, ...request }, peerKeysOf(env), signal);
-    if (answer) return fromRelay(answer);
+    const result = answer && fromRelay(answer);
+    // No Worker needs to reach this server, so a socket will do. With TLS, it could not name the site.
+    if (visitor.direct && protocol === "http:" && (result === null || result === "unrecorded"))
+      return (await requestOverSocket(url, request, connect, signal)) ?? "not_listening";
+    if (result) return result;
     // Until `deploy` has attached the site as a route, visitors reach no bare address, and a name gets itself as `Host`.
     if (endpointOf(url).isBare) return "unrelayed";
     if (!check.options?.host) return decoded(await fetch(url, init));

@@ -13,6 +13,8 @@ export interface Attachment {
   readonly script: string;
   /** True if the host gets a route for the sake of `host_header`. */
   readonly isRouted?: boolean;
+  /** True if the host gets no Worker, because the hubs keep its records. */
+  readonly isDirect?: boolean;
 }
 
 export interface DnsRecord {
@@ -22,6 +24,7 @@ export interface DnsRecord {
   readonly content: string;
   readonly ttl: number;
   readonly proxied: boolean;
+  readonly modified_on?: string;
   readonly comment?: string | null;
   readonly tags?: readonly string[];
 }
@@ -56,10 +59,15 @@ const ADDRESS_TYPES = ["A", "AAAA", "CNAME"];
 export async function claimsOf(account: Account, wanted: readonly Attachment[]): Promise<Claim[]> {
   const domains = wanted.length === 0 ? [] : await domainsOf(account);
   const claims: Claim[] = [];
-  for (const { host, script, isRouted = false } of wanted) {
+  for (const { host, script, isRouted = false, isDirect } of wanted) {
     const domain = domains.find(({ hostname }) => hostname === host);
     if (domain?.service === script && !isRouted) continue;
     const zone = await zoneOf(account, host);
+    if (isDirect) {
+      const records = zone && (await unless(FORBIDDEN, recordsReaching(account, zone, host)));
+      claims.push({ host, script, isRouted, isDirect, zone, worker: domain?.service ?? null, records });
+      continue;
+    }
     const routes = (zone && (await unless(FORBIDDEN, routesOf(account, zone)))) ?? [];
     const exact = routes.find(({ pattern }) => pattern === `${host}/*`);
     const isWildcard = isWildcardHost(host);
@@ -137,8 +145,17 @@ export function recordsToProxy({ host, records }: Pick<Claim, "host" | "records"
 export async function saveReplaced(claims: readonly Claim[], file: string): Promise<void> {
   const entries = claims.flatMap((claim) => {
     const records = claim.isRouted ? recordsToProxy(claim) : recordsInTheWay(claim);
-    return claim.zone && records.length > 0 ? [[claim.host, { zone: claim.zone.id, records }] as const] : [];
+    return claim.zone && !claim.isDirect && records.length > 0
+      ? [[claim.host, { zone: claim.zone.id, records }] as const]
+      : [];
   });
   if (entries.length > 0)
     await writeJson(file, { ...(await readJson<Replaced>(file)), ...Object.fromEntries(entries) });
+}
+
+/** Once the hubs have kept a host's records, the older ones may name a dead server, and must not be restored. */
+export async function forgetReplaced(hosts: readonly string[], file: string): Promise<void> {
+  const saved = Object.entries((await readJson<Replaced>(file)) ?? {});
+  const kept = saved.filter(([host]) => !hosts.includes(host));
+  if (kept.length < saved.length) await writeJson(file, Object.fromEntries(kept));
 }

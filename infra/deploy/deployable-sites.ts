@@ -4,6 +4,7 @@ import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
 import { overlap } from "../../hub-core/base/network/network-addresses.ts";
 import { type Declaration, singleActiveIn } from "../../hub-core/sites/declaration/declaration.ts";
 import { HostTable, hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { healthCheckOf } from "../../hub-core/sites/declaration/registrations.ts";
 import { serviceHostsOf, servicesOf } from "../../hub-core/sites/declaration/service-hosts.ts";
 import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
@@ -16,8 +17,10 @@ import { PLACEHOLDER } from "./deployable.ts";
 export interface DeployableSites {
   readonly script: string;
   readonly declarations: readonly Declaration[];
-  /** Sorted, and without duplicates. */
+  /** The hosts of the site script, sorted and without duplicates. */
   readonly hosts: readonly string[];
+  /** The hosts with `delivery: dns`. */
+  readonly direct: readonly string[];
   /** The hosts of the declared clusters' endpoints. */
   readonly clusterHosts: readonly string[];
   readonly routed: readonly RoutedService[];
@@ -33,6 +36,10 @@ export interface RoutedService {
   readonly name: string;
   /** Its `host_header`. */
   readonly rule: string;
+  /** True if one of its sites has `delivery: dns`. */
+  readonly isDirect: boolean;
+  /** Those of `endpoints` whose checks need TLS under the site's name, which no socket offers. */
+  readonly needRelay: readonly string[];
   readonly hosts: readonly string[];
   /** The one of `hosts` that its checks send. */
   readonly checkHost: string;
@@ -45,7 +52,7 @@ export interface RoutedService {
 /** Cloudflare answers 524 if a response has not begun by then. */
 const LONGEST_TIMEOUT_MS = 125_000;
 const CUSTOM_DOMAINS_PER_ZONE = 100;
-const HEADER_PATH = /\.(request_)?headers\b/;
+const SECRET_PATH = /\.(request_)?headers\b|^dns\.token$/;
 const UNSET_VARIABLE = /^the environment variable (\w+)$/;
 
 export function isWildcardHost(host: string): boolean {
@@ -62,7 +69,7 @@ export async function readDeployableSites(files: readonly string[], federation: 
   return deployableSites(await Promise.all(files.map(readWithoutSecrets)), federation);
 }
 
-/** A deployment uploads no secret of a sites file, so the variables in header values need not be set. */
+/** A deployment uploads no secret of a sites file, so the variables in header values and `dns.token` need not be set. */
 async function readWithoutSecrets(file: string): Promise<Declaration> {
   const text = await readText(file);
   const env = { ...process.env };
@@ -71,7 +78,7 @@ async function readWithoutSecrets(file: string): Promise<Declaration> {
     const parsed = parseSitesFile(text, env, pagesBeside(file));
     if (parsed.ok) return parsed.value.declaration;
     const unset = parsed.errors
-      .flatMap(({ path, expected }) => (HEADER_PATH.test(path) && UNSET_VARIABLE.exec(expected)?.[1]) || [])
+      .flatMap(({ path, expected }) => (SECRET_PATH.test(path) && UNSET_VARIABLE.exec(expected)?.[1]) || [])
       .filter((name) => !env[name]);
     if (unset.length === 0) throw new InvalidTopology(file, parsed.errors);
     for (const name of unset) env[name] = "unused";
@@ -80,11 +87,13 @@ async function readWithoutSecrets(file: string): Promise<Declaration> {
 
 export function deployableSites(declarations: readonly Declaration[], federation: Federation): DeployableSites {
   const script = sharedScriptOf("sites", federation.name);
-  const hosts = [
-    ...new Set(declarations.flatMap(({ sites }) => sites.flatMap((site) => publicHosts(site.hosts)))),
-  ].sort();
+  const [hosts, direct] = [hostsWith("proxy", declarations), hostsWith("dns", declarations)];
   const claimed = new HostTable(hosts.map((host) => [host, host]));
   const obstacles = hosts.flatMap(hostObstacles);
+  for (const host of direct) {
+    const wider = claimed.find(host);
+    if (wider) obstacles.push(`the same delivery for ${host} and ${wider}, whose route would get the requests of both`);
+  }
   for (const { id, url } of federation.regions) {
     const host = url === null ? undefined : claimed.find(hostName(new URL(url).host));
     if (host) obstacles.push(`another url for region ${id}: the site ${host} would receive the requests for ${url}`);
@@ -125,6 +134,7 @@ export function deployableSites(declarations: readonly Declaration[], federation
     script,
     declarations,
     hosts,
+    direct,
     clusterHosts,
     routed,
     hasSingleActive,
@@ -133,10 +143,15 @@ export function deployableSites(declarations: readonly Declaration[], federation
   };
 }
 
+export function hostsWith(delivery: "proxy" | "dns", declarations: readonly Pick<Declaration, "sites">[]): string[] {
+  const chosen = declarations.flatMap(({ sites }) => sites.filter((site) => (site.delivery ?? "proxy") === delivery));
+  return [...new Set(chosen.flatMap((site) => publicHosts(site.hosts)))].sort();
+}
+
 function routedServices(declaration: Declaration, federation: Federation): RoutedService[] {
   const { namespace, sites, services } = declaration;
-  return services.flatMap(({ name, host_header: rule = "endpoint", check: common, clusters }) => {
-    const checkHost = serviceHostsOf(declaration).get(name)?.site;
+  return services.flatMap(({ name, check: common, clusters }) => {
+    const { site: checkHost, host_header: rule = "endpoint", direct } = serviceHostsOf(declaration).get(name) ?? {};
     if (rule === "endpoint" || checkHost === undefined) return [];
     const hosts = sites.flatMap((site) => (servicesOf(site).includes(name) ? publicHosts(site.hosts) : []));
     const urls = clusters.flatMap(({ endpoints }) => endpoints.map(({ url }) => url));
@@ -144,6 +159,12 @@ function routedServices(declaration: Declaration, federation: Federation): Route
       namespace,
       name,
       rule,
+      isDirect: direct === true,
+      needRelay: clusters.flatMap(({ check = common, endpoints }) => {
+        const own = endpoints.map(({ url }) => url);
+        const isSecure = check && healthCheckOf(check, own).url.startsWith("https:");
+        return own.filter((url) => isSecure && endpointOf(url).isBare && needsRecord(url, rule, federation));
+      }),
       hosts,
       checkHost,
       endpoints: urls.filter((url) => needsRecord(url, rule, federation)),

@@ -12,6 +12,7 @@ import {
 } from "../../hub-core/base/config/index.ts";
 import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import { OBJECTS } from "../../lib/tunnel/limits.ts";
+import { type Checks, checkUsage } from "./check-usage.ts";
 import { type ClientTraffic, hubCalls } from "./hub-calls.ts";
 import { type BilledProfile, idleWork } from "./idle-work.ts";
 import { leaseUsage } from "./lease-usage.ts";
@@ -45,15 +46,13 @@ const MESSAGES_PER_RESPONSE = 2;
 const TOKEN_CHECK_SECONDS = 5;
 
 /** External load on a federation. */
-export interface Traffic extends ClientTraffic {
+export interface Traffic extends ClientTraffic, Checks {
   /** Prometheus scrape interval in seconds. 0 means no scraping. */
   readonly scrapeInterval: number;
   /** Clusters behind tunnels. If there are any, they share all of `siteRps`. */
   readonly tunnels?: number;
   /** True if a site has a `single_active` service. */
   readonly hasLeases?: boolean;
-  /** The interval in ms of each check that passes the script in the site's zone. Null means the profile's. */
-  readonly relayedChecks?: readonly (number | null)[];
 }
 
 export function expectedBill(federation: Federation, profile: BilledProfile, traffic: Traffic): Bill {
@@ -70,7 +69,7 @@ export function expectedUsage(federation: Federation, profile: BilledProfile, tr
     asked(traffic),
     visited(federation, traffic),
     tunnelled(traffic),
-    relayed(profile, traffic),
+    checkUsage(federation, profile, traffic),
     traffic.hasLeases ? leaseUsage(federation, profile, traffic.siteRps ?? 0) : {},
   ];
   let invocations = usages.reduce(
@@ -118,12 +117,6 @@ function waking(regions: number, hubs: number): Usage {
 function scraped(regions: number, hubs: number, interval: number): Usage {
   const times = interval === 0 ? 0 : MONTH_SECONDS / interval;
   return { edge_requests: regions * times, hub_requests: hubs * times, rows_written: hubs * times };
-}
-
-function relayed(profile: BilledProfile, { relayedChecks = [] }: Traffic): Usage {
-  const usualMs = profileValues(profile).registry.healthCheckIntervalMs;
-  const requests = relayedChecks.reduce<number>((sum, ms) => sum + MONTH_MS / (ms ?? usualMs), 0);
-  return { edge_requests: requests, edge_cpu_ms: requests * measured.edgeCpuMsPerRequest };
 }
 
 function asked(traffic: ClientTraffic): Usage {

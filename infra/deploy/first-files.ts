@@ -19,6 +19,7 @@ export interface Answers {
   readonly copies: readonly Copy[];
   /** The path of the health check. */
   readonly check: string;
+  readonly delivery?: "proxy" | "dns" | undefined;
 }
 
 /** The fewest regions of which a majority remains when one is lost. */
@@ -30,7 +31,10 @@ export const FIRST_SECURITY = {
   authorization: { open: HARMLESS_PATHS, require_agent_tokens: true },
 };
 
-export function federationText({ name, copies }: Answers): string {
+/** Failover by DNS does not wait until a hub counts as failed, so hubs can probe each other at every fourth beat. */
+const QUIET = { membership: { probe_interval: "34s" }, gossip: { anti_entropy_interval: "5m" } };
+
+export function federationText({ name, copies, delivery }: Answers): string {
   const places = copies.map(({ coordinates }) => coordinates);
   // A script is named after its region, so the federation's name keeps two projects in one account apart.
   const regions = areasNear(places, REGIONS).map(({ hint, coordinates }) => ({
@@ -47,7 +51,15 @@ export function federationText({ name, copies }: Answers): string {
       parent_hub: "global-hub",
     })),
   ];
-  const file = new Document({ federation: { name, profile: "economy" }, regions, hubs, security: FIRST_SECURITY });
+  const file = new Document({
+    federation: { name, profile: "economy" },
+    regions,
+    hubs,
+    security: FIRST_SECURITY,
+    ...(delivery === "dns" && QUIET),
+  });
+  if (delivery === "dns")
+    annotate(file, ["membership"], "Fewer calls between hubs. With delivery: proxy, remove membership and gossip.");
   file.commentBefore =
     " Where MPREG itself runs: in three regions near your servers, of which any one may fail.\n You need not edit this file. Renaming anything in it after a deployment leaves data behind.";
   annotate(file, ["security", "authentication"], "An agent's token may last a year.");
@@ -59,28 +71,40 @@ export function federationText({ name, copies }: Answers): string {
   return oneLineEach(file, [["regions"], ["hubs"]]);
 }
 
-export function sitesText({ name, hosts, copies, check }: Answers): string {
+export function sitesText({ name, hosts, copies, check, delivery }: Answers): string {
   const labels = copies.map(({ place }) => label(place));
   const clusters = copies.map(({ url, place }, i) => {
     const isUnique = labels[i] !== "" && labels.indexOf(label(place)) === i;
     return { id: `web-${isUnique ? labels[i] : i + 1}`, place, endpoints: [url] };
   });
-  const file = new Document({
-    sites: [{ hosts: [...hosts, localHostOf(name)], service: "web" }],
-    services: [
-      {
-        name: "web",
-        host_header: copies.some(needsOwnName) ? "endpoint" : "site",
-        affinity: "cookie",
-        check,
-        clusters,
-      },
-    ],
-  });
+  const direct = {
+    dns: { provider: "cloudflare", token: "DNS_TOKEN" },
+    sites: [{ hosts, service: "web", delivery }],
+    services: [{ name: "web", host_header: "site", check, clusters }],
+  };
+  const file = new Document(
+    delivery === "dns"
+      ? direct
+      : {
+          sites: [{ hosts: [...hosts, localHostOf(name)], service: "web" }],
+          services: [
+            {
+              name: "web",
+              host_header: copies.some(needsOwnName) ? "endpoint" : "site",
+              affinity: "cookie",
+              drain_time: "30s",
+              check,
+              clusters,
+            },
+          ],
+        },
+  );
   file.commentBefore =
     " Your site and its servers. After a change, run mpreg apply. For a new host or server, run mpreg deploy.";
   // In the file, a single $ may begin a variable.
-  return oneLineEach(file, [["sites"], ["services", 0, "clusters"]]).replaceAll("$", "$$$$");
+  return oneLineEach(file, [["sites"], ["services", 0, "clusters"]])
+    .replaceAll("$", "$$$$")
+    .replace(/^ {2}token: DNS_TOKEN$/m, `  token: "\${DNS_TOKEN}"`);
 }
 
 /** Hosting platforms that find an application by the name that they gave it. */

@@ -75,7 +75,9 @@ function resting(
   groups: FederationHub[][],
   profile: BilledProfile,
 ): HubWork {
-  const { network, gossip } = profileValues(profile);
+  const { settings } = federation;
+  const { network, gossip, membership } = settings.profile === profile ? settings : profileValues(profile);
+  const beatsPerProbe = Math.ceil(membership.probeIntervalMs / network.restMs);
   const beats = HOUR_MS / network.restMs;
   const renewals = HOUR_MS / federation.settings.network.leaseMs;
   let requests = 0;
@@ -85,9 +87,10 @@ function resting(
   let longest = groups.length === 0 ? 0 : TURN_MS;
   for (const others of groups) {
     const links = Math.min(others.length, MOST_LINKS);
-    const probes = probesPerTurn(others.length);
+    const probes = probesPerTurn(others.length) / beatsPerProbe;
     // Anti-entropy of membership and catalog often shares a request with a probe of the same peer.
-    const comparisons = HOUR_MS / (gossip.antiEntropyIntervalMs + network.restMs / 2) + HOUR_MS / 90_000;
+    const comparisons =
+      HOUR_MS / (gossip.antiEntropyIntervalMs + network.restMs / 2) + HOUR_MS / (90_000 * beatsPerProbe);
     requests += beats * probes + comparisons * Math.max(0, 1 - probes / links) + RENEWAL.requests * renewals * links;
     extraAlarms += ALARMS_PER_RENEWAL * renewals * links;
     rows += RENEWAL.rows * renewals * links;

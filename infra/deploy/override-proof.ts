@@ -41,17 +41,11 @@ export function unproved(finding: string): SitesNotReady {
 
 /** A request for `nowhere` reaches a server only if its override works. Returns the records for which none did. */
 export async function unprovedOf<R extends CopyRecord>(records: readonly R[], proof: Proof): Promise<R[]> {
-  const { relayHost, nowhere, edges, peerKeys, withinMs } = proof;
-  const statusOf = async (method: string, url: URL, resolveOverride?: string): Promise<number> => {
-    const call = { method, url: url.href, headers: { "user-agent": USER_AGENT }, resolveOverride };
-    const answer = await callInZone(relayHost, call, peerKeys, AbortSignal.timeout(CALL_TIMEOUT_MS)).catch(() => null);
-    await answer?.body?.cancel().catch(() => undefined);
-    return answer?.status ?? 0;
-  };
+  const { relayHost, nowhere, edges, withinMs } = proof;
   // The site script loses a flag that affects calls to other Workers, and must still reach its regions.
   let statuses: number[] = [];
   const reachesRegion = await eventually(withinMs, async () => {
-    statuses = await Promise.all(edges.map((edge) => statusOf("POST", new URL(FEED_PATH, edge))));
+    statuses = await Promise.all(edges.map((edge) => statusOf(proof, "POST", new URL(FEED_PATH, edge))));
     return statuses.includes(401);
   });
   if (!reachesRegion)
@@ -63,14 +57,39 @@ export async function unprovedOf<R extends CopyRecord>(records: readonly R[], pr
   const proved = await pLimit(AT_ONCE).map(records, ({ name, url }) =>
     eventually(Math.min(withinMs, RECORDS_WITHIN_MS), async () => {
       const to = Object.assign(new URL("/", url), { hostname: nowhere });
-      const [plain, overridden] = await Promise.all([statusOf("GET", to), statusOf("GET", to, name)]);
+      const [plain, overridden] = await Promise.all([statusOf(proof, "GET", to), statusOf(proof, "GET", to, name)]);
       return overridden !== plain && !NO_SERVER.includes(overridden);
     }),
   );
   return records.filter((_, i) => !proved[i]);
 }
 
-async function eventually(withinMs: number, holds: () => Promise<boolean>): Promise<boolean> {
+/** Sources differ on whether an override applies to a host that is not proxied. If not, checks would reach any of its servers. */
+export async function overridesHost(host: string, records: readonly CopyRecord[], proof: Proof): Promise<boolean> {
+  for (const { name, url } of records) {
+    const to = Object.assign(new URL("/", url), { hostname: host });
+    // The host's own records may name a dead server, so one lucky pair proves nothing.
+    const pairs = Array.from({ length: AT_ONCE }, () =>
+      Promise.all([statusOf(proof, "GET", to, proof.nowhere), statusOf(proof, "GET", to, name)]),
+    );
+    if ((await Promise.all(pairs)).every(([lost, found]) => lost !== found && !NO_SERVER.includes(found))) return true;
+  }
+  return false;
+}
+
+async function statusOf(
+  { relayHost, peerKeys }: Proof,
+  method: string,
+  url: URL,
+  resolveOverride?: string,
+): Promise<number> {
+  const call = { method, url: url.href, headers: { "user-agent": USER_AGENT }, resolveOverride };
+  const answer = await callInZone(relayHost, call, peerKeys, AbortSignal.timeout(CALL_TIMEOUT_MS)).catch(() => null);
+  await answer?.body?.cancel().catch(() => undefined);
+  return answer?.status ?? 0;
+}
+
+export async function eventually(withinMs: number, holds: () => Promise<boolean>): Promise<boolean> {
   for (const deadline = Date.now() + withinMs; !(await holds()); await sleep(1_000))
     if (Date.now() >= deadline) return false;
   return true;

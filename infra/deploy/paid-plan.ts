@@ -3,10 +3,11 @@ import { type Federation, type Meter, PRICES, resolveObservability } from "../..
 import { expectedUsage, type Traffic } from "./expected-bill.ts";
 
 const FREE_CRON_TRIGGERS = 5;
-const FREE_PER_DAY: readonly (readonly [Meter, number])[] = [
+export const FREE_PER_DAY: readonly (readonly [Meter, number])[] = [
   ["edge_requests", 100_000],
   ["hub_requests", 100_000],
   ["hub_gb_seconds", 13_000],
+  ["rows_read", 5_000_000],
   ["rows_written", 100_000],
   ["kv_reads", 100_000],
   ["kv_writes", 1_000],

@@ -6,8 +6,9 @@ import {
   scriptOf,
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
+import { checksOf } from "./check-usage.ts";
 import type { Deployable } from "./deployable.ts";
-import { type DeployableSites, isRouted, isWildcardHost } from "./deployable-sites.ts";
+import { type DeployableSites, deployableSites, isRouted, isWildcardHost } from "./deployable-sites.ts";
 import { expectedBill, type Traffic } from "./expected-bill.ts";
 import { type HubCalls, type HubShortage, hubCalls, hubShortages, isolatesOf } from "./hub-calls.ts";
 import type { BilledProfile } from "./idle-work.ts";
@@ -35,6 +36,9 @@ export interface PlannedLimit {
 
 export interface PlannedSites extends Pick<DeployableSites, "script" | "warnings"> {
   readonly hosts: readonly { readonly host: string; readonly attached_as: "custom_domain" | "route" }[];
+  readonly dns_hosts: readonly string[];
+  /** The bill in USD if all sites had one delivery. */
+  readonly monthly_by_delivery: { readonly proxy: number; readonly dns: number };
 }
 
 export interface Plan {
@@ -79,8 +83,15 @@ export function planOf(
   { profiles, ...expected }: Expectation,
   sites: DeployableSites | null = null,
 ): Plan {
-  const relayedChecks = sites?.routed.flatMap(({ checkIntervals }) => checkIntervals) ?? [];
-  const traffic = { ...expected, relayedChecks, hasLeases: sites?.hasSingleActive ?? false };
+  const traffic = trafficWith(sites, expected);
+  const priceWith = (delivery: "proxy" | "dns"): number => {
+    const changed = (sites?.declarations ?? []).map((each) => ({
+      ...each,
+      sites: each.sites.map((site) => ({ ...site, delivery })),
+    }));
+    const profile = federation.settings.profile ?? "responsive";
+    return expectedBill(federation, profile, trafficWith(deployableSites(changed, federation), expected)).monthly;
+  };
   const regions = federation.regions.map(({ id, url, locationHint, jurisdiction }) => ({
     region: id,
     script: scriptOf(id),
@@ -103,6 +114,8 @@ export function planOf(
         host,
         attached_as: isWildcardHost(host) || isRouted(host, sites) ? "route" : "custom_domain",
       })),
+      dns_hosts: sites.direct,
+      monthly_by_delivery: { proxy: priceWith("proxy"), dns: priceWith("dns") },
       warnings: sites.warnings,
     },
     gateway: federation.gateway ? { script: sharedScriptOf("tunnels", federation.name), ...federation.gateway } : null,
@@ -112,7 +125,7 @@ export function planOf(
     limits: limitsOf(federation),
     obstacles: [...obstacles, ...(sites?.obstacles ?? [])],
     rps: traffic.rps,
-    site_rps: traffic.siteRps ?? 0,
+    site_rps: expected.siteRps ?? 0,
     tunnels: traffic.tunnels ?? 0,
     leases: traffic.hasLeases,
     scrape_interval: traffic.scrapeInterval,
@@ -121,6 +134,21 @@ export function planOf(
     hub_shortages: hubShortages(calls, isolates),
     paid_plan_reasons: paidPlanReasons(federation, traffic),
     bills: Object.fromEntries(profiles.map((profile) => [profile, expectedBill(federation, profile, traffic)])),
+  };
+}
+
+/** If some sites have the delivery `proxy`, all visitors count as theirs. */
+export function trafficWith(
+  sites: DeployableSites | null,
+  expected: Traffic,
+): Traffic & { readonly hasLeases: boolean } {
+  if (sites === null) return { ...expected, hasLeases: false };
+  const isDirect = sites.hosts.length === 0 && sites.direct.length > 0;
+  return {
+    ...expected,
+    ...checksOf(sites),
+    hasLeases: sites.hasSingleActive && !isDirect,
+    ...(isDirect && { siteRps: 0 }),
   };
 }
 

@@ -12,10 +12,10 @@ import { endpointsIn } from "../../lib/proxy/fed-endpoints.ts";
 import { hasProxiedPort, NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";
 import { relayHostOf } from "../../lib/proxy/relays.ts";
 import { type Account, type Zone, zoneOf } from "./account.ts";
-import { type DnsRecord, domainsOf, recordsReaching, recordsToProxy, routesOf } from "./claims.ts";
+import { type DnsRecord, domainsOf, recordsNamed, recordsReaching, recordsToProxy, routesOf } from "./claims.ts";
 import { PEER_KEY } from "./deployable.ts";
 import { isWildcardHost, needsRecord, type RoutedService } from "./deployable-sites.ts";
-import { type CopyRecord, unproved, unprovedOf } from "./override-proof.ts";
+import { type CopyRecord, overridesHost, type Proof, unproved, unprovedOf } from "./override-proof.ts";
 import { secretValues } from "./secrets.ts";
 import { CHECKS, hasRoutes, renderChecksConfig } from "./site-script.ts";
 import { feedOf, type SiteStep, SitesNotReady } from "./site-step.ts";
@@ -39,26 +39,45 @@ const NOWHERE = { type: "AAAA", content: "100::" };
 const commentOf = (script: string): string => `created for ${script}`;
 const peerKeys = (): string[] => Object.values(secretValues([PEER_KEY], process.env)).map(bareKey);
 
-export async function ownRecords({ api }: Account, zone: Zone, script: string): Promise<DnsRecord[]> {
-  const all = await api.list<DnsRecord>(`/zones/${zone.id}/dns_records`, { "comment.exact": commentOf(script) });
-  return all.filter(({ comment }) => comment === commentOf(script));
+/** The records that may be deleted. A host's working records may have our comment too, because hubs keep attributes. */
+export async function ownRecords(account: Account, zone: Zone, script: string): Promise<DnsRecord[]> {
+  const all = await account.api.list<DnsRecord>(`/zones/${zone.id}/dns_records`, {
+    "comment.exact": commentOf(script),
+  });
+  const own: DnsRecord[] = [];
+  for (const record of all.filter(({ comment }) => comment === commentOf(script))) {
+    const { name, content } = record;
+    const repeatsWildcard = async (): Promise<boolean> =>
+      !isWildcardHost(name) &&
+      (await recordsReaching(account, zone, name.replace(/^[^.]+/, "*"))).some((each) => each.content === content);
+    if (/^mpreg-[\da-f]+\./.test(name) || content === NOWHERE.content || (await repeatsWildcard())) own.push(record);
+  }
+  return own;
 }
 
 /** Returns the overrides for the site script. Nothing here changes where visitors go. */
 export async function proveOverrides(routing: Routing): Promise<Overrides> {
   const { account, step } = routing;
   if (!step.attach) return step.overrides;
+  const { direct } = step;
+  const served = [...step.hosts];
+  // Another provider may have the zone of a host with delivery by DNS.
+  for (const host of direct) if (await zoneOf(account, host)) served.push(host);
+  const delivery = direct.length > 0 && { direct };
+  for (const service of routing.routed)
+    if (direct.includes(service.checkHost) && !served.includes(service.checkHost))
+      refuseUnchecked(service, "is in no zone of this account");
   const routed = routing.routed
-    .map((service) => ({ ...service, hosts: service.hosts.filter((host) => step.hosts.includes(host)) }))
+    .map((service) => ({ ...service, hosts: service.hosts.filter((host) => served.includes(host)) }))
     .filter(({ hosts }) => hosts.length > 0);
-  if (routed.length === 0) return NO_OVERRIDES;
+  if (routed.length === 0) return { ...NO_OVERRIDES, ...delivery };
   const zones: Record<string, string> = {};
   const found = new Map<string, { zone: Zone; relayHost: string }>();
   const checkHosts = routed.map(({ checkHost }) => checkHost);
   for (const host of new Set([...checkHosts, ...routed.flatMap(({ hosts }) => hosts)])) {
     const zone = await zoneOf(account, host);
     if (!zone) throw new SitesNotReady(`${host} is in no zone that the token may read`);
-    if (step.hosts.includes(host)) zones[host] = zone.name;
+    if (served.includes(host)) zones[host] = zone.name;
     if (!found.has(zone.name)) found.set(zone.name, { zone, relayHost: relayHostOf(host) });
   }
   const relays = [
@@ -74,10 +93,57 @@ export async function proveOverrides(routing: Routing): Promise<Overrides> {
     for (const host of step.takenOver.filter((each) => zones[each] === name && !isWildcardHost(each)))
       if ((await recordsReaching(account, zone, host)).length === 0)
         await create(routing, zone, { ...NOWHERE, name: host });
+    for (const host of step.handedOver.filter((each) => zones[each] === name)) await ensureRecord(routing, zone, host);
+    for (const service of inZone.filter(({ checkHost }) => direct.includes(checkHost) && zones[checkHost] === name)) {
+      if (await isCheckedInZone(routing, zone, relayHost, service)) continue;
+      refuseUnchecked(service, "is not proxied, and Cloudflare ignores resolveOverride for it");
+      delete zones[service.checkHost];
+    }
   }
-  const waiting = routed.filter(({ checkHost }) => !(checkHost in zones));
+  const waiting = routed.filter(({ checkHost }) => !(checkHost in zones) && !direct.includes(checkHost));
   const substitutes = waiting.map(({ checkHost, hosts: [host = ""] }) => [checkHost, exampleOf(host)]);
-  return { zones, records, substitutes: Object.fromEntries(substitutes) };
+  return { zones, records, substitutes: Object.fromEntries(substitutes), ...delivery };
+}
+
+/** The hubs' records inherit `proxied` from the host's own, so a new host and one below a wildcard need some first. */
+async function ensureRecord({ account }: Routing, zone: Zone, name: string): Promise<void> {
+  const records = await recordsReaching(account, zone, name);
+  if (records.some((record) => record.name === name)) return;
+  for (const { type, content, proxied, ttl } of records.length > 0 ? records : [{ ...NOWHERE, proxied: true, ttl: 1 }])
+    await account.api.call("POST", `/zones/${zone.id}/dns_records`, { name, type, content, proxied, ttl });
+}
+
+async function isCheckedInZone(routing: Routing, zone: Zone, relayHost: string, service: Service): Promise<boolean> {
+  const host = exampleOf(service.checkHost);
+  if ((await recordsReaching(routing.account, zone, host)).some(({ proxied }) => proxied)) return true;
+  const copies = service.endpoints.map((url) => ({ url, name: recordName(routing, zone, endpointOf(url).host) }));
+  return overridesHost(host, copies, await proofIn(routing, zone, relayHost, true));
+}
+
+function refuseUnchecked({ checkHost, needRelay: [url] }: RoutedService, reason: string): void {
+  if (url === undefined) return;
+  const { origin, host } = endpointOf(url);
+  throw new SitesNotReady(
+    `hubs cannot check ${origin}, because ${checkHost} ${reason}. Give the host a proxied record, or give each cluster a check without TLS, such as check: "http://${host}/health"`,
+  );
+}
+
+function recordName({ step }: Routing, zone: Zone, host: string): string {
+  return `mpreg-${createHash("sha256").update(`${step.script.name} ${host}`).digest("hex").slice(0, 16)}.${zone.name}`;
+}
+
+async function proofIn(routing: Routing, zone: Zone, relayHost: string, needsNowhere: boolean): Promise<Proof> {
+  const { account, federation, withinMs } = routing;
+  const nowhere = recordName(routing, zone, "");
+  if (needsNowhere && (await recordsNamed(account, zone.id, nowhere)).length === 0)
+    await create(routing, zone, { ...NOWHERE, name: nowhere });
+  return {
+    relayHost,
+    nowhere,
+    edges: federation.regions.flatMap(({ url }) => url ?? []),
+    withinMs,
+    peerKeys: peerKeys(),
+  };
 }
 
 async function withRunning(routed: readonly RoutedService[], federation: Federation): Promise<Service[]> {
@@ -97,9 +163,8 @@ async function provedRecords(
   relayHost: string,
   services: readonly Service[],
 ): Promise<Record<string, string>> {
-  const { account, federation, step, withinMs, warn } = routing;
-  const nameOf = (host: string): string =>
-    `mpreg-${createHash("sha256").update(`${step.script.name} ${host}`).digest("hex").slice(0, 16)}.${zone.name}`;
+  const { account, step, warn } = routing;
+  const nameOf = (host: string): string => recordName(routing, zone, host);
   const wanted = new Map<string, CopyRecord>();
   for (const { rule, running, endpoints } of services) {
     const urls = [...running, ...endpoints];
@@ -110,14 +175,12 @@ async function provedRecords(
   const present = (await ownRecords(account, zone, step.script.name)).map(({ name }) => name);
   const proved = Object.values(step.overrides.records[zone.name] ?? {});
   const fresh = [...wanted.values()].filter(({ name }) => !present.includes(name) || !proved.includes(name));
-  const nowhere = nameOf("");
-  if (fresh.length > 0 && !present.includes(nowhere)) await create(routing, zone, { ...NOWHERE, name: nowhere });
+  const proof = await proofIn(routing, zone, relayHost, fresh.length > 0);
   for (const { name, url } of fresh.filter((record) => !present.includes(record.name))) {
     const { host: content } = addressOf(url);
     await create(routing, zone, { name, content, type: { 4: "A", 6: "AAAA" }[isIP(content)] ?? "CNAME" });
   }
-  const edges = federation.regions.flatMap(({ url }) => url ?? []);
-  const failed = await unprovedOf(fresh, { relayHost, nowhere, edges, withinMs, peerKeys: peerKeys() });
+  const failed = await unprovedOf(fresh, proof);
   if (failed.length > 0) {
     const finding = `no request with resolveOverride reached ${failed.map(({ url }) => endpointOf(url).origin).join(", ")}`;
     const isDeclared = failed.some(({ url }) => services.some(({ endpoints }) => endpoints.includes(url)));
@@ -167,7 +230,7 @@ export async function uploadChecks(
 }
 
 /** Call once the site script has its routes. It leads the visitors to them, and deletes what is no longer used. */
-export async function moveVisitors(routing: Routing, { zones, records }: Overrides): Promise<void> {
+export async function moveVisitors(routing: Routing, { zones, records, direct = [] }: Overrides): Promise<void> {
   const { account, step } = routing;
   const { api } = account;
   const all = step.attach ? { ...step.overrides.zones, ...zones } : {};
@@ -176,7 +239,7 @@ export async function moveVisitors(routing: Routing, { zones, records }: Overrid
     if (!zone) continue;
     const hosts = Object.keys(all).filter((host) => all[host] === name && !isWildcardHost(host));
     const domains = await domainsOf(account);
-    for (const host of hosts.filter((each) => each in zones)) {
+    for (const host of hosts.filter((each) => each in zones && !direct.includes(each))) {
       // A Worker cannot reach an origin under the name of a custom domain.
       const domain = domains.find(({ hostname }) => hostname === host);
       if (domain) await api.call("DELETE", `${account.path}/workers/domains/${domain.id}`);
@@ -186,7 +249,7 @@ export async function moveVisitors(routing: Routing, { zones, records }: Overrid
     for (const { id, pattern, script } of await routesOf(account, zone))
       if (script === step.script.name && hosts.some((host) => !(host in zones) && pattern === `${host}/*`))
         await api.call("DELETE", `/zones/${zone.id}/workers/routes/${id}`);
-    const used = [...Object.keys(zones), ...Object.values(records[name] ?? {})];
+    const used = [...Object.keys(zones), ...direct, ...Object.values(records[name] ?? {})];
     for (const record of await ownRecords(account, zone, step.script.name))
       if (!used.includes(record.name)) await api.call("DELETE", `/zones/${zone.id}/dns_records/${record.id}`);
   }

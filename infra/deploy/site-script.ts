@@ -168,7 +168,7 @@ export function renderChecksConfig(
   return stringify({ ...reachingOrigins(settings.shared), env: { [CHECKS]: environment } });
 }
 
-export const hasRoutes = ({ zones }: Overrides): boolean => Object.keys(zones).length > 0;
+export const hasRoutes = ({ zones, direct = [] }: Overrides): boolean => Object.keys(zones).length + direct.length > 0;
 const domainOf = (pattern: string): TomlTable => ({ pattern, custom_domain: true });
 
 /** With this flag, a request for the site's host would return to the site script. */

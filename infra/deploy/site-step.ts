@@ -20,6 +20,11 @@ export interface SiteStep {
   readonly attach: boolean;
   readonly takenOver: readonly string[];
   readonly released: readonly string[];
+  /** The hosts with `delivery: dns`, and those of them that did not have it at the last deployment. */
+  readonly direct: readonly string[];
+  readonly handedOver: readonly string[];
+  /** Those of them that the script serves until then. */
+  readonly detached: readonly string[];
   readonly setsKey: boolean;
   readonly overrides: Overrides;
 }
@@ -37,10 +42,12 @@ export function siteStep(
   deployed: DeployedSiteScript | null,
   wanted: readonly string[] | null,
   renewSecrets: boolean,
+  direct: readonly string[] = [],
 ): SiteStep | null {
   const before = deployed?.hosts ?? [];
   const hosts = wanted ?? before;
-  if (deployed === null && hosts.length === 0) return null;
+  // Without hosts the script gets no request, but it remembers which overrides are proved.
+  if (deployed === null && hosts.length + direct.length === 0) return null;
   const setsKey = renewSecrets || !deployed?.secrets.includes(PEER_KEY);
   // wrangler attaches hosts after the upload, and may have failed in between. Given hosts are therefore always attached.
   const isCurrent = deployed?.build === script.build && wanted === null && !setsKey;
@@ -50,7 +57,10 @@ export function siteStep(
     hosts,
     attach: wanted !== null,
     takenOver: hosts.filter((host) => !before.includes(host)),
-    released: before.filter((host) => !hosts.includes(host)),
+    released: before.filter((host) => !hosts.includes(host) && !direct.includes(host)),
+    direct,
+    detached: direct.filter((host) => before.includes(host)),
+    handedOver: direct.filter((host) => before.includes(host) || !deployed?.overrides.direct?.includes(host)),
     setsKey,
     overrides: deployed?.overrides ?? NO_OVERRIDES,
   };

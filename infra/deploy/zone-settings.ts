@@ -34,7 +34,11 @@ export async function claimProblems(
   zone: Zone,
   sites: DeployableSites,
 ): Promise<string[]> {
-  const { host, rival } = claim;
+  const { host, rival, isDirect, worker, script } = claim;
+  if (isDirect && worker !== null && worker !== script)
+    return [
+      `${host} is a custom domain of the Worker ${worker}, so its records cannot change: delete that domain first`,
+    ];
   const problems = rival
     ? [`the route ${rival.pattern} of the Worker ${rival.script} would keep the visitors of ${host}: delete it first`]
     : [];

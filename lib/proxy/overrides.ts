@@ -3,12 +3,14 @@ import { HostTable, hostName } from "../../hub-core/sites/declaration/hosts.ts";
 
 /** Cloudflare silently ignores an invalid `resolveOverride`, so this has only what `deploy` has proved. */
 export interface Overrides {
-  /** The zone of each host that is attached as a route for the sake of `host_header`. */
+  /** The zone of each host that is attached as a route for the sake of `host_header`, or has `delivery: dns`. */
   readonly zones: Readonly<Record<string, string>>;
   /** The names of the records, by zone and by the endpoint's host. */
   readonly records: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** The attached host that checks use instead of one that has not moved yet. */
   readonly substitutes: Readonly<Record<string, string>>;
+  /** The hosts with `delivery: dns`. Only their checks pass a Worker. */
+  readonly direct?: readonly string[];
 }
 
 export const NO_OVERRIDES: Overrides = { zones: {}, records: {}, substitutes: {} };

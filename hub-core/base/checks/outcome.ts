@@ -8,8 +8,10 @@ export interface HttpCheck {
   readonly timeoutMs: DurationMs;
   /** Null or absent for a plain GET. */
   readonly options?: CheckOptions | null;
-  /** Set if the URL is at an endpoint of a site. `ca` is an authority to trust, as PEM. */
-  readonly visitor?: (SentHost & { readonly site: string; readonly ca?: string | undefined }) | undefined;
+  /** Set if the URL is at an endpoint of a site. `ca` is an authority to trust, as PEM. `direct` means `delivery: dns`. */
+  readonly visitor?:
+    | (SentHost & { readonly site: string; readonly ca?: string | undefined; readonly direct?: boolean })
+    | undefined;
 }
 
 const FAULTS = {

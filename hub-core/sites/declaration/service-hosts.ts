@@ -11,10 +11,12 @@ export interface ServiceHost {
   readonly host_header?: string | undefined;
   /** The service's own authority, as PEM. */
   readonly ca?: string | undefined;
+  /** True if a site with `delivery: dns` uses the service. */
+  readonly direct?: boolean | undefined;
 }
 
 interface Declared {
-  readonly sites: readonly Pick<Site, "hosts" | "service" | "paths">[];
+  readonly sites: readonly Pick<Site, "hosts" | "service" | "paths" | "delivery">[];
   readonly services: readonly ServiceRules[];
 }
 
@@ -45,10 +47,13 @@ export function serviceHostsOf(declared: Declared): ServiceHosts {
       if (other === undefined || rankOf(host) < rankOf(other)) best.set(name, host);
     }
   }
+  const direct = new Set(declared.sites.filter(({ delivery }) => delivery === "dns").map(({ service }) => service));
   const hosts = new Map<string, ServiceHost>();
   for (const { name: service, host_header, ca } of declared.services) {
     const site = best.get(service);
-    if (site !== undefined) hosts.set(service, { service, site, host_header, ca });
+    // Visitors who connect to a server themselves send the site's host.
+    const rule = direct.has(service) ? { host_header: "site", direct: true } : { host_header };
+    if (site !== undefined) hosts.set(service, { service, site, ...rule, ca });
   }
   known.set(declared, hosts);
   return hosts;
@@ -71,10 +76,12 @@ export function visitorOf(
 ): HttpCheck["visitor"] {
   const service = cluster.services.map(({ name }) => hosts.get(name)).find(Boolean);
   if (!service || !isHttp(checked)) return undefined;
-  const { origin } = new URL(checked);
-  if (!cluster.endpoints.some(({ url }) => isHttp(url) && new URL(url).origin === origin)) return undefined;
-  const { site, host_header: rule, ca } = service;
+  const { origin, hostname } = new URL(checked);
+  const { site, host_header: rule, ca, direct } = service;
+  // A DNS record leads to every port of a server.
+  const isChecked = (url: URL): boolean => (direct ? url.hostname === hostname : url.origin === origin);
+  if (!cluster.endpoints.some(({ url }) => isHttp(url) && isChecked(new URL(url)))) return undefined;
   // An application may not know a name that was guessed from a wildcard.
   const name = host ?? (rule === undefined && site.startsWith("*.") ? null : exampleOf(site));
-  return { ...sentHost(rule, cluster.isTunnelled ? tunnelUrl(0) : origin, name), site, ca };
+  return { ...sentHost(rule, cluster.isTunnelled ? tunnelUrl(0) : origin, name), site, ca, ...(direct && { direct }) };
 }

@@ -16,7 +16,7 @@ export interface Pace {
 }
 
 /** Two beats of `economy`. With two time-outs and two turns, a change is made within 45 s. */
-const PROBE_WITHIN_MS: DurationMs = 18_000;
+export const PROBE_WITHIN_MS: DurationMs = 18_000;
 
 export function paceOf({ network, registry, membership }: HubConfig): Pace {
   const timeoutMs = registry.healthCheckTimeoutMs;

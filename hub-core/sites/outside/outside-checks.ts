@@ -105,7 +105,7 @@ export class OutsideChecks {
 
   #nextFor({ certificateOf }: Target, now: Millis): Millis {
     const { registry, network } = this.#config;
-    const usualMs = Math.min(INTERVAL.mostMs, Math.max(INTERVAL.leastMs, 2 * registry.healthCheckIntervalMs));
+    const usualMs = outsideEveryMs(registry.healthCheckIntervalMs);
     const waitMs = certificateOf === undefined ? usualMs : CERTIFICATE_EVERY_MS;
     return new Beat(network.restMs).upTo(now + waitMs, now + waitMs / 2);
   }
@@ -147,4 +147,8 @@ function update(watched: Watched, results: readonly OutsideResult[], now: Millis
   });
   if (addresses.length > 0)
     watched.view = { url: view.url, hasServed, addresses: addresses.sort((a, b) => (a.address < b.address ? -1 : 1)) };
+}
+
+export function outsideEveryMs(healthCheckIntervalMs: DurationMs): DurationMs {
+  return Math.min(INTERVAL.mostMs, Math.max(INTERVAL.leastMs, 2 * healthCheckIntervalMs));
 }

@@ -185,7 +185,10 @@ function rulesOf(all: readonly Declared[]): AllRules {
       const closure = closureOf(head, site);
       return { ...atEdges(SITE, site), ...(closure && { pass: closure.pass }) };
     }),
-    services: declaration.services.map((service) => atEdges(SERVICE, service)),
+    services: declaration.services.map((service) => ({
+      ...atEdges(SERVICE, service),
+      ...(serviceHostsOf(declaration).get(service.name)?.direct && { host_header: "site" }),
+    })),
   }));
   return { digest: `${Math.max(0, ...stamps).toString(36)}-${hash32(stamps.join()).toString(36)}`, rules };
 }

@@ -56,11 +56,33 @@ export function siteBillLines(plan: Plan, { settings }: Federation): string[] {
   return [
     ...(bill ? [`Your profile is ${profile}, so expect ${monthlyPrice(bill, plan)}.`] : []),
     ...(leases ? ["The bill includes the leases of failover: single_active, as if all visitors needed one."] : []),
-    `A drain or an apply reaches a busy site within ${seconds} s. To change that, set proxy.site_freshness in the federation file.`,
+    ...(isAllDirect(plan)
+      ? []
+      : [
+          `A drain or an apply reaches a busy site within ${seconds} s. To change that, set proxy.site_freshness in the federation file.`,
+        ]),
   ].map((line) => wrapped(line, terminalWidth(), "  "));
 }
 
-export function monthlyPrice({ monthly }: Bill, { site_rps: siteRps }: Plan): string {
+const isAllDirect = ({ sites }: Plan): boolean => sites?.hosts.length === 0 && sites.dns_hosts.length > 0;
+
+export function monthlyPrice({ monthly }: Bill, plan: Plan): string {
+  return isAllDirect(plan) ? flatPrice(monthly) : priceAt(monthly, plan);
+}
+
+/** The prices of the deliveries that the sites do not have. */
+export function deliveryPrices(plan: Plan): string[] {
+  if (plan.sites === null) return [];
+  const { hosts, dns_hosts: direct, monthly_by_delivery: monthly } = plan.sites;
+  return [
+    ...(direct.length > 0 ? [`with delivery: proxy, ${priceAt(monthly.proxy, plan)}`] : []),
+    ...(hosts.length > 0 ? [`with delivery: dns, ${flatPrice(monthly.dns)}, for failover only`] : []),
+  ];
+}
+
+const flatPrice = (monthly: number): string => `${dollars.format(monthly)} USD a month at any traffic`;
+
+function priceAt(monthly: number, { site_rps: siteRps }: Plan): string {
   const visitors = siteRps === 0 ? "without visitors (set them with --site-rps)" : `at --site-rps ${siteRps}`;
   return `${dollars.format(monthly)} USD a month ${visitors}`;
 }

@@ -143,6 +143,7 @@ export async function checkAccount(account: Account, intent: Intent): Promise<Cl
   };
   for (const claim of claims ?? []) {
     const { host, zone, script } = claim;
+    if (zone === null && claim.isDirect) continue;
     if (zone === null)
       problems.push(
         `${host} is in no zone of this account: add its domain, or give the token ${PERMISSIONS.zones} for it`,
@@ -188,7 +189,11 @@ export async function warnOfBots(
   sites: DeployableSites | null,
 ): Promise<void> {
   const own = [...federation.regions, federation.gateway].flatMap((each) => URL.parse(each?.url ?? "")?.hostname ?? []);
-  const hosts = { own, sites: sites?.hosts ?? [], clusters: sites?.clusterHosts ?? [] };
+  const hosts = {
+    own,
+    sites: [...(sites?.hosts ?? []), ...(sites?.direct ?? [])],
+    clusters: sites?.clusterHosts ?? [],
+  };
   for (const warning of await botWarnings(account, hosts)) progress(`warning: ${warning}`);
 }
 

@@ -1,14 +1,16 @@
 /** The part of `mpreg deploy` that concerns the site script. */
 import type { Federation } from "../../../hub-core/base/config/index.ts";
+import type { DnsHost } from "../../../hub-core/sites/dns/answers.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { SITE_ENTRY } from "../../base/layout.ts";
 import { counted } from "../../base/plural.ts";
 import { type Account, hasPaidPlan, siteCopyOf } from "../../deploy/account.ts";
-import { type Claim, domainsOf, mayBeInUse, recordText } from "../../deploy/claims.ts";
+import { type Claim, domainsOf, forgetReplaced, mayBeInUse, recordText, replacedFile } from "../../deploy/claims.ts";
 import { AccountProblem } from "../../deploy/cloudflare-api.ts";
 import { PEER_KEY } from "../../deploy/deployable.ts";
-import { type DeployableSites, isWildcardHost } from "../../deploy/deployable-sites.ts";
+import { type DeployableSites, isRouted, isWildcardHost } from "../../deploy/deployable-sites.ts";
 import { recordHosts } from "../../deploy/deployed-hosts.ts";
+import { handOver } from "../../deploy/dns-delivery.ts";
 import { moveVisitors, proveOverrides, type Routing, updateChecks, uploadChecks } from "../../deploy/routed-sites.ts";
 import { secretStates } from "../../deploy/secrets.ts";
 import {
@@ -75,8 +77,19 @@ export async function surveySites(
   if ((deployed || sites) && (await hasPaidPlan(account))) script = withMoreSubrequests(script);
   const hosts = sites?.hosts.filter((host) => !postponed.includes(host));
   const copy = deployed === null && sites !== null ? await siteCopyOf(account, script.name) : null;
-  const planned = siteStep(copy ? withSiteCopy(script, copy.id) : script, deployed, hosts ?? null, renewSecrets);
+  const planned = siteStep(
+    copy ? withSiteCopy(script, copy.id) : script,
+    deployed,
+    hosts ?? null,
+    renewSecrets,
+    sites?.direct,
+  );
   if (planned === null || planned.change === "current") return null;
+  const unrouted = planned.takenOver.find((host) => planned.overrides.direct?.includes(host) && !isRouted(host, sites));
+  if (unrouted)
+    throw usageError(
+      `${unrouted} had delivery: dns, so its servers expect it as Host. Give its service host_header: site`,
+    );
   if (needsPeerKey(planned) || sites?.routed.length) requirePeerKey("the site script");
   return planned;
 }
@@ -98,7 +111,9 @@ export async function confirmHosts(
   const kept = counted(hosts.length - added.length, "host");
   if (planned)
     progress(`site script ${planned.script.name}: ${planned.change === "new" ? "new" : `update, keeps ${kept}`}`);
-  const asked = claims.filter((claim) => added.includes(claim.host) || mayBeInUse(claim));
+  const asked = claims.filter((claim) =>
+    claim.isDirect ? planned?.handedOver.includes(claim.host) : added.includes(claim.host) || mayBeInUse(claim),
+  );
   const takenOver = asked.map(({ host }) => host);
   if (takenOver.length + released.length === 0) return;
   const rows = [
@@ -132,7 +147,16 @@ export async function confirmHosts(
     );
 }
 
-function takeOverEffects({ host, script, zone, worker, records, isRouted }: Claim): string[] {
+function takeOverEffects({ host, script, zone, worker, records, isRouted, isDirect }: Claim): string[] {
+  if (isDirect)
+    return [
+      "gets the addresses of its healthy servers, and no Worker",
+      ...(worker === script
+        ? ["loses its custom domain, which can interrupt it for some seconds"]
+        : (records ?? []).map(
+            (record) => `${record.name === host ? "may replace" : "overrides"} ${recordText(record)}`,
+          )),
+    ];
   if (worker === script) return ["changes from a custom domain to a route, which can interrupt it for some seconds"];
   if (worker !== null) return [`is taken from the Worker ${worker}`];
   if (isWildcardHost(host)) {
@@ -170,12 +194,12 @@ function releaseEffect(host: string, remaining: readonly string[]): string {
  */
 export async function deploySites(
   routing: Routing,
-  beforeMove: () => Promise<void>,
+  { beforeMove, keptHosts }: { beforeMove(): Promise<void>; keptHosts(): Promise<readonly DnsHost[]> },
   { stateDir }: SiteOptions,
   report: object,
 ): Promise<SitesReport> {
   const { step: planned, federation, account } = routing;
-  const { script, hosts, takenOver, released } = planned;
+  const { script, hosts, takenOver, released, direct, handedOver } = planned;
   step(`${script.name}: deploying`);
   try {
     const overrides = await proveOverrides(routing);
@@ -187,9 +211,19 @@ export async function deploySites(
       if (routing.routed.length > 0) await uploadChecks(routing, planned.overrides, []);
       throw error;
     });
-    await deploySiteScript({ ...planned, overrides }, federation, process.env);
-    await moveVisitors(routing, overrides);
-    if (mustWait) await updateChecks(routing, overrides);
+    const move = async (stillRouted: readonly string[]): Promise<void> => {
+      await deploySiteScript({ ...planned, hosts: [...hosts, ...stillRouted], overrides }, federation, process.env);
+      await moveVisitors(routing, { ...overrides, direct: direct.filter((host) => !stillRouted.includes(host)) });
+      if (mustWait) await updateChecks(routing, overrides);
+    };
+    if (handedOver.length > 0) {
+      // The record of a custom domain cannot be edited, so such a host gets a route first.
+      if (mustWait) await move(planned.detached);
+      step("waiting for the hubs to publish the DNS records");
+      await handOver(routing, keptHosts);
+      await forgetReplaced(direct, replacedFile(stateDir, federation.name));
+    }
+    await move([]);
   } catch (error) {
     if (!(error instanceof WranglerFailed || error instanceof AccountProblem || error instanceof SitesNotReady))
       throw error;
@@ -199,7 +233,14 @@ export async function deploySites(
   }
   endSteps();
   await recordHosts(federation, hosts, stateDir);
-  return { script: script.name, build: script.build, hosts, taken_over: takenOver, released };
+  return {
+    script: script.name,
+    build: script.build,
+    hosts,
+    taken_over: takenOver,
+    released,
+    ...(direct.length > 0 && { dns_hosts: direct }),
+  };
 }
 
 export interface SitesReport {
@@ -208,6 +249,7 @@ export interface SitesReport {
   readonly hosts: readonly string[];
   readonly taken_over: readonly string[];
   readonly released: readonly string[];
+  readonly dns_hosts?: readonly string[];
 }
 
 export function sitesLine({ script, build, hosts }: SitesReport): string {

@@ -6,7 +6,8 @@ import { type Command, Option } from "commander";
 import type { Declaration } from "../../../client/sites.ts";
 import { type Federation, missingHintWarnings, scriptOf, sharedScriptOf } from "../../../hub-core/base/config/index.ts";
 import type { HomePageFault } from "../../../hub-core/sites/apply/answers.ts";
-import type { Target } from "../../base/api.ts";
+import type { DnsHost } from "../../../hub-core/sites/dns/answers.ts";
+import { callOk, type Target } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { type Account, registerSubdomain } from "../../deploy/account.ts";
@@ -19,7 +20,7 @@ import {
   recordDeployment,
   TO_ASK,
 } from "../../deploy/changed-deployment.ts";
-import { mayBeInUse, replacedFile, saveReplaced } from "../../deploy/claims.ts";
+import { type Attachment, mayBeInUse, replacedFile, saveReplaced } from "../../deploy/claims.ts";
 import { AccountProblem } from "../../deploy/cloudflare-api.ts";
 import type { Deployable } from "../../deploy/deployable.ts";
 import { addressesOf, type DeployableSites, isRouted } from "../../deploy/deployable-sites.ts";
@@ -138,7 +139,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
       `this folder has no ${FEDERATION_FILE}: write one with npx --no-install mpreg init, or name a federation file`,
     );
   refuseObstacles(adopts ? others : [...deployable.obstacles, ...others]);
-  const account = await openAccount(deployable, sites?.hosts[0]);
+  const account = await openAccount(deployable, sites?.hosts[0] ?? sites?.direct[0]);
   if (adopts) {
     await adoptSubdomain(account, deployable.federation, project);
     deployable = await topologyToDeploy(project);
@@ -160,9 +161,12 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const steps = all.filter(({ change }) => change !== "current" || options.renewSecrets);
   const site = await surveySites(deployment, options, { account, postponed });
   const gateway = await surveyGateway(deployment, options, unattached);
+  const [handedOver] = site?.handedOver ?? [];
+  if (handedOver && options.onlyHost)
+    throw usageError(`--only-host cannot hold back ${handedOver}, which has delivery: dns. Add that site later`);
   // A host must never be attached before its site exists.
-  const declaration = ownSites && site?.takenOver.length ? await declarationIn(ownSites) : null;
-  const edges = declaration || options.verify ? await edgesOf(deployable, options) : null;
+  const declaration = ownSites && (site?.takenOver.length || handedOver) ? await declarationIn(ownSites) : null;
+  const edges = declaration || handedOver || options.verify ? await edgesOf(deployable, options) : null;
   if (!options.json && all.length > 0) progress(stepTable(all));
   await confirmSteps({ newSubdomain, gateway, steps, declaration, site, claims }, workspace.build, options);
 
@@ -184,16 +188,19 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const report = options.sitesOnly ? {} : reportOf(result, steps, workspace);
   const beforeMove = async (): Promise<void> => {
     const mayStop =
-      options.verify === true && claims.some((claim) => claim.isRouted && claim.worker === null && mayBeInUse(claim));
+      options.verify === true &&
+      claims.some((claim) => claim.isRouted && !claim.isDirect && claim.worker === null && mayBeInUse(claim));
     if (declaration && edges) return applyFirst(edges[0], declaration, mayStop);
     // Without an admin's token the copies cannot be asked, and a deployment needs none.
     const [edge] = sites ? (edges ?? (await edgesOf(deployable, options).catch(() => []))) : [];
     const namespaces = sites?.declarations.map(({ namespace }) => namespace) ?? [];
     if (edge) reportHomePages(await homePageFaults(edge, namespaces).catch(() => []), mayStop);
   };
+  const keptHosts = async (): Promise<readonly DnsHost[]> =>
+    edges ? (await callOk(edges[0], ({ api }) => api["dns-records"].$get({ query: {} }))).hosts : [];
   const routing = { account, federation, routed: sites?.routed ?? [], withinMs, warn: progress };
   // The site script comes last, because it needs regions that have its protocol and its key.
-  const served = site && (await deploySites({ ...routing, step: site }, beforeMove, options, report));
+  const served = site && (await deploySites({ ...routing, step: site }, { beforeMove, keptHosts }, options, report));
   const addresses = addressesOf(served?.hosts ?? []);
   const verified = options.verify && edges ? await verifyDeployment(edges, addresses) : undefined;
   const regions = steps.length === 0 ? "every region runs" : counted(steps.length, "region runs", "regions run");
@@ -203,13 +210,15 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
       ...(served ? [sitesLine(served)] : options.sitesOnly ? ["no site script needs a change"] : []),
       ...(verified ? [`verify: ${verifySummary(verified)}`] : []),
       ...addresses.map((address) => `site: ${address}`),
+      ...addressesOf(served?.dns_hosts ?? []).map((address) => `site: ${address}, delivered by DNS`),
     ].join("\n"),
   );
   if (verified?.passed === false) process.exitCode = EXIT.failed;
 }
 
+/** `confirmHosts` has already asked about the DNS records. */
 async function applyFirst(edge: Target, declaration: Declaration, mayStop: boolean): Promise<void> {
-  const { version, failing, home_pages: faults = [] } = await applyDeclaration(edge, declaration);
+  const { version, failing, home_pages: faults = [] } = await applyDeclaration(edge, declaration, { takeOver: true });
   progress(`applied ${SITES_FILE} as version ${version}`);
   for (const { cluster_id, reason } of failing) progress(`warning: ${cluster_id} fails its check: ${reason}`);
   reportHomePages(faults, mayStop);
@@ -230,6 +239,8 @@ function resolved(typed: DeployOptions, { regions }: Federation, sites: Deployab
   const hostNamed = (name: string): string => {
     const host = sites?.hosts.find((each) => each === domainToASCII(name));
     if (host) return host;
+    if (sites?.direct.includes(domainToASCII(name)))
+      throw usageError(`--only-host ${name}: with delivery: dns, all hosts of the sites file move at once`);
     throw usageError(`--only-host ${name}: add it to the hosts in the sites file first`);
   };
   return {
@@ -250,8 +261,9 @@ async function clearance(
   { region, sitesOnly }: DeployOptions,
 ): Promise<Clearance> {
   const gateway = URL.parse(federation.gateway?.url ?? "")?.hostname;
-  const others = (sites?.hosts ?? []).map((host) => ({
+  const others: Attachment[] = [...(sites?.hosts ?? []), ...(sites?.direct ?? [])].map((host) => ({
     host,
+    isDirect: sites?.direct.includes(host) ?? false,
     script: sites?.script ?? "",
     isRouted: isRouted(host, sites),
   }));

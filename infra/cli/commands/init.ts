@@ -8,6 +8,7 @@ import type { Declaration } from "../../../hub-core/sites/declaration/declaratio
 import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { ROSTER_FILE } from "../../base/layout.ts";
+import { PERMISSIONS } from "../../deploy/account.ts";
 import { deployable } from "../../deploy/deployable.ts";
 import { deployableSites } from "../../deploy/deployable-sites.ts";
 import {
@@ -40,12 +41,16 @@ interface InitOptions {
   readonly server?: readonly string[];
   readonly port?: string;
   readonly check?: string;
+  readonly delivery?: string;
   readonly name?: string;
   readonly json?: boolean;
 }
 
 /** Leaves room for `mpreg-tunnels-` and for an area in the 63 characters of a script's name. */
 const MAX_NAME_LENGTH = 40;
+
+const DELIVERIES = `proxy: a Worker sends each visitor to the nearest copy, and retries at once. Each request is billed.
+dns:   DNS names the healthy copies, and changes within 45 s. About 5 USD a month at any traffic.`;
 
 export function initCommand(command: Command): Command {
   return command
@@ -60,10 +65,15 @@ export function initCommand(command: Command): Command {
       new Option(
         "--server <place=address...>",
         "run MPREG on these servers of yours, instead of on Cloudflare",
-      ).conflicts(["copy", "name"]),
+      ).conflicts(["copy", "name", "delivery"]),
     )
     .option("--port <port>", "with --server, the application's port on each server's loopback", once("--port"))
     .option("--check <path>", "a page that shows whether a copy works (default: /)", once("--check"))
+    .option(
+      "--delivery <proxy|dns>",
+      "whether visitors pass a Worker, or DNS leads them to the copies at a fixed price (default: proxy)",
+      once("--delivery"),
+    )
     .option("--name <name>", "the federation's name, which its scripts carry (default: from the host)", once("--name"))
     .addOption(jsonOption())
     .action(init);
@@ -95,7 +105,7 @@ async function init(typed: InitOptions): Promise<void> {
 
   // Git must ignore the secrets before they exist.
   await ignore([SECRETS_FILE, `${DEFAULT_STATE_DIR}/`, "mpreg-verify.json"]);
-  await writeFile(SECRETS_FILE, secretsText(), { flag: "wx", mode: 0o600 });
+  await writeFile(SECRETS_FILE, secretsText(answers), { flag: "wx", mode: 0o600 });
   await writeFile(SITES_FILE, sites, { flag: "wx" });
   await writeFile(FEDERATION_FILE, federation, { flag: "wx" });
   const regions = planned.regions.map(({ id }) => id);
@@ -126,14 +136,18 @@ async function initServers(typed: InitOptions): Promise<void> {
 }
 
 function declarationOf(sites: string): Declaration {
-  const parsed = parseSitesFile(sites, {}, () => ({ ok: false, reason: "no page is named" }));
+  const parsed = parseSitesFile(sites, { DNS_TOKEN: "unused" }, () => ({ ok: false, reason: "no page is named" }));
   if (!parsed.ok) throw usageError(parsed.errors.map(({ message }) => message).join("\n"));
   return parsed.value.declaration;
 }
 
-function answersOf({ host = "", trialHost, copy = [], check = "/", name }: InitOptions): Answers {
+function answersOf({ host = "", trialHost, copy = [], check = "/", name, delivery = "" }: InitOptions): Answers {
   const hosts = [...new Set(hostsOf(host, "--host"))];
   if (trialHost) {
+    if (deliveryOf(delivery) === "dns")
+      throw usageError(
+        "with --delivery dns, all hosts move at once: give the trial host as --host, and add the others later",
+      );
     const trial = hostOf(trialHost, "--trial-host");
     if (hosts.includes(trial)) throw usageError("--trial-host must differ from --host");
     hosts.push(trial);
@@ -142,7 +156,13 @@ function answersOf({ host = "", trialHost, copy = [], check = "/", name }: InitO
   if (named === "") throw usageError("--name needs a Latin letter or a digit");
   const copies = copy.flatMap(separateCopies).flatMap(copiesOf);
   const known = [...hosts, ...copies.map(({ url }) => new URL(url).hostname)];
-  return { name: named, hosts, copies, check: pathOf(check, known) };
+  return { name: named, hosts, copies, check: pathOf(check, known), delivery: deliveryOf(delivery) };
+}
+
+function deliveryOf(typed: string): Answers["delivery"] {
+  const delivery = typed.trim().toLowerCase() || "proxy";
+  if (delivery === "proxy" || delivery === "dns") return delivery;
+  throw usageError(`the delivery ${typed} is unknown: expected proxy or dns`);
 }
 
 function warnAbout(copies: readonly Copy[]): void {
@@ -232,6 +252,7 @@ async function asked(typed: InitOptions): Promise<InitOptions> {
       (await ask("The site's host name:", (answer) => verify({ host: hostsOf(answer, "the host").join() })));
     const trialHost =
       typed.trialHost ??
+      (deliveryOf(typed.delivery ?? "") === "dns" ? "" : undefined) ??
       (await ask(
         "A second host name to try it under (Enter for none):",
         (answer) => answer && verify({ host, trialHost: hostOf(answer, "the host") }),
@@ -254,7 +275,10 @@ async function asked(typed: InitOptions): Promise<InitOptions> {
     }
     const verifyCheck = (check: string): Declaration => verify({ host, trialHost, copy, check });
     const check = await ask("A page that shows whether a copy works [/]:", verifyCheck, typed.check);
-    return { ...typed, host, trialHost, copy, check };
+    const known = { ...typed, host, trialHost, copy, check };
+    if (trialHost || typed.delivery) return known;
+    progress(DELIVERIES);
+    return { ...known, delivery: await ask("The delivery [proxy]:", (delivery) => verify({ ...known, delivery })) };
   } finally {
     terminal.close();
   }
@@ -266,13 +290,13 @@ async function ignore(patterns: readonly string[]): Promise<void> {
   if (missing.length > 0) await appendFile(".gitignore", `${/[^\n]$/.test(text) ? "\n" : ""}${missing.join("\n")}\n`);
 }
 
-function secretsText(): string {
+function secretsText({ delivery }: Answers): string {
   return `# Keep a copy of this file in a safe place. Whoever has it administers the federation.
 JWT_SECRET_KEY=${freshKey()}
 MPREG_PEER_KEY=${freshKey()}
 # Add the variables that ${SITES_FILE} names, and a token for mpreg deploy.
 CLOUDFLARE_API_TOKEN=
-`;
+${delivery === "dns" ? `# The hubs store this token. Give it only ${PERMISSIONS.zones} and ${PERMISSIONS.dns}.\nDNS_TOKEN=\n` : ""}`;
 }
 
 /** Many cities share a name, and the wrong one would send visitors to the wrong copy. */
@@ -282,8 +306,9 @@ function whereIs({ url, place }: Copy): string {
   return `  ${url} is in ${meant}${isAmbiguous ? ` (for another ${place}, write a place such as "${others[0]}")` : ""}`;
 }
 
-function summary({ name, hosts, copies }: Answers, regions: readonly string[], hasTrial: boolean): string {
+function summary({ name, hosts, copies, delivery }: Answers, regions: readonly string[], hasTrial: boolean): string {
   const trial = hasTrial ? hosts.at(-1) : undefined;
+  const isDirect = delivery === "dns";
   const mpreg = "  npx --no-install mpreg";
   return [
     `wrote ${SITES_FILE}: your site and its servers`,
@@ -291,17 +316,26 @@ function summary({ name, hosts, copies }: Answers, regions: readonly string[], h
     ...copies
       .filter(needsOwnName)
       .slice(0, 1)
-      .map(({ url }) => `  host_header is endpoint, because Cloudflare reaches ${url} only under its own name`),
+      .map(({ url }) =>
+        isDirect
+          ? `  ${url} must accept ${hosts[0]} as its own name`
+          : `  host_header is endpoint, because Cloudflare reaches ${url} only under its own name`,
+      ),
     `wrote ${FEDERATION_FILE}: the regions ${regions.join(", ")}, of which any one may fail`,
     `wrote ${SECRETS_FILE}: keys, which git ignores. Keep a copy`,
     "",
-    `To try it on this machine, at http://${localHostOf(name)}:8080:`,
-    `${mpreg} start --detach`,
-    `${mpreg} apply`,
-    `${mpreg} stop`,
-    "To estimate the bill for 20 requests a second:",
+    // A local planet would change the real DNS records.
+    ...(isDirect
+      ? []
+      : [
+          `To try it on this machine, at http://${localHostOf(name)}:8080:`,
+          `${mpreg} start --detach`,
+          `${mpreg} apply`,
+          `${mpreg} stop`,
+        ]),
+    "To estimate the bill for 20 requests a second, with delivery by proxy and by DNS:",
     `${mpreg} plan --site-rps 20`,
-    `To put it on Cloudflare, add CLOUDFLARE_API_TOKEN to ${SECRETS_FILE}, and run:`,
+    `To put it on Cloudflare, add CLOUDFLARE_API_TOKEN${isDirect ? " and DNS_TOKEN" : ""} to ${SECRETS_FILE}, and run:`,
     ...(trial
       ? [`${mpreg} deploy --only-host ${trial}`, `When that works, move ${hosts.slice(0, -1).join(", ")}:`]
       : []),

@@ -20,7 +20,10 @@ const NEEDS = {
 export function siteLines(sites: Plan["sites"]): string[] {
   if (sites === null) return [];
   const width = terminalWidth();
+  const direct = sites.dns_hosts.map((host) => `${host} gets no Worker. The hubs keep its DNS records.`);
+  if (sites.hosts.length === 0 && direct.length > 0) return [...direct, ""];
   return [
+    ...direct,
     `The script ${sites.script} serves the sites in every data centre:`,
     table(
       [

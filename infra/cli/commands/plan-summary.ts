@@ -4,7 +4,7 @@ import { type DeployableSites, publicHosts } from "../../deploy/deployable-sites
 import type { Plan } from "../../deploy/plan.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
-import { monthlyPrice } from "./bill-table.ts";
+import { deliveryPrices, monthlyPrice } from "./bill-table.ts";
 import type { Survives } from "./survives.ts";
 
 const MOST_LISTED = 5;
@@ -19,9 +19,12 @@ export function summaryLines(sites: DeployableSites, plan: Plan, survives: Survi
       ...firstOf(served.map(({ service }) => `${service.name}: ${lossOfCluster(service)}`)),
       `MPREG itself: ${lossOfRegion(survives)}`,
     ],
-    Costs: (own.length > 0 ? own : bills).map(
-      ([profile, bill]) => `${monthlyPrice(bill, plan)}, with the profile ${profile}`,
-    ),
+    Costs: [
+      ...(own.length > 0 ? own : bills).map(
+        ([profile, bill]) => `${monthlyPrice(bill, plan)}, with the profile ${profile}`,
+      ),
+      ...deliveryPrices(plan),
+    ],
   };
   const width = terminalWidth();
   return [

@@ -160,6 +160,7 @@ export const serviceHostsSchema = z
         service: z.string(),
         site: z.string(),
         host_header: z.string().optional(),
+        direct: z.boolean().optional(),
         ca: z.string().optional(),
       }),
     ),
