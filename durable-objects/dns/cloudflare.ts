@@ -9,7 +9,7 @@ interface Envelope<T> {
   readonly success: boolean;
   readonly errors?: readonly { readonly code: number; readonly message: string }[];
   readonly result: T;
-  readonly result_info?: { readonly total_pages?: number };
+  readonly result_info?: { readonly total_pages?: number; readonly per_page?: number };
 }
 
 type Listed = Pick<DnsRecord, "type" | "ttl"> &
@@ -117,7 +117,9 @@ async function list<T>(call: ProviderCall, path: string, filter: Record<string, 
     const query = new URLSearchParams({ ...filter, page: String(page), per_page: "50" });
     const { result, result_info } = await send<T[]>(call, `${path}?${query}`);
     all.push(...result);
-    if (page >= (result_info?.total_pages ?? 1)) return all;
+    // The API's schema promises no totals. Without them, only a full page shows that another may follow.
+    const { total_pages: pages, per_page: size } = result_info ?? {};
+    if (pages === undefined ? result.length !== size : page >= pages) return all;
   }
   throw new ProviderError(`lists more than ${MAX_PAGES} pages for ${call.host}`);
 }

@@ -143,7 +143,7 @@ export function deployableSites(declarations: readonly Declaration[], federation
   };
 }
 
-export function hostsWith(delivery: "proxy" | "dns", declarations: readonly Pick<Declaration, "sites">[]): string[] {
+function hostsWith(delivery: "proxy" | "dns", declarations: readonly Declaration[]): string[] {
   const chosen = declarations.flatMap(({ sites }) => sites.filter((site) => (site.delivery ?? "proxy") === delivery));
   return [...new Set(chosen.flatMap((site) => publicHosts(site.hosts)))].sort();
 }

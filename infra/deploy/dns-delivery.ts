@@ -1,14 +1,25 @@
 /** Hands hosts with `delivery: dns` over to the hubs. A host keeps its route until its own records lead to working servers. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DnsHost } from "../../hub-core/sites/dns/answers.ts";
+import type { Overrides } from "../../lib/proxy/overrides.ts";
 import { zoneOf } from "./account.ts";
 import { recordsNamed, routesOf } from "./claims.ts";
 import { eventually } from "./override-proof.ts";
 import type { Routing } from "./routed-sites.ts";
-import { SitesNotReady } from "./site-step.ts";
+import { deploySiteScript, SitesNotReady } from "./site-step.ts";
 
 /** Cloudflare's documentation allows a changed record this long to reach all data centres. */
 const SPREAD_MS = 300_000;
+
+/** Addresses often replace names in the same edit. The site script must reach both until its routes are removed. */
+export async function admitNewServers({ step, federation }: Routing, proved: Overrides): Promise<void> {
+  const records = { ...step.overrides.records };
+  for (const zone of Object.keys(records)) records[zone] = { ...records[zone], ...proved.records[zone] };
+  if (step.detached.length === 0 || JSON.stringify(records) === JSON.stringify(step.overrides.records)) return;
+  const hosts = [...step.hosts.filter((host) => !step.takenOver.includes(host)), ...step.detached, ...step.released];
+  const overrides = { ...step.overrides, records };
+  await deploySiteScript({ ...step, hosts, overrides, takenOver: [], attach: false }, federation, process.env);
+}
 
 /** `keptHosts` asks the hubs. */
 export async function handOver(routing: Routing, keptHosts: () => Promise<readonly DnsHost[]>): Promise<void> {

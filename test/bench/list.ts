@@ -1,6 +1,7 @@
 /** Every benchmark, with what it measures. The benchmark NAME is the program `NAME.ts`, and its helpers are in `NAME/`. */
 export const BENCHMARKS: Readonly<Record<string, string>> = {
   bill: "the monthly bill of a site at three rates, counted on a simulated platform",
+  "bill-dns": "the bill, the free quotas and the failover of a site with delivery: dns, on a simulated platform",
   "call-chains": "the deepest chain of calls between hubs in ten regions",
   canary: "how soon a canary stops a worse version, and how rarely an equal one, simulated",
   comparison: "keys, look-ups and the proxy next to etcd, Consul, nginx, HAProxy and Traefik",

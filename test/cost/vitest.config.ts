@@ -5,5 +5,5 @@ import { failOnSkippedTests } from "../conventions/skipped-tests.ts";
 export default defineConfig({
   root: join(import.meta.dirname, "../.."),
   plugins: [failOnSkippedTests()],
-  test: { include: ["test/cost/*.cost.ts"], env: { MPREG_PLATFORM_LIMITS: "strict" } },
+  test: { include: ["test/cost/*.cost.ts"], fileParallelism: false, env: { MPREG_PLATFORM_LIMITS: "strict" } },
 });

@@ -33,3 +33,20 @@ test.concurrent.each([
   },
   300_000,
 );
+
+test.concurrent("with delivery: dns, a site costs at most 6 USD, stays below 70 % of the free quotas, and fails over in 45 s", async () => {
+  const program = [join(import.meta.dirname, "../bench/bill-dns.ts"), "--quick", "--json"];
+  const { rows } = JSON.parse((await promisify(execFile)(process.execPath, program)).stdout) as Report;
+  for (const [part, count, most] of [
+    ["USD", 1, 6],
+    ["free quota", 8, 70],
+    ["removed after", 4, 45],
+  ] as const) {
+    const found = rows.filter(([name]) => String(name).includes(part));
+    expect(found).toHaveLength(count);
+    for (const [name, counted, planned] of found) {
+      expect(counted, String(name)).toBeLessThanOrEqual(most);
+      if (/USD|requests/.test(String(name))) expect(Math.abs(Number(planned) / Number(counted) - 1)).toBeLessThan(0.15);
+    }
+  }
+}, 300_000);

@@ -10,7 +10,7 @@ import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { publicHosts } from "../../deploy/deployable-sites.ts";
-import { undeployedHosts } from "../../deploy/deployed-hosts.ts";
+import { deployedHosts, undeployedHosts } from "../../deploy/deployed-hosts.ts";
 import { readText } from "../../runtime/files.ts";
 import { pagesBeside } from "../../runtime/sites-file.ts";
 import { confirm } from "../confirm.ts";
@@ -70,8 +70,13 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   const declaration = await declarationIn(file);
   const target = await resolveTarget(options, OWN_ROLE);
   report(await applyDeclaration(target, declaration, options), options);
-  const hosts = declaration.sites?.flatMap((site) => publicHosts(site.hosts)) ?? [];
-  const undeployed = await undeployedHosts(hosts, target.url, options.stateDir);
+  const hostsWith = (delivery: string): string[] =>
+    declaration.sites?.flatMap((site) => ((site.delivery ?? "proxy") === delivery ? publicHosts(site.hosts) : [])) ??
+    [];
+  const attached = (await deployedHosts(target.url, options.stateDir)) ?? [];
+  for (const host of hostsWith("dns").filter((each) => attached.includes(each)))
+    progress(`note: the visitors of ${host} pass the site script, and are billed, until you run mpreg deploy`);
+  const undeployed = await undeployedHosts(hostsWith("proxy"), target.url, options.stateDir);
   if (undeployed.length > 0)
     progress(
       `note: at the last deployment from this folder, the site script did not have ${undeployed.join(", ")}. To attach new hosts, run mpreg deploy${typed === undefined ? "" : " FEDERATION-FILE --sites-only --sites SITES-FILE…"}`,

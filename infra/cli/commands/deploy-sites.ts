@@ -10,7 +10,7 @@ import { AccountProblem } from "../../deploy/cloudflare-api.ts";
 import { PEER_KEY } from "../../deploy/deployable.ts";
 import { type DeployableSites, isRouted, isWildcardHost } from "../../deploy/deployable-sites.ts";
 import { recordHosts } from "../../deploy/deployed-hosts.ts";
-import { handOver } from "../../deploy/dns-delivery.ts";
+import { admitNewServers, handOver } from "../../deploy/dns-delivery.ts";
 import { moveVisitors, proveOverrides, type Routing, updateChecks, uploadChecks } from "../../deploy/routed-sites.ts";
 import { secretStates } from "../../deploy/secrets.ts";
 import {
@@ -206,6 +206,7 @@ export async function deploySites(
     // No origin can be reached under the name of a custom domain, so the checks of such a host must wait for its route.
     const mustWait =
       routing.routed.length > 0 && (await domainsOf(account)).some(({ hostname }) => hostname in overrides.zones);
+    await admitNewServers(routing, overrides);
     if (!mustWait) await updateChecks(routing, overrides);
     await beforeMove().catch(async (error: unknown) => {
       if (routing.routed.length > 0) await uploadChecks(routing, planned.overrides, []);

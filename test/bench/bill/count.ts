@@ -4,6 +4,7 @@
  */
 import type { Federation, Usage } from "../../../hub-core/base/config/index.ts";
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
 import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
 import type { Traffic } from "../../../hub-core/sites/traffic/answers.ts";
 import { deployable } from "../../../infra/deploy/deployable.ts";
@@ -158,13 +159,13 @@ function withKey(sites: string, line: string): string {
   return sites.replace("    check:", `    ${line}\n    check:`);
 }
 
-function declarationOf(text: string): unknown {
-  const parsed = parseSitesFile(text, {}, () => ({ ok: false, reason: "there are no pages" }));
+export function declarationOf(text: string, env: Record<string, string> = {}): Declaration {
+  const parsed = parseSitesFile(text, env, () => ({ ok: false, reason: "there are no pages" }));
   if (!parsed.ok) throw new Error(parsed.errors.map(({ message }) => message).join("\n"));
   return parsed.value.declaration;
 }
 
-async function callApi<T>({ regions, settings }: Federation, path: string, body: unknown): Promise<T> {
+export async function callApi<T>({ regions, settings }: Federation, path: string, body: unknown): Promise<T> {
   const token = await ownToken({ key: USER_KEY, security: settings.security }, "admin");
   const response = await fetch(`${regions[0]?.url}${path}`, {
     headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },

@@ -9,10 +9,12 @@ import { FEED_PATH } from "../../../hub-core/sites/store/feed.ts";
 import type { Deployable } from "../../../infra/deploy/deployable.ts";
 import measured from "../../../infra/deploy/measured.json" with { type: "json" };
 import { telemetryUsage } from "../../../infra/deploy/telemetry-usage.ts";
+import { OVERRIDES, type Overrides } from "../../../lib/proxy/overrides.ts";
+import { relayHostOf } from "../../../lib/proxy/relays.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { HubHost } from "./hub-host.ts";
 import type { Owner, Scheduler } from "./scheduler.ts";
-import { handle, siteWorker, wakeHubs } from "./worker-code.ts";
+import { handle, relayCheck, siteWorker, wakeHubs } from "./worker-code.ts";
 
 export interface Isolates {
   /** For each script and data centre. A request goes to any of them. */
@@ -24,7 +26,7 @@ export interface Isolates {
 
 export interface Server {
   readonly place: Coordinates;
-  answer(request: Request): Response;
+  answer(request: Request): Response | Promise<Response>;
 }
 
 interface Isolate {
@@ -44,6 +46,9 @@ const KV_MS: DurationMs = 20;
 export class Platform {
   /** By host name. */
   readonly servers = new Map<string, Server>();
+  /** The place of a region whose hubs neither get nor make calls. */
+  silenced: Coordinates | null = null;
+  readonly #relays = new Map<string, SiteEnv>();
   readonly #scheduler: Scheduler;
   readonly #deployable: Deployable;
   readonly #isolates: Isolates;
@@ -68,12 +73,21 @@ export class Platform {
     const cache = this.#cache();
     Object.assign(globalThis, {
       caches: { open: async () => cache },
-      fetch: (input: string | Request, init?: RequestInit) => this.#fetch(new Request(input, init)),
+      fetch: (input: string | Request, init?: RequestInit) =>
+        new Promise((resolve, reject) => {
+          init?.signal?.addEventListener("abort", () => reject(init.signal?.reason));
+          this.#fetch(new Request(input, init), init?.cf?.resolveOverride as string | undefined).then(resolve, reject);
+        }),
     });
     const countLine = (): void => {
       this.#counts.lines += 1;
     };
     for (const level of LOG_LEVELS) console[level] = countLine;
+  }
+
+  deployRelay(site: string, overrides: Overrides): void {
+    const variables = { [`${OVERRIDES}0`]: JSON.stringify(overrides) };
+    this.#relays.set(relayHostOf(site), { ...this.#siteEnv, ...variables });
   }
 
   /** Delivers a visitor's request to the site script in the data centre at `place`. */
@@ -141,6 +155,7 @@ export class Platform {
     const call =
       (method: string) =>
       (...input: unknown[]) => {
+        if (hub.place === this.silenced) return lostCall();
         const [request] = input;
         if (request instanceof Request && request.headers.has("upgrade")) return this.#refuseUpgrade();
         const copied = method === "fetch" ? <T>(value: T): T => value : structuredClone;
@@ -153,9 +168,13 @@ export class Platform {
   }
 
   /** A region's script runs in the data centre of its caller. */
-  async #fetch(request: Request): Promise<Response> {
+  async #fetch(request: Request, resolveOverride?: string): Promise<Response> {
     const { host, pathname } = new URL(request.url);
-    const server = this.servers.get(host);
+    const { place } = this.#scheduler.owner;
+    if (place === this.silenced) return lostCall();
+    const relay = this.#relays.get(host);
+    if (relay) return this.#invoke(host, request, place, () => (call) => relayCheck(call, relay));
+    const server = this.servers.get(resolveOverride ?? host);
     const arrivedAt = request.headers.get(ARRIVED_HEADER);
     if (arrivedAt) this.#counts.waitsMs.push(this.#scheduler.now - Number(arrivedAt));
     if (server) return this.#scheduler.call(this.#wayTo(server.place), server, () => server.answer(request));
@@ -163,7 +182,7 @@ export class Platform {
     if (!variables) throw new Error(`${host} is not part of the simulation`);
     if (request.headers.has("upgrade")) return this.#refuseUpgrade();
     if (pathname === FEED_PATH) this.#counts.feedCalls += 1;
-    return this.#invoke(host, request, this.#scheduler.owner.place, () => {
+    return this.#invoke(host, request, place, () => {
       // The edge keeps the state of an isolate with its `env`. Only the flag that it has woken its hubs is global.
       const env = { ...variables };
       let hasWoken = false;
@@ -240,6 +259,10 @@ export class Platform {
   #wayTo(place: Coordinates): DurationMs {
     return 2 + (1.7 * fibreRttMs(this.#scheduler.owner.place, place)) / 2;
   }
+}
+
+function lostCall(): Promise<never> {
+  return new Promise((_, reject) => setTimeout(() => reject(new Error("Network connection lost")), 60_000));
 }
 
 function noCounts() {

@@ -121,7 +121,7 @@ function paged({ req }: Context, all: readonly unknown[], hasTotals = true): Res
   return ok(result, { result_info: { page, per_page: PAGE_SIZE, count: result.length, ...(hasTotals && totals) } });
 }
 
-function apiOf(state: Cloudflare): Hono {
+export function apiOf(state: Cloudflare): Hono {
   const api = new Hono().basePath("/client/v4");
   api.use(async ({ req }, next) => {
     const { method, path } = req;
@@ -149,7 +149,7 @@ function apiOf(state: Cloudflare): Hono {
     ),
   );
   api.get("/zones", (c) => {
-    const { name, "account.id": account } = c.req.query();
+    const { name, "account.id": account = ACCOUNT.id } = c.req.query();
     const zones = account === ACCOUNT.id ? state.zones.filter((zone) => zone.name === name) : [];
     return paged(
       c,
@@ -198,6 +198,21 @@ function zoneApi(state: Cloudflare): Hono {
       return refused(400, 81062, "A DNS record managed by Workers already exists on that host.");
     state.records.push(record);
     return ok(listed(record));
+  });
+  api.post("/dns_records/batch", async ({ req }) => {
+    const { deletes = [], patches = [], posts = [] } = await req.json<Record<string, DnsRecord[] | undefined>>();
+    const among = (list: DnsRecord[], { id }: DnsRecord): DnsRecord | undefined => list.find((each) => each.id === id);
+    const changed = [...deletes, ...patches].map((each) => among(state.records, each));
+    if (changed.includes(undefined)) return refused(404, 81044, "Record does not exist.");
+    if (state.domains.some(({ hostname }) => [...changed, ...posts].some((each) => each?.name === hostname)))
+      return refused(400, 81062, "A DNS record managed by Workers already exists on that host.");
+    const added = posts.map((each) => ({ ...each, id: newId() }));
+    const kept = state.records.filter((each) => !among(deletes, each));
+    const all = [...kept.map((each) => ({ ...each, ...among(patches, each) })), ...added];
+    if (new Set(all.map(({ name, type, content }) => `${name} ${type} ${content}`)).size < all.length)
+      return refused(400, 81058, "An identical record already exists.");
+    state.records = all;
+    return ok({ patches: patches.map(listed), posts: added.map(listed) });
   });
   api.get("/workers/routes", () => ok(state.routes));
   api.post("/workers/routes", () => refused(400, 10026, "Could not parse request body"));

@@ -24,6 +24,7 @@ export class Network {
   readonly #directory: string;
   readonly #running = new Map<string, { readonly runtime: Miniflare; readonly port: number }>();
   readonly #server = createServer();
+  #turn = 0;
 
   constructor(state: Cloudflare, directory: string) {
     this.#state = state;
@@ -69,7 +70,9 @@ export class Network {
   #nextHop({ headers, url }: IncomingMessage): { port: number; headers: IncomingMessage["headers"] } | null {
     const host = String(headers[HOST] ?? headers.host);
     const script = headers[BOUND] ?? (headers[ORIGIN] ? undefined : this.#scriptAt(host));
-    const port = script ? this.#running.get(String(script))?.port : this.servers.get(String(headers[ORIGIN] ?? host));
+    const port = script
+      ? this.#running.get(String(script))?.port
+      : this.servers.get(String(headers[ORIGIN] ?? this.#serverAt(host)));
     if (port === undefined) return null;
     const address = headers[HOST] ? WORKER_ADDRESS : VISITOR_ADDRESS;
     // A service binding does not pass the network.
@@ -79,6 +82,13 @@ export class Network {
     };
     const inRuntime = script && { host: "localhost", "mf-original-url": `https://${host}${url}` };
     return { port, headers: { ...headers, host, ...added, ...inRuntime } };
+  }
+
+  /** Without a Worker, a request goes to any of the host's records. Unlike Cloudflare, this tries no second one. */
+  #serverAt(host: string): string | undefined {
+    if (this.servers.has(host)) return host;
+    const records = this.#state.records.filter(({ name, type }) => name === host && /^(A+|CNAME)$/.test(type));
+    return records[this.#turn++ % records.length]?.content;
   }
 
   /** A route wins over a custom domain, and needs a proxied DNS record. */
