@@ -22,7 +22,7 @@ jobs:
         step:
           - npm run mutants
           - npm run explore
-          - npm run test:cost
+          - sudo --preserve-env env "HOME=$HOME" "PATH=$PATH" npm run test:cost
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 12 --minutes 3 --faults all
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 9 --minutes 3 --faults all --profile economy
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 6 --minutes 3 --faults months

@@ -33,6 +33,7 @@ test("secrets of headers need not be set, but the variable of a host must be", a
   expect(await read(["WWW.Shop.test."], undefined, secrets)).toEqual({
     script: "mpreg-sites-one",
     declarations: [expect.anything()],
+    direct: [],
     routed: [],
     hasSingleActive: false,
     hosts: ["www.shop.test"],
@@ -45,8 +46,9 @@ test("secrets of headers need not be set, but the variable of a host must be", a
 
 test.each<[object, number]>([
   [{}, 0],
-  [{ check: "/" }, 86_400],
-  [{ check: { path: "/", interval: "10s" } }, 259_200],
+  // Checks run at the beat before they are due: after 27 s, and after 9 s.
+  [{ check: "/" }, 96_000],
+  [{ check: { path: "/", interval: "10s" } }, 288_000],
 ])("with host_header and %j, checks add %i billed requests a month", async (more, expected) => {
   const { routed } = await read(["shop.test"], undefined, { host_header: "site", ...more });
   const billed = (relayedChecks: readonly (number | null)[] = []): number =>

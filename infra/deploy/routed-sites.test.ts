@@ -1,10 +1,12 @@
 import { expect, onTestFinished, test } from "vitest";
+import type { DnsHost } from "../../hub-core/sites/dns/answers.ts";
 import { NO_OVERRIDES } from "../../lib/proxy/overrides.ts";
 import { ACCOUNT, Cloudflare, serveApi, TOKEN } from "../../test/deploy/stand-in/api.ts";
 import { type Account, chooseAccount, type Zone } from "./account.ts";
 import { type Claim, claimsOf } from "./claims.ts";
 import { CloudflareApi } from "./cloudflare-api.ts";
 import type { DeployableSites } from "./deployable-sites.ts";
+import { handOver } from "./dns-delivery.ts";
 import { moveVisitors, type Routing } from "./routed-sites.ts";
 import { claimProblems } from "./zone-settings.ts";
 
@@ -63,3 +65,29 @@ test.each([
     );
   },
 );
+
+test("a host with delivery: dns keeps its records as they are, also when its site is removed", async () => {
+  const records = [{ ...LIVE, comment: "created for sites" }];
+  const { cloudflare, account } = await open({ records });
+  await moveVisitors(routing(account), { ...ROUTED, direct: [WWW] });
+  await moveVisitors(routing(account), NO_OVERRIDES);
+  expect(cloudflare.records).toEqual(records);
+});
+
+test.each([
+  ["in_sync", "up", 0],
+  ["in_sync", "down", 1],
+  ["changing", "up", 1],
+])("if the records are %s and their server is %s, a hand-over leaves %i routes", async (state, server, left) => {
+  const { cloudflare, account } = await open({
+    records: [LIVE],
+    routes: [{ id: "r", pattern: `${WWW}/*`, script: "sites" }],
+  });
+  const addresses = [{ value: LIVE.content, state: server }];
+  const kept = { host: WWW, state, published: addresses, addresses } as unknown as DnsHost;
+  const step = { ...routing(account).step, handedOver: [WWW] };
+  const [{ status }] = await Promise.allSettled([
+    handOver({ ...routing(account), step, withinMs: 0 }, async () => [kept]),
+  ]);
+  expect([cloudflare.routes.length, status]).toEqual([left, left ? "rejected" : "fulfilled"]);
+});

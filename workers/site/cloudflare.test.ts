@@ -81,6 +81,28 @@ test("a blocked relay is named, and visitors still reach the copies that fail fo
   expect(await world.read()).toBe("www");
 });
 
+test("without a relay, a bare http address of delivery: dns is checked over a socket, with the site's Host", async () => {
+  const world = routed();
+  world.does["mpreg-checks"] = status(404);
+  let sent = "";
+  const socket = {
+    opened: Promise.resolve(),
+    closed: Promise.resolve(),
+    close: async () => undefined,
+    readable: new Response("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").body,
+    writable: new WritableStream({
+      write(bytes) {
+        sent += new TextDecoder().decode(bytes);
+      },
+    }),
+  };
+  const visitor = { host: WWW, servername: WWW, site: WWW, direct: true };
+  const check = (url: string) => httpCheck({ url, timeoutMs: 30_000, visitor }, () => socket as never, world.env);
+  expect(await check("http://93.184.215.14/up")).toMatchObject({ status: 200 });
+  expect(sent.toLowerCase()).toContain(`host: ${WWW}\r\n`);
+  expect(await check("https://93.184.215.14/up")).toEqual({ kind: "refused", fault: "unrelayed" });
+});
+
 test("only a relay that shares a peer key can read a call and follow it", async () => {
   const world = routed();
   const bodies: string[] = [];

@@ -66,6 +66,14 @@ export class Declarations {
 
   /** Gives a check the `Host` and the TLS name of visitors' requests. */
   readonly addressed = (check: Check): Check => {
+    // An address is checked for DNS even while the catalog lacks its cluster.
+    for (const { declaration } of check.isForDns ? this.#declared.values() : []) {
+      const hosts = serviceHostsOf(declaration);
+      for (const service of declaration.services.filter(({ name }) => hosts.get(name)?.direct)) {
+        const cluster = service.clusters.find(({ id }) => id === check.clusterId);
+        if (cluster) return asVisitor(check, { endpoints: cluster.endpoints, services: [service] }, hosts);
+      }
+    }
     const record = this.#hub.registry.catalog.cluster(check.clusterId)?.record;
     const declared = record && this.of(record.namespace);
     return declared ? asVisitor(check, record, serviceHostsOf(declared.declaration)) : check;

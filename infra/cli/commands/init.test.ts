@@ -74,3 +74,14 @@ test("init keeps every host and URL, and repeats only the question whose answer 
     services: [{ check: "/health", clusters: urls.map((url) => ({ place: "Frankfurt/Main", endpoints: [url] })) }],
   });
 });
+
+test("init asks for the delivery, and writes a provider for dns", async () => {
+  const { stdout, file } = await initWith("--copy London=https://a.shop.test --check /", [
+    "shop.test",
+    "",
+    "both",
+    "DNS",
+  ]);
+  expect(stdout).toContain("CLOUDFLARE_API_TOKEN and DNS_TOKEN");
+  expect(file).toMatchObject({ dns: { token: `\${DNS_TOKEN}` }, sites: [{ hosts: ["shop.test"], delivery: "dns" }] });
+});
