@@ -13,6 +13,8 @@ import { pemFor } from "./store.ts";
 
 const KILLS_AFTER_MS = 3_000;
 const CHECK_SOCKET_MS = 500;
+/** Any stranger can ask for an unknown name, and this Caddy passes all challenges on. */
+const HARMLESS = /got HTTP 404|no information found to solve challenge/;
 const MAX_UNSENT_BYTES = 65_536;
 
 const [ports, fingerprint] = JSON.parse(process.argv[2] as string) as [Ports, string];
@@ -68,8 +70,7 @@ process.on("SIGTERM", stop);
 setInterval(() => existsSync(SOCKETS.keeper) || stop(), CHECK_SOCKET_MS);
 for await (const line of caddy.lines) {
   const { level, msg, error = "" } = entryOf(line);
-  // Any stranger can ask for an unknown name.
-  if (level === "info" || level === "warn" || String(error).includes("got HTTP 404")) continue;
+  if (level === "info" || level === "warn" || HARMLESS.test(error)) continue;
   const text = (error ? `${msg}: ${error}` : msg).replaceAll(String(secret), "");
   if (node && node.writableLength < MAX_UNSENT_BYTES) node.write(`${text}\n`);
 }
