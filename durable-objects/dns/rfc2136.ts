@@ -56,10 +56,11 @@ async function update(call: ProviderCall, wanted: readonly DnsRecord[], unwanted
   const name = packets.name.encode(call.host);
   const encoded = ({ type, value, ttl }: DnsRecord): Uint8Array =>
     packets.answer.encode({ name: call.host, type, ttl, data: value });
-  const [additions, deletions] = [wanted.map(encoded), unwanted.map(encoded)];
+  // Knot ignores the TTL of a record that it already has, so the wanted records are replaced too.
+  const deletions = [...unwanted, ...wanted].map(encoded);
   for (const record of deletions) record.set(words(CLASS_NONE, 0, 0), name.length + 2);
-  // A CNAME and addresses exclude each other, so the old kind must go first.
-  const updates = [...wanted, ...unwanted].some(isAlias) ? [...deletions, ...additions] : [...additions, ...deletions];
+  // A CNAME and addresses exclude each other, so deletions go first. No query sees the state in between.
+  const updates = [...deletions, ...wanted.map(encoded)];
   const absent = wanted.some(isAlias)
     ? USUAL_TYPES.map((type) => joined([name, words(type, CLASS_NONE, 0, 0, 0)]))
     : [];
