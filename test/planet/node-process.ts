@@ -78,6 +78,7 @@ export class NodeProcesses {
 
   async close(): Promise<void> {
     for (const node of this.nodes) node.process.kill("SIGKILL");
-    await rm(this.directory, { recursive: true, force: true });
+    // A site process ends a moment after its node, and may still write its access log.
+    await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
