@@ -493,3 +493,19 @@ test("INC-17: certificates and a disk are warnings of their own, which end with 
     "The disk of hub east is nearly full (it holds the state directory)",
   ]);
 });
+
+test("SITE-32: an application that is stopped during maintenance is reported only if it outlasts it", () => {
+  const lab = new Lab();
+  const turn = (on: boolean): void => {
+    const asked = { kind: "sites-switch", namespace: "default", host: "web.default.test", on, pass: "p" } as const;
+    const { write } = answerOf(lab.api.ask("east", asked));
+    if (write) lab.do("east", { kind: "sites-write", action: "maintenance_on", idempotencyKey: String(on), ...write });
+    lab.world.run(3_000);
+  };
+  turn(true);
+  lab.dead.add("web-east").add("web-west");
+  lab.world.run(20_000);
+  expect(lab.texts).toEqual([]);
+  turn(false);
+  expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
+});

@@ -231,3 +231,27 @@ test("a site with delivery: dns refuses a canary, and its traffic figures name i
   const canary = { ...DEFAULT_PLAN, namespace: "default", service: "files", id: "1", version: "2" };
   expect(() => scene.ask({ kind: "canary-start", ...canary })).toThrow("cannot work with delivery: dns");
 });
+
+test("SITE-31: every hub reports a drained copy's record until its TTL has passed, and then its return", () => {
+  const scene = new Scene(3).open();
+  const clusterId = clusterAt(FIRST);
+  const expectAll = (entry: object): void => {
+    for (const hub of scene.hubs) expect(scene.ask({ kind: "cluster-use", clusterId }, hub).dns).toMatchObject([entry]);
+  };
+  expectAll({ clear_in_ms: null, is_back: true });
+  scene.zone.drainedUntil.set(FIRST, Number.POSITIVE_INFINITY);
+  const owner = scene.hubs.find((hub) => scene.ask({ kind: "cluster-use", clusterId }, hub).readiness);
+  scene.ask({ kind: "cluster-drain", clusterId }, owner);
+  scene.until(FILES, [SECOND]);
+  expectAll({ clear_in_ms: expect.toSatisfy((ms) => ms !== 0), is_back: false });
+  scene.world.run(TTL_MS + 10_000);
+  expectAll({ clear_in_ms: 0 });
+  expect(scene.ask({ kind: "cluster-use", clusterId }, owner).readiness).toMatchObject({ fault: null });
+  scene.ask({ kind: "cluster-undrain", clusterId }, owner);
+  scene.until(FILES, COPIES);
+  scene.world.run(2_000);
+  expectAll({ is_back: true });
+  expect(() => scene.ask({ kind: "sites-switch", namespace: "default", host: FILES, on: true, pass: "p" })).toThrow(
+    "delivery: dns",
+  );
+});
