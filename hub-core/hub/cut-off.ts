@@ -9,14 +9,24 @@ const MARGIN_MS: DurationMs = 1_000;
 
 /**
  * Returns the time of the last message from the global group if the next is overdue. Returns null otherwise, or if this
- * hub is not a member or is alone. With `outsideRegion`, only messages from other regions count.
+ * hub is not a member or is alone.
  */
 export function cutOffSince(
   groups: readonly Pick<Group, "id" | "membership">[],
   { probeIntervalMs }: Pick<MembershipConfig, "probeIntervalMs">,
   now: Millis,
-  outsideRegion?: string,
 ): Millis | null {
-  const heardAt = groups.find(({ id }) => id === "global")?.membership.lastHeardAt(outsideRegion) ?? null;
+  const heardAt = groups.find(({ id }) => id === "global")?.membership.lastHeardAt() ?? null;
   return heardAt !== null && now - heardAt > PROBES_MISSED * probeIntervalMs + MARGIN_MS ? heardAt : null;
+}
+
+/** True if a message from another region has arrived recently. */
+export function hearsOtherRegions(
+  groups: readonly Pick<Group, "membership">[],
+  { probeIntervalMs }: Pick<MembershipConfig, "probeIntervalMs">,
+  now: Millis,
+): boolean {
+  return groups.some(
+    ({ membership }) => now - membership.heardOtherRegionAt <= PROBES_MISSED * probeIntervalMs + MARGIN_MS,
+  );
 }

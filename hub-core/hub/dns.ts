@@ -5,7 +5,7 @@ import { Dns } from "../sites/dns/dns.ts";
 import { observersAmong } from "../sites/dns/observers.ts";
 import { withheldByCanary } from "../sites/serving/serving.ts";
 import type { HubOptions } from "./contract.ts";
-import { cutOffSince } from "./cut-off.ts";
+import { hearsOtherRegions } from "./cut-off.ts";
 import type { Hub } from "./hub.ts";
 
 type Parts = Pick<
@@ -38,7 +38,7 @@ export function openDns(hub: Parts, outside: HubOptions["outside"]): Dns {
     observers: () => {
       unseen = unseen.filter(({ hubId }) => !catalog.hub(hubId));
       const members = [...catalog.hubs(), ...unseen].filter(({ region }) => !hub.decisions.removed.has(region));
-      return observersAmong(members, cutOffSince(hub.groups, config.membership, hub.now, self.region) !== null);
+      return observersAmong(members, !hearsOtherRegions(hub.groups, config.membership, hub.now));
     },
     withheld: (namespace, service) => withheldByCanary(catalog, hub.canaries.splits, namespace, service),
     isSynced: (now) => hub.catchUp.done(now),

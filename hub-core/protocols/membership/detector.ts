@@ -58,6 +58,7 @@ export class Detector {
   #nextProbeAt: Millis = Number.POSITIVE_INFINITY;
   #watched: { readonly version: number; readonly id: HubId | undefined } = { version: -1, id: undefined };
   #heardAnyoneAt: Millis = Number.NEGATIVE_INFINITY;
+  heardOtherRegionAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(shared: Shared, accuse: Accuse) {
     this.#shared = shared;
@@ -96,6 +97,9 @@ export class Detector {
   heard(peer: HubId, now: Millis): void {
     this.#heardAnyoneAt = now;
     this.#shared.roster.heard(peer, now);
+    const { roster, selfId } = this.#shared;
+    const region = roster.get(peer)?.identity.region;
+    if (region !== undefined && region !== roster.get(selfId)?.identity.region) this.heardOtherRegionAt = now;
     this.#checks.delete(peer);
   }
 

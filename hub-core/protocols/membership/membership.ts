@@ -300,14 +300,18 @@ export class Membership {
   /**
    * Returns the time of the last sign of life from any other member. Null if there is no other member or all have left.
    */
-  lastHeardAt(outsideRegion?: string): Millis | null {
+  lastHeardAt(): Millis | null {
     const { roster, selfId } = this.#shared;
     let latest: Millis | null = null;
     for (const { identity, state, lastHeardAt } of roster.all()) {
-      if (identity.hubId !== selfId && state !== "left" && identity.region !== outsideRegion)
-        latest = Math.max(latest ?? lastHeardAt, lastHeardAt);
+      if (identity.hubId !== selfId && state !== "left") latest = Math.max(latest ?? lastHeardAt, lastHeardAt);
     }
     return latest;
+  }
+
+  /** Unlike `lastHeardAt`, this counts neither reports of other members nor the end of a pause. */
+  get heardOtherRegionAt(): Millis {
+    return this.#detector.heardOtherRegionAt;
   }
 
   linkQuality(id: HubId): { readonly rttMs: number; readonly loss: number } | undefined {

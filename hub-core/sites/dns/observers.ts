@@ -38,7 +38,7 @@ export function observersAmong(known: readonly HubView[], isSilent: boolean): Ob
     hubs: reached.slice(0, MAX_OBSERVERS),
     reached: reached.length,
     side: lead > 0 ? "majority" : lead === 0 ? "half" : "minority",
-    mayWrite: (sureLead > 0 && !isSilent) || (sureLead === 0 && lead === 0),
+    mayWrite: (sureLead > 0 && (isSingle || regions.size === 1 || !isSilent)) || (sureLead === 0 && lead === 0),
     yields: lead === 0 && reached[0]?.name !== [...regions.keys()][0],
   };
 }
