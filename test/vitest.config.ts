@@ -6,7 +6,15 @@ import { failOnSkippedTests } from "./conventions/skipped-tests.ts";
 import { LONG_HUB_FILES, LONG_SIMULATION_FILES } from "./long-files.ts";
 import { longestFirst } from "./longest-first.ts";
 
-const LONGEST = ["/package.install.", "/docs.", "/first-hour.", "/rolling-update.", "/released-storage.", ".browser."];
+const LONGEST = [
+  "/own-servers.",
+  "/package.install.",
+  "/docs.",
+  "/first-hour.",
+  "/rolling-update.",
+  "/released-storage.",
+  ".browser.",
+];
 /** Each test takes up to three of the ranges in `ports.ts`. */
 const MAX_WORKERS = 5;
 

@@ -25,6 +25,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   memory: "a hub's memory per record",
   mirror: "the size of the catalog at an edge",
   outages: "what clients see while a hub, a disk, a link or a region is lost",
+  "own-servers": "commands and failed requests while three servers are set up, lose power and are changed",
   "path-quality": "how often estimated latencies choose the wrong region",
   planet: "start and recovery of the default planet",
   postgres: "two PostgreSQL servers behind a single_active service, while the active one's region is cut off",

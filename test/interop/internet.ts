@@ -11,7 +11,7 @@ export const INTERNET_PROGRAMS = ["ip", "nft", "knotd", "knsupdate", "unbound", 
 
 /** RFC 2544 reserves this network for tests. */
 const addressOf = (n: number): string => `198.18.0.${n}`;
-const [LAPTOP, PEBBLE, KNOT, UNBOUND] = [100, addressOf(252), addressOf(253), addressOf(254)];
+export const [LAPTOP, PEBBLE, KNOT, UNBOUND] = [100, addressOf(252), addressOf(253), addressOf(254)];
 const ZONE = "shop.example";
 const WITHIN_MS = 60_000;
 
