@@ -362,9 +362,9 @@ export class HubProcess {
 
   async #callDns(call: DnsCall): Promise<void> {
     const { deployment, env } = this.#o;
-    const outcome = await this.#awake.during(
-      callDns(call, { env, connect, reach: reachOf(deployment, env.CLUSTERS ?? null) }),
-    );
+    const access = { env, connect, reach: reachOf(deployment, env.CLUSTERS ?? null) };
+    // Otherwise checks would queue behind a silent provider, time out, and blame their clusters.
+    const outcome = await this.#awake.during(this.calls.check(() => callDns(call, access)));
     this.#runner.feed({ kind: "called-dns", id: call.id, outcome });
   }
 

@@ -38,7 +38,7 @@ export const rfc2136: Provider = {
 };
 
 async function read(call: ProviderCall): Promise<DnsRecord[]> {
-  const found = (["A", "AAAA"] as const).map(async (asked) => {
+  const ask = async (asked: "A" | "AAAA"): Promise<DnsRecord[]> => {
     const query = packets.encode({ id: randomId(), questions: [{ name: call.host, type: asked }] });
     const { flags = 0, answers = [] } = await exchange(call, query);
     if (!(flags & packets.AUTHORITATIVE_ANSWER))
@@ -48,8 +48,9 @@ async function read(call: ProviderCall): Promise<DnsRecord[]> {
     return own.flatMap(({ type, data, ttl = 0 }) =>
       type === asked || (type === "CNAME" && asked === "A") ? [{ type, value: String(data), ttl } as DnsRecord] : [],
     );
-  });
-  return (await Promise.all(found)).flat();
+  };
+  // A call may hold only one of the hub's connections.
+  return [...(await ask("A")), ...(await ask("AAAA"))];
 }
 
 async function update(call: ProviderCall, wanted: readonly DnsRecord[], unwanted: readonly DnsRecord[]): Promise<void> {

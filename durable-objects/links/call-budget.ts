@@ -113,7 +113,7 @@ export class CallBudget {
     });
   }
 
-  /** Runs a health check as soon as a connection is free. Before the first event, all are. */
+  /** Runs a health check or a DNS call as soon as a connection is free. Before the first event, all are. */
   check<T>(run: () => Promise<T>): Promise<T> {
     return this.#invocation ? this.run("check", null, run) : run();
   }

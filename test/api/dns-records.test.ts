@@ -1,8 +1,11 @@
 /** The take-over of DNS records by an apply, and the routes under /api/dns-records. */
+import { registerHooks } from "node:module";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
-vi.mock("cloudflare:sockets", () => ({ connect: vi.fn() }));
+// Only workerd has this module. A mock of Vitest would need the whole edge to be transformed.
+const SOCKETS = { url: "data:text/javascript,export function connect() {}", shortCircuit: true };
+registerHooks({ resolve: (name, context, next) => (name === "cloudflare:sockets" ? SOCKETS : next(name, context)) });
 
 const host = "files.shop.test";
 const present = [{ type: "A", value: "192.0.2.9" }];

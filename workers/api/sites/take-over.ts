@@ -8,8 +8,8 @@ import { takenOverText } from "../../../hub-core/sites/dns/text.ts";
 import type { HubContext } from "../../hub-client/index.ts";
 
 const READ_WITHIN_MS: DurationMs = 5_000;
-/** A Worker has six connections, and a read may need two. */
-const AT_ONCE = 3;
+/** A Worker has six connections. */
+const AT_ONCE = 5;
 
 /** With `force`, a provider's failure leaves the records unknown. */
 export async function readTakeOver(
