@@ -50,6 +50,7 @@ export const REPLACED_SINCE = 11;
 export const READINESS_SINCE = 11;
 export const ENDPOINT_HEALTH_SINCE = 11;
 export const OWN_ANSWERS_SINCE = 11;
+export const FORWARDING_KEYS_SINCE = 11;
 export const MAIL_SINCE = 11;
 export const OWN_ROOM_SINCE = 11;
 export const REGIONS_SINCE = 11;

@@ -8,6 +8,7 @@ import { DNS_SLOTS } from "../../base/wire/dns-records.ts";
 import {
   ACTIVE_SINCE,
   DNS_SINCE,
+  FORWARDING_KEYS_SINCE,
   MAIL_SINCE,
   NOTIFICATIONS_SINCE,
   OWN_ANSWERS_SINCE,
@@ -137,11 +138,15 @@ export function shortage(wanted: Declaration, present: Declaration, catalog: Cat
   return refused(507, "capacity_exhausted", detail, { limits: { used, capacity } });
 }
 
+/** An older edge ignores these, so a visitor's requests would be treated differently from one region to the next. */
+const FORWARDING_KEYS = ["host_header", "ca", "affinity_cookie", "cache"] as const;
+
 /**
  * An older hub would show the secrets of receivers in its exports, and an older link carries no notifications. An older
  * edge would send the requests of a `single_active` service to any cluster.
  */
 export function tooNew(wanted: Declaration, catalog: CatalogView, links: Links): Refusal | null {
+  const keys = FORWARDING_KEYS.filter((key) => wanted.services.some((service) => service[key] !== undefined));
   const features = [
     ["DNS providers", DNS_SINCE, wanted.dns !== undefined],
     [
@@ -150,6 +155,7 @@ export function tooNew(wanted: Declaration, catalog: CatalogView, links: Links):
       wanted.sites.some((site) => site.redirect_to || site.https_only),
     ],
     ["Notifications by e-mail", MAIL_SINCE, wanted.notifications?.some(({ type }) => type === "email")],
+    [`Services with ${keys.join(" or ")}`, FORWARDING_KEYS_SINCE, keys.length > 0],
     ["Services with failover: single_active", ACTIVE_SINCE, singleActiveIn(wanted).length > 0],
     ["Notifications", NOTIFICATIONS_SINCE, Boolean(wanted.notifications?.length)],
   ] as const;

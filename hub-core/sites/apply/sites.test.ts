@@ -230,6 +230,26 @@ describe("secrets", () => {
     expect(hub("g").declarations.of("default")?.declaration.services).toEqual(withSecret("hunter1").services);
   });
 
+  test("SITE-5: keys that an older edge would ignore are refused until it is updated", () => {
+    start(WITH_LOCAL);
+    const ignored = [
+      { host_header: "site" },
+      { ca: "PEM" },
+      { affinity_cookie: { partitioned: true } },
+      { cache: false },
+    ];
+    const codesBeside = (protocolVersion: number) => {
+      world.kill("l-west");
+      world.boot("l-west", EMPTY, protocolVersion, { protocolVersion });
+      world.run(10_000);
+      return [{ passive_health: false }, ...ignored].map((keys) =>
+        codeOf(api.plan("r-west", declaration([service("web", [east], keys)]))),
+      );
+    };
+    expect(codesBeside(10)).toEqual(["ok", ...ignored.map(() => "update_unfinished")]);
+    expect(codesBeside(NEWEST_VERSION)).toEqual(["ok", ...ignored.map(() => "ok")]);
+  });
+
   test("SITE-5: nothing is stored while a hub speaks an older protocol", () => {
     start(TWO_NODES);
     world.kill("r-west");
