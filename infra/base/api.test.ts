@@ -25,3 +25,10 @@ test("no token is suggested if a token would not help", () => {
 test("a status that Cloudflare sends for an edge is explained", () => {
   expect(problemError({ status: 530, body: null }).message).toContain("530: its host cannot be found");
 });
+
+test("a key that the edge does not know points to its version", () => {
+  const told = (message: string): string =>
+    problemError({ status: 400, body: { code: "invalid_request", errors: [{ path: "sites[0]", message }] } }).message;
+  expect(told('Unrecognized key: "https_only"')).toContain("earlier version");
+  expect(told("is missing")).not.toContain("earlier version");
+});

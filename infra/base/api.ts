@@ -141,6 +141,8 @@ export function problemError({ status, body }: Refused, roleFlags?: string): Com
   if (problem.code === undefined) lines.push("  the response has no error code: is that an edge?");
   for (const { path = "", message = "" } of problem.errors ?? [])
     if (!reason.endsWith(message)) lines.push(`  ${path}: ${message}`);
+  if (problem.errors?.some(({ message }) => message?.startsWith("Unrecognized key")))
+    lines.push("  this edge may run an earlier version than this command. mpreg status lists the versions");
   // Explain how to safely retry a write whose outcome is unknown.
   if (problem.code === "outcome_unknown" && problem.idempotency_key !== undefined)
     lines.push(`  to retry safely, add --idempotency-key ${problem.idempotency_key}`);
