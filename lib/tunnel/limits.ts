@@ -6,6 +6,8 @@ export const OBJECTS = 2;
 export const CONNECTIONS_PER_OBJECT = 2;
 /** An object accepts more than one agent's, because agents overlap while one replaces the other. */
 export const MAX_CONNECTIONS = 16;
+/** The longest pause between two dials of an agent. */
+export const LONGEST_REDIAL_MS = 5_000;
 /** Open requests and WebSockets of one object. */
 export const MAX_STREAMS = 512;
 

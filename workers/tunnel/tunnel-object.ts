@@ -15,6 +15,7 @@ import { type Attachment, Connection, type Dial } from "./connection.ts";
 import type { TunnelEnv } from "./env.ts";
 import { exchange } from "./exchange.ts";
 import { type Notes, notesOf } from "./notes.ts";
+import { ReturnWait } from "./return-wait.ts";
 import { acceptSiteLink } from "./site-link.ts";
 import { type Credentials, checkToken, type Verdict } from "./token-check.ts";
 import { TICKET_HEADER, VisitorSockets } from "./visitor-sockets.ts";
@@ -29,10 +30,10 @@ const CHECK_WAIT_MS: DurationMs = 1_000;
 const REFUSED_UP_TO = "refused-up-to";
 /** The key that is set while the object has connections. If it has none at its start, a restart has closed them. */
 const CONNECTED = "connected";
-/** After such a restart, requests wait this long for the agent, which dials again at once. */
-const RETURN_WAIT_MS: DurationMs = 1_000;
 /** Close codes from the IANA registry. */
 const CLOSE = { normal: 1000, goingAway: 1001, protocolError: 1002 };
+
+const returnWait = new ReturnWait();
 
 /** A visitor's request always has `CALL_HEADER`, so it cannot pose as this one. */
 export function dialRequest(credentials: Dial): Request {
@@ -146,7 +147,8 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
 
   #expectReturn(): void {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.#returning = { over: within(RETURN_WAIT_MS, promise).then(() => (this.#returning = null)), end: resolve };
+    const waitMs = returnWait.lengthAt(Date.now(), Boolean(this.env.MPREG_SELF_HOSTED));
+    this.#returning = { over: within(waitMs, promise).then(() => (this.#returning = null)), end: resolve };
   }
 
   #adopt(socket: WebSocket): void {

@@ -3,14 +3,14 @@ import { reasonOf } from "../../../client/errors.ts";
 import { type Backoff, delayOf, withJitter } from "../../../hub-core/base/time/backoff.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { FRAME } from "../../../lib/tunnel/frames.ts";
-import { CONNECTIONS_PER_OBJECT, OBJECTS } from "../../../lib/tunnel/limits.ts";
+import { CONNECTIONS_PER_OBJECT, LONGEST_REDIAL_MS, OBJECTS } from "../../../lib/tunnel/limits.ts";
 import type { TunnelAccess } from "../../../lib/tunnel/protocol.ts";
 import { pause } from "../../runtime/pause.ts";
 import type { AgentContext } from "../part.ts";
 import type { Application } from "./application.ts";
 import { Connection } from "./connection.ts";
 
-const REDIAL: Backoff = { firstMs: 100, longestMs: 5_000 };
+const REDIAL: Backoff = { firstMs: 100, longestMs: LONGEST_REDIAL_MS };
 /** After this time, a request that the object had sent before it learnt of the close has arrived. */
 const RETIRE_MS: DurationMs = 250;
 const CLOSED_BY_AGENT = "the agent has closed the tunnel";
