@@ -4,6 +4,7 @@ import { answered } from "../../../hub-core/base/problem.ts";
 import { feedWaitMs } from "../../../hub-core/base/time/edge-pace.ts";
 import type { ClusterId, HubId } from "../../../hub-core/base/types.ts";
 import { type ClusterUse, type Delays, delaysOf, type UseView } from "../../../hub-core/sites/traffic/cluster-use.ts";
+import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { HubContext } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
@@ -67,5 +68,12 @@ export const useRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }
 
 export function delaysAt(c: HubContext): Delays {
   const { proxy, gossip } = c.env.deployment.federation.settings;
-  return delaysOf(proxy.siteFreshnessMs, feedWaitMs(gossip.intervalMs), Boolean(c.env.checkEnv.MPREG_SELF_HOSTED));
+  // A local planet's edges imitate Cloudflare, but its sites have a supervisor.
+  const here = c.env.deployment.regionUrls.get(c.env.deployment.region.id);
+  const isPlanet = here !== undefined && endpointOf(here).isLoopback;
+  return delaysOf(
+    proxy.siteFreshnessMs,
+    feedWaitMs(gossip.intervalMs),
+    isPlanet || Boolean(c.env.checkEnv.MPREG_SELF_HOSTED),
+  );
 }
