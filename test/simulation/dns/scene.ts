@@ -14,6 +14,9 @@ import { federation } from "../topology.ts";
 import { World } from "../world.ts";
 import { COPIES, entranceOf, FILES, WWW, Zone } from "./zone.ts";
 
+/** The timers that `mpreg init --delivery dns` writes. */
+const AS_INIT = { membership: { probe_interval: 34 }, gossip: { anti_entropy_interval: 300 } };
+
 export class Scene {
   readonly world: World;
   readonly zone: Zone;
@@ -22,7 +25,10 @@ export class Scene {
 
   constructor(servers: number, profile: Profile = "responsive") {
     const identities = federation(servers + 1, profile, servers).hubs.flatMap(({ hub }, i) => (i === 1 ? [] : hub));
-    const topology = asNodes({ name: "servers", hubs: configsOf(identities, profile) });
+    const topology = asNodes({
+      name: "servers",
+      hubs: configsOf(identities, profile, profile === "economy" ? AS_INIT : {}),
+    });
     this.world = new World({ seed: 1, topology, kind: realHubs });
     this.hubs = this.world.hubs as Scene["hubs"];
     this.#commands = new Commands(this.world, new Set());
