@@ -119,7 +119,7 @@ test.each([
   ["ab", "b", true],
   ["abc", "ab", false],
 ])("RAFT-81: if %s lose the disks of %s, join repairs that only if no write can be lost", async (ids, lost, isSafe) => {
-  const servers = new Servers(THREE_SERVERS).start(...ids);
+  const servers = new Servers(THREE_SERVERS, [...ids]).start(...ids);
   const [hub = ""] = lost;
   servers.put("b", "old");
   servers
