@@ -91,6 +91,7 @@ export function deployableSites(declarations: readonly Declaration[], federation
   const claimed = new HostTable(hosts.map((host) => [host, host]));
   const obstacles = hosts.flatMap(hostObstacles);
   for (const host of direct) {
+    obstacles.push(...hostObstacles(host));
     const wider = claimed.find(host);
     if (wider) obstacles.push(`the same delivery for ${host} and ${wider}, whose route would get the requests of both`);
   }

@@ -31,7 +31,7 @@ export function unproved(finding: string): SitesNotReady {
     [
       `${finding}. No visitor was moved. These keep the site's host without resolveOverride:`,
       "  a tunnel: run mpreg agent with tunnel: true beside each copy",
-      "  DNS delivery: let the host's DNS records name the copies, so that visitors connect to them directly",
+      "  DNS delivery: set delivery: dns and give each copy an http:// check, and run mpreg apply",
       "  host_header: endpoint, and one line in each copy's web server:",
       "    nginx: proxy_set_header Host $http_x_forwarded_host;",
       "    Caddy: header_up Host {header.X-Forwarded-Host}",

@@ -20,6 +20,7 @@ import type { Deployable } from "../../deploy/deployable.ts";
 import type { DeployableSites } from "../../deploy/deployable-sites.ts";
 import { label } from "../../deploy/first-files.ts";
 import { paidPlanReasons } from "../../deploy/paid-plan.ts";
+import { trafficWith } from "../../deploy/plan.ts";
 import { readEditedConfig } from "../../deploy/repository-files.ts";
 import { previousOf } from "../../deploy/secrets.ts";
 import { sharedSettings } from "../../deploy/site-script.ts";
@@ -159,7 +160,7 @@ export async function checkAccount(account: Account, intent: Intent): Promise<Cl
     }
   }
   if (problems.length > 0) throw refusal(problems);
-  await reportPlan(account, federation);
+  await reportPlan(account, federation, sites);
   const ofSites = claims?.filter((claim) => claim.script === siteScript) ?? [];
   for (const warning of await zoneWarnings(account, ofSites)) progress(`warning: ${warning}`);
   return { claims: claims ?? [], newSubdomain: (found?.subdomain === null && wanted) || null };
@@ -175,10 +176,13 @@ async function regionDomains({ config, regions }: Intent): Promise<Attachment[]>
 }
 
 /** Only warns, because Cloudflare does not publish the names of its plans, and a contract may have any. */
-async function reportPlan(account: Account, federation: Federation): Promise<void> {
+async function reportPlan(account: Account, federation: Federation, sites: DeployableSites | null): Promise<void> {
   const isPaid = await hasPaidPlan(account);
   if (isPaid) return progress("plan: Workers Paid");
-  const [reason = "a request may use only 10 ms of CPU time"] = paidPlanReasons(federation);
+  const [reason = "a request may use only 10 ms of CPU time"] = paidPlanReasons(
+    federation,
+    trafficWith(sites, { rps: 0, scrapeInterval: 0 }),
+  );
   const finding = isPaid === null ? "the token may not read the plan" : "the account has no Workers Paid plan";
   progress(`warning: ${finding}. The free plan is not enough (${reason})`);
 }

@@ -182,7 +182,7 @@ export class Platform {
     if (!variables) throw new Error(`${host} is not part of the simulation`);
     if (request.headers.has("upgrade")) return this.#refuseUpgrade();
     if (pathname === FEED_PATH) this.#counts.feedCalls += 1;
-    return this.#invoke(host, request, place, () => {
+    return this.#invoke(host, await withLength(request), place, () => {
       // The edge keeps the state of an isolate with its `env`. Only the flag that it has woken its hubs is global.
       const env = { ...variables };
       let hasWoken = false;
@@ -259,6 +259,14 @@ export class Platform {
   #wayTo(place: Coordinates): DurationMs {
     return 2 + (1.7 * fibreRttMs(this.#scheduler.owner.place, place)) / 2;
   }
+}
+
+/** Without a length the edge makes a Blob, which Node reads in a later turn, so in the event of another owner. */
+async function withLength(request: Request): Promise<Request> {
+  if (!request.body) return request;
+  const body = await request.arrayBuffer();
+  request.headers.set("content-length", String(body.byteLength));
+  return new Request(request, { body });
 }
 
 function lostCall(): Promise<never> {
