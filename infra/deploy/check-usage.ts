@@ -2,9 +2,13 @@
 import type { Federation, Usage } from "../../hub-core/base/config/index.ts";
 import { MONTH_MS } from "../../hub-core/base/config/prices.ts";
 import { profileValues } from "../../hub-core/base/config/profiles.ts";
-import { PROBE_WITHIN_MS } from "../../hub-core/sites/dns/pace.ts";
-import { outsideEveryMs } from "../../hub-core/sites/outside/outside-checks.ts";
-import { MAX_OBSERVERS, targetsOf } from "../../hub-core/sites/outside/targets.ts";
+import {
+  MAX_OBSERVERS,
+  MAX_OUTSIDE_URLS,
+  outsideEveryMs,
+  PROBE_WITHIN_MS,
+  urlsOf,
+} from "../../hub-core/sites/declaration/observed.ts";
 import type { DeployableSites } from "./deployable-sites.ts";
 import type { BilledProfile } from "./idle-work.ts";
 import measured from "./measured.json" with { type: "json" };
@@ -25,7 +29,7 @@ export function checksOf({ routed, declarations }: DeployableSites): Checks {
   return {
     relayedChecks: routed.flatMap(({ checkIntervals }) => checkIntervals),
     dnsChecks: routed.flatMap(({ isDirect, checkIntervals }) => (isDirect ? checkIntervals : [])),
-    outsideUrls: [...targetsOf(declarations).values()].filter((each) => each.certificateOf === undefined).length,
+    outsideUrls: Math.min(MAX_OUTSIDE_URLS, new Set(declarations.flatMap(({ sites }) => sites.flatMap(urlsOf))).size),
   };
 }
 

@@ -3,7 +3,7 @@ import type { HubView } from "../../base/machine/catalog-view.ts";
 import { type HubId, TIERS } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { DNS_SINCE } from "../../base/wire/versions.ts";
-import { MAX_OBSERVERS } from "../outside/targets.ts";
+import { MAX_OBSERVERS } from "../declaration/observed.ts";
 
 export interface Observers {
   /** In the order in which they write. */

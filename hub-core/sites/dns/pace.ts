@@ -2,6 +2,7 @@
 import type { HubConfig } from "../../base/config/hub-config.ts";
 import { Beat } from "../../base/time/beat.ts";
 import type { DurationMs } from "../../base/types.ts";
+import { PROBE_WITHIN_MS } from "../declaration/observed.ts";
 
 export interface Pace {
   readonly beat: Beat;
@@ -14,9 +15,6 @@ export interface Pace {
   /** The time in which a hub notices that it is cut off. Until then, a foreign change may be the majority's. */
   readonly doubtMs: DurationMs;
 }
-
-/** Two beats of `economy`. With two time-outs and two turns, a change is made within 45 s. */
-export const PROBE_WITHIN_MS: DurationMs = 18_000;
 
 export function paceOf({ network, registry, membership }: HubConfig): Pace {
   const timeoutMs = registry.healthCheckTimeoutMs;

@@ -11,6 +11,7 @@ import {
   type OutsideAddress,
   type OutsideView,
 } from "../../base/wire/incident-records.ts";
+import { outsideEveryMs } from "../declaration/observed.ts";
 import type { Target } from "./targets.ts";
 
 export interface OutsideContext extends Context {
@@ -28,7 +29,6 @@ interface Watched {
 /** A reload of the front proxy must not count as an outage. */
 const MISSES = 3;
 const RECHECK_MS: DurationMs = 2_000;
-const INTERVAL = { leastMs: 5_000, mostMs: 60_000 };
 const CERTIFICATE_EVERY_MS: DurationMs = 3_600_000;
 /** Health checks need the platform's other connections. */
 const MAX_AT_ONCE = 2;
@@ -147,8 +147,4 @@ function update(watched: Watched, results: readonly OutsideResult[], now: Millis
   });
   if (addresses.length > 0)
     watched.view = { url: view.url, hasServed, addresses: addresses.sort((a, b) => (a.address < b.address ? -1 : 1)) };
-}
-
-export function outsideEveryMs(healthCheckIntervalMs: DurationMs): DurationMs {
-  return Math.min(INTERVAL.mostMs, Math.max(INTERVAL.leastMs, 2 * healthCheckIntervalMs));
 }

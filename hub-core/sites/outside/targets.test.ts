@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { cluster, declaration, service } from "../apply/sites.test-helper.ts";
 import { declarationContradictions } from "../declaration/contradictions.ts";
-import { targetsOf, urlsOf } from "./targets.ts";
+import { urlsOf } from "../declaration/observed.ts";
+import { targetsOf } from "./targets.ts";
 
 test("INC-16: the names and addresses of examples are not checked", () => {
   const hosts = ["a.example", "www.example.com", "a.test", "a.localhost", "192.0.2.1", "*.a.internal", "a.internal"];

@@ -6,7 +6,8 @@ import { TIERS } from "../../base/types.ts";
 import { MAX_OUTSIDE_URLS } from "../../base/wire/incident-records.ts";
 import { OUTSIDE_SINCE } from "../../base/wire/versions.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
-import type { Declaration, Site } from "../declaration/declaration.ts";
+import type { Declaration } from "../declaration/declaration.ts";
+import { MAX_OBSERVERS, RESERVED, urlsOf } from "../declaration/observed.ts";
 
 export interface Target extends OutsideCheck {
   readonly namespace: string;
@@ -16,12 +17,6 @@ export interface Target extends OutsideCheck {
   readonly name: string;
 }
 
-/** Two regions can confirm a failure while a third is down. Each further one would only add to the bill. */
-export const MAX_OBSERVERS = 3;
-/** Names (RFC 2606) and addresses (RFC 5737, RFC 3849) of examples and tests. */
-const RESERVED =
-  /(^|\.)(example(\.(com|net|org))?|test|invalid|localhost)$|^(192\.0\.2|198\.51\.100|203\.0\.113|127\.\d+\.\d+)\.\d+$|^\[(2001:db8:|::1\])/;
-
 /** Returns one hub for each observing region. The choice ignores start times, so that a restart does not move the duty. */
 export function observersOf(hubs: Iterable<HubView>): HubView[] {
   const able = bySeniority(hubs, OUTSIDE_SINCE).sort(
@@ -30,18 +25,6 @@ export function observersOf(hubs: Iterable<HubView>): HubView[] {
   return [...Map.groupBy(able, ({ region }) => region).values()]
     .flatMap(([first]) => first ?? [])
     .slice(0, MAX_OBSERVERS);
-}
-
-export function urlsOf({
-  hosts,
-  delivery,
-  outside_check: given,
-}: Pick<Site, "hosts" | "delivery" | "outside_check">): string[] {
-  // Only a site Worker answers the check.
-  if (delivery === "dns") return [];
-  if (typeof given === "string") return [new URL(given).origin];
-  const named = given === false ? [] : hosts.filter((host) => !host.startsWith("*") && !RESERVED.test(host));
-  return named.flatMap((host) => [`https://${host}`, `http://${host}`]);
 }
 
 export function nameOf(url: string): string {
