@@ -13,7 +13,9 @@ const declaration = z.looseObject({
   sites: z.array(z.unknown()),
   services: z.array(z.looseObject({ clusters: z.array(z.unknown()) })),
   notifications: z.array(z.looseObject({})).optional(),
+  dns: z.looseObject({}).optional(),
 });
+const hosts = z.array(z.looseObject({ host: z.string() })).optional();
 
 const groupSchema = z.looseObject({
   group: z.string(),
@@ -22,7 +24,7 @@ const groupSchema = z.looseObject({
   keys: z.array(key),
   leased_keys: z.int(),
   proposals: z.array(proposal).optional(),
-  declarations: z.array(z.looseObject({ declaration })).optional(),
+  declarations: z.array(z.looseObject({ declaration, closures: hosts })).optional(),
   canaries: z.array(z.looseObject({ namespace: z.string(), service: z.string() })).optional(),
 });
 

@@ -6,6 +6,8 @@ const ROUND_TRIP_MS = 20;
 /** The highest value that the configuration allows for the limits on clusters, proposals and eventual keys. */
 const HIGHEST_LIMIT = 10_000;
 const MAX_CHILD_HUBS = 200;
+const NOWHERE = "drill.invalid";
+const NO_PROVIDER = { provider: "webhook", url: `https://${NOWHERE}/`, secret: "A".repeat(32) };
 
 /** Returns a federation file as JSON, which is valid YAML. */
 export function planetFor({ federation, groups, clusters }: Summary, clustersPerHub: number): string {
@@ -50,8 +52,8 @@ export async function clustersPerHub(documents: AsyncIterable<BackupDocument>): 
 }
 
 /**
- * The drill's hubs may find a real cluster unreachable, and must neither promote its standby nor notify anybody. No agent
- * knows the drill, and no name under `.invalid` exists (RFC 6761).
+ * The drill's hubs may find a real cluster unreachable, and must not promote its standby, remove it from DNS or notify
+ * anybody. No agent knows the drill, and no name under `.invalid` exists (RFC 6761).
  */
 export function withoutWebhooks(document: BackupDocument): BackupDocument {
   const groups = document.groups.map((group) => {
@@ -59,8 +61,16 @@ export function withoutWebhooks(document: BackupDocument): BackupDocument {
       const services = declaration.services.map((each) =>
         each.promotion ? { ...each, promotion: { type: "agent" } } : each,
       );
-      const notifications = declaration.notifications?.map((each) => ({ ...each, url: "https://drill.invalid/" }));
-      return { ...saved, declaration: { ...declaration, services, ...(notifications && { notifications }) } };
+      const notifications = declaration.notifications?.map((each) => ({
+        ...each,
+        url: `${each.type === "email" ? "smtps" : "https"}://${NOWHERE}/`,
+      }));
+      const { zone, ttl_ms } = declaration.dns ?? {};
+      const dns = declaration.dns && { ...NO_PROVIDER, ttl_ms, ...(zone !== undefined && { zone }) };
+      return {
+        ...saved,
+        declaration: { ...declaration, services, ...(notifications && { notifications }), ...(dns && { dns }) },
+      };
     });
     return declarations ? { ...group, declarations } : group;
   });

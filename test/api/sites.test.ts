@@ -3,6 +3,8 @@ import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
 import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
+import type { BackupDocument } from "../../infra/backup/documents.ts";
+import { withoutWebhooks } from "../../infra/backup/drill-planet.ts";
 import { type Backup, checksumOf } from "../../workers/api/admin/backup/schemas.ts";
 import { HeldSites } from "../../workers/hub-client/sync/held-sites.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
@@ -322,4 +324,61 @@ test("a site that only redirects is applied and listed, and a wrong redirect or 
     expect(JSON.stringify(answer)).toContain(cause);
   expect(await withSite({ redirect_to: "https://b.test" })).toMatchObject({ version: 2, dropped_hosts: [] });
   expect(await send(edge, "/api/sites")).toMatchObject({ sites: [{ state: "up", redirect_to: "https://b.test" }] });
+});
+
+const closedAt = ({ hub }: Edge) =>
+  hub.declarations.rules.rules.flatMap(({ sites }) => sites.flatMap(({ hosts, pass }) => (pass ? hosts : [])));
+
+test.each([false, true])(
+  "SITE-32: a restore brings maintenance back until it is ended (file applied: %s)",
+  async (isApplied) => {
+    const host = "web.default.test";
+    await apply(edge, shop());
+    await send(edge, "/api/sites/maintenance", { host, on: true });
+    const taken = await backup();
+    const fresh = await startEdge(Date.now() + 60_000);
+    if (isApplied) await apply(fresh, shop());
+    await send(fresh, "/admin/restore", taken);
+    expect(closedAt(fresh)).toEqual([host]);
+    await send(fresh, "/api/sites/maintenance", { host, on: false });
+    await apply(fresh, shop([a]));
+    expect(await send(fresh, "/admin/restore?replace=everything", taken)).toHaveProperty("groups");
+    expect(closedAt(fresh)).toEqual([]);
+  },
+);
+
+test("SITE-32: maintenance follows the closed application's visitors, and returns when a removal is rolled back", async () => {
+  const site = (name: string, ...hosts: string[]) => ({ hosts, service: name, paths: [] });
+  const closedAfter = async (...sites: Declaration["sites"]) => {
+    const wanted = { ...declaration([service("web", [a]), service("blog", [b])]), sites };
+    expect(await apply(edge, wanted)).toMatchObject({ changed: true });
+    return closedAt(edge);
+  };
+  await closedAfter(site("web", "*.shop.test", "alias.test"), site("blog", "blog.test"));
+  await send(edge, "/api/sites/maintenance", { host: "alias.test", on: true });
+  const [web, blog] = [site("web", "*.shop.test"), site("blog", "blog.test", "alias.test")];
+  expect(await closedAfter(web, blog)).toEqual(["*.shop.test"]);
+  const both = ["*.shop.test", "eu.shop.test"];
+  expect(await closedAfter(web, site("web", "eu.shop.test"), site("blog", "news.shop.test"))).toEqual(both);
+  expect(await closedAfter(blog)).toEqual([]);
+  await send(edge, "/api/sites/rollback", {});
+  expect(closedAt(edge).sort()).toEqual(both);
+  await closedAfter(blog);
+  expect(await closedAfter(web, blog)).toEqual([]);
+});
+
+test("SITE-11: a backup has a namespace that only redirects", async () => {
+  const wanted = { ...declaration([]), sites: [{ hosts: ["old.test"], paths: [], redirect_to: "https://new.test" }] };
+  await apply(edge, wanted);
+  expect((await backup()).groups[0]?.declarations).toMatchObject([{ declaration: wanted }]);
+});
+
+test("the hubs of a drill learn neither the DNS provider nor the mail server", async () => {
+  const url = "smtps://user:real@mail.test";
+  const notifications = [{ name: "team", type: "email", url, from: "a@shop.test", to: ["b@shop.test"] }] as const;
+  await apply(edge, { ...shop(), notifications, dns: { provider: "cloudflare", token: "real", ttl_ms: 60_000 } });
+  const fresh = await startEdge(Date.now());
+  await send(fresh, "/admin/restore", withoutWebhooks((await backup()) as unknown as BackupDocument));
+  expect(declared(fresh)).toMatchObject([{ dns: { url: "https://drill.invalid/" } }]);
+  expect(JSON.stringify(declared(fresh))).not.toContain("real");
 });

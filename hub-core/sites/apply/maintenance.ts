@@ -4,13 +4,11 @@ import { isoTime } from "../../base/time/iso-time.ts";
 import type { Millis } from "../../base/types.ts";
 import type { Declaration, Site } from "../declaration/declaration.ts";
 import { HostTable } from "../declaration/hosts.ts";
-import { exampleOf } from "../declaration/service-hosts.ts";
+import { exampleOf, servicesOf } from "../declaration/service-hosts.ts";
 import { PASS_NAME } from "../store/feed.ts";
-import { type Closure, closureOf, type Head } from "../store/stored-form.ts";
+import { type Closure, closureOf, type Head, MAX_CLOSURES } from "../store/stored-form.ts";
 import type { Maintenance } from "./answers.ts";
 
-/** The head must fit into one value. */
-const MAX_CLOSURES = 50;
 const TOO_MANY = refused(
   409,
   "maintenance_impossible",
@@ -31,7 +29,7 @@ export function switched(
   { host, on, pass }: Switch,
   now: Millis,
 ): Reply<{ readonly closures: Closure[] | null; readonly shown: Maintenance }> {
-  const site = new HostTable(sites.flatMap((each) => each.hosts.map((name) => [name, each] as const))).find(host);
+  const site = tableOf(sites).find(host);
   if (!site)
     return refused(
       404,
@@ -44,7 +42,7 @@ export function switched(
       "maintenance_impossible",
       `${host} only redirects. Name the host of ${site.redirect_to} instead.`,
     );
-  if (on && site.delivery === "dns") return withoutProxy(site);
+  if (on && site.delivery === "dns") return withoutProxy(site, "Drain its clusters instead");
   const before = closureOf(head, site);
   const after = on ? (before ?? { host: site.hosts[0] as string, since: isoTime(now), pass }) : undefined;
   const closures = [...(head?.closures ?? []).filter((each) => each !== before), ...(after ? [after] : [])];
@@ -60,26 +58,61 @@ export function switched(
   return answered({ closures: before === after ? null : closures, shown });
 }
 
-/** A site stays closed while it keeps one of its hosts. One whose hosts are all new is recognised by its service. */
-export function carriedOver(head: Head | undefined, present: Declaration, wanted: Declaration): Reply<Closure[]> {
-  if (!head?.closures?.length) return answered([]);
-  const former = new Map(present.sites.flatMap((site) => site.hosts.map((host) => [host, site] as const)));
-  const serving = wanted.sites.filter(({ service }) => service !== undefined);
-  const closures = new Map<Site, Closure>();
-  for (const closure of head.closures) {
-    const old = former.get(closure.host);
-    const kept = serving.filter(({ hosts }) => hosts.some((host) => former.get(host) === old));
-    const isRenamed = ({ hosts, service }: Site): boolean =>
-      service === old?.service && !hosts.some((host) => former.get(host)?.service);
-    for (const site of kept.length > 0 ? kept : serving.filter(isRenamed)) {
-      if (site.delivery === "dns") return withoutProxy(site);
-      closures.set(site, { ...closure, host: site.hosts[0] as string });
-    }
-  }
-  return closures.size > MAX_CLOSURES ? TOO_MANY : answered([...closures.values()]);
+/** The closures of a backup that this federation neither has nor has ended. */
+export function missingClosures(head: Head | undefined, saved: readonly Closure[] = []): Closure[] {
+  const { closures = [], reopened_at = "" } = head ?? {};
+  return saved.filter(({ host, since }) => since > reopened_at && !closures.some((each) => each.host === host));
 }
 
-function withoutProxy({ hosts }: Site): Reply<never> {
-  const detail = `${hosts[0]} cannot be in maintenance with delivery: dns, because no request passes MPREG. Nothing was changed.`;
+/** Finds the closures of the next version. `returning` are those that a rollback or a restore brings back. */
+export function carriedOver(
+  head: Head | undefined,
+  present: Declaration,
+  wanted: Declaration,
+  returning: readonly Closure[],
+): Reply<Pick<Head, "closures" | "dormant" | "reopened_at">> {
+  const former = tableOf(present.sites);
+  const serving = wanted.sites.filter(({ service }) => service !== undefined);
+  const named = ({ host }: Closure): Site[] => serving.filter(({ hosts }) => hosts.includes(host));
+  const closed = new Map(returning.flatMap((closure) => named(closure).map((site) => [site, closure] as const)));
+  const dormant = (head?.dormant ?? []).filter((closure) => named(closure).length === 0);
+  for (const closure of head?.closures ?? []) {
+    const heirs = heirsOf(former.find(closure.host), former, serving);
+    for (const site of heirs) closed.set(site, closure);
+    if (heirs.length === 0) dormant.unshift(closure);
+  }
+  const direct = [...closed.keys()].find(({ delivery }) => delivery === "dns");
+  if (direct) return withoutProxy(direct, "First run mpreg maintenance off");
+  if (closed.size > MAX_CLOSURES) return TOO_MANY;
+  const closures = Array.from(closed, ([{ hosts }, closure]) => ({ ...closure, host: hosts[0] as string }));
+  return answered({
+    ...(closures.length > 0 && { closures }),
+    ...(dormant.length > 0 && { dormant: dormant.slice(0, MAX_CLOSURES - closures.length) }),
+    ...(head?.reopened_at && { reopened_at: head.reopened_at }),
+  });
+}
+
+/** The sites that get the visitors of a closed one. One whose hosts are all new is recognised by its service. */
+function heirsOf(old: Site | undefined, former: HostTable<Site>, serving: readonly Site[]): Site[] {
+  if (!old) return [];
+  const originsOf = ({ hosts }: Site): Site[] =>
+    hosts.flatMap((host) => former.find(host) ?? []).filter(({ service }) => service !== undefined);
+  const kept = serving.filter((site) => {
+    const origins = originsOf(site);
+    if (servicesOf(site).some((name) => servicesOf(old).includes(name))) return origins.includes(old);
+    // The site of another application stays open when it takes over a host.
+    return origins.every((each) => each === old) && site.hosts.some((host) => old.hosts.includes(host));
+  });
+  if (kept.length > 0) return kept;
+  const isNew = (host: string): boolean => !former.find(host)?.service || !former.find(host)?.hosts.includes(host);
+  return serving.filter(({ hosts, service }) => service === old.service && hosts.every(isNew));
+}
+
+function tableOf(sites: readonly Site[]): HostTable<Site> {
+  return new HostTable(sites.flatMap((site) => site.hosts.map((host) => [host, site] as const)));
+}
+
+function withoutProxy({ hosts }: Site, advice: string): Reply<never> {
+  const detail = `${hosts[0]} cannot be in maintenance with delivery: dns, because no request passes MPREG. Nothing was changed. ${advice}.`;
   return refused(409, "maintenance_impossible", detail);
 }

@@ -27,7 +27,7 @@ import type { Change, Maintenance, Unserved } from "./answers.ts";
 import { excess, hostConflict, idConflict, needsUpdate, shortage, tooNew } from "./conflicts.ts";
 import { differenceOf } from "./difference.ts";
 import { type HomePage, homePagesOf } from "./home-pages.ts";
-import { carriedOver, type Switch, switched } from "./maintenance.ts";
+import { carriedOver, missingClosures, type Switch, switched } from "./maintenance.ts";
 import { isUntried } from "./outlook.ts";
 import { type Judgement, judge, type Risk } from "./risks.ts";
 import { withEarlierSecrets, withStoredSecrets } from "./secrets.ts";
@@ -37,6 +37,7 @@ export interface SavedDeclaration {
   readonly version: number;
   readonly declaration: Declaration;
   readonly marks?: Head["marks"] | undefined;
+  readonly closures?: Head["closures"] | undefined;
 }
 
 export interface PlanRequest {
@@ -133,12 +134,19 @@ export function planOf(
   const changed = new Set(changes.map(({ name }) => name));
   const activeNow = (service: string): ClusterId | null =>
     hub.active.decisionOf({ namespace, service }, now).cluster_id;
-  if (changes.length === 0)
+  const saved = asked.wanted.kind === "restore" ? asked.wanted : null;
+  const missing = missingClosures(head, saved?.closures);
+  if (changes.length + missing.length === 0)
     return answered({ ...unchanged, homePages: homePagesOf(wanted, catalog, activeNow, changed) });
   const packed = pack(wanted);
   const refusal = refusalOf(hub, asked, { wanted, present, packed }, caller, now);
   if (refusal) return refusal;
-  const closures = carriedOver(head, present, wanted);
+  const closures = carriedOver(
+    head,
+    present,
+    wanted,
+    asked.wanted.kind === "rollback" ? (head?.dormant ?? []) : missing,
+  );
   if (!closures.ok) return closures;
   const recordsOf = (declaration: Declaration): ClusterRecord[] =>
     clustersOf(declaration).map((cluster) => registry.declared.recordFor(cluster, 0, now));
@@ -155,11 +163,11 @@ export function planOf(
     decisionOf: (service) => hub.active.decisionOf({ namespace, service }, now),
   });
   const { risks, revived, droppedHosts, typos, remembered } = judgement;
-  const marks = asked.wanted.kind === "restore" && !head ? (asked.wanted.marks ?? []) : remembered;
+  const marks = saved && !head ? (saved.marks ?? []) : remembered;
   const next = {
     ...nextHead(hub, asked, { wanted, packed, head }, caller, now),
     ...(marks.length > 0 && { marks }),
-    ...(closures.value.length > 0 && { closures: closures.value }),
+    ...closures.value,
   };
   return answered({
     version,
@@ -210,7 +218,13 @@ export function planSwitch(
   const [current, ...earlier] = head.versions;
   const { parts, ...sizes } = pack(declaration);
   const versions = [{ ...current, ...sizes, stamp: nextStamp(hub.registry, now) }, ...earlier] as const;
-  const next = { ...head, versions, closures, switches: (head.switches ?? 0) + 1 };
+  const next = {
+    ...head,
+    versions,
+    closures,
+    switches: (head.switches ?? 0) + 1,
+    ...(!asked.on && { reopened_at: isoTime(now) }),
+  };
   const writes = writesOf(keyValues.secrets(), next, parts, versions);
   return answered({ shown, write: { namespace, version: current.version, revision: keyValues.revision, writes } });
 }

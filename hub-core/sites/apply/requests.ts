@@ -110,6 +110,7 @@ export function askGlobalGroup(
       version: head.versions[0].version,
       declaration,
       ...(head.marks && { marks: head.marks }),
+      ...(head.closures?.length && { closures: head.closures }),
     }));
     return answered({ declarations });
   });

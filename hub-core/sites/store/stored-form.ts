@@ -37,6 +37,9 @@ export interface Mark {
   readonly role: Revived["hold"] | "active" | "renamed";
 }
 
+/** The head must fit into one value. */
+export const MAX_CLOSURES = 50;
+
 /** A site that shows its page on purpose. */
 export interface Closure {
   /** The site's first host in the current version. */
@@ -54,6 +57,10 @@ export interface Head {
   /** The roles of endpoints that the current version no longer has. */
   readonly marks?: readonly Mark[];
   readonly closures?: readonly Closure[];
+  /** The closures of sites that were removed, for a rollback. */
+  readonly dormant?: readonly Closure[];
+  /** When a maintenance last ended. A restore ignores the closures from before. */
+  readonly reopened_at?: string;
   /** Counts the changes of `closures` within the current version. */
   readonly switches?: number;
 }

@@ -16,7 +16,7 @@ import { CommandError, usageError } from "../../base/errors.ts";
 import { readText, refuseUnwritable, unreadable } from "../../runtime/files.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
-import { deviationsOf, gapsOf, restoredText, summaryText } from "./backup-text.ts";
+import { deviationsOf, gapsOf, holdsIn, restoredText, summaryText } from "./backup-text.ts";
 
 export interface SecretOptions {
   readonly keyFile?: string;
@@ -157,6 +157,7 @@ export async function restoreFrom(
       const sections = SECTION_NAMES.filter((name) => document[name]).map((name) => name.replace("_", " "));
       step(`${doing} ${[...document.groups.map(({ group }) => group), ...sections].join(", ")}`);
       restored = sumOf(restored, await restoreOne(target, { replace, ...query }, adapt(document)));
+      if (!query.check) warn(holdsIn(document));
     }
     return restored;
   };

@@ -18,7 +18,8 @@ export async function declarationsOf(c: HubContext): Promise<Reply<SavedDeclarat
   const reply = await askHere(c, GLOBAL_GROUP, { kind: "sites-backup" }, { effect: "read" });
   // Nothing can be declared while a hub runs an older build.
   if (!reply.ok) return reply.problem.code === "hub_outdated" ? answered([]) : reply;
-  const isUsed = ({ services, notifications = [] }: Declaration): boolean => services.length + notifications.length > 0;
+  const isUsed = ({ sites, services, notifications = [], dns }: Declaration): boolean =>
+    sites.length + services.length + notifications.length > 0 || dns !== undefined;
   return answered(reply.value.declarations.filter(({ declaration }) => isUsed(declaration)));
 }
 
@@ -38,7 +39,9 @@ export async function restoreDeclarations(
     return notEmpty("The federation has sites in namespaces", differing, { entries: differing.length });
   const names = new Set(saved.value.map(({ declaration }) => declaration.namespace));
   const surplus = replace ? [...present.keys()].filter((name) => !names.has(name)) : [];
-  const done = await applyAll(c, [...surplus.map(emptied), ...wanted], replace, check);
+  // The same file may already have been applied to the new federation.
+  const held = saved.value.filter((each) => each.closures && !wanted.includes(each));
+  const done = await applyAll(c, [...surplus.map(emptied), ...wanted, ...held], replace, check);
   return done.ok
     ? answered({ entries: entries.length, written: wanted.length, deleted: surplus.length, ended: 0 })
     : done;
@@ -72,7 +75,7 @@ async function applyAll(
 
 function parsed(entries: NonNullable<GroupBackup["declarations"]>): Reply<SavedDeclaration[]> {
   const saved: SavedDeclaration[] = [];
-  for (const { version, declaration, marks } of entries) {
+  for (const { declaration, ...rest } of entries) {
     const { data, error } = declarationSchema.safeParse(declaration);
     if (!data)
       return refused(
@@ -80,7 +83,7 @@ function parsed(entries: NonNullable<GroupBackup["declarations"]>): Reply<SavedD
         "backup_damaged",
         `The backup has invalid sites: ${error.issues[0]?.message}. Nothing was written.`,
       );
-    saved.push({ version, declaration: data, marks });
+    saved.push({ ...rest, declaration: data });
   }
   return answered(saved);
 }

@@ -1,8 +1,10 @@
 /** The backup document. A backup file contains one such document per line. */
+
 import { z } from "@hono/zod-openapi";
 import { checkFields } from "../../../../hub-core/base/input/http-schemas.ts";
 import { PROPOSAL_KINDS } from "../../../../hub-core/base/wire/log.ts";
 import { registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
+import { MAX_CLOSURES } from "../../../../hub-core/sites/store/stored-form.ts";
 import { httpUrlSchema, idSchema } from "../../../pipeline/http/index.ts";
 import { maintenanceSchema } from "../../catalog/clusters/index.ts";
 import { keySchema } from "../../keys/state/index.ts";
@@ -39,6 +41,10 @@ const proposalBackupSchema = z
   .openapi("ProposalBackup");
 export type ProposalBackup = z.output<typeof proposalBackupSchema>;
 
+const closureSchema = z
+  .object({ host: z.string().max(255), since: z.iso.datetime(), pass: z.string().regex(/^\w{1,64}$/) })
+  .openapi({ description: "A site in maintenance" });
+
 const markSchema = z
   .object({
     address: z.string(),
@@ -68,6 +74,7 @@ export const groupBackupSchema = z
           version: z.int().min(1),
           declaration: value,
           marks: z.array(markSchema).max(1_000).readonly().optional(),
+          closures: z.array(closureSchema).max(MAX_CLOSURES).readonly().optional(),
         }),
       )
       .optional()
