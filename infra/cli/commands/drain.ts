@@ -1,7 +1,7 @@
 /** `mpreg drain` and `mpreg undrain`: take a hub or a region out of service, and put it back. */
 import type { Command } from "commander";
 import type { Supposition } from "../../../client/what-if.ts";
-import type { Target } from "../../base/api.ts";
+import { call, type Target } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { byTier, type Drain, hasHandedOver, regionDrained, undrain } from "../../rollout/hub-duties.ts";
 import { namesOf } from "../catalog.ts";
@@ -91,13 +91,25 @@ async function previewDrain(
 async function undrainAll(name: string, options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "admin");
   const access = accessOf(target);
-  const hubs = await hubsToChange("undrain", target, name, options.stateDir, ["alive", "suspect", "left"]);
+  const hubs = await hubsToChange("undrain", target, name, options.stateDir, ["alive", "suspect", "left"]).catch(
+    (error: unknown) => ownHubThatLeft(target, name, error),
+  );
   const answers = await Promise.all(hubs.map(({ hub_id }) => undrain(access, hub_id)));
   print(
     options.json,
     { hubs: answers },
     () => `${name} is back in service; its clusters are handed back within seconds`,
   );
+}
+
+/** A node whose hub has left lists no hubs, but its health still names that hub. Throws `error` in any other case. */
+async function ownHubThatLeft(target: Target, name: string, error: unknown): Promise<Pick<NamedHub, "hub_id">[]> {
+  if (!(error instanceof CommandError) || (error.body as { code?: string } | undefined)?.code !== "hub_left")
+    throw error;
+  const { body } = await call(target, ({ health }) => health.$get());
+  const { node_id = "", region = "" } = body as { node_id?: string; region?: string };
+  if (knownName(name, [node_id, region]) === undefined) throw error;
+  return [{ hub_id: node_id }];
 }
 
 /** Like `hubsNamed`, but the name of a cluster leads to the command for clusters. */
