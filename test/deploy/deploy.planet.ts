@@ -3,6 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { ALL_OLD, deploy, did, KEYS, pathOf, run, state, TOPOLOGY, useFakePlatform } from "./command.ts";
 import type { PlatformState } from "./fake-platform.ts";
+import { ACCOUNT } from "./stand-in/api.ts";
 
 useFakePlatform();
 
@@ -90,6 +91,8 @@ test("a rolling update deploys region after region, drained meanwhile, the one w
 test("a rolling update of one region alone leaves the others to the next job", async () => {
   const { code, calls } = await update({ regions: ALL_OLD }, "--regions", "large");
   expect([code, did(calls)]).toEqual([0, ["deploy large"]]);
+  // Without a terminal, wrangler does not choose among accounts.
+  for (const { environment } of calls) expect(environment.CLOUDFLARE_ACCOUNT_ID).toBe(ACCOUNT.id);
 });
 
 test("a region that is not well after a rolling update is rolled back, undrained, and the last that was touched", async () => {

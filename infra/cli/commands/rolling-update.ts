@@ -12,7 +12,9 @@ import { regionNamed, separateNames } from "../parse-name.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { table } from "../table.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../target.ts";
+import { openAccount, platformSays } from "./deploy-account.ts";
 import { waitOf } from "./drain.ts";
+import { topologyToDeploy } from "./plan.ts";
 
 interface RollingUpdateOptions {
   readonly from?: string;
@@ -58,6 +60,8 @@ async function update(topology: string | undefined, typed: RollingUpdateOptions)
   if (options.dryRun) return plan(regions, installer.build, options);
   const obstacle = topology === undefined ? null : nodeObstacle();
   if (obstacle !== null) throw usageError(`an update on Cloudflare needs ${obstacle}`);
+  if (topology !== undefined)
+    await platformSays(async () => void (await openAccount(await topologyToDeploy(topology))));
   const stopping = stopBetweenRegions();
   const run = (): Promise<Outcome[]> =>
     rollingUpdate({
