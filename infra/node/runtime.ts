@@ -129,6 +129,7 @@ async function configOf(
     relay: await originRelay(certificates.authorities, mesh?.client),
     sites: sites.link,
     tunnels: gateway?.link,
+    preventEviction: settings.network.restMs === 0,
     publicClusters: !mayAskPrivately(node),
     listen: listen.map((port) => hostAndPort(listenHost, port)),
     // The supervisor must reach its hub even after the certificate has expired.

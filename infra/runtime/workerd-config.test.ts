@@ -33,6 +33,11 @@ test("variables are quoted, and secrets are named but not written", () => {
   expect(written).toContain('(name = "MPREG_PEER_KEY", fromEnvironment = "MPREG_PEER_KEY")');
 });
 
+test("hubs can be kept in memory, so that one which has left does not start again", () => {
+  expect(workerdConfig({ ...CONFIG, preventEviction: true })).toMatch(/"HubObject".*preventEviction = true/);
+  expect(workerdConfig(CONFIG)).toContain("preventEviction = false");
+});
+
 test("a text literal survives quotes, backslashes, newlines and control characters", () => {
   expect(text('a"b\\c\nd\u0007')).toBe(String.raw`"a\"b\\c\nd\x07"`);
 });

@@ -33,6 +33,8 @@ export const RELAY_KEY_HEADER = "x-mpreg-relay-key";
 export interface WorkerdConfig {
   /** Identifies the storage across restarts. Must be unique within the storage directory. */
   readonly storageKey: string;
+  /** A hub that has left is idle. After an eviction, the next request or alarm would make it join again. */
+  readonly preventEviction?: boolean;
   /** The worker's file, or its files by module name with the main module first. Relative to the configuration file. */
   readonly bundle: string | Readonly<Record<string, string>>;
   readonly storageDirectory: string;
@@ -132,7 +134,7 @@ export function workerdConfig(config: WorkerdConfig): string {
     bindings.push(`(name = "SITE_HOSTS", json = ${text(JSON.stringify(sites.hosts))})`);
   }
   if (tunnels) bindings.push(`(name = "MPREG_TUNNEL_URL", text = ${text(tunnels.url)})`);
-  const fields = objectFields("HubObject", config.storageKey);
+  const fields = objectFields("HubObject", config);
   return configOf(config, { worker: "edge", services, sockets: socketsOf(config), bindings, fields });
 }
 
@@ -161,13 +163,17 @@ export function gatewayConfig(config: GatewayConfig): string {
     ],
     bindings: [`(name = "TUNNEL", durableObjectNamespace = "TunnelObject")`, `(name = "DISK", service = "storage")`],
     // An object with a database could not even start on a full disk.
-    fields: objectFields("TunnelObject", "tunnels", "inMemory = void"),
+    fields: objectFields("TunnelObject", { storageKey: "tunnels" }, "inMemory = void"),
   });
 }
 
-function objectFields(className: string, storageKey: string, storage = `localDisk = "storage"`): string[] {
+function objectFields(
+  className: string,
+  { storageKey, preventEviction = false }: Pick<WorkerdConfig, "storageKey" | "preventEviction">,
+  storage = `localDisk = "storage"`,
+): string[] {
   return [
-    `durableObjectNamespaces = [(className = "${className}", uniqueKey = ${text(storageKey)}, enableSql = true)]`,
+    `durableObjectNamespaces = [(className = "${className}", uniqueKey = ${text(storageKey)}, enableSql = true, preventEviction = ${preventEviction})]`,
     `durableObjectStorage = (${storage})`,
   ];
 }
