@@ -6,6 +6,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { bundleGateway } from "./bundle.ts";
+import { expectEarlierTunnels } from "./earlier-tunnels.ts";
 import { makeDirectory, writeWhole } from "./files.ts";
 import { pause } from "./pause.ts";
 import { loadPlatformSettings } from "./platform-settings.ts";
@@ -107,6 +108,7 @@ export class Gateway {
     const { home, listen, output } = this.#options;
     const { peerKey, previousPeerKey, logLevel, ...tls } = this.#settings as GatewaySettings;
     await makeDirectory(join(home, "storage"));
+    await expectEarlierTunnels(join(home, "storage"));
     // Updating the package must not change the code with which the process restarts.
     this.#bundle ??= await bundleGateway(home);
     const secrets = { MPREG_PEER_KEY: peerKey, ...(previousPeerKey && { MPREG_PEER_KEY_PREVIOUS: previousPeerKey }) };
