@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { openSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { connect, type NetConnectOpts, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -48,6 +49,16 @@ async function listens(port: number): Promise<boolean> {
 
 export async function isKept(home: string): Promise<boolean> {
   return (await toKeeper(home))?.destroy() !== undefined;
+}
+
+/** Whether site processes of an earlier node still run. One of them then has the mesh port. */
+export async function isHandedOver(home: string): Promise<boolean> {
+  return (await connected(() => ({ path: socketPath(home, SOCKETS.sites) })))?.destroy() !== undefined;
+}
+
+/** The keeper and the site processes of an earlier node end when their sockets are gone. */
+export async function declineHandOver(home: string): Promise<void> {
+  for (const name of Object.values(SOCKETS)) await rm(join(home, name), { force: true });
 }
 
 /** Caddy itself may not notice, because it shares a port with another Caddy of the same user. */

@@ -20,7 +20,9 @@ export interface MeshSettings {
 
 const MAX_ORIGINS = 4_096;
 const RESTARTS_WITHIN_MS = 30_000;
-const RETRY_MS = 200;
+/** The port is closed for a moment while it passes to another process. Failing over then would end visitors' sessions. */
+const HAND_OVER_MS = 1_000;
+const RETRY_MS = 100;
 
 export class MeshClient {
   readonly #settings: MeshSettings;
@@ -72,6 +74,8 @@ class RemoteApplication {
   #watch: Promise<Socket> | null = null;
   /** Kept until the node is back, so that requests stop waiting for a node that stays away. */
   #return: Promise<boolean> | null = null;
+  /** The first refusal since the node last answered. */
+  #refusedAt: number | null = null;
 
   constructor(url: string, open: (topic: string) => Promise<Socket>) {
     this.origin = new Origin(url, () => this.#connect());
@@ -88,6 +92,8 @@ class RemoteApplication {
       return await this.#open("connect");
     } catch (error) {
       if (!isMachineUp(error)) throw error;
+      this.#refusedAt ??= performance.now();
+      if (performance.now() < this.#refusedAt + HAND_OVER_MS) return sleep(RETRY_MS).then(() => this.#connect());
       throw Object.assign(error as MeshFault, { isBack: (withinMs) => this.#isBack(withinMs) } satisfies Restarting);
     }
   }
@@ -101,6 +107,7 @@ class RemoteApplication {
     this.#watch = this.#open("watch");
     this.#watch.then((socket) => {
       this.#return = null;
+      this.#refusedAt = null;
       this.origin.setReuse(true);
       socket.unref().on("close", lost).resume();
     }, lost);

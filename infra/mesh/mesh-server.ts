@@ -1,17 +1,25 @@
 /** A node's mesh port. It joins other nodes' connections to the applications on its loopback, without reading them. */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Socket } from "node:net";
-import { type SecureContext, TLSSocket } from "node:tls";
+import { setTimeout as sleep } from "node:timers/promises";
+import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { NO_BYTES } from "../http/body.ts";
 import { TCP_KEEP_ALIVE_MS } from "../http/connect.ts";
 import { outliveWriteErrors } from "../http/pool.ts";
+import type { KeyPair } from "./authority.ts";
 import { connectToApplication, lineOf, MeshFault, type Opening, readLine } from "./wire.ts";
 
 interface MeshServerOptions {
   readonly applicationPorts: readonly number[];
   /** Read for each connection, because the secret can change. */
   readonly credentials: () => { readonly secureContext: SecureContext; readonly peerKeys: readonly string[] };
+}
+
+/** What a site process needs to serve the mesh port while its node restarts. */
+export interface MeshListener {
+  readonly host: string | undefined;
+  readonly keyPair: KeyPair;
 }
 
 export type Answerer = (value: unknown) => unknown;
@@ -21,6 +29,10 @@ const OPENS_WITHIN_MS = 10_000;
 const MAX_OPENING = 1_024;
 /** A reset discards bytes that are still on their way, such as a 413 that came before the end of the upload. */
 const RESET_AFTER_MS = 1_000;
+const LISTEN_AGAIN_MS = 25;
+
+export const contextFor = (keyPair: KeyPair): SecureContext =>
+  createSecureContext({ ...keyPair, minVersion: "TLSv1.3" });
 
 export class MeshServer {
   readonly #options: MeshServerOptions;
@@ -37,9 +49,16 @@ export class MeshServer {
     this.#server.on("connection", (raw) => this.#accept(raw));
   }
 
-  async listen(at: ListenOptions): Promise<number> {
-    await once(this.#server.listen({ ...at, backlog: 4_096 }), "listening");
-    return (this.#server.on("error", console.error).address() as AddressInfo).port;
+  /** Waits up to `withinMs` for a port that is in use. */
+  async listen(at: ListenOptions, withinMs = 0): Promise<number> {
+    for (const deadline = performance.now() + withinMs; ; await sleep(LISTEN_AGAIN_MS)) {
+      try {
+        await once(this.#server.listen({ ...at, backlog: 4_096 }), "listening");
+        return (this.#server.on("error", console.error).address() as AddressInfo).port;
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE" || performance.now() >= deadline) throw error;
+      }
+    }
   }
 
   answer(topic: string, answerer: Answerer, { needsToken = true } = {}): void {

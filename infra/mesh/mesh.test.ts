@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer, type RequestListener, type ServerResponse } from "node:http";
 import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, connect, createServer as createTcpServer, type Server } from "node:net";
+import { setImmediate } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { nodeAddressOf, nodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
@@ -28,7 +29,7 @@ async function behindNode(application: Server) {
     const credentials = { secureContext: createSecureContext(keyPair), peerKeys: ["key"] };
     const server = new MeshServer({ applicationPorts: [own], credentials: () => credentials });
     onTestFinished(async () => void (await server.close(0)));
-    return { server, port: await server.listen({ host: HOST, port: at }) };
+    return { server, port: await server.listen({ host: HOST, port: at }, 4_000) };
   };
   const { server, port } = await start(0);
   const originAt = (at: number, settings: Partial<MeshSettings> = {}, key = "key") =>
@@ -141,4 +142,13 @@ test("a node that stops finishes its requests, and its return is noticed", async
   const isBack = cause.isBack(30_000);
   await restart();
   expect([await isBack, await textOf(send(origin))]).toEqual([true, "hello"]);
+});
+
+test("a request waits while the port passes to another process", async () => {
+  const { origin, server, restart } = await behindNode(createServer(echo));
+  const next = restart();
+  await setImmediate();
+  await server.close(0);
+  expect(await textOf(send(origin))).toBe("hello");
+  await next;
 });

@@ -1,13 +1,13 @@
 /** A node's part in the mesh: its port, its current secrets, and the certificates that follow from them. */
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { createSecureContext, type SecureContext } from "node:tls";
+import type { SecureContext } from "node:tls";
 import type { NodeFile } from "../../hub-core/base/config/index.ts";
 import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { authorityOf, certificateFor, type KeyPair } from "../mesh/authority.ts";
 import { type KeyOrder, MISSED_TOPIC, missedOrder, ORDER_TOPIC, opened, sealed } from "../mesh/key-orders.ts";
 import { MeshClient, type MeshSettings } from "../mesh/mesh-client.ts";
-import { type Answerer, MeshServer } from "../mesh/mesh-server.ts";
+import { type Answerer, contextFor, type MeshListener, MeshServer } from "../mesh/mesh-server.ts";
 import { readDisposableJson, writeJson } from "../runtime/files.ts";
 import { pause } from "../runtime/pause.ts";
 import type { Secrets } from "../runtime/secrets.ts";
@@ -42,6 +42,8 @@ interface RunningNode {
 }
 
 const ASK_PEERS_MS = 15_000;
+/** A site process of the previous node serves the port until it notices this node. */
+const PORT_FREE_WITHIN_MS = 10_000;
 
 const orderFile = (home: string): string => join(home, "key-order.json");
 
@@ -94,6 +96,10 @@ export class NodeMesh implements Secrets {
     return this.#used.settings;
   }
 
+  get listener(): MeshListener {
+    return { host: bindAddress(this.#options.node.listenHost), keyPair: this.#used.keyPair };
+  }
+
   get client(): MeshClient {
     return this.#used.client;
   }
@@ -120,7 +126,7 @@ export class NodeMesh implements Secrets {
 
   async listen(running: RunningNode): Promise<void> {
     this.#server.answer(ORDER_TOPIC, (text) => this.#receive(text, running), { needsToken: false });
-    await this.#server.listen({ host: bindAddress(this.#options.node.listenHost), port: this.#options.port });
+    await this.#server.listen({ host: this.listener.host, port: this.#options.port }, PORT_FREE_WITHIN_MS);
     void this.#fetchMissedOrders(running);
   }
 
@@ -173,7 +179,7 @@ async function credentialsOf(secrets: readonly string[], options: NodeMeshOption
   const keyPair = await certificateFor(address, secrets[0] as string);
   const settings = { address, port, applicationPorts, authorities: await Promise.all(secrets.map(authorityOf)) };
   const peerKeys = secrets.map((secret) => derivedPeerKey(secret.trim()));
-  const secureContext = createSecureContext({ ...keyPair, minVersion: "TLSv1.3" });
+  const secureContext = contextFor(keyPair);
   return { secrets, peerKeys, keyPair, secureContext, settings, client: new MeshClient(settings, peerKeys) };
 }
 

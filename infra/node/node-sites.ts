@@ -79,6 +79,7 @@ export function openSites(
       previousPeerKey: keys.previousPeerKey,
       authorities: run.authorities,
       mesh: mesh?.settings,
+      meshListener: node.caddy ? mesh?.listener : undefined,
       publicClusters: !mayAskPrivately(node),
       trustedProxies: sites.trustedProxies,
       accessLog: sites.accessLog && resolve(dirname(file), sites.accessLog),

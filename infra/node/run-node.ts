@@ -9,7 +9,8 @@ import { allHosts, ENTRANCE_PATH } from "../../hub-core/base/network/site-hosts.
 import { delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { Clearance } from "../../hub-core/sites/dns/answers.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
-import type { Caddy } from "../caddy/caddy.ts";
+import { type Caddy, caddyHome } from "../caddy/caddy.ts";
+import { declineHandOver, isHandedOver } from "../caddy/keeper.ts";
 import { buildConsole, CONSOLE_FILES } from "../console/build.ts";
 import { bundleWorker } from "../runtime/bundle.ts";
 import { makeDirectory, useStateDirectory } from "../runtime/files.ts";
@@ -105,20 +106,19 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
   });
   kill.addEventListener("abort", () => void Promise.all([sites.stop(0), mesh?.stop(0)]));
   try {
-    if (caddy) {
-      await sites.start();
-      await caddy.start().catch(({ message }: Error) => Promise.reject(new CannotStart(message)));
-    }
-    void sites.follow();
-    void gateway?.follow();
+    await (caddy ? sites.start() : declineHandOver(caddyHome(prepared.home)));
     await mesh?.listen({
       peers: () => [...node.seeds, ...sites.hubs].map(({ url }) => url),
       isSettled: () => isSettled(prepared),
     });
+    await caddy?.start().catch(({ message }: Error) => Promise.reject(new CannotStart(message)));
+    void sites.follow();
+    void gateway?.follow();
     const ending = await keepHubRunning({ ...options, ...prepared, stop });
     const graceMs = Math.max(LEAST_GRACE_MS, deadline - Date.now());
     const handsOver = caddy !== undefined && stop.aborted && options.mayRestart();
-    const drained = await Promise.all([handsOver || sites.stop(graceMs), mesh?.stop(graceMs)]);
+    // This frees the mesh port at once, for a site process to take over.
+    const drained = Promise.all([handsOver || sites.stop(graceMs), mesh?.stop(graceMs)]);
     if (handsOver && !kill.aborted) {
       await Promise.all([sites.handOver(), caddy.end("wait")]);
       log.about("shutdown")(
@@ -126,7 +126,7 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
         `Caddy serves the sites until the node starts again, for at most ${AWAITS_NODE_MS / 1_000} s`,
       );
     }
-    if (!drained.includes(false)) return kill.aborted ? "cut-off" : ending;
+    if (!(await drained).includes(false)) return kill.aborted ? "cut-off" : ending;
     log.about("shutdown")("warn", "cut off the connections of visitors that were still open");
     return ending === "crashed" ? ending : "cut-off";
   } finally {
@@ -210,7 +210,7 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
     throw new CannotStart(
       `hub ${hub.hubId} runs already (process ${other.pid}, ${other.address}): stop it first, or use another --node-id`,
     );
-  await refuseUnusablePorts(node);
+  await refuseUnusablePorts((await isHandedOver(caddyHome(home))) ? { ...node, mesh: null } : node);
   await checkNode(hub, { stateDir, leavesBehind, warn: (line) => log.about("storage")("warn", line) });
   await Promise.all([makeDirectory(announcements(stateDir)), makeDirectory(join(home, "storage"))]);
   const given = await nodeSecrets(settings, stateDir, process.env);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { PrivateNetwork } from "../../hub-core/base/config/index.ts";
 import type { SiteRegion } from "../../hub-core/base/network/site-hosts.ts";
 import type { MeshSettings } from "../mesh/mesh-client.ts";
+import type { MeshListener } from "../mesh/mesh-server.ts";
 import { all } from "../rollout/all.ts";
 import { bundleSite } from "./bundle.ts";
 import { makeDirectory, writeWhole } from "./files.ts";
@@ -22,6 +23,7 @@ export interface SiteSettings {
   readonly previousPeerKey: string | undefined;
   readonly authorities: readonly string[];
   readonly mesh?: MeshSettings | undefined;
+  readonly meshListener?: MeshListener | undefined;
   readonly publicClusters: boolean;
   readonly privateNetworks?: readonly PrivateNetwork[] | undefined;
   readonly trustedProxies: readonly string[];
@@ -134,11 +136,12 @@ export class SiteProcesses {
   }
 
   #environment(): Record<string, string> {
-    const { peerKey, previousPeerKey, mesh, logLevel } = this.settings;
+    const { peerKey, previousPeerKey, mesh, meshListener, logLevel } = this.settings;
     return {
       MPREG_PEER_KEY: peerKey,
       ...(previousPeerKey && { MPREG_PEER_KEY_PREVIOUS: previousPeerKey }),
       ...(mesh && { MPREG_MESH: JSON.stringify(mesh) }),
+      ...(meshListener && { MPREG_MESH_LISTENER: JSON.stringify(meshListener) }),
       MPREG_SITE_REGIONS: JSON.stringify(this.#options.regions()),
       MPREG_SELF_HOSTED: "1",
       MPREG_LOG_LEVEL: logLevel,

@@ -6,7 +6,7 @@ import { networkInterfaces } from "node:os";
 import { promisify } from "node:util";
 import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
 import { caddyHome } from "../caddy/caddy.ts";
-import { isKept, refuseUsedPorts } from "../caddy/keeper.ts";
+import { isHandedOver, isKept, refuseUsedPorts } from "../caddy/keeper.ts";
 import { caddyVersion } from "../caddy/program.ts";
 import { connectorOf } from "../http/connect.ts";
 import { bindAddress } from "../node/metrics-port.ts";
@@ -33,10 +33,12 @@ export async function checkServer(
   stateDirs: readonly string[],
 ): Promise<Finding[]> {
   const peers = Promise.all(node.seeds.map(({ url }) => probe(url)));
+  const homes = stateDirs.map((folder) => caddyHome(homeOf(folder, node.hub.hubId)));
+  const isAwaited = (await Promise.all(homes.map(isHandedOver))).includes(true);
   const findings = await Promise.all([
     isRunning ? [] : addressFindings(node),
-    isRunning ? [] : portFindings(node),
-    caddyFinding(node, stateDirs),
+    isRunning ? [] : portFindings(isAwaited ? { ...node, mesh: null } : node),
+    caddyFinding(node, homes),
     peers.then(async (all) => clockFinding(all, await isSynchronized())),
     peers.then((all) => Promise.all(all.map((peer) => peerFinding(peer, node)))),
     Promise.all((node.mesh?.applicationPorts ?? []).map(applicationFinding)),
@@ -78,11 +80,11 @@ export async function portFindings({ ports, sites, mesh, listenHost }: NodeFile)
   return faults.length > 0 ? faults : [ok(`the ports ${wanted.join(", ")} are free`)];
 }
 
-async function caddyFinding({ caddy, hub, sites }: NodeFile, stateDirs: readonly string[]): Promise<Finding> {
+async function caddyFinding({ caddy, sites }: NodeFile, homes: readonly string[]): Promise<Finding> {
   if (!caddy) return ok(`Caddy is turned off. Let your own proxy send visitors to port ${sites.port}`);
   try {
     const version = await caddyVersion();
-    const kept = await Promise.all(stateDirs.map((folder) => isKept(caddyHome(homeOf(folder, hub.hubId)))));
+    const kept = await Promise.all(homes.map(isKept));
     if (!kept.includes(true)) await refuseUsedPorts(caddy);
     return ok(`Caddy ${version} will serve the ports ${caddy.httpPort} and ${caddy.httpsPort}`);
   } catch (thrown) {

@@ -7,6 +7,7 @@ import type { SiteEnv } from "../../workers/site/env.ts";
 import { ownAnswer } from "../http/incoming.ts";
 import { HttpServer } from "../http/server.ts";
 import { MeshClient } from "../mesh/mesh-client.ts";
+import { contextFor, type MeshListener, MeshServer } from "../mesh/mesh-server.ts";
 import { CADDY_IDLE_MS, DRAINS_WITHIN_MS, HAND_OVER_SIGNAL, untilReplaced } from "../runtime/hand-over.ts";
 import type { NodeSiteConfig } from "../runtime/site-launch.ts";
 import { SUPERVISOR_SOCKET } from "../runtime/workerd-config.ts";
@@ -41,12 +42,13 @@ const port = await supervisor.listen({ host: "127.0.0.1", port: 0 });
 
 const terminated = new Promise((resolve) => process.on("SIGTERM", resolve));
 const handedOver = new Promise((resolve) => process.on(HAND_OVER_SIGNAL, resolve));
+const replaced = Promise.race([terminated, caddyPath ? handedOver.then(() => untilReplaced(caddyPath)) : handedOver]);
 const closed = [...servers].map(async ([name, server]) => {
-  const isForCaddy = name === "caddy" && caddyPath !== undefined;
-  await Promise.race([terminated, isForCaddy ? handedOver.then(() => untilReplaced(caddyPath)) : handedOver]);
+  const isForCaddy = name === "caddy";
+  await Promise.race([terminated, isForCaddy ? replaced : handedOver]);
   await server.close(DRAINS_WITHIN_MS, isForCaddy ? 2 * CADDY_IDLE_MS : 0);
 });
-void Promise.all(closed)
+void Promise.all([...closed, serveMeshBetweenNodes()])
   .then(() => log?.flush())
   .then(() => process.exit(0));
 // Nobody reads the log after a hand-over.
@@ -54,3 +56,15 @@ for (const output of [process.stdout, process.stderr]) output.on("error", () => 
 // As in a Worker, an error on behalf of one visitor must not disconnect all others.
 process.on("uncaughtException", (error) => console.error(error));
 writeSync(controlFd, `${JSON.stringify({ event: "listen", socket: SUPERVISOR_SOCKET, port })}\n`);
+
+/** Other servers thus reach this machine's applications during a restart, so no check fails and no session ends. */
+async function serveMeshBetweenNodes(): Promise<void> {
+  const listener = JSON.parse(process.env.MPREG_MESH_LISTENER ?? "null") as MeshListener | null;
+  if (!MESH || !listener || (await Promise.race([terminated, handedOver])) !== HAND_OVER_SIGNAL) return;
+  const credentials = { secureContext: contextFor(listener.keyPair), peerKeys };
+  const server = new MeshServer({ applicationPorts: MESH.applicationPorts, credentials: () => credentials });
+  // Only one of the site processes gets the port.
+  await server.listen({ host: listener.host, port: MESH.port }).catch(() => undefined);
+  await replaced;
+  await server.close(DRAINS_WITHIN_MS);
+}

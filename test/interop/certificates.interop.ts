@@ -22,7 +22,8 @@ const WITHIN_MS = 90_000;
 const APPLICATION = `
 require("node:http").createServer(async (request, response) => {
   const body = await require("node:stream/consumers").text(request);
-  response.end(JSON.stringify({ ...request.headers, body }));
+  const copy = require("node:os").networkInterfaces().eth0[0].address;
+  response.end(JSON.stringify({ ...request.headers, body, copy }));
 }).on("upgrade", (_, socket) => {
   socket.write("HTTP/1.1 101 OK\\r\\nconnection: upgrade\\r\\nupgrade: websocket\\r\\n\\r\\n");
   socket.on("error", () => {}).pipe(socket);
@@ -65,7 +66,8 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
 
   async function visit(server: Machine, host = WWW, options: RequestOptions = {}, body = "") {
     const [response] = (await once(send(server, host, options).end(body), "response")) as [IncomingMessage];
-    return { status: response.statusCode, text: await text(response) };
+    const cookie = response.headers["set-cookie"]?.[0]?.split(";")[0] ?? "";
+    return { status: response.statusCode, cookie, text: await text(response) };
   }
 
   beforeAll(async () => {
@@ -116,9 +118,13 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
     expect(seen).not.toHaveProperty("accept-encoding");
   });
 
-  test("new hosts and a restart of the node fail no POST and close no WebSocket", async () => {
+  test("new hosts and a restart of the node fail no POST, close no WebSocket and end no session", async () => {
     const headers = { connection: "upgrade", upgrade: "websocket" };
     const [, socket] = await once(send(london, WWW, { headers }).end(), "upgrade");
+    const { cookie } = await until("a visitor has a session in London", WITHIN_MS, async () => {
+      const first = await visit(london, WWW, { headers: { "user-agent": String(Math.random()) } });
+      return first.text.includes(`"copy":"${london.address}"`) ? first : null;
+    });
     const outcomes = new Set<unknown>();
     let isOver = false;
     const visitors = [false, new Agent({ keepAlive: true })].map(async (agent) => {
@@ -137,6 +143,7 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
       await mpreg("apply");
       await serves(london, APEX, 301);
       expect(await nodes.get(london)?.stop("SIGTERM")).toMatchObject({ code: 0 });
+      expect((await visit(ashburn, WWW, { headers: { cookie } })).text).toContain(`"copy":"${london.address}"`);
       start(london);
       await logs(london, '"event":"ready"');
     } finally {

@@ -59,6 +59,7 @@ try {
   });
   await job("remove the first server", async () => {
     await follow("Remove a server");
+    assert.doesNotMatch(await shell(london, "ss -Hltn"), /:(80|443|744\d) /);
     await london.powerOff();
     await settled([singapore, sydney, spare]);
   });
