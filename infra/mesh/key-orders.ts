@@ -17,6 +17,8 @@ export interface KeyOrder {
   readonly secrets: readonly string[];
   /** Sealed orders by `recipientOf`, which the node keeps for servers that have missed theirs or lost their disks. */
   readonly kept?: Readonly<Record<string, string>>;
+  /** Another machine has this server's name now. Such an order changes no secret. */
+  readonly isReplaced?: true;
 }
 
 export interface KeyStatus {
@@ -27,7 +29,7 @@ export interface KeyStatus {
 
 interface Sealed {
   readonly order: KeyOrder;
-  readonly request: { readonly nonce: string; readonly order: KeyOrder | null };
+  readonly request: { readonly nonce: string; readonly order: KeyOrder | null; readonly kept: KeyOrder["kept"] };
   readonly status: KeyStatus & { readonly nonce: string };
 }
 
@@ -48,12 +50,23 @@ export async function opened<K extends keyof Sealed>(kind: K, text: unknown, key
   return (await unseal(new Uint8Array(Buffer.from(text, "base64")).buffer, `key ${kind}`, [key])) as Sealed[K] | null;
 }
 
-export const recipientOf = (key: string): Promise<string> => hmac(key, "recipient");
+const recipientOf = (key: string): Promise<string> => hmac(key, "recipient");
 
-/** Without an order, it only asks for the status. Rejects with a `MeshFault`. */
-export async function sendOrder({ key, ...at }: KeyedServer, order: KeyOrder | null): Promise<KeyStatus> {
+/** The `kept` of other nodes, for the server with `key`. */
+export async function keptFor(key: string, order: KeyOrder): Promise<Record<string, string>> {
+  return { [await recipientOf(key)]: await sealed("order", order, key) };
+}
+
+export const REPLACED: KeyOrder = { generation: Number.MAX_SAFE_INTEGER, secrets: [], isReplaced: true };
+
+/** Without an order, it only asks for the status, and adds `kept` to the node's own. Rejects with a `MeshFault`. */
+export async function sendOrder(
+  { key, ...at }: KeyedServer,
+  order: KeyOrder | null,
+  kept?: KeyOrder["kept"],
+): Promise<KeyStatus> {
   const nonce = randomUUID();
-  const value = await sealed("request", { nonce, order }, key);
+  const value = await sealed("request", { nonce, order, kept }, key);
   const status = await opened("status", await ask({ ...at, trust: null }, { topic: ORDER_TOPIC, value }), key);
   if (status?.nonce !== nonce) throw new MeshFault("node_untrusted");
   return status;

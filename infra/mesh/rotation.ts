@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CommandError } from "../base/errors.ts";
-import { type KeyedServer, type KeyOrder, recipientOf, sealed, sendOrder } from "./key-orders.ts";
+import { type KeyedServer, type KeyOrder, keptFor, sendOrder } from "./key-orders.ts";
 import type { MeshFault } from "./wire.ts";
 
 export interface Keyring {
@@ -50,11 +50,8 @@ export async function rotateSecret(keyring: Keyring, { servers, save, progress }
     secrets = step === 0 ? secrets.toReversed() : secrets.slice(0, 1);
   }
   // Any earlier, servers would fetch these orders out of turn.
-  const orders = servers.map(async ({ key }) => [
-    await recipientOf(key),
-    await sealed("order", { generation, secrets }, key),
-  ]);
-  const last = { generation: generation + 1, secrets, kept: Object.fromEntries(await Promise.all(orders)) };
+  const orders = await Promise.all(servers.map(({ key }) => keptFor(key, { generation, secrets })));
+  const last = { generation: generation + 1, secrets, kept: Object.assign({}, ...orders) };
   if (!(await Promise.all(changed.map((server) => obeys(server, last)))).includes(true)) throw noServer(servers);
   await save({ secrets, rotation: undefined });
   return servers.filter((server) => !changed.includes(server)).map(({ name }) => name);

@@ -35,8 +35,6 @@ interface Credentials {
 }
 
 interface RunningNode {
-  /** The URLs of other nodes. */
-  readonly peers: () => readonly string[];
   /** Whether the hub and the site processes run with the credentials in use. */
   readonly isSettled: () => Promise<boolean>;
 }
@@ -56,6 +54,7 @@ export class NodeMesh implements Secrets {
   readonly #options: NodeMeshOptions;
   readonly #server: MeshServer;
   readonly #ending = new AbortController();
+  readonly #replaced = new AbortController();
   #order: KeyOrder;
   #ordered: Credentials;
   #used: Credentials;
@@ -70,10 +69,16 @@ export class NodeMesh implements Secrets {
   private constructor(options: NodeMeshOptions, order: KeyOrder, credentials: Credentials) {
     this.#options = options;
     this.#order = order;
+    if (order.isReplaced) this.#replaced.abort();
     this.#ordered = credentials;
     this.#used = credentials;
     this.#server = new MeshServer({ applicationPorts: options.applicationPorts, credentials: () => this.#used });
     this.#server.answer(MISSED_TOPIC, (recipient) => this.#order.kept?.[String(recipient)], { needsToken: false });
+  }
+
+  /** Aborts when another machine has taken this server's name. */
+  get replaced(): AbortSignal {
+    return this.#replaced.signal;
   }
 
   get userKey(): string {
@@ -127,7 +132,6 @@ export class NodeMesh implements Secrets {
   async listen(running: RunningNode): Promise<void> {
     this.#server.answer(ORDER_TOPIC, (text) => this.#receive(text, running), { needsToken: false });
     await this.#server.listen({ host: this.listener.host, port: this.#options.port }, PORT_FREE_WITHIN_MS);
-    void this.#fetchMissedOrders(running);
   }
 
   /** Returns false if requests were cut off after `graceMs`. */
@@ -136,14 +140,15 @@ export class NodeMesh implements Secrets {
     return this.#server.close(graceMs);
   }
 
-  async #fetchMissedOrders({ peers }: RunningNode): Promise<void> {
+  /** Asks the nodes at these URLs for missed orders until `stop`. Resolves after the first round. */
+  async follow(peers: () => readonly string[]): Promise<void> {
     const { port, serverKey: key } = this.#options;
     const askPeer = async (url: string): Promise<void> => {
       const order = await missedOrder({ address: addressOf(url).host, port, key });
       if (order) await this.#obey(order);
     };
-    do await Promise.allSettled([...new Set(peers())].map(askPeer));
-    while (await pause(ASK_PEERS_MS, this.#ending.signal));
+    await Promise.allSettled([...new Set(peers())].map(askPeer));
+    void pause(ASK_PEERS_MS, this.#ending.signal).then((goesOn) => goesOn && void this.follow(peers));
   }
 
   async #receive(text: unknown, running: RunningNode): Promise<string | null> {
@@ -151,19 +156,29 @@ export class NodeMesh implements Secrets {
     const request = await opened("request", text, serverKey);
     if (request === null) return null;
     if (request.order) await this.#obey(request.order);
+    if (request.kept) await this.#change(() => ({ kept: { ...request.kept } }));
     const { generation } = this.#order;
     const isSettled = this.#used === this.#ordered && (await running.isSettled());
     return sealed("status", { nonce: request.nonce, generation, isSettled }, serverKey);
   }
 
   #obey(order: KeyOrder): Promise<void> {
+    return this.#change(({ generation, secrets }) => {
+      if (order.generation <= generation) return null;
+      return order.isReplaced ? { ...order, secrets } : order;
+    });
+  }
+
+  #change(changesOf: (current: KeyOrder) => Partial<KeyOrder> | null): Promise<void> {
     const { home, serverKey, log } = this.#options;
     const done = this.#obeying.then(async () => {
-      if (order.generation <= this.#order.generation) return;
-      const next = { ...this.#order, ...order };
+      const changes = changesOf(this.#order);
+      if (changes === null) return;
+      const next = { ...this.#order, ...changes, kept: { ...this.#order.kept, ...changes.kept } };
+      if (next.isReplaced) this.#replaced.abort();
       await writeDurably(orderFile(home), await sealed("order", next, serverKey));
-      if (order.secrets.join() !== this.#order.secrets.join()) {
-        this.#ordered = await credentialsOf(order.secrets, this.#options);
+      if (next.secrets.join() !== this.#order.secrets.join()) {
+        this.#ordered = await credentialsOf(next.secrets, this.#options);
         log("info", "received a change of the signing secret");
       }
       this.#order = next;

@@ -107,14 +107,13 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
   kill.addEventListener("abort", () => void Promise.all([sites.stop(0), mesh?.stop(0)]));
   try {
     await (caddy ? sites.start() : declineHandOver(caddyHome(prepared.home)));
-    await mesh?.listen({
-      peers: () => [...node.seeds, ...sites.hubs].map(({ url }) => url),
-      isSettled: () => isSettled(prepared),
-    });
+    await mesh?.listen({ isSettled: () => isSettled(prepared) });
     await caddy?.start().catch(({ message }: Error) => Promise.reject(new CannotStart(message)));
     void sites.follow();
     void gateway?.follow();
-    const ending = await keepHubRunning({ ...options, ...prepared, stop });
+    // The hub must not start before the node knows whether it was replaced.
+    await mesh?.follow(() => [...node.seeds, ...sites.hubs].map(({ url }) => url));
+    const ending = await runHubUntilReplaced({ ...options, ...prepared, stop });
     const graceMs = Math.max(LEAST_GRACE_MS, deadline - Date.now());
     const handsOver = caddy !== undefined && stop.aborted && options.mayRestart();
     // This frees the mesh port at once, for a site process to take over.
@@ -155,6 +154,23 @@ function outOfDns({ node, sites, caddy, keys, run, stop, log }: RunOptions, kill
   const left = new AbortController();
   void keepEntrance({ state, stop, kill, log: log.about("shutdown") }).finally(() => left.abort());
   return AbortSignal.any([left.signal, kill]);
+}
+
+/**
+ * Two hubs with one id would take each other's links and votes. The old one is killed, because its departure would count
+ * for the new one. The sites go on, because DNS may still name this machine.
+ */
+async function runHubUntilReplaced(options: RunOptions): Promise<Ending> {
+  const { node, mesh, stop, kill, log } = options;
+  const orReplaced = (signal: AbortSignal): AbortSignal => (mesh ? AbortSignal.any([signal, mesh.replaced]) : signal);
+  const ending = await keepHubRunning({ ...options, stop: orReplaced(stop), kill: orReplaced(kill) });
+  if (!mesh?.replaced.aborted) return ending;
+  log.about("runtime")(
+    "error",
+    `${node.hub.hubId} was replaced, so its hub stays stopped here. Run systemctl disable --now mpreg, or mpreg join with the current file`,
+  );
+  if (!stop.aborted) await once(stop, "abort");
+  return "in-order";
 }
 
 /**

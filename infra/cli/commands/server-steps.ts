@@ -4,11 +4,12 @@ import { requiredVotes } from "../../../hub-core/base/voting/required-votes.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
 import { DEFAULT_STATE_DIR } from "../../local/federation-state.ts";
+import { keptFor, REPLACED, sendOrder } from "../../mesh/key-orders.ts";
 import { departed, drained, unfinishedText } from "../../rollout/hub-duties.ts";
-import { apiUrlOf, type Server } from "../../servers/join-file.ts";
+import { apiUrlOf, PORTS, type Server } from "../../servers/join-file.ts";
 import { acceptsWrites, probe } from "../../servers/reach.ts";
 import { passBallot } from "../ballot.ts";
-import { endSteps, step } from "../output.ts";
+import { endSteps, progress, step } from "../output.ts";
 import { accessOf } from "../target.ts";
 import { decidedStates, PREFIX } from "./regions.ts";
 
@@ -71,6 +72,16 @@ async function leftDns(target: Target, { name }: Server): Promise<void> {
 /** A hub that has only left would return when its machine reboots. */
 export async function exclude(target: Target, server: Server): Promise<void> {
   if (await stateOf(target, server)) await decide(target, server, { state: "removed", force: true });
+}
+
+/** The old machine may return at any time. It then asks the others for orders, and finds this one. */
+export async function announceReplacement({ address, key }: Server, others: readonly Server[]): Promise<void> {
+  const kept = await keptFor(key, REPLACED);
+  const sent = await Promise.allSettled(others.map((other) => sendOrder({ ...other, port: PORTS.mesh }, null, kept)));
+  if (others.length > 0 && sent.every(({ status }) => status === "rejected"))
+    progress(
+      `warning: no server answers at port ${PORTS.mesh}. If the old machine at ${address} can return, run mpreg rotate-key after the join`,
+    );
 }
 
 export async function admit(target: Target, server: Server): Promise<void> {

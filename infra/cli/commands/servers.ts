@@ -20,7 +20,7 @@ import { table } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { applyDeclaration, declarationIn } from "./apply.ts";
 import { joinSteps, wroteLine } from "./init-servers.ts";
-import { admit, exclude, refuseWithoutQuorum, retire } from "./server-steps.ts";
+import { admit, announceReplacement, exclude, refuseWithoutQuorum, retire } from "./server-steps.ts";
 
 interface Options {
   readonly json?: boolean;
@@ -85,7 +85,18 @@ async function list({ json }: Options): Promise<void> {
     terminalWidth(),
   );
   const problems = servers.flatMap(({ name, problem }) => (problem ? `${name}: ${problem}` : []));
+  if (isUnfounded(roster, probes))
+    problems.push(
+      `No server has the data, and ${roster.first} was removed. See "Lose all disks" in docs/operation/OWN-SITES.md`,
+    );
   print(json, { servers }, () => `${rows}\n\n${problems.join("\n") || survivalOf(servers.length)}`);
+}
+
+/** Only the first server founds a federation (RAFT-36). */
+function isUnfounded({ first, servers }: Roster, probes: readonly Probe[]): boolean {
+  const isEmpty = ({ health }: Probe): boolean =>
+    /global: not formed/.test(health?.checks.consensus_manager.details ?? "");
+  return !servers.some(({ name }) => name === first) && probes.every(isEmpty);
 }
 
 async function add(typed: readonly string[], { json }: Options): Promise<void> {
@@ -129,6 +140,7 @@ async function replace(typed: string, separate: string | undefined, { json }: Op
     await refuseWithoutQuorum(former, others);
     await retire(await targetAmong(roster, others, "admin"), former);
   }
+  await announceReplacement(former, others);
   await writeFile(SITES_FILE, text);
   await writeRoster({ ...roster, servers: roster.servers.map((each) => (each === former ? server : each)) });
   const rest = await applyIfPossible(roster, others, sites, text);
