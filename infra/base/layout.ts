@@ -57,3 +57,5 @@ export function programFile(program: Program): string {
 
 /** In the user's folder, after `mpreg init --server`. */
 export const ROSTER_FILE = "mpreg-servers.json";
+/** On a server, after `mpreg join --install`. */
+export const INSTALLED_FILE = "/etc/mpreg/server.join";

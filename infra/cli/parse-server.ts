@@ -29,7 +29,13 @@ export function withTypedServers(present: readonly Server[], typed: string): Ser
   const { coordinates, label: meant } = placeOf(place);
   const stem = label((label(place) || label(meant) || "server").slice(0, MAX_NAME_LENGTH));
   const servers = [...present];
-  for (const each of list.split(/[,;\s]+/)) {
+  const addresses = list.split(/[,;\s]+/);
+  const slip = addresses.find((each) => /^\p{L}+:\d+\./u.test(each));
+  if (slip) throw usageError(`${slip}: expected = between the place and the address`);
+  const families = addresses.map((each) => isIP(freeAddress(each, [])));
+  if (families.includes(4) && families.includes(6))
+    throw usageError(`${list}: give one address for each server. For a second server, repeat ${place.trim()}=`);
+  for (const each of addresses) {
     let name = stem;
     for (let n = 2; servers.some((other) => other.name === name); n++) name = `${stem}-${n}`;
     servers.push({ name, place: place.trim(), coordinates, address: freeAddress(each, servers), key: freshKey() });
@@ -48,7 +54,8 @@ export function freeAddress(typed: string, others: readonly Server[]): string {
   const address = URL.canParse(url) ? new URL(url).hostname.replace(/^\[|\]$/g, "") : "";
   // A URL would read 192.0.2 as 192.0.0.2, and 010 as 8.
   const isName = !isIP(address) && /^[a-z\d-]+(\.[a-z\d-]+)*$/.test(address) && !/[:/?#]/.test(bare);
-  if (address === "" || !(isIP(bare) || isName))
+  const isMistyped = isName && /^[\dlo]+(\.[\dlo]+){3}$/.test(address);
+  if (address === "" || isMistyped || !(isIP(bare) || isName))
     throw usageError(`${typed}: expected the server's IP address or host name, without a port`);
   if (address === "0.0.0.0" || address.endsWith("::"))
     throw usageError(`${typed} is a network. Give the server's own address`);

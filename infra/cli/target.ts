@@ -1,8 +1,10 @@
 /** Resolves a command's edge URL and token from flags, then the environment, then the local planet or node, then the project. */
+import { existsSync } from "node:fs";
 import { type Command, Option } from "commander";
 import { typedValue } from "../../hub-core/base/input/typed-value.ts";
 import type { Target } from "../base/api.ts";
 import { CommandError, usageError } from "../base/errors.ts";
+import { INSTALLED_FILE } from "../base/layout.ts";
 import { DEFAULT_STATE_DIR, type FederationState, readFederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
 import { localNode, nodeToken } from "../node/node-access.ts";
@@ -123,6 +125,8 @@ export function regionOf(state: FederationState, id: string): FederationState["r
 export async function localPlanet(stateDir: string): Promise<FederationState> {
   const state = await readFederationState(stateDir);
   if (state) return state;
+  if (existsSync(INSTALLED_FILE))
+    throw new CommandError("this machine is a server: run the command in the folder in which mpreg init --server ran");
   const other = projectFederation() ? "deploy with npx --no-install mpreg deploy" : "name an edge with --url";
   throw new CommandError(
     `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or ${other}`,

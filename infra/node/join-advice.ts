@@ -19,6 +19,8 @@ const LISTEN = "Set network.listen_host (--listen-host, MPREG_LISTEN_HOST) to th
 
 /** Runs until the hub has joined. From then on the hub's own log reports lost links. */
 export async function adviseUntilJoined({ node, status, findings, log, signal }: Watch): Promise<void> {
+  // A single server is a whole federation.
+  if (node.mesh && node.hub.parent === null && node.seeds.length === 0) return;
   if (isLocal(node.hub.address) && node.seeds.some(({ url }) => !isLocal(url)))
     log("warn", `this hub advertises ${node.hub.address}, which hubs on other machines cannot reach. ${LISTEN}`);
   let logged: readonly string[] = [];

@@ -32,6 +32,13 @@ export async function checkServer(
   isRunning: boolean,
   stateDirs: readonly string[],
 ): Promise<Finding[]> {
+  const own = isRunning ? null : await probe(node.hub.address);
+  if (own?.health)
+    return [
+      error(
+        `${own.health.node_id} already runs at ${new URL(own.url).hostname}. If that is this machine, stop it first, or restart its service with --install. Any other machine needs its own join file`,
+      ),
+    ];
   const peers = Promise.all(node.seeds.map(({ url }) => probe(url)));
   const homes = stateDirs.map((folder) => caddyHome(homeOf(folder, node.hub.hubId)));
   const isAwaited = (await Promise.all(homes.map(isHandedOver))).includes(true);
@@ -46,15 +53,13 @@ export async function checkServer(
   return findings.flat();
 }
 
-async function addressFindings({ hub, seeds }: NodeFile): Promise<Finding[]> {
+function addressFindings({ hub, seeds }: NodeFile): Finding[] {
   const hostOf = (url: string): string => bindAddress(new URL(url).hostname) ?? "";
   const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   const address = hostOf(hub.address);
   if (own.includes(address)) return [];
   const actual = seeds.map(({ url }) => hostOf(url)).find((host) => own.includes(host));
   if (actual) return [error(`this file is for ${address}, but this machine is ${actual}. Use its own join file`)];
-  if ((await probe(hub.address)).health)
-    return [error(`${hub.hubId} already runs at ${address}. Each server needs its own join file`)];
   if (!isIP(address)) return [];
   return [
     warning(

@@ -24,9 +24,13 @@ const ANSWER_WITHIN_MS = 3_000;
 const HEAD_START_MS = 300;
 const WATCH_EVERY_MS = 2_000;
 
+/** A probe trusts only these, because the next tenant of a lost server's address can get a public certificate for it. */
+let ownAuthorities: string[] = [];
+
 /** Applies to all later connections of this process, whichever library opens them. */
 export async function trustServers(secrets: readonly string[]): Promise<void> {
-  const ca = [...usualAuthorities(), ...(await Promise.all(secrets.map((secret) => authorityOf(secret))))];
+  ownAuthorities = await Promise.all(secrets.map((secret) => authorityOf(secret)));
+  const ca = [...usualAuthorities(), ...ownAuthorities];
   if (tls.setDefaultCACertificates) return tls.setDefaultCACertificates(ca);
   // Node has that function only from version 22.19 on.
   const create = tls.createSecureContext;
@@ -50,7 +54,7 @@ async function healthAt(url: string, signal: AbortSignal): Promise<{ health: Hea
   const options = { signal, headers: { "user-agent": USER_AGENT } };
   if (proxyFor(url)) return { health: (await (await fetch(url, { ...options, ...viaProxy(url) })).json()) as Health };
   // An aborted `fetch` keeps connecting to a dead server, which would delay the command's exit by ten seconds.
-  const request = get(url, { ...options, agent: false }).on("error", () => undefined);
+  const request = get(url, { ...options, agent: false, ca: ownAuthorities }).on("error", () => undefined);
   const [response] = (await once(request, "response")) as [IncomingMessage];
   return { health: (await json(response)) as Health, date: response.headers.date };
 }
@@ -59,7 +63,7 @@ function faultOf({ name, code = "", message }: NodeJS.ErrnoException, url: strin
   if (code === "ECONNREFUSED") return "refuses connections. Run mpreg join there";
   if (name === "AbortError" || code === "EHOSTUNREACH")
     return `does not answer. Check that it runs, and that its firewall opens TCP port ${new URL(url).port}`;
-  if (/CERT|SIGNATURE/.test(code)) return "has another secret or address. Give it the current join file";
+  if (/CERT|SIGNATURE/.test(code)) return "has another secret or address. Use the current join files";
   return `cannot be reached (${message || code})`;
 }
 

@@ -3,16 +3,23 @@ import { existsSync } from "node:fs";
 import { formatError, parseNodeFile, type SecurityConfig } from "../../hub-core/base/config/index.ts";
 import { usageError } from "../base/errors.ts";
 import { ROSTER_FILE } from "../base/layout.ts";
-import { readJson, readText, writeJson, writeWhole } from "../runtime/files.ts";
+import { readText, writeJson, writeWhole } from "../runtime/files.ts";
 import { joinFileOf, joinText, type Roster, type Server } from "./join-file.ts";
 
 export async function readRoster(): Promise<Roster> {
-  const roster = await readJson<Roster>(ROSTER_FILE);
-  if (roster === null)
+  if (!existsSync(ROSTER_FILE))
     throw usageError(`this folder has no ${ROSTER_FILE}. Go to the folder in which mpreg init --server ran`);
-  if (!roster.servers?.length || !roster.secrets?.length)
-    throw usageError(`${ROSTER_FILE} lacks its servers or its secret. Restore it from your copy`);
-  return roster;
+  return rosterIn(await readText(ROSTER_FILE));
+}
+
+export function rosterIn(text: string): Roster {
+  try {
+    const roster = JSON.parse(text) as Roster;
+    if (roster.servers.length > 0 && roster.secrets.length > 0) return roster;
+  } catch {
+    // The parser's message could quote a key.
+  }
+  throw usageError(`${ROSTER_FILE} is damaged. It holds the servers' keys, so correct it or restore it from your copy`);
 }
 
 /** Also brings all join files up to date. */
@@ -38,5 +45,5 @@ export function survivalOf(servers: number): string {
   if (servers === 1) return "One server survives no failure. The site is down while the server is.";
   if (servers === 2)
     return "With two servers, the site survives the loss of either. Changes such as mpreg apply need both.";
-  return `With ${servers} servers, any ${servers < 5 ? "one" : "two"} may fail. The site and all commands keep working.`;
+  return `With ${servers} servers, any ${servers < 5 ? "one" : "two"} may fail. The site and changes such as mpreg apply keep working.`;
 }

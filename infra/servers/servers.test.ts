@@ -8,7 +8,7 @@ import { requiredVotes } from "../../hub-core/base/voting/required-votes.ts";
 import { listen } from "../runtime/listen.ts";
 import { clockFinding, portFindings } from "./checks.ts";
 import { joinText, type Roster, type Server } from "./join-file.ts";
-import { survivalOf } from "./roster.ts";
+import { rosterIn, survivalOf } from "./roster.ts";
 import { firstSitesText, withAddress, withoutServer, withServer } from "./sites-text.ts";
 
 function server(name: string, address: string): Server {
@@ -75,6 +75,13 @@ test.each([
   const peers = offsets.map((aheadMs) => ({ url: "", aheadMs, health: { node_id: "paris" } as Health }));
   expect(clockFinding(peers, isSynced).level).toBe(level);
 });
+
+test.each(["", "null", "{}", `${JSON.stringify(roster)},`])(
+  "a damaged roster is to be restored, not removed (%#)",
+  (text) => {
+    expect(() => rosterIn(text)).toThrow("restore it from your copy");
+  },
+);
 
 test("a port in use is named", async () => {
   const other = createServer();

@@ -5,13 +5,12 @@ import { chmod, mkdir, readFile, writeFile } from "node:fs/promises";
 import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { CommandError, usageError } from "../base/errors.ts";
-import { ROOT } from "../base/layout.ts";
+import { INSTALLED_FILE, ROOT } from "../base/layout.ts";
 import { homeOf } from "../node/node-access.ts";
 import { readText, writeWhole } from "../runtime/files.ts";
 
 const UNIT = "mpreg.service";
 const USER = "mpreg";
-export const INSTALLED_FILE = "/etc/mpreg/server.join";
 export const SERVICE_STATE = "/var/lib/mpreg";
 const COMMAND = [process.execPath, join(ROOT, "infra/bin/mpreg.js")];
 /** The unit hides these folders. */

@@ -5,19 +5,14 @@ import type { Command } from "commander";
 import type { NodeFile } from "../../../hub-core/base/config/index.ts";
 import { problemIn } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { INSTALLED_FILE } from "../../base/layout.ts";
 import { homeOf, readAccess, runningNodes } from "../../node/node-access.ts";
 import { storedOrder } from "../../node/node-mesh.ts";
 import { pause } from "../../runtime/pause.ts";
 import { ownToken } from "../../runtime/tokens.ts";
 import { checkServer } from "../../servers/checks.ts";
 import { trustServers } from "../../servers/reach.ts";
-import {
-  INSTALLED_FILE,
-  installService,
-  isServiceActive,
-  refuseUninstallable,
-  SERVICE_STATE,
-} from "../../servers/service.ts";
+import { installService, isServiceActive, refuseUninstallable, SERVICE_STATE } from "../../servers/service.ts";
 import { print, progress } from "../output.ts";
 import { jsonOption, stateDirOption } from "../target.ts";
 import { callsTo } from "./keep-log.ts";

@@ -82,7 +82,7 @@ async function setUp(): Promise<void> {
   await follow("Look at it");
   assert.equal(await shell(london, "stat -c %U /proc/$(cat /run/mpreg.pid)/task"), "mpreg\n");
   assert.equal(await shell(london, "stat -c %U:%a /etc/mpreg/server.join"), "mpreg:600\n");
-  await assert.rejects(type(`ssh root@${london.address} mpreg join "$PWD/ashburn.join"`), /Use its own join file/);
+  await assert.rejects(type(`ssh root@${london.address} mpreg join "$PWD/ashburn.join"`), /its own join file/);
   const browser = await laptopBrowser(workspace, net);
   await useDjango(browser).finally(() => browser.close());
 }
