@@ -28,6 +28,8 @@ test("WHATIF-9: hubs send a weak spot once without a quorum, and not again after
   world.run(500);
   world.kill("east");
   world.run(6_000);
+  // Until then, the drain may belong to a release.
+  world.stepClock(30 * 60_000);
   pass(4);
   expect(texts).toEqual([
     "web would not survive the loss of web-west: no other cluster is left. This is a prediction.",

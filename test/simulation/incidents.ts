@@ -25,7 +25,8 @@ export function untrueIncidents(world: World, errors: ReadonlyMap<string, Millis
   if (!first?.insight) return null;
   const incidents = first.insight.incidents();
   const differing = others.find(({ insight }) => statesOf(insight?.incidents() ?? []) !== statesOf(incidents));
-  if (differing) return `${first.hub.id} and ${differing.hub.id} list different incidents: ${statesOf(incidents)} against ${statesOf(differing.insight?.incidents() ?? [])}`;
+  if (differing)
+    return `${first.hub.id} and ${differing.hub.id} list different incidents: ${statesOf(incidents)} against ${statesOf(differing.insight?.incidents() ?? [])}`;
 
   const open = incidents.filter(({ state }) => state === "open");
   const critical = [...first.insight.catalog.clusters()].flatMap(({ record }) =>

@@ -4,7 +4,7 @@ import type { Reply } from "../../base/problem.ts";
 import type { HubId } from "../../base/types.ts";
 import { plainQuestion } from "../../catalog/routing/testing/question.ts";
 import type { Hub } from "../../hub/hub.ts";
-import { HubWorld, EMPTY, type WorldHub } from "../../hub/hub-world.test-helper.ts";
+import { EMPTY, HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.ts";
 import { Applier, answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
 import type { Canary } from "../canary/answers.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
