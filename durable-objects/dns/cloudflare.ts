@@ -5,9 +5,16 @@ import { parseRetryAfter } from "../../lib/http/retry-after.ts";
 import { USER_AGENT } from "../version.ts";
 import { isAlias, LIMITED_FOR_MS, type Provider, type ProviderCall, ProviderError, RECORD_TYPES } from "./provider.ts";
 
+interface ApiError {
+  readonly code: number;
+  readonly message: string;
+  /** The cause of a general error, such as "DNS Validation Error". */
+  readonly error_chain?: readonly ApiError[];
+}
+
 interface Envelope<T> {
   readonly success: boolean;
-  readonly errors?: readonly { readonly code: number; readonly message: string }[];
+  readonly errors?: readonly ApiError[];
   readonly result: T;
   readonly result_info?: { readonly total_pages?: number; readonly per_page?: number };
 }
@@ -27,7 +34,10 @@ const zoneKey = ({ settings, host }: ProviderCall): string => `${settings.token}
 const isProxied = ({ attributes }: DnsRecord): boolean => attributes?.proxied === true;
 
 export const cloudflare: Provider = {
-  read: (call) => recordsNamed(call, call.host),
+  async read(call) {
+    const own = await recordsNamed(call, call.host);
+    return own.length === 0 && call.followsWildcard ? wildcardRecords(call) : own;
+  },
 
   async change(call, { keep, remove, add }) {
     const path = `/zones/${await zoneOf(call)}/dns_records/batch`;
@@ -142,7 +152,8 @@ async function send<T>(call: ProviderCall, path: string, body?: object): Promise
     );
   // The zone may have been created again, with another id.
   if (status < 500) zones.delete(zoneKey(call));
-  const [error] = envelope?.errors ?? [];
+  const [first] = envelope?.errors ?? [];
+  const error = first?.error_chain?.[0] ?? first;
   const cause = error ? `: ${error.message.replaceAll(token, "…")} (${error.code})` : "";
   const isRefused = status === 401 || status === 403;
   throw new ProviderError(

@@ -3,7 +3,7 @@ import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
 import { isTimeout } from "../../lib/checks/response.ts";
 import { withDeadline } from "../deadline.ts";
 import { cloudflare } from "./cloudflare.ts";
-import { type DnsAccess, ProviderError } from "./provider.ts";
+import { type DnsAccess, type ProviderCall, ProviderError } from "./provider.ts";
 import { rfc2136 } from "./rfc2136.ts";
 import { webhook } from "./webhook.ts";
 
@@ -12,7 +12,10 @@ export { type DnsAccess, RECORD_TYPES } from "./provider.ts";
 const PROVIDERS = { cloudflare, rfc2136, webhook };
 
 /** Never rejects. */
-export async function callDns({ change, ...asked }: Omit<DnsCall, "id">, access: DnsAccess): Promise<DnsOutcome> {
+export async function callDns(
+  { change, ...asked }: Omit<DnsCall, "id"> & Pick<ProviderCall, "followsWildcard">,
+  access: DnsAccess,
+): Promise<DnsOutcome> {
   const { settings, timeoutMs } = asked;
   const provider = PROVIDERS[settings.provider];
   try {

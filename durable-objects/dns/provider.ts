@@ -13,6 +13,8 @@ export interface DnsAccess {
 
 export interface ProviderCall extends DnsAccess, Pick<DnsCall, "settings" | "host" | "timeoutMs"> {
   readonly signal: AbortSignal;
+  /** For a host without records, a read then returns those of the wildcard that serves it, as a name server does. */
+  readonly followsWildcard?: boolean;
 }
 
 export interface Provider {

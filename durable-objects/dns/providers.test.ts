@@ -168,3 +168,9 @@ test("RFC 2136: another private port is not contacted, and a silent server is a 
   connect.mockReturnValue(echo(new Promise(() => undefined)));
   expect(await call(RFC2136, {}, 20)).toEqual(failure("did not respond"));
 });
+
+test("Cloudflare: a general error is explained by its cause", async () => {
+  const errors = [{ code: 1004, message: "DNS Validation Error", error_chain: [{ code: 9300, message: "many tags" }] }];
+  vi.stubGlobal("fetch", async () => Response.json({ success: false, errors }, { status: 400 }));
+  expect(await call(CLOUDFLARE)).toEqual(failure("many tags (9300)"));
+});

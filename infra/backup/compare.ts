@@ -79,10 +79,11 @@ function* ofGroup(
     const value = run.state === "promoted" ? null : canonical(run as Json);
     yield { group, kind: "canary", key: `canary of ${run.namespace}/${run.service}`, value };
   }
-  for (const { declaration, closures = [] } of declarations) {
+  for (const { declaration, closures = [], pauses = [] } of declarations) {
     const about = { group, kind: "declaration" } as const;
     yield { ...about, key: `sites of ${declaration.namespace}`, value: canonical(declaration as Json) };
     for (const { host } of closures) yield { ...about, key: `maintenance of ${host}`, value: "true" };
+    for (const { host } of pauses) yield { ...about, key: `DNS pause of ${host}`, value: "true" };
   }
   for (const { key, value } of keys) {
     if (key.startsWith(group === GLOBAL ? ACTIVE : DECIDED)) continue;

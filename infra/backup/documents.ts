@@ -24,7 +24,7 @@ const groupSchema = z.looseObject({
   keys: z.array(key),
   leased_keys: z.int(),
   proposals: z.array(proposal).optional(),
-  declarations: z.array(z.looseObject({ declaration, closures: hosts })).optional(),
+  declarations: z.array(z.looseObject({ declaration, closures: hosts, pauses: hosts })).optional(),
   canaries: z.array(z.looseObject({ namespace: z.string(), service: z.string() })).optional(),
 });
 

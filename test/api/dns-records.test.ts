@@ -62,3 +62,37 @@ test("a host without records needs no confirmation, and a viewer cannot pause it
   expect(await send("dns-records", undefined, "viewer")).toMatchObject({ hosts: [{ host, state: "paused" }] });
   expect(await send("dns-records/resume", {}, "operator")).toMatchObject({ hosts: [{ state: "unread" }] });
 });
+
+test.each([
+  ["hook.example", "other.example", "take_over_unconfirmed"],
+  ["a.shop.test", '$&"},{"url":"https://10.0.0.1', "take_over_unconfirmed"],
+  ["a.shop.test", "b.shop.test", undefined],
+  ["/hunter2", "/hunter3", undefined],
+])("replacing %s with %s gives %s", async (from, to, code) => {
+  await apply({ take_over: true });
+  const answer = await apply({ declaration: JSON.parse(JSON.stringify(declaration).replace(from, to)), force: true });
+  expect(answer).toMatchObject(code ? { code } : { version: 2 });
+});
+
+test("a backup pauses a host whose file was already applied to the new federation", async () => {
+  await apply({ take_over: true });
+  await send("dns-records/pause", {});
+  const post = (path: string, body: string) => edge.send(path, { role: "admin", method: "POST", body });
+  const taken = await (await post("/admin/backup", '{"groups":["global"]}')).text();
+  edge = await startEdge(Date.now());
+  await apply({ take_over: true });
+  await post("/admin/restore", taken);
+  expect(await send("dns-records")).toMatchObject({ hosts: [{ state: "paused" }] });
+});
+
+test("a host that a wildcard serves at Cloudflare needs a confirmation", async () => {
+  const result = [{ id: "1", name: "*.shop.test", type: "A", content: "192.0.2.9", ttl: 1 }];
+  respond = () => Response.json({ success: true, result });
+  const answer = await apply({ declaration: { ...declaration, dns: { provider: "cloudflare", token: "hunter2" } } });
+  expect(answer).toMatchObject({ code: "take_over_unconfirmed", take_over: [{ host, present }] });
+});
+
+test("the hubs refuse to keep more than 50 hosts", async () => {
+  const sites = [{ ...declaration.sites[0], hosts: Array.from({ length: 51 }, (_, i) => `h${i}.shop.test`) }];
+  expect(JSON.stringify(await apply({ declaration: { ...declaration, sites } }))).toContain("51 hosts whose DNS");
+});

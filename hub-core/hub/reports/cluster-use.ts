@@ -27,9 +27,11 @@ export function useOf(
   const dns = (listed.ok ? listed.value.hosts : []).flatMap(({ host, addresses, wanted, published }) =>
     addresses
       .filter(({ cluster_id }) => cluster_id === id)
-      .map(({ value, state, clear_in_ms, stays }) => {
+      .map(({ value, clear_in_ms, stays }, _, own) => {
         const isIn = (records: typeof wanted): boolean => records.some((each) => each.value === value);
-        return { host, clear_in_ms, stays, is_back: isIn(wanted) ? isIn(published) : state === "up" };
+        // An address that the hubs can never reach, as without IPv6, must not hold up a release.
+        const isUp = own.some(({ state }) => state === "up");
+        return { host, clear_in_ms, stays, is_back: isIn(wanted) ? isIn(published) : isUp };
       }),
   );
   const busyAt = hub.traffic.busyAt.get(id);

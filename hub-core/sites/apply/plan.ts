@@ -38,6 +38,7 @@ export interface SavedDeclaration {
   readonly declaration: Declaration;
   readonly marks?: Head["marks"] | undefined;
   readonly closures?: Head["closures"] | undefined;
+  readonly pauses?: Head["pauses"] | undefined;
 }
 
 export interface PlanRequest {
@@ -98,7 +99,7 @@ export type PlanParts = Pick<HubParts, "known" | "links" | "registry" | "self"> 
   readonly active: ActiveClusters;
   readonly canaries: Canaries;
   readonly declarations: Declarations;
-  readonly dns: Pick<Dns, "hostsIn" | "takeOver">;
+  readonly dns: Pick<Dns, "hostsIn" | "pauseOf" | "takeOver">;
 };
 
 /** `keyValues` is this hub's replica of the global group, which must be confirmed as current. */
@@ -136,7 +137,10 @@ export function planOf(
     hub.active.decisionOf({ namespace, service }, now).cluster_id;
   const saved = asked.wanted.kind === "restore" ? asked.wanted : null;
   const missing = missingClosures(head, saved?.closures);
-  if (changes.length + missing.length === 0)
+  const pauses = (saved?.pauses ?? []).filter(
+    ({ host, revision }) => revision > hub.dns.pauseOf({ namespace, host }).revision,
+  );
+  if (changes.length + missing.length + pauses.length === 0)
     return answered({ ...unchanged, homePages: homePagesOf(wanted, catalog, activeNow, changed) });
   const packed = pack(wanted);
   const refusal = refusalOf(hub, asked, { wanted, present, packed }, caller, now);
@@ -168,6 +172,7 @@ export function planOf(
     ...nextHead(hub, asked, { wanted, packed, head }, caller, now),
     ...(marks.length > 0 && { marks }),
     ...closures.value,
+    ...(pauses.length > 0 && { pauses }),
   };
   return answered({
     version,

@@ -12,8 +12,10 @@ import type { HubParts } from "../../sites/hub-parts.ts";
 import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { emptyDeclaration } from "../declaration/declaration.ts";
 import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
+import { keptHostsOf } from "../dns/targets.ts";
 import type { Incidents } from "../incidents/index.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import type { Declared } from "../store/declarations.ts";
 import { closureOf } from "../store/stored-form.ts";
 import type { Exported, SiteList, SiteVersions } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
@@ -106,14 +108,23 @@ export function askGlobalGroup(
     hub.declarations.read(hub.now);
     if (request.kind === "sites-plan") return planOf(hub, keyValues, request, caller, hub.now);
     if (request.kind === "sites-switch") return planSwitch(hub, keyValues, request.namespace, request, hub.now);
-    const declarations = hub.declarations.all().map(({ head, declaration }) => ({
-      version: head.versions[0].version,
-      declaration,
-      ...(head.marks && { marks: head.marks }),
-      ...(head.closures?.length && { closures: head.closures }),
-    }));
-    return answered({ declarations });
+    return answered({ declarations: hub.declarations.all().map((declared) => savedForm(hub, declared)) });
   });
+}
+
+function savedForm({ dns }: PlanParts, { head, declaration }: Declared): SavedDeclaration {
+  const { namespace, versions, marks, closures } = head;
+  const pauses = keptHostsOf(declaration, true).flatMap(({ host }) => {
+    const { isOn, revision } = dns.pauseOf({ namespace, host });
+    return isOn ? { host, revision } : [];
+  });
+  return {
+    version: versions[0].version,
+    declaration,
+    ...(marks && { marks }),
+    ...(closures?.length && { closures }),
+    ...(pauses.length > 0 && { pauses }),
+  };
 }
 
 export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<SitesAnswers[LocalRequest["kind"]]> {

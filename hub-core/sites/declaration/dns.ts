@@ -1,7 +1,7 @@
 /** Finds what a DNS provider lacks, and what a site asks for that DNS cannot do. */
 import type { Contradiction } from "../../base/config/read-file.ts";
 import type { Path } from "../../base/config/schema-walk.ts";
-import { recordValue, targetOf } from "../../base/network/dns-values.ts";
+import { recordValue, targetOf, typeOf } from "../../base/network/dns-values.ts";
 import {
   type Declaration,
   type DeclaredService,
@@ -33,6 +33,7 @@ export function dnsContradictions({ dns, sites, services }: Omit<Declaration, "p
   return [
     ...(dns ? providerContradictions(dns) : []),
     ...sites.flatMap((site, i) => siteContradictions(site, ["sites", i], dns)),
+    ...sites.flatMap((site, i) => (dns ? apexContradictions(site, ["sites", i], dns, services) : [])),
     ...services.flatMap((each, i) =>
       dns && isDirect(each) ? serviceContradictions(each, ["services", i], hosts) : [],
     ),
@@ -75,6 +76,23 @@ function siteContradictions(site: Site, at: Path, dns: DnsSettings | undefined):
   if (delivery !== "dns") return found;
   const used = Object.entries(site).filter(([name, value]) => !SITE_KEYS.has(name) && value && String(value) !== "");
   return [...found, ...used.map(([name]) => needsProxy(at, name))];
+}
+
+/** The name server would refuse such a CNAME only when a failover needs it (RFC 1034 §3.6.2). Cloudflare flattens it. */
+function apexContradictions(
+  site: Site,
+  at: Path,
+  dns: DnsSettings,
+  services: readonly DeclaredService[],
+): Contradiction[] {
+  const apex = recordValue(dns.zone ?? "") ?? "";
+  if (dns.provider !== "rfc2136" || !site.hosts.includes(apex)) return [];
+  const { clusters = [] } = services.find(({ name }) => site.delivery === "dns" && name === site.service) ?? {};
+  const targets = clusters.flatMap(({ endpoints }) => endpoints.map(({ url }) => targetOf(url)));
+  const name = [recordValue(site.fallback ?? ""), ...targets].find((value) => value && typeOf(value) === "CNAME");
+  return name
+    ? [wrong(at, `an IP address instead of ${name}`, `${apex} is the zone itself and cannot be a CNAME`)]
+    : [];
 }
 
 function serviceContradictions(service: DeclaredService, at: Path, hosts: readonly string[]): Contradiction[] {

@@ -7,11 +7,18 @@ import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { covers } from "../../base/namespaces.ts";
 import { recordValue, typeOf } from "../../base/network/dns-values.ts";
+import { isPublicHost } from "../../base/network/public-host.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type RecordBody, recordKeys } from "../../base/wire/catalog.ts";
-import { DNS_SLOTS, type Entrance, type HostReport, MAX_NODE_ADDRESSES } from "../../base/wire/dns-records.ts";
+import {
+  DNS_SLOTS,
+  type Entrance,
+  type Flag,
+  type HostReport,
+  MAX_NODE_ADDRESSES,
+} from "../../base/wire/dns-records.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { hostName } from "../declaration/hosts.ts";
 import type { Announcement } from "../notifications/index.ts";
@@ -24,8 +31,16 @@ import { ALERTS, type Alert, alertOf, noticeOf } from "./messages.ts";
 import type { Observers } from "./observers.ts";
 import { paceOf } from "./pace.ts";
 import { Probes } from "./probes.ts";
-import { keyOf, newestFlag, nextRevision, type Publish, publishedAfter, Reports } from "./reports.ts";
-import { type KeptHost, keptHostsOf, lacksCertificate, nodesOf, type Target, withDrain } from "./targets.ts";
+import { type HostName, keyOf, newestFlag, nextRevision, type Publish, publishedAfter, Reports } from "./reports.ts";
+import {
+  type KeptHost,
+  keptHostsOf,
+  lacksCertificate,
+  nodesOf,
+  providerOf,
+  type Target,
+  withDrain,
+} from "./targets.ts";
 import { clearanceOfAll, type HostState, hostView, shown } from "./view.ts";
 import { type Found, type Turn, Writer } from "./writer.ts";
 
@@ -114,6 +129,7 @@ export class Dns {
     if ((hasNews || ctx.now >= this.#nextAt) && isSynced(ctx.now)) {
       this.#nextAt = NEVER;
       this.#forgetRemoved(ctx);
+      this.#adoptPauses(ctx);
       this.#observe(ctx);
       this.#catalogVersion = catalog.version;
       this.#isStale = false;
@@ -176,7 +192,7 @@ export class Dns {
       return refused(404, "dns_host_unknown", detail);
     }
     for (const kept of meant) {
-      const revision = nextRevision(this.#reports.merged(kept).pause, ctx.now);
+      const revision = nextRevision(this.pauseOf(kept), ctx.now);
       this.#reports.update(kept, { pause: { revision, isOn: request.paused } }, ctx);
     }
     return answered(list(meant));
@@ -187,15 +203,23 @@ export class Dns {
     return keptHostsOf(declaration, this.#o.isNode || this.#entrances.size > 0);
   }
 
+  pauseOf(name: HostName): Flag {
+    const { pause } = this.#reports.merged(name);
+    const saved = this.#o.declarations.of(name.namespace)?.head.pauses?.find(({ host }) => host === name.host);
+    return saved && saved.revision > pause.revision ? { revision: saved.revision, isOn: true } : pause;
+  }
+
   takeOver(present: Declaration, wanted: Declaration): TakeOver | undefined {
-    const placeOf = ({ host, settings }: KeptHost): string => `${host} ${settings.provider} ${settings.server}`;
-    const known = new Set(this.hostsIn(present).map(placeOf));
-    const added = this.hostsIn(wanted).filter((kept) => !known.has(placeOf(kept)));
     const nodes = [...this.#entrances.values()].flatMap(({ addresses }) => addresses);
-    const hosts = added.map(({ host, clusters }) => ({
-      host,
-      records: sorted(clusters?.map(({ value }) => value) ?? nodes).map(shown),
-    }));
+    const valuesOf = ({ clusters }: KeptHost): string[] => sorted(clusters?.map(({ value }) => value) ?? nodes);
+    const known = new Map(this.hostsIn(present).map((kept) => [kept.host, kept]));
+    const added = this.hostsIn(wanted).filter((kept) => {
+      const before = known.get(kept.host);
+      if (!before || providerOf(before) !== providerOf(kept)) return true;
+      // A private address may pass the hubs' checks although no visitor can reach it.
+      return valuesOf(before).every(isPublicHost) && !valuesOf(kept).every(isPublicHost);
+    });
+    const hosts = added.map((kept) => ({ host: kept.host, records: valuesOf(kept).map(shown) }));
     return added[0] && { settings: added[0].settings, hosts };
   }
 
@@ -237,9 +261,25 @@ export class Dns {
       (name) => this.#hosts.has(keyOf(name)) || !declarations.of(name.namespace),
       ctx,
     );
-    for (const report of removed.filter(({ namespace }) => !namespaces.has(namespace)))
-      for (const alert of ALERTS)
-        if (report[alert.flag].isOn) announce(alertOf(alert, report.namespace, report[alert.flag]), ctx);
+    for (const report of removed) {
+      // An alert covers the namespace, so another host inherits it.
+      const heir = [...this.#hosts.values()].find(({ namespace }) => namespace === report.namespace);
+      for (const alert of ALERTS) {
+        const flag = report[alert.flag];
+        if (!heir && flag.isOn) announce(alertOf(alert, report.namespace, flag), ctx);
+        if (heir && flag.revision > this.#reports.merged(heir)[alert.flag].revision)
+          this.#reports.update(heir, { [alert.flag]: flag }, ctx);
+      }
+    }
+  }
+
+  /** Copies the pauses of a restore into the reports, because the next version lacks them. */
+  #adoptPauses(ctx: Context): void {
+    for (const kept of this.#hosts.values()) {
+      if (!this.#o.declarations.of(kept.namespace)?.head.pauses) continue;
+      const pause = this.pauseOf(kept);
+      if (pause.revision > this.#reports.merged(kept).pause.revision) this.#reports.update(kept, { pause }, ctx);
+    }
   }
 
   #observe(ctx: DnsContext): void {

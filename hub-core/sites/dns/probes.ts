@@ -17,6 +17,8 @@ export interface Probe {
   /** The same on every hub. */
   readonly id: number;
   readonly url: string;
+  /** True once the node states that it has the certificate. Earlier failures are then outdated. */
+  readonly isReady?: boolean;
   readonly everyMs?: DurationMs | undefined;
   readonly timeoutMs?: DurationMs | undefined;
   readonly request:
@@ -74,7 +76,8 @@ export class Probes {
     const watch = (followed: Followed): Watched => {
       const known = this.#watched.get(followed.probe.id);
       const fresh = { finding: followed.stored, since: now, misses: 0, isExcused: false, dueAt: now };
-      return { ...(known ?? fresh), ...followed, ...(known?.isDrained && !followed.isDrained && { dueAt: now }) };
+      const isDue = (known?.isDrained && !followed.isDrained) || (followed.probe.isReady && !known?.probe.isReady);
+      return { ...(known ?? fresh), ...followed, ...(isDue && { dueAt: now }) };
     };
     this.#watched = new Map(all.map((each) => [each.probe.id, watch(each)]));
     this.#nextAt = now;

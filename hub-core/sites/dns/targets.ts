@@ -56,6 +56,11 @@ export function keptHostsOf({ namespace, dns, sites, services }: Declaration, ha
   });
 }
 
+/** It differs when other records are meant, and stays the same when only a secret is replaced. */
+export function providerOf({ settings: { provider, server, url = "" } }: KeptHost): string {
+  return `${provider} ${server ?? URL.parse(url)?.host}`;
+}
+
 function clustersOf(service: DeclaredService): Target[] {
   return service.clusters.flatMap(({ id: clusterId, endpoints, priority = 0, check = service.check }) => {
     if (!check) return [];
@@ -106,16 +111,22 @@ export function nodesOf(
   );
   const nodes = [...entrances, ...away].sort(([a], [b]) => (a < b ? -1 : 1));
   const isNamed = nodes.some(([, { addresses }]) => addresses.some((each) => report.published?.values.includes(each)));
-  // An authority issues the first certificate only after DNS leads to a node.
-  const takesAnyAnswer = !isNamed && lacksCertificate(kept, entrances);
+  // An authority issues the first certificate only after DNS leads to a node. A wildcard never gets one that way.
+  const takesAnyAnswer = (!isNamed || kept.host.startsWith("*")) && lacksCertificate(kept, entrances);
   const url = takesAnyAnswer ? `http://${new URL(kept.url).hostname}` : kept.url;
   const targets = nodes.flatMap(([server, { addresses, ready, leaving }]) => {
     const hub = catalog.hub(server);
     const isStopped = leaving || !hub || hub.state === "left";
     const drain = isStopped ? "is being stopped" : hub.record?.draining ? "is drained" : null;
-    const isVouchedFor = server === self && (takesAnyAnswer || ready.includes(hash32(kept.host)));
+    const isReady = ready.includes(hash32(kept.host));
+    const isVouchedFor = server === self && (takesAnyAnswer || isReady);
     return addresses.map((address): Target => {
-      const probe = { id: hash32(`${address} ${url}`), url, request: { address, takesAnyAnswer, isVouchedFor } };
+      const probe = {
+        id: hash32(`${address} ${url}`),
+        url,
+        isReady,
+        request: { address, takesAnyAnswer, isVouchedFor },
+      };
       return { value: address, server, priority: 0, drain, probe };
     });
   });

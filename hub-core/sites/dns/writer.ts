@@ -7,6 +7,7 @@ import { MAX_VALUES, type Published, REASON_BYTES } from "../../base/wire/dns-re
 import type { DnsChange, DnsRecord } from "./calls.ts";
 import { areSame, reasonOf, sorted } from "./decision.ts";
 import type { Pace } from "./pace.ts";
+import { providerOf } from "./targets.ts";
 import type { HostState } from "./view.ts";
 
 /** This hub's place among the observers. */
@@ -34,7 +35,11 @@ export class Writer {
   /** False while a change at the provider may be from the time before this hub started. */
   #isInformed = false;
   #settings = "";
+  /** The provider at which the known values were found. */
+  #provider = "";
+  #wasPaused = false;
   #probes = "";
+  #ready = 0;
   #revision: number | undefined;
   #settledAt: Millis = 0;
   #trustedAt: Millis = 0;
@@ -61,15 +66,20 @@ export class Writer {
     const { kept, targets, report, decision, observers } = state;
     const { pace, rank, readEveryMs } = turn;
     const [settings, probes] = [JSON.stringify(kept.settings), targets.map(({ probe }) => probe.id).join()];
-    if (settings !== this.#settings) {
+    // After a pause, a provider that cannot list records may have any.
+    if (settings !== this.#settings || (this.#wasPaused && !report.pause.isOn)) {
       this.#proveAt = now + (this.fault === null ? rank * readEveryMs : 0);
       this.#retryAt = 0;
     }
-    if (probes !== this.#probes) this.settle(pace, now);
+    const ready = targets.filter(({ probe }) => probe.isReady).length;
+    if (probes !== this.#probes || ready > this.#ready) this.settle(pace, now);
+    this.#ready = ready;
     if (report.published?.revision !== this.#revision) {
       this.#trustedAt = report.published?.isForeign ? now + pace.doubtMs : 0;
       this.#differsSince = NEVER;
+      this.#provider = providerOf(kept);
     }
+    this.#wasPaused = report.pause.isOn;
     [this.#settings, this.#probes, this.#revision] = [settings, probes, report.published?.revision];
     if (observers.side === "majority" && observers.mayWrite) [this.hasRival, this.#isInformed] = [false, true];
     const differs = !areSame(decision.wanted, report.published?.values ?? []);
@@ -83,7 +93,7 @@ export class Writer {
   /** Returns what a read has revealed, or null if it shows the known values. */
   read(
     records: readonly DnsRecord[],
-    { report, decision, observers }: HostState,
+    { kept, report, decision, observers }: HostState,
     pace: Pace,
     now: Millis,
   ): Found | null {
@@ -94,8 +104,14 @@ export class Writer {
     // A hub that reached neither its peers nor the provider was itself offline, so its findings are void.
     if (observers.side === "half" && this.#failures > 0 && !this.#sent) this.settle(pace, now);
     const known = report.published?.values;
-    if (!known) return { ...found, reason: "found at the provider" };
-    if (areSame(values, known)) return null;
+    const hasMoved = this.#provider !== providerOf(kept);
+    this.#provider = providerOf(kept);
+    if (!known || (hasMoved && !areSame(values, known))) return { ...found, reason: "found at the provider" };
+    if (areSame(values, known)) {
+      // Some providers raise a short TTL, and a drain must wait for the real one.
+      const isLonger = found.ttlMs > (report.published?.ttlMs ?? 0) && !areSame(values, decision.wanted);
+      return isLonger ? { ...found, reason: `found with a TTL of ${found.ttlMs / 1_000} s` } : null;
+    }
     if (this.#sent && areSame(values, this.#sent.values)) return this.#sent;
     if (report.pause.isOn) return { ...found, reason: "changed during the pause" };
     // Another observer's report may still be on its way.

@@ -32,3 +32,9 @@ test.each([
 ])("DNS-13: replacing %j with %j is refused: %s", (from, to, message) => {
   expect(JSON.stringify(parse(FILE.replace(from, to)))).toContain(message);
 });
+
+test.each(["2001:DB8:0::9", "192.0.2.1"])("a name instead of %s is refused only at the zone's apex", (address) => {
+  const named = FILE.replace(address, "spare.example");
+  expect(parse(named).ok).toBe(true);
+  expect(JSON.stringify(parse(named.replace("files.shop", "shop")))).toContain("cannot be a CNAME");
+});

@@ -49,6 +49,12 @@ export interface Closure {
   readonly pass: string;
 }
 
+/** A pause of DNS as a backup holds it. A later `resume` has a higher revision. */
+export interface SavedPause {
+  readonly host: string;
+  readonly revision: number;
+}
+
 /** A head is never deleted, so that the versions of a namespace only rise. */
 export interface Head {
   readonly namespace: string;
@@ -61,6 +67,8 @@ export interface Head {
   readonly dormant?: readonly Closure[];
   /** When a maintenance last ended. A restore ignores the closures from before. */
   readonly reopened_at?: string;
+  /** A restore stores them with the sites, so that no hub learns of a host before its pause. */
+  readonly pauses?: readonly SavedPause[];
   /** Counts the changes of `closures` within the current version. */
   readonly switches?: number;
 }

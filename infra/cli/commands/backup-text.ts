@@ -53,7 +53,8 @@ export function gapsOf({ groups, clusters, sites, canaries, failed_hubs }: Summa
 export function holdsIn({ groups }: BackupDocument): string[] {
   return groups
     .flatMap(({ declarations = [] }) => declarations)
-    .flatMap(({ closures = [] }) => [
+    .flatMap(({ closures = [], pauses = [] }) => [
+      ...pauses.map(({ host }) => `the backup has ${host} paused. To let it fail over, run mpreg dns resume ${host}`),
       ...closures.map(
         ({ host }) => `the backup has ${host} in maintenance. To open it, run mpreg maintenance off ${host}`,
       ),

@@ -9,6 +9,8 @@ import { Scene } from "./scene.ts";
 import { COPIES, clusterAt, entranceOf, FALLBACK, FILES, FOREIGN, STANDBY, TTL_MS, WWW } from "./zone.ts";
 
 const [FIRST, SECOND] = COPIES;
+const edited = ({ zone }: Scene, from: string | RegExp, to: string): Declaration =>
+  JSON.parse(JSON.stringify(zone.file).replace(from, to));
 const aboutDns = ({ zone }: Scene): string[] => zone.messages.filter((text) => /DNS|leads to|not serve/.test(text));
 
 test.each([
@@ -254,4 +256,94 @@ test("SITE-31: every hub reports a drained copy's record until its TTL has passe
   expect(() => scene.ask({ kind: "sites-switch", namespace: "default", host: FILES, on: true, pass: "p" })).toThrow(
     "delivery: dns",
   );
+});
+
+test("DNS-8: a restored pause is in force from the start, outlasts an apply, and does not undo a later resume", () => {
+  const pause = { kind: "dns-pause", namespace: "default", host: FILES } as const;
+  const old = new Scene(2).open();
+  old.ask({ ...pause, paused: true });
+  const [saved] = old.ask({ kind: "sites-backup" }).declarations;
+  const scene = new Scene(2);
+  const restore = (request: string): void => {
+    const wanted = { kind: "restore", version: 1, declaration: old.zone.file, ...saved } as const;
+    const { write } = scene.ask({
+      kind: "sites-plan",
+      namespace: "default",
+      edges: [],
+      cookieKey: "",
+      request,
+      wanted,
+    });
+    if (write) scene.ask({ kind: "sites-write", action: "restore", idempotencyKey: request, ...write });
+  };
+  restore("first");
+  scene.apply(edited(scene, "/health", "/up"));
+  scene.until(WWW, scene.hubs.map(entranceOf));
+  scene.world.run(10_000);
+  expect(scene.zone.records.get(FILES)).toEqual([FOREIGN]);
+  scene.ask({ ...pause, paused: false });
+  restore("second");
+  scene.until(FILES, COPIES);
+});
+
+test("DNS-8: a new provider's records are no edit by hand, and one that cannot list them is written after a pause", () => {
+  const scene = new Scene(2).open();
+  const { zone, world } = scene;
+  zone.records.set(FILES, []);
+  scene.apply(edited(scene, "dns.test", "other.test"));
+  scene.until(FILES, COPIES);
+  zone.refusal = ({ change }) => (change ? null : { kind: "read", records: null });
+  world.run(30_000);
+  scene.ask({ kind: "dns-pause", namespace: "default", paused: true });
+  zone.records.set(FILES, [SECOND]);
+  scene.ask({ kind: "dns-pause", namespace: "default", paused: false });
+  expect(scene.until(FILES, COPIES)).toBeLessThan(5_000);
+  expect(aboutDns(scene)).toEqual([]);
+});
+
+test("DNS-10: an alert ends although its hosts were renamed", () => {
+  const scene = new Scene(2).open();
+  const { zone, world } = scene;
+  zone.refusal = ({ host }) => (host.includes("store") ? null : { kind: "failed", detail: "no such zone" });
+  world.run(45_000);
+  for (const host of [FILES, WWW]) zone.records.set(host.replace("shop", "store"), []);
+  scene.apply(edited(scene, /shop/g, "store"));
+  world.run(20_000);
+  expect(aboutDns(scene).map((text) => text.split(":")[0])).toEqual(["trigger", "resolve"]);
+});
+
+test("DNS-11: a drain waits for the provider's longer TTL, and a cluster is back without its unreachable address", () => {
+  const scene = new Scene(2).open();
+  const { zone, world } = scene;
+  const clusterId = clusterAt(FIRST);
+  zone.dead.add("[2001:db8::1]");
+  scene.apply(edited(scene, `${FIRST}"}`, '$&,{"url":"https://[2001:db8::1]"}'));
+  world.run(5_000);
+  expect(scene.ask({ kind: "cluster-use", clusterId }).dns).toMatchObject([{ is_back: true }, { is_back: true }]);
+  const listed = (host: string) => zone.records.get(host)?.map((value) => ({ type: "A", value, ttl: 600 }) as const);
+  zone.refusal = ({ host, change }) => (change ? null : { kind: "read", records: listed(host) ?? [] });
+  zone.drainedUntil.set(FIRST, Number.POSITIVE_INFINITY);
+  scene.ask({ kind: "cluster-drain", clusterId });
+  expect(scene.until(FILES, [SECOND])).toBeLessThan(2_000);
+  expect(scene.ask({ kind: "cluster-use", clusterId }).dns[0]?.clear_in_ms).toBeGreaterThan(590_000);
+});
+
+test("DNS-12: a wildcard without a certificate fails over, and a host's first certificate removes no node", () => {
+  const scene = new Scene(3);
+  const { zone, world, hubs } = scene;
+  const wildcard = "*.team.shop.test";
+  zone.records.set(wildcard, []);
+  zone.hasCertificates = false;
+  scene.apply(edited(scene, '"sites":[', `$&{"hosts":["${wildcard}"],"service":"files","paths":[]},`));
+  scene.until(WWW, hubs.map(entranceOf));
+  world.run(8_000);
+  zone.hasCertificates = true;
+  world.run(4_000);
+  const { addresses } = scene.ask({ kind: "dns-list" }).hosts.find(({ host }) => host === WWW) ?? {};
+  expect(addresses?.map(({ state }) => state)).toEqual(["up", "up", "up"]);
+  expect(aboutDns(scene)).toEqual([]);
+  zone.hasCertificates = false;
+  world.run(30_000);
+  world.kill(hubs[0], "silent");
+  expect(scene.until(wildcard, hubs.slice(1).map(entranceOf))).toBeLessThan(10_000);
 });

@@ -24,7 +24,8 @@ export async function readTakeOver(
   let fault: string | undefined;
   for (let at = 0; at < hosts.length; at += AT_ONCE) {
     const reads = hosts.slice(at, at + AT_ONCE).map(async ({ host, records: candidates }) => {
-      const outcome = fault ? null : await callDns({ settings, host, change: null, timeoutMs: READ_WITHIN_MS }, access);
+      const call = { settings, host, change: null, timeoutMs: READ_WITHIN_MS, followsWildcard: true };
+      const outcome = fault ? null : await callDns(call, access);
       if (outcome?.kind === "failed") fault ??= `The records of ${host} cannot be read: ${outcome.detail}`;
       const records = outcome?.kind === "read" ? outcome.records : null;
       return { host, present: records?.map(({ type, value }) => ({ type, value })) ?? null, candidates };

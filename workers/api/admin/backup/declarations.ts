@@ -40,7 +40,7 @@ export async function restoreDeclarations(
   const names = new Set(saved.value.map(({ declaration }) => declaration.namespace));
   const surplus = replace ? [...present.keys()].filter((name) => !names.has(name)) : [];
   // The same file may already have been applied to the new federation.
-  const held = saved.value.filter((each) => each.closures && !wanted.includes(each));
+  const held = saved.value.filter((each) => (each.closures || each.pauses) && !wanted.includes(each));
   const done = await applyAll(c, [...surplus.map(emptied), ...wanted, ...held], replace, check);
   return done.ok
     ? answered({ entries: entries.length, written: wanted.length, deleted: surplus.length, ended: 0 })

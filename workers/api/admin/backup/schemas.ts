@@ -2,6 +2,7 @@
 
 import { z } from "@hono/zod-openapi";
 import { checkFields } from "../../../../hub-core/base/input/http-schemas.ts";
+import { DNS_SLOTS } from "../../../../hub-core/base/wire/dns-records.ts";
 import { PROPOSAL_KINDS } from "../../../../hub-core/base/wire/log.ts";
 import { registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
 import { MAX_CLOSURES } from "../../../../hub-core/sites/store/stored-form.ts";
@@ -45,6 +46,10 @@ const closureSchema = z
   .object({ host: z.string().max(255), since: z.iso.datetime(), pass: z.string().regex(/^\w{1,64}$/) })
   .openapi({ description: "A site in maintenance" });
 
+const pauseSchema = z
+  .object({ host: z.string().max(255), revision: z.int().min(0) })
+  .openapi({ description: "A host whose DNS records are paused" });
+
 const markSchema = z
   .object({
     address: z.string(),
@@ -75,6 +80,7 @@ export const groupBackupSchema = z
           declaration: value,
           marks: z.array(markSchema).max(1_000).readonly().optional(),
           closures: z.array(closureSchema).max(MAX_CLOSURES).readonly().optional(),
+          pauses: z.array(pauseSchema).max(DNS_SLOTS).readonly().optional(),
         }),
       )
       .optional()

@@ -79,10 +79,11 @@ async function takeGroup(c: HubContext, group: GroupId): Promise<Reply<GroupBack
   if (!pending.ok) return pending;
   const taken = await snapshotOf(c, group);
   if (!taken.ok) return taken;
-  const declared = group === GLOBAL_GROUP ? await declarationsOf(c) : null;
-  if (declared && !declared.ok) return declared;
-  const canaries = declared && (await askComplete(c, { kind: "canary-export" }));
+  // This waits for the hub's records, which also have the pauses of DNS.
+  const canaries = group === GLOBAL_GROUP ? await askComplete(c, { kind: "canary-export" }) : null;
   if (canaries && !canaries.ok) return canaries;
+  const declared = canaries && (await declarationsOf(c));
+  if (declared && !declared.ok) return declared;
   const { revision, keys, versions, leased } = taken.value;
   return answered({
     group,
