@@ -109,6 +109,7 @@ export const EXAMPLES: readonly string[] = [
   "mpreg servers replace london=192.0.2.5",
   "mpreg servers remove sydney",
   "mpreg servers ports 3000 4000",
+  "mpreg servers authority > authority.pem",
   "mpreg plan my-planet.yaml --rps 100",
   "mpreg deploy my-planet.yaml --dry-run",
   "mpreg deploy my-planet.yaml --sites sites.yaml",

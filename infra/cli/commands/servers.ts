@@ -5,6 +5,7 @@ import { parseDocument } from "yaml";
 import { callOk, isTransient, type Target } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { label } from "../../deploy/first-files.ts";
+import { authorityOf } from "../../mesh/authority.ts";
 import { readText } from "../../runtime/files.ts";
 import { freshKey } from "../../runtime/secrets.ts";
 import { apiUrlOf, joinFileOf, type Roster, type Server } from "../../servers/join-file.ts";
@@ -50,7 +51,14 @@ export function serversCommand(servers: Command): Command {
   verb("ports", "Set the ports on loopback that the sites file may name.")
     .argument("<port...>", "the ports of all applications")
     .action(setPorts);
+  verb("authority", "Print the certificate with which other programs trust the servers' API.").action(printAuthority);
   return servers;
+}
+
+async function printAuthority({ json }: Options): Promise<void> {
+  const { secrets } = await readRoster();
+  const authority = (await Promise.all(secrets.map((secret) => authorityOf(secret)))).join("\n");
+  print(json, { authority }, () => authority);
 }
 
 async function list({ json }: Options): Promise<void> {

@@ -80,6 +80,8 @@ async function setUp(): Promise<void> {
   await net.setRecords(HOST, addressesOf(three), TTL_S);
   await settled(three);
   await follow("Look at it");
+  const health = `https://${london.address}:7440/health`;
+  await shell(net.laptop, `mpreg servers authority > authority.pem && curl -sS --cacert authority.pem ${health}`);
   assert.equal(await shell(london, "stat -c %U /proc/$(cat /run/mpreg.pid)/task"), "mpreg\n");
   assert.equal(await shell(london, "stat -c %U:%a /etc/mpreg/server.join"), "mpreg:600\n");
   await assert.rejects(type(`ssh root@${london.address} mpreg join "$PWD/ashburn.join"`), /its own join file/);
