@@ -275,16 +275,17 @@ test("a busy service leaves room for the samples of a quiet one", () => {
   expect([samples.length, samples.filter(({ service }) => service === "quiet").length]).toEqual([MAX_SAMPLES, 3]);
 });
 
-test("each of 1,000 busy services is sampled only once for a batch", () => {
+test("each of 1,000 busy services is sampled only once for a batch, and a failure stays in it", () => {
   const outbox = new TrafficOutbox(() => "sender");
   let taken = 0;
   for (let id = 0; id < 5_000; id++) {
     const service = `shop-${id % 1_000}`;
     if (!outbox.hasRoomForSample("default", service)) continue;
-    outbox.sample({ id, namespace: "default", service } as Sample, false);
+    outbox.sample({ id, namespace: "default", service, result: id === 0 ? "failed" : "served" } as Sample, false);
     taken += 1;
   }
   expect([taken, outbox.next()?.samples?.length]).toEqual([1_000, MAX_SAMPLES]);
+  expect(outbox.next()?.samples?.[0]).toMatchObject({ service: "shop-0", result: "failed" });
 });
 
 test("the traffic figures count each body that breaks off", async () => {

@@ -105,8 +105,16 @@ export class TrafficOutbox {
     const key = `${sample.namespace} ${sample.service}`;
     this.#samples.set(key, [...(this.#samples.get(key) ?? []), sample]);
     if (this.#sampled < MAX_SAMPLES) this.#sampled += 1;
-    else [...this.#samples.values()].reduce((a, b) => (b.length > a.length ? b : a)).shift();
+    else this.#dropSample();
     this.#hasFailure ||= isUrgent;
+  }
+
+  /** Among the services with most samples, one that works gives way, so that many of them cannot hide a sick one. */
+  #dropSample(): void {
+    const all = [...this.#samples.values()];
+    const most = all.reduce((most, { length }) => Math.max(most, length), 0);
+    const fullest = all.filter(({ length }) => length === most);
+    (fullest.find(([oldest]) => oldest?.result === "served") ?? fullest[0])?.shift();
   }
 
   noteBusy(cluster: ClusterId): void {
