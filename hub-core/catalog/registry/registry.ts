@@ -341,7 +341,7 @@ export class Registry {
 
   /** A hub with a new disk has the other hubs' clusters before its own and the declared ones. */
   mayLackClusters(now: Millis): boolean {
-    return now < this.#recovery.expectedUntil || this.declared.isOutdated;
+    return this.#recovery.isPending || now < this.#recovery.expectedUntil || this.declared.isOutdated;
   }
 
   /** Call when a peer addresses the replica that this hub was before it lost its storage. */

@@ -72,6 +72,11 @@ export class LogRecovery {
     return this.#echoes.size > 0 ? this.#dueAt : this.#expectedUntil;
   }
 
+  /** True between the first sign of a lost log and the start of its recovery. */
+  get isPending(): boolean {
+    return this.#startAt !== Number.POSITIVE_INFINITY || this.#vouchAt === START_AT_NEXT_TICK;
+  }
+
   nextDeadline(): Millis {
     return Math.min(this.#dueAt, this.#vouchAt, this.#startAt);
   }
