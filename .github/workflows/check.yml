@@ -34,6 +34,7 @@ jobs:
           - npm run simulate -- --hubs 7 --regions 3 --minutes 2 --faults all --single-active
           - npm run simulate -- --seed 5 --group 20 --minutes 1 --faults crash,silent-death,eviction,pause
           - npm run simulate -- --profile economy --hubs 9 --minutes 2 --faults all
+          - npm run simulate -- --hubs 4 --regions 3 --minutes 2 --faults all --dns
           - npm run simulate -- --operator --hubs 3 --regions 2 --minutes 2 --clusters 0 --clients 0 --seeds 10
           - npm run deploy:check
           - npm run test:interop
