@@ -94,6 +94,6 @@ test("ROUTE-63: a traffic split changed at run time applies at both edges and hu
     expect(cluster).toBe(version === "2.x" ? "canary" : "stable");
     expect(await chosenBy("/hubs/global-hub", client)).toEqual([cluster, version]);
   }
-  const wrong = { routing: { splits: { bank: [{ version: "newest", share: 0.3 }] } } };
+  const wrong = { routing: { splits: { bank: [{ version: "2.x", share: 1.3 }] } } };
   expect((await call(us, "/admin/config", { method: "PUT", role: "admin", body: wrong })).status).toBe(400);
 });
