@@ -259,6 +259,8 @@ async function respond(
 ): Promise<Seen> {
   const { status, interim, isCompressed, upload, download } = exchange;
   const seen = { method: asked.method, path: asked.url, ...(await seenIn(asked, upload)) };
+  // While the previous response still holds the connection, Node would queue an interim response behind the final head.
+  if (!answer.socket) await once(answer, "socket");
   if (interim === 100) answer.writeContinue();
   if (interim === 103) answer.writeEarlyHints({ link: "</a.css>; rel=preload" });
   const framing = [204, 304].includes(status) ? "none" : asked.method === "HEAD" ? "length" : download.framing;
