@@ -174,6 +174,7 @@ export class Hub {
       verdictsChanged: (origin, body) =>
         this.passiveHealth.changed(origin, body?.kind === "verdicts" ? body.verdicts : []),
       dnsChanged: (...change) => this.dns.changed(...change),
+      wasDrained: (id) => this.dns.wasDrained(id),
       watchChanged: (...change) => this.lossWatch.changed(...change),
       replica: this.#identity.replica,
       self: this.self,

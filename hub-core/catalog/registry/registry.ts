@@ -105,6 +105,8 @@ export interface RegistryOptions {
   canaryChanged?(origin: HubId, key: string, body: RecordBody | null): void;
   verdictsChanged?(origin: HubId, body: RecordBody | null): void;
   dnsChanged?(origin: HubId, key: string, body: RecordBody | null): void;
+  /** True if a declared cluster was drained when its record was last seen. */
+  wasDrained?(id: ClusterId): boolean;
   /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
   reserveSeq(upTo: number): void;
 }
@@ -244,7 +246,8 @@ export class Registry {
       recoveryMs,
       compaction: this.#compaction,
     });
-    const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining });
+    const { wasDrained } = this.#o;
+    const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining, wasDrained });
     this.declared = declared;
     const { withheld } = options;
     const writes = new ClusterWrites({

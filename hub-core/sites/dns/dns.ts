@@ -10,7 +10,7 @@ import { recordValue, typeOf } from "../../base/network/dns-values.ts";
 import { isPublicHost } from "../../base/network/public-host.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
-import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type RecordBody, recordKeys } from "../../base/wire/catalog.ts";
 import {
   DNS_SLOTS,
@@ -33,6 +33,7 @@ import { paceOf } from "./pace.ts";
 import { Probes } from "./probes.ts";
 import { type HostName, keyOf, newestFlag, nextRevision, type Publish, publishedAfter, Reports } from "./reports.ts";
 import {
+  DRAINED,
   type KeptHost,
   keptHostsOf,
   lacksCertificate,
@@ -207,6 +208,12 @@ export class Dns {
     const { pause } = this.#reports.merged(name);
     const saved = this.#o.declarations.of(name.namespace)?.head.pauses?.find(({ host }) => host === name.host);
     return saved && saved.revision > pause.revision ? { revision: saved.revision, isOn: true } : pause;
+  }
+
+  wasDrained(id: ClusterId): boolean {
+    return [...this.#hosts.values()]
+      .flatMap((kept) => (kept.clusters ? this.#reports.merged(kept).targets : []))
+      .some(({ server, drain }) => server === id && drain === DRAINED);
   }
 
   takeOver(present: Declaration, wanted: Declaration): TakeOver | undefined {

@@ -31,6 +31,8 @@ export interface KeptHost {
   readonly url: string;
 }
 
+export const DRAINED = "is drained";
+
 /** Time for the change itself, so that the TTL has passed when a maintenance window begins. */
 const CHANGE_WITHIN_MS: DurationMs = 10_000;
 
@@ -86,7 +88,7 @@ export function withDrain(
   const record = catalog.cluster(target.server)?.record;
   if (!record) return { ...target, drain: targets.find(({ server }) => server === target.server)?.drain ?? null };
   const { draining, maintenance } = record;
-  if (draining) return { ...target, drain: "is drained" };
+  if (draining) return { ...target, drain: DRAINED };
   if (!maintenance || now >= maintenance.endsAt) return target;
   const leavesAt = maintenance.startsAt - ttlMs - CHANGE_WITHIN_MS;
   return now < leavesAt

@@ -347,3 +347,21 @@ test("DNS-12: a wildcard without a certificate fails over, and a host's first ce
   world.kill(hubs[0], "silent");
   expect(scene.until(wildcard, hubs.slice(1).map(entranceOf))).toBeLessThan(10_000);
 });
+
+test("DNS-11: a drain outlasts a restart of all hubs without the cluster's owner, and can then be ended", () => {
+  const scene = new Scene(3).open();
+  const { zone, world, hubs } = scene;
+  const clusterId = clusterAt(FIRST);
+  zone.drainedUntil.set(FIRST, Number.POSITIVE_INFINITY);
+  const owns = (hub: (typeof hubs)[0]): unknown => scene.ask({ kind: "cluster-use", clusterId }, hub).readiness;
+  const others = hubs.filter((hub) => !owns(hub));
+  expect(others).toHaveLength(2);
+  scene.ask({ kind: "cluster-drain", clusterId }, hubs.find(owns));
+  world.run(10_000);
+  for (const hub of hubs) world.kill(hub, "silent");
+  for (const hub of others) world.start(hub);
+  world.run(90_000);
+  expect(zone.records.get(FILES)).toEqual([SECOND]);
+  scene.ask({ kind: "cluster-undrain", clusterId }, others.find(owns));
+  scene.until(FILES, COPIES);
+});

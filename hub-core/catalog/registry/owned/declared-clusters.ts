@@ -40,6 +40,7 @@ export interface DeclaredClustersOptions {
   readonly owned: OwnedClusters;
   readonly tombstones: ClusterTombstones;
   draining(): boolean;
+  readonly wasDrained?: ((id: ClusterId) => boolean) | undefined;
 }
 
 interface Wanted {
@@ -264,7 +265,9 @@ export class DeclaredClusters {
     }
     const owner = isOwn ? self.hubId : this.#placeFor(record, claimed, now);
     if (owner !== self.hubId) return;
-    owned.register(record, ctx);
+    // After a restart, the record of an owner that is away is missing.
+    const inheritsDrain = !this.#o.catalog.claims.winner(clusterId) && this.#o.wasDrained?.(clusterId);
+    owned.register(inheritsDrain ? { ...record, draining: true } : record, ctx);
     ctx.log("info", "declared_cluster_registered", { cluster_id: clusterId });
   }
 
