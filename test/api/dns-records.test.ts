@@ -40,6 +40,7 @@ test("existing records need a confirmation once, and again when a rollback bring
   const take_over = [{ host, present, candidates: [{ type: "CNAME", value: "a.shop.test" }] }];
   expect(await apply({ dry_run: true })).toMatchObject({ version: 0, take_over });
   expect(await apply({ force: true })).toMatchObject({ code: "take_over_unconfirmed", take_over });
+  expect(await apply()).toMatchObject({ detail: expect.stringContaining("https fails until") });
   expect(await apply({ take_over: true })).toMatchObject({ version: 1, take_over });
   expect(await apply()).not.toHaveProperty("take_over");
   await apply({ declaration: { sites: [], services: [] } });

@@ -223,6 +223,8 @@ export class Dns {
     const added = this.hostsIn(wanted).filter((kept) => {
       const before = known.get(kept.host);
       if (!before || providerOf(before) !== providerOf(kept)) return true;
+      const movesToNodes = before.clusters && !kept.clusters && !this.pauseOf(kept).isOn;
+      if (movesToNodes && lacksCertificate(kept, this.#entrances)) return true;
       // A private address may pass the hubs' checks although no visitor can reach it.
       return valuesOf(before).every(isPublicHost) && !valuesOf(kept).every(isPublicHost);
     });

@@ -7,5 +7,9 @@ export function recordsText(records: readonly ShownRecord[]): string {
 
 export function takenOverText({ host, present, candidates }: TakenOver): string {
   const among = candidates.length > 0 ? recordsText(candidates) : "the nodes' addresses";
-  return `The hubs take over the DNS records of ${host} (now ${present ? recordsText(present) : "unknown"}), and choose among ${among}`;
+  const moves = present?.length !== 0 && !present?.some(({ value }) => candidates.some((each) => each.value === value));
+  const gap = moves
+    ? ". If those have no certificate for it yet, https fails until they get one. docs/guides/DNS-FAILOVER.md shows how to avoid that"
+    : "";
+  return `The hubs take over the DNS records of ${host} (now ${present ? recordsText(present) : "unknown"}), and choose among ${among}${gap}`;
 }

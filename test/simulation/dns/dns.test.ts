@@ -365,3 +365,14 @@ test("DNS-11: a drain outlasts a restart of all hubs without the cluster's owner
   scene.ask({ kind: "cluster-undrain", clusterId }, others.find(owns));
   scene.until(FILES, COPIES);
 });
+
+test("DNS-12: a change of delivery onto nodes without a certificate needs a confirmation, unless the host is paused", () => {
+  const scene = new Scene(2);
+  scene.zone.hasCertificates = false;
+  scene.open();
+  const wanted = { kind: "apply", declaration: edited(scene, '"delivery":"dns"', '"delivery":"proxy"') } as const;
+  const plan = { kind: "sites-plan", namespace: "default", edges: [], cookieKey: "", request: "dry", wanted } as const;
+  expect(scene.ask(plan).takeOver?.hosts).toMatchObject([{ host: FILES }]);
+  scene.ask({ kind: "dns-pause", namespace: "default", paused: true });
+  expect(scene.ask(plan).takeOver).toBeUndefined();
+});
