@@ -1,6 +1,8 @@
 /** The take-over of DNS records by an apply, and the routes under /api/dns-records. */
 import { registerHooks } from "node:module";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { Applied } from "../../hub-core/sites/apply/answers.ts";
+import { failoverWarnings } from "../../infra/cli/commands/changed-fields.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 // Only workerd has this module. A mock of Vitest would need the whole edge to be transformed.
@@ -96,4 +98,11 @@ test("a host that a wildcard serves at Cloudflare needs a confirmation", async (
 test("the hubs refuse to keep more than 50 hosts", async () => {
   const sites = [{ ...declaration.sites[0], hosts: Array.from({ length: 51 }, (_, i) => `h${i}.shop.test`) }];
   expect(JSON.stringify(await apply({ declaration: { ...declaration, sites } }))).toContain("51 hosts whose DNS");
+});
+
+test("a rollback from delivery: dns advises a deployment", async () => {
+  const warnings = (answer: unknown): string[] => (answer as Applied).changes.flatMap(failoverWarnings);
+  await apply({ declaration: { ...declaration, sites: [{ hosts: [host], service: "files" }] } });
+  expect(warnings(await apply({ take_over: true, force: true }))).toEqual([]);
+  expect(warnings(await send("sites/rollback", { force: true }))).toEqual([expect.stringContaining("mpreg deploy")]);
 });

@@ -36,8 +36,12 @@ function cityMeant(typed: string, fields: Change["fields"]): string {
   return place && isThere && place.label !== typed ? ` (${place.label})` : "";
 }
 
-/** A service enters or leaves the rule of one active cluster at once, without the wait of a change. */
 export function failoverWarnings({ action, kind, name, fields }: Change): string[] {
+  if (action === "change" && fields.some(({ field, from }) => field === "delivery" && from === "dns"))
+    return [
+      `warning: on Cloudflare, ${name} does not fail over until the site script has it. Run mpreg deploy with delivery: proxy in the sites file`,
+    ];
+  // A service enters or leaves the rule of one active cluster at once, without the wait of a change.
   const failover = action === "change" && kind === "service" && fields.find(({ field }) => field === "failover");
   if (!failover) return [];
   return [
