@@ -42,6 +42,7 @@ import {
   type Target,
   withDrain,
 } from "./targets.ts";
+import { UNSHARED } from "./text.ts";
 import { clearanceOfAll, type HostState, hostView, shown } from "./view.ts";
 import { type Found, type Turn, Writer } from "./writer.ts";
 
@@ -196,7 +197,9 @@ export class Dns {
       const revision = nextRevision(this.pauseOf(kept), ctx.now);
       this.#reports.update(kept, { pause: { revision, isOn: request.paused } }, ctx);
     }
-    return answered(list(meant));
+    const { side, mayWrite } = this.#o.observers();
+    if (side === "majority" && mayWrite) return answered(list(meant));
+    return answered({ hosts: list(meant).hosts.map((host) => ({ ...host, detail: UNSHARED })) });
   }
 
   /** It includes the hosts that are kept as soon as a node has stated its entrance. */

@@ -118,8 +118,8 @@ export function nodesOf(
   const url = takesAnyAnswer ? `http://${new URL(kept.url).hostname}` : kept.url;
   const targets = nodes.flatMap(([server, { addresses, ready, leaving }]) => {
     const hub = catalog.hub(server);
-    const isStopped = leaving || !hub || hub.state === "left";
-    const drain = isStopped ? "is being stopped" : hub.record?.draining ? "is drained" : null;
+    const planned = leaving ? "is being stopped" : hub?.record?.draining ? DRAINED : null;
+    const drain = !hub || hub.state === "left" ? "has stopped or was removed" : planned;
     const isReady = ready.includes(hash32(kept.host));
     const isVouchedFor = server === self && (takesAnyAnswer || isReady);
     return addresses.map((address): Target => {

@@ -1,6 +1,9 @@
 /** Describes DNS records alike in the API's errors, the commands and the console. */
 import type { ShownRecord, TakenOver } from "./answers.ts";
 
+export const UNSHARED =
+  "this hub is cut off from other regions, which go on as before. Repeat the command at one of their hubs";
+
 export function recordsText(records: readonly ShownRecord[]): string {
   return records.map(({ type, value }) => `${type} ${value}`).join(", ") || "none";
 }

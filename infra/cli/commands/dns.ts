@@ -2,9 +2,9 @@
 import type { Command } from "commander";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import type { DnsAddress, DnsHost } from "../../../hub-core/sites/dns/answers.ts";
-import { recordsText } from "../../../hub-core/sites/dns/text.ts";
+import { recordsText, UNSHARED } from "../../../hub-core/sites/dns/text.ts";
 import { callOk } from "../../base/api.ts";
-import { print, terminalWidth } from "../output.ts";
+import { print, progress, terminalWidth } from "../output.ts";
 import { type Column, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";
@@ -57,6 +57,7 @@ async function switchTo(action: keyof typeof SWITCHES, host: string | undefined,
   const target = await resolveTarget(options, "operator");
   const listed = await callOk(target, ({ api }) => api["dns-records"][action].$post({ header: {}, json }));
   print(options.json, listed, () => listed.hosts.map((each) => `${each.host}: ${SWITCHES[action].result}`).join("\n"));
+  if (listed.hosts.some(({ detail }) => detail === UNSHARED)) progress(`warning: ${UNSHARED}`);
 }
 
 function hostText({

@@ -53,6 +53,9 @@ test.each(PROFILES)("DNS-4: with %s, a hub that is cut off changes nothing, even
   expect([...zone.records.values()]).toEqual([COPIES, others.map(entranceOf)]);
   expect(zone.changes).toHaveLength(1);
   expect(scene.ask({ kind: "dns-list" }).hosts[0]?.detail).toContain("cut off");
+  const pause = { kind: "dns-pause", namespace: "default", paused: true } as const;
+  expect(scene.ask(pause).hosts[0]?.detail).toContain("Repeat the command");
+  expect(scene.ask(pause, others[0]).hosts[0]?.detail).toBe("");
 });
 
 test("DNS-5: two servers in a partition end with both addresses, and do not fight", () => {
