@@ -14,6 +14,7 @@ type IncidentParts = Pick<
   | "catchUp"
   | "config"
   | "declarations"
+  | "dns"
   | "notifications"
   | "passiveHealth"
   | "registry"
@@ -38,6 +39,7 @@ export function openIncidents(hub: IncidentParts, outside: HubOptions["outside"]
       audited: () =>
         [...audits.hubs()].flatMap((hubId) => [...audits.of(hubId)].map((record) => [hubId, record] as const)),
       splits: () => hub.canaries.splits,
+      isPausedInDns: (namespace, service) => hub.dns.isPaused(namespace, service),
       sick: () => hub.passiveHealth.sick,
       declarations: () => hub.declarations.all().map(({ declaration }) => declaration),
       active: (namespace, service) => hub.active.of(namespace, service),

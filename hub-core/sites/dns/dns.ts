@@ -213,6 +213,13 @@ export class Dns {
     return saved && saved.revision > pause.revision ? { revision: saved.revision, isOn: true } : pause;
   }
 
+  /** True if a pause keeps the service's clusters from replacing each other. */
+  isPaused(namespace: string, service: string): boolean {
+    return [...this.#hosts.values()].some(
+      (kept) => kept.clusters && kept.namespace === namespace && kept.service === service && this.pauseOf(kept).isOn,
+    );
+  }
+
   wasDrained(id: ClusterId): boolean {
     return [...this.#hosts.values()]
       .flatMap((kept) => (kept.clusters ? this.#reports.merged(kept).targets : []))

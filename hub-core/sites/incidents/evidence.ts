@@ -26,6 +26,7 @@ export interface Sources {
   declarations(): readonly Declaration[];
   /** Undefined unless the service is `single_active`. */
   active(namespace: string, service: string): ActiveService | undefined;
+  isPausedInDns?(namespace: string, service: string): boolean;
 }
 
 type Service = Pick<AffectedService, "namespace" | "name">;
@@ -89,6 +90,7 @@ export function withRemaining(
   faults: readonly Fault[],
   sources: Sources,
 ): AffectedService {
+  if (sources.isPausedInDns?.(namespace, name)) return { namespace, name, remaining: [] };
   const isAutomatic = sources.active(namespace, name)?.automatic_failover;
   // Without a quorum, no lease for an active cluster is renewed.
   if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };

@@ -379,3 +379,11 @@ test("DNS-12: a change of delivery onto nodes without a certificate needs a conf
   scene.ask({ kind: "dns-pause", namespace: "default", paused: true });
   expect(scene.ask(plan).takeOver).toBeUndefined();
 });
+
+test("DNS-8: an incident promises no failover during a pause", () => {
+  const scene = new Scene(2).open();
+  scene.ask({ kind: "dns-pause", namespace: "default", paused: true });
+  scene.zone.dead.add(FIRST);
+  scene.world.run(40_000);
+  expect(scene.zone.messages.join()).toContain("no other cluster can take over");
+});
