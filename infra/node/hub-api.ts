@@ -2,11 +2,10 @@
 import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { text } from "node:stream/consumers";
-import { createSecureContext } from "node:tls";
+import { createSecureContext, rootCertificates } from "node:tls";
 import { USER_AGENT } from "../../client/user-agent.ts";
 import { checkProblem } from "../../hub-core/base/checks/outcome.ts";
 import { fetchFault } from "../base/fetch-fault.ts";
-import { contextOf } from "../http/connect.ts";
 import type { Role } from "../runtime/tokens.ts";
 
 /** A GET, or a POST if there is a body. The message of an error is written for operators. */
@@ -20,8 +19,9 @@ export function hubApi(
   authorities: readonly string[],
   isMesh = false,
 ): HubApi {
-  const ca = authorities.join("\n");
-  const trust = authorities.length > 0 && { secureContext: isMesh ? createSecureContext({ ca }) : contextOf(ca) };
+  // The hub does not trust NODE_EXTRA_CA_CERTS, so accepting those here would hide why it cannot link.
+  const ca = [...(isMesh ? [] : rootCertificates), ...authorities];
+  const trust = authorities.length > 0 && { secureContext: createSecureContext({ ca }) };
   return async <T>(base: string, path: string, body?: object): Promise<T> => {
     const authorization = `Bearer ${await tokenFor(body ? "admin" : "viewer")}`;
     const options = {
