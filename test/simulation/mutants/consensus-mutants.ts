@@ -96,8 +96,8 @@ const ELECTIONS: readonly Mutant[] = [
   {
     name: "leads a silent group on, whoever is gone",
     file: `${RAFT}/leadership.ts`,
-    find: 'if (!there) return "step-down";\n    this.wake(now);',
-    replace: 'if (!there) return "lead";',
+    find: 'if (!this.#hasUnsuspectedMajority()) return "step-down";\n    this.wake(now);',
+    replace: 'if (!this.#hasUnsuspectedMajority()) return "lead";',
     scenario: long(5, "isolation,partition", 6),
     withinSeeds: 30,
   },

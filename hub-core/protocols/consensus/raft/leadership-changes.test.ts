@@ -195,6 +195,17 @@ test("RAFT-49: a quiesced leader steps down when it suspects a majority", () => 
   expect([actor.role, actor.state.leader]).toEqual(["follower", null]);
 });
 
+test("RAFT-49: a leader that loses its majority just before it would quiesce steps down", () => {
+  const actor = leader();
+  while (actor.now < 1_800) {
+    actor.passes(100);
+    actor.acknowledged(actor.state.log.lastIndex, ["b", "c"]);
+  }
+  for (const away of ["b", "c"]) actor.suspects(away);
+  rest(actor, []);
+  expect(actor.role).not.toBe("leader");
+});
+
 // ── Log time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 test("RAFT-50: log time never decreases, and keeps advancing under a leader whose clock is behind", () => {

@@ -238,11 +238,7 @@ export class Leadership {
    */
   suspicionsChanged(now: Millis): "lead" | "step-down" {
     if (!this.#quiet) return "lead";
-    const there = isMajority(
-      this.#s.configuration,
-      (member) => this.#isSelf(member) || !this.#s.suspected.has(member.hubId),
-    );
-    if (!there) return "step-down";
+    if (!this.#hasUnsuspectedMajority()) return "step-down";
     this.wake(now);
     return "lead";
   }
@@ -391,10 +387,15 @@ export class Leadership {
     });
   }
 
+  #hasUnsuspectedMajority(): boolean {
+    return isMajority(this.#s.configuration, (member) => this.#isSelf(member) || !this.#s.suspected.has(member.hubId));
+  }
+
   #mayQuiesce(now: Millis): boolean {
     const s = this.#s;
     if (now - this.#activeAt < s.timing.quietAfterMs || !this.#reads.idle || this.#transfer) return false;
-    if (s.commit < s.log.lastIndex) return false;
+    // Without timers, a leader that has already lost its majority would never step down.
+    if (s.commit < s.log.lastIndex || !this.#hasUnsuspectedMajority()) return false;
     return [...this.#progress.values()].every(
       ({ member, match, commitSent }) =>
         s.suspected.has(member.hubId) || (match === s.log.lastIndex && commitSent === s.commit),
