@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { rumor as rumorCodec } from "../../base/wire/catalog.ts";
+import { contextAt } from "../../base/machine/context.test-helper.ts";
+import { recordKeys, rumor as rumorCodec } from "../../base/wire/catalog.ts";
 import { encode } from "../../base/wire/codec.ts";
 import type { World } from "./federation.test-helper.ts";
 import { MAX_OWN_UNCONFIRMED } from "./limits.ts";
@@ -193,6 +194,23 @@ test("REG-8: a hub that has left is forgotten after a day and restores its log w
   world.start("r2-l1");
   world.run(10_000);
   expect(catalogs(world)).toEqual(["unseen"]);
+});
+
+test("REG-101: a node that returns after it was forgotten has its entrance again", () => {
+  const { world, ask } = federation();
+  const node = world.node("r2-l1");
+  const entrance = { kind: "entrance", addresses: ["192.0.2.1"], ready: [], leaving: false } as const;
+  node.registry.publish(recordKeys.entrance, entrance, "urgent", null, contextAt(world.now, world.outbox(node)));
+  const known = () => world.registry("r2").storeFor(null).newest("r2-l1", recordKeys.entrance)?.body;
+  world.run(5_000);
+  world.kill("r2-l1");
+  world.run(10_000);
+  ask("g", { kind: "hub-remove", hubId: "r2-l1" });
+  pass(world, 2);
+  expect(known()).toBeUndefined();
+  world.start("r2-l1");
+  world.run(10_000);
+  expect(known()).toEqual(entrance);
 });
 
 test("REG-38: a deregistration yields to a drain that was acknowledged beyond a partition", () => {

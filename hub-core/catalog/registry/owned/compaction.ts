@@ -4,9 +4,9 @@
  */
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
-import { isCompacted, recordKeys } from "../../../base/wire/catalog.ts";
+import { isCompacted, isHistoryKey, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { COMPACT_EVERY_MS } from "../limits.ts";
-import type { OwnLog } from "../records/own-log.ts";
+import { isDurable, type OwnLog } from "../records/own-log.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 
 export interface CompactionOptions {
@@ -69,7 +69,10 @@ export class Compaction {
     if (this.nextDeadline() > now) return false;
     const { log } = this.#o;
     // A key that changes meanwhile is published too, because a change of load leaves the stored record's number as it is.
-    this.#running ??= { keys: log.rumors().flatMap(({ key }) => (isCompacted(key) ? [key] : [])), upTo: log.lastSeq };
+    this.#running ??= {
+      keys: log.rumors().flatMap((rumor) => (isRepeated(rumor) ? [rumor.key] : [])),
+      upTo: log.lastSeq,
+    };
     const { keys, upTo } = this.#running;
     for (const key of keys.splice(0, RECORDS_PER_ROUND)) this.#republish(key, ctx);
     this.#dueAt = now + (keys.length > 0 ? ROUND_MS : COMPACT_EVERY_MS);
@@ -91,4 +94,10 @@ export class Compaction {
     if (rumor?.body.kind === "cluster") owned.republish(rumor.body.clusterId, ctx);
     else if (rumor) log.publish({ ...rumor, priority: "normal", durable: true }, ctx);
   }
+}
+
+/** Peers drop all but the history of a hub that has left for a day, so its other stored records are repeated too. */
+function isRepeated({ key, expiresAt }: Rumor): boolean {
+  if (key === recordKeys.hub || key === recordKeys.compaction) return false;
+  return isCompacted(key) || (isDurable(key) && !isHistoryKey(key) && expiresAt === null);
 }
