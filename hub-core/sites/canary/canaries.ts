@@ -109,6 +109,8 @@ export class Canaries {
     const entry = this.#entryFor(record.run);
     // A hub that has lost its storage recovers its old records, possibly into a second slot.
     const known = entry.copies.get(origin);
+    // A compaction repeats the last published copy, which lacks the latest counts.
+    if (origin === this.#o.self && entry.publishAt !== NEVER && known && !supersedes(record.run, known.run)) return;
     if (!known || !supersedes(known.run, record.run)) entry.copies.set(origin, record);
     if (supersedes(record.run, entry.run)) this.#adopt(entry, record.run);
   }
