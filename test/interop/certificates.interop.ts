@@ -33,6 +33,15 @@ require("node:http2").createServer((_, response) => {
   response.writeHead(200, { "content-type": "application/grpc" }).end("reply");
 }).listen(3001, "127.0.0.1");`;
 
+/** Serves a host by itself, and passes challenges on to a node. */
+const OLD_SERVER = `
+const [http, { KEY: key, CERT: cert, NODE: host }] = [require("node:http"), process.env];
+require("node:https").createServer({ key, cert }, (_, response) => response.end("old")).listen(443);
+http.createServer(({ url: path, headers }, response) => {
+  if (!path.startsWith("/.well-known/acme-challenge/")) return response.end("old");
+  http.get({ host, path, headers }, (answer) => answer.pipe(response.writeHead(answer.statusCode)));
+}).listen(80);`;
+
 describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node", () => {
   const sandbox = new Sandbox();
   const nodes = new Map<Machine, Running>();
@@ -81,7 +90,9 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
     await mpreg("init", "--host", WWW, "--port", "3000", ...servers);
     for (const [i, server] of net.servers.entries()) {
       copyFileSync(join(net.laptop.folder, `${NAMES[i]}.join`), join(server.folder, "server.join"));
-      edit(server, "server.join", ({ caddy, mesh, network }) => {
+      edit(server, "server.join", (file) => {
+        const { caddy, mesh, network } = file;
+        file.proxy = { private_endpoints: true };
         network.site_processes = 1;
         mesh.application_ports.push(3_001);
         if (server === london) caddy.certificates = [files];
@@ -184,5 +195,49 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
     await nodes.get(london)?.stop("SIGINT");
     const ports = async (): Promise<unknown> => (await listeners()).match(/(?<=:)\d+(?= )/g)?.sort();
     await expect.poll(ports, { timeout: WITHIN_MS, interval: 250 }).toEqual(["3000", "3001"]);
+  });
+
+  test("a host moves from delivery by DNS onto the nodes and back, and every published address serves it", async () => {
+    const host = "files.shop.example";
+    const old = await net.addServer();
+    const { key, cert } = await certificateFor(host, net.dns.secret);
+    old.start("node", ["--eval", OLD_SERVER], { KEY: key, CERT: cert, NODE: ashburn.address });
+    await serves(old, host);
+    await net.setRecords(host, [old.address]);
+    const deliver = (delivery: string): Promise<true> => {
+      const clusters = [{ id: "files", place: "Ashburn", endpoints: [`http://${old.address}`] }];
+      edit(net.laptop, "sites.yaml", (file) => {
+        file.dns = { ...net.dns, ttl: "1s" };
+        file.sites = [{ hosts: [host], service: "files", delivery }];
+        file.services = [{ name: "files", check: "/", clusters }];
+      });
+      return mpreg("apply", "--take-over", "--force");
+    };
+    const publishes = (...servers: Machine[]): Promise<void> =>
+      expect.poll(() => net.records(host), { timeout: WITHIN_MS }).toEqual(servers.map(({ address }) => address));
+    await deliver("dns");
+    const outcomes = new Set<unknown>();
+    let isOver = false;
+    const visitor = (async () => {
+      while (!isOver) {
+        const published = await net.records(host);
+        await sleep(200);
+        for (const server of net.servers.filter(({ address }) => published.includes(address)))
+          outcomes.add(await visit(server, host).then(({ text }) => text, String));
+      }
+    })();
+    try {
+      await mpreg("dns", "pause");
+      await deliver("proxy");
+      await Promise.all([serves(ashburn, host), serves(singapore, host)]);
+      await mpreg("dns", "resume");
+      await publishes(ashburn, singapore);
+      await deliver("dns");
+      await publishes(old);
+    } finally {
+      isOver = true;
+      await visitor;
+    }
+    expect([...outcomes]).toEqual(["old"]);
   });
 });
