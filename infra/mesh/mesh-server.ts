@@ -16,7 +16,7 @@ interface MeshServerOptions {
   readonly credentials: () => { readonly secureContext: SecureContext; readonly peerKeys: readonly string[] };
 }
 
-/** What a site process needs to serve the mesh port while its node restarts. */
+/** The settings with which a site process serves the mesh port while its node restarts. */
 export interface MeshListener {
   readonly host: string | undefined;
   readonly keyPair: KeyPair;

@@ -13,7 +13,7 @@ import { uploadOf } from "../http/upload.ts";
 import type { MeshClient } from "../mesh/mesh-client.ts";
 import { type Gateway, tunnelSender } from "./tunnel-sender.ts";
 
-/** What this process may connect to. */
+/** The destinations to which this process may connect. */
 export interface Network {
   readonly isPublicOnly: boolean;
   readonly gateway: Gateway | undefined;

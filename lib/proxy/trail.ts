@@ -1,4 +1,4 @@
-/** What has happened to one request, in words for an operator. A request that goes well builds no text. */
+/** The history of one request, in words for an operator. A request that goes well builds no text. */
 import { PLATFORM_STATUSES } from "../../hub-core/base/checks/outcome.ts";
 import type { TroubledRequest } from "../../hub-core/base/machine/traffic-rows.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";

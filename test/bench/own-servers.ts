@@ -17,7 +17,7 @@ try {
       machine: thisMachine(),
       columns: ["job", "mpreg commands", "requests", "failed"],
       rows: rows.map(({ job, commands, requests, failed }) => [job, `${commands}`, `${requests}`, `${failed}`]),
-      notes: ["a visitor tries only one address", "a script stands in for systemd"],
+      notes: ["a visitor tries only one address", "a script replaces systemd"],
     },
     process.argv.includes("--json"),
   );

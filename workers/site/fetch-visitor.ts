@@ -11,7 +11,7 @@ import type { Scope } from "./follower.ts";
 import type { Visit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
-/** Cloudflare's cache ignores `Vary` unless it is told otherwise. Its keys contain the site's host, so sites never mix. */
+/** Cloudflare's cache ignores `Vary` by default. Its keys contain the site's host, so sites never mix. */
 const CACHE: RequestInitCfProperties = { vary: { default: { action: "passthrough" } } };
 
 export class FetchVisitor implements Visitor<Response> {

@@ -110,7 +110,7 @@ export class Follower {
     scope.ctx.waitUntil(sleep(at - now).then(() => this.#runPlan(at, scope, from)));
   }
 
-  /** Takes the shared copy if that is enough for now, and otherwise calls a region. Plans again until it has called. */
+  /** Takes the shared copy if that is sufficient, and otherwise calls a region. Plans again until it has called. */
   async #runPlan(at: Millis, scope: Scope, from: Coordinates | null): Promise<void> {
     if (this.#plannedAt !== at) return;
     if (this.#pace.isShared && at < this.#pace.callBy) await within(READ_TIMEOUT_MS, this.#takeShared(scope));

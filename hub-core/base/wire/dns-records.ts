@@ -48,7 +48,7 @@ const report = {
   targets: list(struct({ server: id, value: name, drain: nullable(id) }), MAX_VALUES),
   /** The reason why this hub cannot use the provider. */
   fault: nullable(text(REASON_BYTES)),
-  // Of each of the following, the highest revision among all hubs counts.
+  // Each of the following fields takes its highest revision among all hubs.
   published: nullable(published),
   pause: flag,
   providerAlert: flag,

@@ -33,7 +33,7 @@ export interface Failing {
   readonly reason: string;
 }
 
-/** What a visitor would meet at one copy. */
+/** The result that a visitor's request would have at one copy. */
 export interface HomePageFault extends Failing {
   /** False if the site may work in spite of it. */
   readonly is_certain: boolean;

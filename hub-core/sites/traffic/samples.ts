@@ -41,7 +41,7 @@ export const WAITING_MARKS_MS = [2_000, 8_000, 20_000, 60_000] as const;
 /** The most samples in a batch. The service that has most loses its oldest. */
 export const MAX_SAMPLES = 128;
 
-/** What the hubs have concluded from the samples of an endpoint, as site Workers get it. */
+/** The hubs' suspicion or verdict about an endpoint, as site Workers get it. */
 export interface Caution extends EndpointName {
   /** A `suspect` keeps its sessions, but gets no new visitors. */
   readonly state: "suspect" | "failing" | "ejected" | "returning";

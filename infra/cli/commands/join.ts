@@ -85,7 +85,7 @@ async function install(file: string, { hub }: NodeFile, { stateDir, json }: Join
   print(json, body, () => `${hub.hubId} runs as the service mpreg, also after a reboot. Its log: journalctl -u mpreg`);
 }
 
-/** Of two servers, the one with the data cannot admit the other's new disk alone. */
+/** With two servers, the one with the data cannot admit the other's new disk alone. */
 async function repairAfterLostDisk(
   { hub, settings }: NodeFile,
   key: string,

@@ -28,7 +28,7 @@ const LATE_REPORT_MS = 250;
 /** Maximum consecutive timeouts to ignore, so that a permanently slow hub still detects dead clusters. */
 const MAX_EXCUSED = 3;
 
-/** What the checkers of a cluster share. */
+/** The dependencies that the checkers of a cluster share. */
 export interface Checking extends Pick<HubConfig, "hub" | "registry"> {
   readonly beat: Beat;
   readonly random: Random;
