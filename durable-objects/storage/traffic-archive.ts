@@ -31,10 +31,12 @@ type TrafficWrite = Extract<StoredWrite, { table: "traffic" | "traffic-journal" 
 export class TrafficArchive {
   readonly #db: DrizzleSqliteDODatabase;
   readonly #databaseBytes: () => number;
+  readonly #putSpan: (span: Span) => void;
 
   constructor(db: DrizzleSqliteDODatabase, databaseBytes: () => number) {
     this.#db = db;
     this.#databaseBytes = databaseBytes;
+    this.#putSpan = spanWriter(db);
   }
 
   /**
@@ -115,32 +117,45 @@ export class TrafficArchive {
     const expired = and(eq(traffic.step, step), eq(traffic.at, oldest), lt(traffic.at, startOf(step, now - keptMs)));
     for (let round = 0; round < DELETED_PER_NEW; round++) this.#db.delete(traffic).where(expired).run();
   }
+}
 
-  #putSpan(span: Span): void {
-    const { cluster, service, since, until } = span;
-    if (until !== null) {
-      const lasting = and(isNull(uptime.until), eq(uptime.cluster, cluster), eq(uptime.service, service));
-      this.#db.update(uptime).set({ until }).where(lasting).run();
-      return;
-    }
-    this.#db.insert(uptime).values(span).run();
-    const newest =
-      this.#db
-        .select({ id: max(uptime.id) })
-        .from(uptime)
-        .get()?.id ?? 0;
-    const oldest = this.#db
-      .select({ id: uptime.id })
-      .from(uptime)
-      .where(isNotNull(uptime.until))
-      .orderBy(uptime.until)
-      .limit(DELETED_PER_NEW);
-    const expired = or(lt(uptime.until, since - KEPT_MS.day), lte(uptime.id, newest - MAX_SPANS));
-    this.#db
-      .delete(uptime)
-      .where(and(sql`${uptime.id} IN ${oldest}`, expired))
-      .run();
-  }
+/** A lost region changes all its spans at once, and building their queries would take longer than running them. */
+function spanWriter(db: DrizzleSqliteDODatabase): (span: Span) => void {
+  const { placeholder } = sql;
+  const [cluster, service] = [placeholder("cluster"), placeholder("service")];
+  const end = db
+    .update(uptime)
+    .set({ until: sql`${placeholder("until")}` })
+    .where(and(isNull(uptime.until), eq(uptime.cluster, cluster), eq(uptime.service, service)))
+    .prepare();
+  const begin = db
+    .insert(uptime)
+    .values({
+      namespace: placeholder("namespace"),
+      service,
+      cluster,
+      state: placeholder("state"),
+      reason: placeholder("reason"),
+      since: placeholder("since"),
+    })
+    .prepare();
+  const newest = db.select({ id: max(uptime.id) }).from(uptime);
+  const oldest = db
+    .select({ id: uptime.id })
+    .from(uptime)
+    .where(isNotNull(uptime.until))
+    .orderBy(uptime.until)
+    .limit(DELETED_PER_NEW);
+  const expired = or(lt(uptime.until, placeholder("before")), lte(uptime.id, sql`${newest} - ${MAX_SPANS}`));
+  const expire = db
+    .delete(uptime)
+    .where(and(sql`${uptime.id} IN ${oldest}`, expired))
+    .prepare();
+  return (span) => {
+    if (span.until !== null) return void end.run({ ...span });
+    begin.run({ ...span });
+    expire.run({ before: span.since - KEPT_MS.day });
+  };
 }
 
 /** The stored rows of one minute, hour or day. */
