@@ -288,6 +288,22 @@ test("each of 1,000 busy services is sampled only once for a batch, and a failur
   expect(outbox.next()?.samples?.[0]).toMatchObject({ service: "shop-0", result: "failed" });
 });
 
+test("a service whose good sample found no room rests for three batches, or until a request fails", () => {
+  const outbox = new TrafficOutbox(() => "sender");
+  const services = Array.from({ length: 1_000 }, (_, id) => `shop-${id}`);
+  const batch = () => {
+    const taken = services.filter((service) => outbox.hasRoomForSample("default", service));
+    for (const service of taken) outbox.sample({ namespace: "default", service, result: "served" } as Sample, false);
+    outbox.acknowledge(outbox.next());
+    return taken;
+  };
+  expect(Array.from({ length: 5 }, () => batch().length)).toEqual([1_000, 128, 128, 128, 1_000]);
+  expect(batch()).not.toContain("shop-0");
+  const series = { namespace: "default", service: "shop-0", site: "shop.example" };
+  outbox.count({ ...series, tried: ["a"], status: 500, tookMs: 1, origin: "" }, 0);
+  expect(batch()).toContain("shop-0");
+});
+
 test("the traffic figures count each body that breaks off", async () => {
   const { world, browse } = await shop();
   world.does.a = breaks;

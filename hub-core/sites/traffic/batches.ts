@@ -36,12 +36,15 @@ const REQUESTS_SIZE = 32 * 1_024;
 const MAX_SENDERS = 10_000;
 export const MAX_BUSY = 256;
 const FEW_SAMPLES = 8;
+/** A sampled request costs twice as much. A service whose good sample found no room is sampled once in this many batches. */
+const REST_BATCHES = 4;
 
 export class TrafficOutbox {
   readonly troubled = new RequestList(REQUESTS_SIZE);
   readonly #waiting = new TrafficTable();
   /** By service. */
   readonly #samples = new Map<string, Sample[]>();
+  readonly #resting = new Set<string>();
   readonly #busy = new Set<ClusterId>();
   #sampled = 0;
   readonly #drawId: () => string;
@@ -75,7 +78,10 @@ export class TrafficOutbox {
     const at = startOf("minute", now);
     const last = tried.length - 1;
     this.#requests += 1;
-    this.#hasFailure ||= status >= 500 || last > 0;
+    if (status >= 500 || last > 0) {
+      this.#hasFailure = true;
+      this.#resting.delete(`${namespace} ${service}`);
+    }
     for (let attempt = 0; attempt < last; attempt++) {
       const left = rowIn(this.#waiting, at, { namespace, service, site, isSteered, cluster: tried[attempt] ?? "" });
       if (left) left.failovers += 1;
@@ -94,8 +100,10 @@ export class TrafficOutbox {
 
   /** Half of the room is kept for the attempts that are still followed, and for quiet services. */
   hasRoomForSample(namespace: string, service: string): boolean {
+    const key = `${namespace} ${service}`;
+    if (this.#resting.has(key)) return false;
     if (this.#sampled < MAX_SAMPLES / 2) return true;
-    const own = this.#samples.get(`${namespace} ${service}`);
+    const own = this.#samples.get(key);
     // Beyond their equal shares, many services would only displace each other's samples.
     return !own || own.length + 1 <= Math.min(FEW_SAMPLES, MAX_SAMPLES / this.#samples.size);
   }
@@ -111,10 +119,12 @@ export class TrafficOutbox {
 
   /** Among the services with most samples, one that works gives way, so that many of them cannot hide a sick one. */
   #dropSample(): void {
-    const all = [...this.#samples.values()];
-    const most = all.reduce((most, { length }) => Math.max(most, length), 0);
-    const fullest = all.filter(({ length }) => length === most);
-    (fullest.find(([oldest]) => oldest?.result === "served") ?? fullest[0])?.shift();
+    const weightOf = (samples: Sample[]): number => 2 * samples.length + Number(samples[0]?.result === "served");
+    const [key, samples] = [...this.#samples].reduce((a, b) => (weightOf(b[1]) > weightOf(a[1]) ? b : a));
+    const dropped = samples.shift();
+    if (samples.length > 0) return;
+    this.#samples.delete(key);
+    if (dropped?.result === "served") this.#resting.add(key);
   }
 
   noteBusy(cluster: ClusterId): void {
@@ -148,6 +158,7 @@ export class TrafficOutbox {
       ...(this.#sampled > 0 && { samples: [...this.#samples.values()].flat() }),
       ...(this.#busy.size > 0 && { busy: [...this.#busy] }),
     };
+    if (this.#batches % REST_BATCHES === 0) this.#resting.clear();
     this.#samples.clear();
     this.#busy.clear();
     this.#sampled = 0;
