@@ -88,6 +88,21 @@ test("a backup pauses a host whose file was already applied to the new federatio
   expect(await send("dns-records")).toMatchObject({ hosts: [{ state: "paused" }] });
 });
 
+test("a restore takes records over only with a confirmation, which needs no provider", async () => {
+  await apply({ take_over: true });
+  const post = (path: string, body: string) => edge.send(path, { role: "admin", method: "POST", body });
+  const taken = await (await post("/admin/backup", '{"groups":["global"]}')).text();
+  expect((await post("/admin/restore?replace=everything", taken)).status).toBe(200);
+  edge = await startEdge(Date.now());
+  const refusal = { code: "take_over_unconfirmed", take_over: [{ host, present }] };
+  for (const query of ["", "?check=only"])
+    expect(await (await post(`/admin/restore${query}`, taken)).json()).toMatchObject(refusal);
+  expect(await send("dns-records")).toEqual({ hosts: [] });
+  respond = () => new Response(null, { status: 500 });
+  await post("/admin/restore?take_over=true", taken);
+  expect(await send("dns-records")).toMatchObject({ hosts: [{ host }] });
+});
+
 test("a host that a wildcard serves at Cloudflare needs a confirmation", async () => {
   const result = [{ id: "1", name: "*.shop.test", type: "A", content: "192.0.2.9", ttl: 1 }];
   respond = () => Response.json({ success: true, result });

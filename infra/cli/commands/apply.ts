@@ -107,10 +107,10 @@ export function applyDeclaration(
 }
 
 /** The confirmation is sent only when the edge asks for it, because an older edge refuses the field. */
-async function confirmingTakeOver(
+export async function confirmingTakeOver<T>(
   isConfirmed: boolean | undefined,
-  send: (takeOver?: true) => Promise<Applied>,
-): Promise<Applied> {
+  send: (takeOver?: true) => Promise<T>,
+): Promise<T> {
   try {
     return await send();
   } catch (error) {
@@ -118,7 +118,7 @@ async function confirmingTakeOver(
     if (!taken || !(isConfirmed || process.stdin.isTTY)) throw error;
     if (!isConfirmed) {
       for (const host of taken) progress(visibleLine(takenOverText(host)));
-      await confirm("Let the hubs change these records?", "--take-over", "nothing was applied");
+      await confirm("Let the hubs change these records?", "--take-over", "nothing was changed");
     }
     return send(true);
   }

@@ -16,6 +16,7 @@ import { CommandError, usageError } from "../../base/errors.ts";
 import { readText, refuseUnwritable, unreadable } from "../../runtime/files.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
+import { confirmingTakeOver } from "./apply.ts";
 import { deviationsOf, gapsOf, holdsIn, restoredText, summaryText } from "./backup-text.ts";
 
 export interface SecretOptions {
@@ -32,6 +33,7 @@ interface RestoreOptions extends TargetOptions, SecretOptions {
   readonly replace?: "everything";
   readonly only?: readonly string[];
   readonly without?: readonly string[];
+  readonly takeOver?: boolean;
 }
 
 type RestoreInput = InputOf<EdgeApi["admin"]["restore"]["$post"]>;
@@ -64,6 +66,7 @@ export function restoreCommand(restore: Command): Command {
         "everything",
       ]),
     )
+    .option("--take-over", "let the hubs change the existing DNS records of the backup's hosts, without asking")
     .option("--without <region...>", "skip the keys and clusters of these regions, which no longer exist")
     .addOption(
       new Option("--only <region...>", "restore only the strong keys and proposals of these regions").conflicts(
@@ -142,7 +145,7 @@ export async function restoreFrom(
   file: string,
   secret: Secret | null,
   target: Target,
-  { only, replace, without = [] }: Pick<RestoreOptions, "only" | "replace" | "without"> = {},
+  { only, replace, without = [], takeOver }: Pick<RestoreOptions, "only" | "replace" | "without" | "takeOver"> = {},
   adapt = (document: BackupDocument): BackupDocument => document,
 ): Promise<Restored> {
   const summary = await checked(file, secret);
@@ -151,7 +154,7 @@ export async function restoreFrom(
   if (unknown !== undefined)
     throw usageError(`--${only ? "only" : "without"} ${unknown}: regions in ${file}: ${regions.join(", ")}`);
   warn(gapsOf(summary));
-  const send = async (query: { check?: "only" }, doing: string): Promise<Restored> => {
+  const send = async (query: RestoreInput["query"], doing: string): Promise<Restored> => {
     let restored: Restored = { groups: [] };
     for await (const document of only ? regionsIn(file, secret, only) : inOrder(file, secret, without)) {
       const sections = SECTION_NAMES.filter((name) => document[name]).map((name) => name.replace("_", " "));
@@ -161,8 +164,11 @@ export async function restoreFrom(
     }
     return restored;
   };
-  await send({ check: "only" }, "checking");
-  return send({}, "restoring");
+  return confirmingTakeOver(takeOver, async (isConfirmed) => {
+    const query = takeOver || isConfirmed ? ({ take_over: "true" } as const) : {};
+    await send({ ...query, check: "only" }, "checking");
+    return send(query, "restoring");
+  });
 }
 
 /**

@@ -122,7 +122,7 @@ async function carriedOut(
   const began = Date.now();
   const fresh = await timed("start", () => startPlanet(folder, planet, options));
   const oldest = Math.min(...summary.groups.map(({ taken_at }) => Date.parse(taken_at)));
-  await timed("restore", () => restoreFrom(file, secret, fresh, {}, withoutWebhooks));
+  await timed("restore", () => restoreFrom(file, secret, fresh, { takeOver: true }, withoutWebhooks));
   const { keys, differences } = await timed("compare", async () => {
     const copy = join(folder, "restored");
     await backupTo(copy, secret, fresh);

@@ -120,9 +120,9 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
     const failed = risks.filter((risk) => broken.some(({ service }) => service === risk.service));
     const revived = [...planned.value.revived, ...failed.flatMap(({ fallback }) => fallback)];
     const unasked = revived.filter(({ allowed }) => !allowed);
-    // The take-over of a backup's hosts was confirmed when they were applied.
-    const taken =
-      planned.value.takeOver && wanted.kind !== "restore" ? await readTakeOver(c, planned.value.takeOver, force) : null;
+    // A restore shows the records only to ask, and must not wait for a provider otherwise.
+    const isSettled = wanted.kind === "restore" && intent.takeOver;
+    const taken = planned.value.takeOver && !isSettled ? await readTakeOver(c, planned.value.takeOver, force) : null;
     if (taken && !taken.ok) return taken;
     const found = {
       namespace,

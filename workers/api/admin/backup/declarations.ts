@@ -6,8 +6,9 @@ import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { SavedDeclaration } from "../../../../hub-core/hub/index.ts";
 import { type Declaration, emptyDeclaration } from "../../../../hub-core/sites/declaration/declaration.ts";
 import { declarationSchema } from "../../../../hub-core/sites/declaration/declaration-schema.ts";
+import { needsConfirmation, type TakenOver } from "../../../../hub-core/sites/dns/answers.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
-import { applyHere } from "../../sites/index.ts";
+import { applyHere, unconfirmed } from "../../sites/index.ts";
 import { notEmpty } from "./not-empty.ts";
 import { askHere } from "./reach.ts";
 import { withRetries } from "./retries.ts";
@@ -26,8 +27,9 @@ export async function declarationsOf(c: HubContext): Promise<Reply<SavedDeclarat
 export async function restoreDeclarations(
   c: HubContext,
   entries: NonNullable<GroupBackup["declarations"]>,
-  { replace, check }: RestoreOptions,
+  options: RestoreOptions,
 ): Promise<Reply<RestoredDeclarations>> {
+  const { replace } = options;
   const saved = parsed(entries);
   if (!saved.ok) return saved;
   const found = await declarationsOf(c);
@@ -41,19 +43,16 @@ export async function restoreDeclarations(
   const surplus = replace ? [...present.keys()].filter((name) => !names.has(name)) : [];
   // The same file may already have been applied to the new federation.
   const held = saved.value.filter((each) => (each.closures || each.pauses) && !wanted.includes(each));
-  const done = await applyAll(c, [...surplus.map(emptied), ...wanted, ...held], replace, check);
+  const done = await applyAll(c, [...surplus.map(emptied), ...wanted, ...held], options);
   return done.ok
     ? answered({ entries: entries.length, written: wanted.length, deleted: surplus.length, ended: 0 })
     : done;
 }
 
 /** Namespaces may have exchanged hosts or ids since the backup. With `replace`, those are emptied and applied again. */
-async function applyAll(
-  c: HubContext,
-  all: readonly SavedDeclaration[],
-  replace: boolean,
-  dryRun: boolean,
-): Promise<Reply> {
+async function applyAll(c: HubContext, all: readonly SavedDeclaration[], options: RestoreOptions): Promise<Reply> {
+  const { replace, check: dryRun } = options;
+  const taken: TakenOver[] = [];
   const blocked: SavedDeclaration[] = [];
   for (const saved of all) {
     const intent = {
@@ -62,15 +61,19 @@ async function applyAll(
       isAlone: replace && dryRun,
       dryRun,
       force: true,
+      // Only the check before it asks, so that a restore does not stop halfway.
+      takeOver: options.takeOver || !dryRun,
     } as const;
     const request = crypto.randomUUID();
     const reply = await withRetries(() => applyHere(c, intent, request));
-    if (reply.ok) continue;
-    if (!replace || dryRun || !["host_taken", "id_taken"].includes(reply.problem.code)) return reply;
-    blocked.push(saved);
+    if (reply.ok) taken.push(...(reply.value.take_over ?? []));
+    else if (!replace || dryRun || !["host_taken", "id_taken"].includes(reply.problem.code)) return reply;
+    else blocked.push(saved);
   }
+  if (needsConfirmation(taken)) return unconfirmed(taken);
   if (blocked.length === 0) return answered(null);
-  return applyAll(c, [...blocked.map(({ declaration }) => emptied(declaration.namespace)), ...blocked], false, dryRun);
+  const again = [...blocked.map(({ declaration }) => emptied(declaration.namespace)), ...blocked];
+  return applyAll(c, again, { ...options, replace: false });
 }
 
 function parsed(entries: NonNullable<GroupBackup["declarations"]>): Reply<SavedDeclaration[]> {

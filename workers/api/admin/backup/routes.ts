@@ -89,8 +89,8 @@ export const backupRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     // Validate this form too, because a number such as 1.0 must not reach a hub outside a user's value.
     const { error } = backupSchema.safeParse(backup);
     if (error) return sendProblem(c, invalidInput("json", error));
-    const { replace, check } = c.req.valid("query");
-    const options = { replace: replace === "everything", check: check === "only" };
+    const { replace, check, take_over } = c.req.valid("query");
+    const options = { replace: replace === "everything", check: check === "only", takeOver: take_over === "true" };
     const reply = await atGlobalGroup(c, backup, () => restoreBackup(c, backup, options));
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 200);

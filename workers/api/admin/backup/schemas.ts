@@ -193,12 +193,16 @@ export const restoreQuerySchema = z.object({
   replace: z.literal("everything").optional().openapi({
     description: "Overwrite what differs from the backup, and delete what is not in it",
   }),
+  take_over: z.literal("true").optional().openapi({
+    description: "Let the hubs change the existing DNS records of the backup's hosts",
+  }),
 });
 
 export interface RestoreOptions {
   readonly replace: boolean;
   /** Report what would be done without writing. */
   readonly check: boolean;
+  readonly takeOver: boolean;
 }
 
 const countsSchema = z.object({
