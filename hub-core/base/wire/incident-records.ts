@@ -73,7 +73,9 @@ export const fault = struct({
 });
 export type Fault = Decoded<typeof fault>;
 
-/** `remaining` names some of the healthy clusters that the incident does not touch. */
+/** Begins the name of a fallback in `remaining`. No cluster's id has a blank. */
+export const FALLBACK_OF = "the fallback of ";
+/** `remaining` names some of the healthy clusters that the incident does not touch, or else the sites' fallbacks. */
 export const affectedService = struct({ namespace: id, name: id, remaining: list(id, 3) });
 export type AffectedService = Decoded<typeof affectedService>;
 

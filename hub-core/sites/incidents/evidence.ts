@@ -5,7 +5,13 @@ import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { AuditRecord } from "../../base/wire/audit-records.ts";
-import { type AffectedService, DETAIL_BYTES, type Fault, type PriorChange } from "../../base/wire/incident-records.ts";
+import {
+  type AffectedService,
+  DETAIL_BYTES,
+  FALLBACK_OF,
+  type Fault,
+  type PriorChange,
+} from "../../base/wire/incident-records.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { MadeDecision } from "../../catalog/replay/index.ts";
 import { onItsSide } from "../../catalog/routing/index.ts";
@@ -100,7 +106,16 @@ export function withRemaining(
     .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isEjected(cluster, name, serving))
     .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
     .map(({ id }) => id);
-  return { namespace, name, remaining: remaining.sort().slice(0, 3) };
+  const servers = remaining.length > 0 ? remaining : fallbacksOf({ namespace, name }, sources.declarations());
+  return { namespace, name, remaining: servers.sort().slice(0, 3) };
+}
+
+/** The fallback of another site replaces the nodes, which stay in DNS without a cluster. */
+function fallbacksOf({ namespace, name }: Service, declarations: readonly Declaration[]): string[] {
+  const { sites = [] } = declarations.find((each) => each.namespace === namespace) ?? {};
+  return sites
+    .filter(({ service, delivery, fallback }) => service === name && delivery === "dns" && fallback)
+    .map(({ hosts, fallback }) => cutToBytes(`${FALLBACK_OF}${hosts[0]} (${fallback})`, 128));
 }
 
 /** Returns the changes before `beganAt` that concern these services or the whole federation, newest first. */

@@ -1,6 +1,12 @@
 /** Describes an incident in sentences, for notifications, the command line and the console. */
 import type { DurationMs } from "../../base/types.ts";
-import type { AffectedService, Fault, Report, TallyRow } from "../../base/wire/incident-records.ts";
+import {
+  type AffectedService,
+  FALLBACK_OF,
+  type Fault,
+  type Report,
+  type TallyRow,
+} from "../../base/wire/incident-records.ts";
 import { isUncounted } from "../passive-health/diagnosis.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
 
@@ -82,7 +88,7 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
     faults.filter((fault) => fault.kind === kind && !fault.end).map(({ name }) => name);
   const names = (list: readonly AffectedService[]): string => listed(list.map(({ name }) => name));
   if (current("service").length > 0)
-    return `Visitors of ${listed(current("service"))} get errors, because no healthy cluster is left to serve them.`;
+    return `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no healthy cluster is left to serve them.`;
   if (current("errors").length > 0) return `Some visitors of ${listed(current("errors"))} get errors.`;
   const unreached = faults.find(({ kind, end }) => kind === "site" && !end);
   if (unreached) {
@@ -93,15 +99,30 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
   if (current("certificate").length > 0) return "Connections fail from then on, unless it is renewed.";
   if (current("disk").length > 0) return "A hub with a full disk refuses changes.";
   const lacksQuorum = current("quorum").length > 0;
-  const stranded = services.filter(({ remaining }) => remaining.length === 0);
+  const stranded = services.filter(({ remaining }) => remaining.every(isFallback));
   if (stranded.length > 0)
-    return `Visitors of ${names(stranded)} may get errors, because no other cluster can take over${lacksQuorum ? ", or be active without a quorum" : ""}.`;
+    return `Visitors of ${names(stranded)} may get errors${untilFallback(
+      stranded.map(({ name }) => name),
+      stranded,
+    )}, because no other cluster can take over${lacksQuorum ? ", or be active without a quorum" : ""}.`;
   const refusal = lacksQuorum ? ", but changes that need a quorum are refused" : "";
   const hasDeadServer = onOwnServers && (lacksQuorum || current("region").length > 0);
   const reservation = hasDeadServer ? " Visitors whom DNS sends to a dead server do not get through." : "";
   if (services.length === 0) return `No cluster is affected${refusal}.${reservation}`;
   const others = services.length === 1 ? listed(services[0]?.remaining ?? [], "or") : "other clusters";
   return `Visitors of ${names(services)} can be served by ${others}${refusal}.${reservation}`;
+}
+
+const isFallback = (server: string): boolean => server.startsWith(FALLBACK_OF);
+
+function untilFallback(harmed: readonly string[], services: readonly AffectedService[]): string {
+  const saved = services.filter(({ name, remaining }) => harmed.includes(name) && remaining.some(isFallback));
+  if (saved.length === 0) return "";
+  const some = saved.length < harmed.length ? `, those of ${listed(saved.map(({ name }) => name))} only` : "";
+  return `${some} until DNS leads them to ${listed(
+    saved.flatMap(({ remaining }) => remaining),
+    "or",
+  )}`;
 }
 
 export function resolutionOf(report: Report): string | null {
