@@ -40,6 +40,12 @@ export function openDns(hub: Parts, outside: HubOptions["outside"]): Dns {
       const members = [...catalog.hubs(), ...unseen].filter(({ region }) => !hub.decisions.removed.has(region));
       return observersAmong(members, !hearsOtherRegions(hub.groups, config.membership, hub.now));
     },
+    peers: {
+      linked: () => hub.groups.flatMap(({ membership }) => membership.linked()),
+      ping: (id, ctx) => {
+        for (const { membership } of hub.groups) membership.ping(id, ctx);
+      },
+    },
     withheld: (namespace, service) => withheldByCanary(catalog, hub.canaries.splits, namespace, service),
     isSynced: (now) => hub.catchUp.done(now),
     announce: (announcement, ctx) => hub.notifications.announce(announcement, ctx),

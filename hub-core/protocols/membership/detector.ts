@@ -112,6 +112,7 @@ export class Detector {
     options.metrics.count("membership_probes_total", 1, { result: "answered" });
     const rtt = now - ping.sentAt;
     const link = links.get(from);
+    if (link) link.reachedAt = ping.sentAt;
     if (!link || rtt > RTT_IGNORED_MS) return;
     const median = link.quality.answered(rtt, now);
     const coordinate = roster.get(from)?.coordinate;
@@ -213,7 +214,7 @@ export class Detector {
     const linked = link !== undefined && ctx.connected(target);
     if (check.attempts > 0) link?.quality.lost();
     if (check.attempts >= check.limit) return this.#conclude(target, check, ctx);
-    if (linked) this.#ping(target, ctx);
+    if (linked) this.ping(target, ctx);
     else ctx.dial(target);
     const helpersFrom = check.thorough ? Math.max(1, check.limit - 2) : Number.POSITIVE_INFINITY;
     if (!linked || check.attempts >= helpersFrom) this.#askHelpers(target, ctx);
@@ -234,7 +235,7 @@ export class Detector {
     this.#accuse(target, "silence", since, ctx);
   }
 
-  #ping(target: HubId, ctx: Context): void {
+  ping(target: HubId, ctx: Context): void {
     const seq = this.#ask(target, false, ctx.now);
     ctx.send(target, { kind: "ping", seq, ...piggyback(this.#shared, target, ctx.now) });
   }

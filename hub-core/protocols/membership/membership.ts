@@ -260,6 +260,11 @@ export class Membership {
     if (this.#shared.roster.get(id)?.state === "failed") this.#merge.excuse(id, ctx);
   }
 
+  /** Pings a linked peer out of turn. Its answer shows in `linked`. */
+  ping(id: HubId, ctx: Context): void {
+    if (this.#shared.links.has(id)) this.#detector.ping(id, ctx);
+  }
+
   /** Sets this group's share of the hub's link budget. The share changes as the hub's other group grows. */
   setMaxNeighbours(maxNeighbours: number): void {
     this.#neighbours.setMax(maxNeighbours);
@@ -312,6 +317,10 @@ export class Membership {
   /** Unlike `lastHeardAt`, this counts neither reports of other members nor the end of a pause. */
   get heardOtherRegionAt(): Millis {
     return this.#detector.heardOtherRegionAt;
+  }
+
+  linked(): readonly Readonly<Pick<PeerLink, "identity" | "reachedAt">>[] {
+    return [...this.#shared.links.values()];
   }
 
   linkQuality(id: HubId): { readonly rttMs: number; readonly loss: number } | undefined {

@@ -25,6 +25,8 @@ export class PeerLink {
   notifiedAt: Millis = Number.NEGATIVE_INFINITY;
   viewSentAt: Millis = Number.NEGATIVE_INFINITY;
   viewSentVersion = -1;
+  /** When the last ping that the peer answered was sent. Its arrival proves less, because a frame can wait in a buffer. */
+  reachedAt: Millis = Number.NEGATIVE_INFINITY;
   #coordinateSent: Coordinate | null = null;
   #coordinateSentAt: Millis = Number.NEGATIVE_INFINITY;
 

@@ -12,7 +12,7 @@ function at(value: string, seen: string, more: Partial<Candidate> = {}): Candida
 }
 
 function wanted(published: readonly string[], ...candidates: Candidate[]): readonly string[] {
-  return decide({ candidates, published, fallback: null, needed: 2, hasRival: false }).wanted;
+  return decide({ candidates, published, fallback: null, needed: 2, rival: null }).wanted;
 }
 
 test("DNS-1: the last records stay unless another address works", () => {
@@ -27,6 +27,18 @@ test("DNS-2: one region can neither remove an address nor add one", () => {
   for (const seen of ["-", "-+", "-++", "-~~"]) expect(wanted([A, B], at(A, seen), at(B, "++"))).toEqual([A, B]);
   for (const seen of ["+", "+-", "+~~"]) expect(wanted([B], at(A, seen), at(B, "++"))).toEqual([B]);
   expect(wanted([A, B], at(A, "--+"), at(B, "++"))).toEqual([B]);
+});
+
+test("DNS-5: a silent rival is removed only in favour of an address that works", () => {
+  const beside = (seen: string): readonly string[] =>
+    decide({
+      candidates: [at(A, seen), at(B, "-")],
+      published: [A, B],
+      fallback: "c.example",
+      needed: 1,
+      rival: "silent",
+    }).wanted;
+  expect([beside("+"), beside("-")]).toEqual([[A], [A, B]]);
 });
 
 test("DNS-3: a failure of one family leaves the other alone", () => {

@@ -20,8 +20,8 @@ export interface Situation {
   readonly fallback: string | null;
   /** The number of observers that must agree. */
   readonly needed: number;
-  /** True if the other side of a partition writes too. */
-  readonly hasRival: boolean;
+  /** Set if the other side of a partition has written too. A silent one may have died since. */
+  readonly rival: "active" | "silent" | null;
 }
 
 type Verdict = Pick<DnsAddress, "state" | "reason">;
@@ -36,13 +36,15 @@ export interface Decision {
 }
 
 export function decide(situation: Situation): Decision {
-  const { candidates, published, hasRival } = situation;
+  const { candidates, published, rival } = situation;
   const addresses = candidates.map((each) => ({ ...each, ...verdictOf(each, situation) }));
   const [values, exception] = choose(addresses, situation);
-  if (!hasRival) return { wanted: sorted(values), addresses, exception };
+  // Only a removal shows whether a silent rival lives. Visitors must meanwhile have an address that works.
+  if (rival === null || (rival === "silent" && exception === ""))
+    return { wanted: sorted(values), addresses, exception };
   const both = sorted([...published, ...values]);
   const wanted = both.length > 1 && both.some(isName) ? published : both;
-  return { wanted, addresses, exception: "the other side of a partition writes too, so nothing is removed" };
+  return { wanted, addresses, exception: "the other side of a partition writes too, so nothing is removed for now" };
 }
 
 /** Explains the step from `before` to the wanted values. */

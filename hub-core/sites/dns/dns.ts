@@ -32,6 +32,7 @@ import type { Observers } from "./observers.ts";
 import { paceOf } from "./pace.ts";
 import { Probes } from "./probes.ts";
 import { type HostName, keyOf, newestFlag, nextRevision, type Publish, publishedAfter, Reports } from "./reports.ts";
+import { type Peers, RollCall } from "./roll-call.ts";
 import {
   DRAINED,
   type KeptHost,
@@ -54,6 +55,7 @@ interface DnsOptions {
   readonly isNode: boolean;
   /** Stores and gossips a record, and passes it to `changed`. */
   readonly publish: Publish;
+  readonly peers: Peers;
   observers(): Observers;
   /** The clusters whose version a canary has stopped or replaced, before the delivery was changed. */
   withheld(namespace: string, service: string): readonly string[];
@@ -78,6 +80,7 @@ export class Dns {
   readonly #o: DnsOptions;
   readonly #reports: Reports;
   readonly #probes: Probes;
+  readonly #rollCall: RollCall;
   readonly #entrances = new Map<HubId, Entrance>();
   /** These three have the keys of `keyOf`. */
   #hosts = new Map<string, KeptHost>();
@@ -98,6 +101,7 @@ export class Dns {
     this.#o = options;
     this.#reports = new Reports(options.self, options.publish);
     this.#probes = new Probes(() => paceOf(options.config));
+    this.#rollCall = new RollCall(options.config.hub, options.peers);
   }
 
   changed(origin: HubId, key: string, body: RecordBody | null): void {
@@ -127,6 +131,9 @@ export class Dns {
   review(ctx: DnsContext): void {
     const { catalog, isSynced } = this.#o;
     this.#readDeclarations(ctx);
+    const answers = this.#rollCall.close(ctx.now);
+    if (answers) this.#isStale = true;
+    if (answers === "late") this.#checkAgain(ctx.now);
     const hasNews = this.#isStale || (this.#hosts.size > 0 && catalog.version !== this.#catalogVersion);
     if ((hasNews || ctx.now >= this.#nextAt) && isSynced(ctx.now)) {
       this.#nextAt = NEVER;
@@ -164,6 +171,7 @@ export class Dns {
     this.#record(writer.read(records, before, turn.pace, now), before, ctx);
     const state = this.#stateOf(kept, before.observers, now);
     writer.follow(state, turn, now);
+    if (writer.isDue(state, turn, now) && !this.#rollCall.holds(state.observers, call.at)) return;
     const change = writer.change(records, state, turn, now);
     if (change) this.#call(state, change, ctx);
   }
@@ -303,7 +311,7 @@ export class Dns {
 
   #observe(ctx: DnsContext): void {
     const { now } = ctx;
-    const { self, config } = this.#o;
+    const { self } = this.#o;
     const hosts = [...this.#hosts.values()];
     const observers = hosts.length > 0 ? this.#o.observers() : null;
     if (!observers?.hubs.some(({ hubId }) => hubId === self)) {
@@ -313,11 +321,7 @@ export class Dns {
         if (this.#reports.of(kept, self)) this.#reports.update(kept, { findings: [], targets: [], fault: null }, ctx);
       return this.#probes.follow([], now);
     }
-    // A region that returns brings findings from the time when it could reach nothing.
-    if (observers.reached > this.#reached) {
-      this.#probes.repeatAll();
-      for (const writer of this.#writers.values()) writer.settle(paceOf(config), now);
-    }
+    if (observers.reached > this.#reached) this.#checkAgain(now);
     this.#reached = observers.reached;
     this.#shareFindings(hosts, ctx);
     const states = hosts.map((kept) => this.#stateOf(kept, observers, now));
@@ -327,6 +331,12 @@ export class Dns {
     if (observers.hubs[0]?.hubId !== self || !observers.mayWrite) return;
     for (const [namespace, own] of Map.groupBy(states, ({ kept }) => kept.namespace))
       for (const alert of ALERTS) this.#reviewAlert(alert, namespace, own, pending, ctx);
+  }
+
+  /** A region that returns brings findings from the time when it could reach nothing. */
+  #checkAgain(now: Millis): void {
+    this.#probes.repeatAll();
+    for (const writer of this.#writers.values()) writer.settle(paceOf(this.#o.config), now);
   }
 
   #shareFindings(hosts: readonly KeptHost[], ctx: Context): void {
@@ -354,11 +364,11 @@ export class Dns {
 
   #startReads(states: readonly HostState[], ctx: DnsContext): void {
     const { now } = ctx;
-    const due = states.map((state) => ({
-      state,
-      at: this.#writerOf(state.kept).follow(state, this.#turnIn(state), now),
-    }));
-    for (const { state, at } of due.sort((a, b) => a.at - b.at)) {
+    const due = states.map((state) => {
+      const [writer, turn] = [this.#writerOf(state.kept), this.#turnIn(state)];
+      return { state, at: writer.follow(state, turn, now), willWrite: writer.isDue(state, turn, now) };
+    });
+    for (const { state, at, willWrite } of due.sort((a, b) => a.at - b.at)) {
       this.#nextAt = Math.min(this.#nextAt, ...state.targets.map(({ changesAt = NEVER }) => changesAt));
       // The end of a call leads to another review.
       if (this.#calls.has(keyOf(state.kept)) || this.#calls.size >= MAX_CALLS_AT_ONCE) continue;
@@ -369,8 +379,10 @@ export class Dns {
       }
       const { fullAt, limitedUntil } = this.#budgetOf(state.kept);
       const startAt = Math.max(at, limitedUntil, fullAt - BUDGET.burst * BUDGET.everyMs);
-      if (startAt <= now) this.#call(state, null, ctx);
-      else this.#nextAt = Math.min(this.#nextAt, startAt);
+      if (startAt > now) this.#nextAt = Math.min(this.#nextAt, startAt);
+      else if (willWrite && !this.#rollCall.holds(state.observers, now))
+        this.#nextAt = Math.min(this.#nextAt, this.#rollCall.ask(state.observers, ctx));
+      else this.#call(state, null, ctx);
     }
   }
 
@@ -441,7 +453,7 @@ export class Dns {
       // With the fallback in DNS, the nodes could never get their first certificate.
       fallback: !kept.clusters && lacksCertificate(kept, this.#entrances) ? null : kept.fallback,
       needed: observers.reached === 1 && observers.side !== "minority" ? 1 : 2,
-      hasRival: observers.side !== "majority" && (this.#writers.get(keyOf(kept))?.hasRival ?? false),
+      rival: observers.side === "majority" ? null : (this.#writers.get(keyOf(kept))?.rivalAt(now) ?? null),
     });
     const faults = seen.flatMap(({ hubId, fault }) => (fault ? { hubId, detail: fault } : []));
     return { kept, targets, report, observers, faults, decision };

@@ -1,6 +1,6 @@
 /** Says which hubs check addresses and write records, and what this hub's side of a partition may do (DNS-4, DNS-5). */
 import type { HubView } from "../../base/machine/catalog-view.ts";
-import { type HubId, TIERS } from "../../base/types.ts";
+import { type HubId, type HubIdentity, TIERS } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { DNS_SINCE } from "../../base/wire/versions.ts";
 import { MAX_OBSERVERS } from "../declaration/observed.ts";
@@ -8,7 +8,9 @@ import { MAX_OBSERVERS } from "../declaration/observed.ts";
 export interface Observers {
   /** In the order in which they write. */
   readonly hubs: readonly { readonly hubId: HubId; readonly name: string }[];
-  /** The number of regions in reach. */
+  readonly regionOf: (hub: HubIdentity) => string;
+  /** The number of all regions, and of those in reach. */
+  readonly regions: number;
   readonly reached: number;
   readonly side: "majority" | "half" | "minority";
   /** False on the minority's side, and while suspicions may be the beginning of that. */
@@ -24,9 +26,10 @@ export function observersAmong(known: readonly HubView[], isSilent: boolean): Ob
     .sort((a, b) => TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1));
   // In a single region, each hub counts as one. Otherwise a local hub cannot see whether other regions are in reach.
   const isSingle = members.every(({ region }) => region === members[0]?.region);
+  const regionOf = ({ hubId, region }: HubIdentity): string => (isSingle ? hubId : region);
   const regions = Map.groupBy(
     members.filter(({ tier }) => isSingle || tier !== "local"),
-    ({ hubId, region }) => (isSingle ? hubId : region),
+    regionOf,
   );
   const reached = [...regions].flatMap(([name, hubs]) => {
     const hub = hubs.find(({ state, record }) => !isGone(state) && (record?.protocol ?? 0) >= DNS_SINCE);
@@ -36,6 +39,8 @@ export function observersAmong(known: readonly HubView[], isSilent: boolean): Ob
   const sureLead = 2 * reached.filter(({ isSure }) => isSure).length - regions.size;
   return {
     hubs: reached.slice(0, MAX_OBSERVERS),
+    regionOf,
+    regions: regions.size,
     reached: reached.length,
     side: lead > 0 ? "majority" : lead === 0 ? "half" : "minority",
     mayWrite: (sureLead > 0 && (isSingle || regions.size === 1 || !isSilent)) || (sureLead === 0 && lead === 0),

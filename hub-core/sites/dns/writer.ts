@@ -5,7 +5,7 @@ import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { MAX_VALUES, type Published, REASON_BYTES } from "../../base/wire/dns-records.ts";
 import type { DnsChange, DnsRecord } from "./calls.ts";
-import { areSame, reasonOf, sorted } from "./decision.ts";
+import { areSame, reasonOf, type Situation, sorted } from "./decision.ts";
 import type { Pace } from "./pace.ts";
 import { providerOf } from "./targets.ts";
 import type { HostState } from "./view.ts";
@@ -24,6 +24,7 @@ export type Found = Pick<Published, "values" | "ttlMs" | "isForeign"> & { readon
 
 const NEVER: Millis = Number.POSITIVE_INFINITY;
 const RETRY: Backoff = { firstMs: 1_000, longestMs: 30_000 };
+const RIVAL_SILENT_AFTER: Backoff = { firstMs: 240_000, longestMs: 960_000 };
 const FAULT_AFTER = 3;
 const PROVE_EVERY_MS: DurationMs = 3_600_000;
 
@@ -31,7 +32,7 @@ const valueIn = ({ value }: DnsRecord): string => recordValue(value) ?? cutToByt
 
 export class Writer {
   fault: string | null;
-  hasRival = false;
+  #rival: { readonly writes: number; readonly silentAt: Millis } | null = null;
   /** False while a change at the provider may be from the time before this hub started. */
   #isInformed = false;
   #settings = "";
@@ -61,6 +62,15 @@ export class Writer {
     this.#settledAt = now + settleMs;
   }
 
+  rivalAt(now: Millis): Situation["rival"] {
+    return this.#rival && (now < this.#rival.silentAt ? "active" : "silent");
+  }
+
+  /** True if a change would follow a read now. */
+  isDue(state: HostState, turn: Turn, now: Millis): boolean {
+    return this.#writeAt(state, turn) <= now;
+  }
+
   /** Takes note of the present state, and returns the time of the next read. */
   follow(state: HostState, turn: Turn, now: Millis): Millis {
     const { kept, targets, report, decision, observers } = state;
@@ -81,7 +91,10 @@ export class Writer {
     }
     this.#wasPaused = report.pause.isOn;
     [this.#settings, this.#probes, this.#revision] = [settings, probes, report.published?.revision];
-    if (observers.side === "majority" && observers.mayWrite) [this.hasRival, this.#isInformed] = [false, true];
+    if (observers.side === "majority" && observers.mayWrite) [this.#rival, this.#isInformed] = [null, true];
+    // A rival that lived would have undone its removal by now.
+    if (this.#rival && decision.exception === "" && this.#readAt > this.#rival.silentAt + RIVAL_SILENT_AFTER.longestMs)
+      this.#rival = null;
     const differs = !areSame(decision.wanted, report.published?.values ?? []);
     this.#differsSince = differs ? Math.min(this.#differsSince, now) : NEVER;
     if (this.#failures > 0) return this.#retryAt;
@@ -118,7 +131,10 @@ export class Writer {
     if (areSame(values, decision.wanted)) return { ...found, reason: reasonOf(decision, known) };
     const isOfServers =
       values.length > 0 && values.every((each) => decision.addresses.some(({ value }) => value === each));
-    this.hasRival ||= wasInformed && isOfServers && (observers.side !== "majority" || !observers.mayWrite);
+    if (wasInformed && isOfServers && (observers.side !== "majority" || !observers.mayWrite)) {
+      const writes = this.#rival?.writes ?? 0;
+      this.#rival = { writes: writes + 1, silentAt: now + delayOf(RIVAL_SILENT_AFTER, writes) };
+    }
     return { ...found, isForeign: true, reason: "changed by hand, by a late write, or by a hub that is out of reach" };
   }
 

@@ -58,6 +58,36 @@ test.each(PROFILES)("DNS-4: with %s, a hub that is cut off changes nothing, even
   expect(scene.ask(pause, others[0]).hosts[0]?.detail).toBe("");
 });
 
+test("DNS-4: a hub that has not yet noticed that it is cut off writes nothing", () => {
+  const scene = new Scene(3, "economy").open();
+  const { world, zone, hubs } = scene;
+  scene.separate(hubs[0]);
+  world.run(4_000);
+  let writes = 0;
+  zone.refusal = ({ change }, from) => {
+    if (change && from === hubs[0]) writes += 1;
+    return null;
+  };
+  // The end of a pause makes a write due at once.
+  for (const paused of [true, false]) scene.ask({ kind: "dns-pause", namespace: "default", paused });
+  zone.dead.add(FIRST);
+  expect(scene.until(FILES, [SECOND])).toBeLessThan(45_000);
+  world.run(150_000);
+  expect([writes, zone.records.get(FILES)]).toEqual([0, [SECOND]]);
+});
+
+test.each([0, 1] as const)("DNS-5: if server %i of two dies in a long partition, the other removes it", (dying) => {
+  const scene = new Scene(2, "economy").open();
+  const { world, zone, hubs } = scene;
+  scene.separate(hubs[0]);
+  world.run(1_500_000);
+  expect(zone.records.get(WWW)).toEqual(hubs.map(entranceOf));
+  expect(zone.changes.length).toBeLessThanOrEqual(6);
+  world.kill(hubs[dying], "silent");
+  world.run(1_000_000);
+  expect(zone.records.get(WWW)).toEqual(hubs.toSpliced(dying, 1).map(entranceOf));
+});
+
 test("DNS-5: two servers in a partition end with both addresses, and do not fight", () => {
   const scene = new Scene(2).open();
   scene.separate(scene.hubs[0]);
@@ -107,8 +137,9 @@ test("DNS-1: the standby and then the fallback take over, and each change has it
   const { hosts } = scene.ask({ kind: "dns-list" }, scene.hubs[1]);
   expect(hosts[0]).toMatchObject({ state: "in_sync", published: [{ type: "A", value: FALLBACK }] });
   expect(hosts[0]?.changes[0]?.reason).toMatch(/fallback applies; 198.51.100.3 \(files-3\) fails from \S+ and/);
-  expect(aboutDns(scene).at(-1)).toContain(`${FILES} now leads to ${FALLBACK}`);
+  expect(aboutDns(scene).join()).toContain(`${FILES} now leads to ${FALLBACK}`);
   expect(scene.zone.messages.join()).toMatch(/trigger: .*files-/);
+  expect(scene.zone.messages.join()).toContain(`until DNS leads them to the fallback of ${FILES} (${FALLBACK})`);
 });
 
 test("DNS-11: planned work leaves DNS a TTL ahead, returns at once, and causes no message", () => {

@@ -20,6 +20,8 @@ export const TTL_MS: DurationMs = 10_000;
 
 /** A failure or a drain may still cause a removal for this long, because hubs can be frozen or slow. */
 const EVIDENCE_MS: DurationMs = 120_000;
+/** The age of an answered ping, a read, and the second between two rounds of this zone. */
+const ALONE_MS: DurationMs = 6_000;
 /** Half of Cloudflare's limit. */
 const RATE = { calls: 600, withinMs: 300_000 };
 
@@ -146,7 +148,7 @@ export class Zone {
   #judge(hub: SimHub, host: string, { remove, reason }: DnsChange): void {
     const { now } = this.#world.clock;
     const aloneMs = now - (this.#inTouchAt.get(hub) ?? now);
-    if (this.#regions > 2 && aloneMs > 5_000 + 6 * hub.config.membership.probeIntervalMs)
+    if (this.#regions > 2 && aloneMs > ALONE_MS)
       throw new Violation("cut-off-hub-leaves-dns", `${hub.id} writes ${host} after ${aloneMs} ms alone: ${reason}`);
     for (const { value } of remove) {
       const node = this.nodes.find((each) => entranceOf(each) === value);

@@ -15,10 +15,10 @@ export const DNS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "changes DNS while it is cut off",
-    file: "hub-core/sites/dns/observers.ts",
-    find: "mayWrite: (sureLead",
-    replace: "mayWrite: true || (sureLead",
-    scenario: under("partition"),
+    file: "hub-core/sites/dns/roll-call.ts",
+    find: "<= VALID_FOR_MS)) >= needed",
+    replace: "<= VALID_FOR_MS)) >= 0",
+    scenario: under("partition --profile economy"),
     withinSeeds: 12,
   },
 ];
