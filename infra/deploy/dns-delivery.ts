@@ -15,9 +15,11 @@ const SPREAD_MS = 300_000;
 export async function admitNewServers({ step, federation }: Routing, proved: Overrides): Promise<void> {
   const records = { ...step.overrides.records };
   for (const zone of Object.keys(records)) records[zone] = { ...records[zone], ...proved.records[zone] };
-  if (step.detached.length === 0 || JSON.stringify(records) === JSON.stringify(step.overrides.records)) return;
+  // A former custom domain has had no overrides.
+  const routed = Object.entries(proved.zones).filter(([host]) => step.detached.includes(host));
+  const overrides = { ...step.overrides, zones: { ...step.overrides.zones, ...Object.fromEntries(routed) }, records };
+  if (step.detached.length === 0 || JSON.stringify(overrides) === JSON.stringify(step.overrides)) return;
   const hosts = [...step.hosts.filter((host) => !step.takenOver.includes(host)), ...step.detached, ...step.released];
-  const overrides = { ...step.overrides, records };
   await deploySiteScript({ ...step, hosts, overrides, takenOver: [], attach: false }, federation, process.env);
 }
 

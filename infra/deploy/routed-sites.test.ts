@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { DnsHost } from "../../hub-core/sites/dns/answers.ts";
 import { NO_OVERRIDES } from "../../lib/proxy/overrides.ts";
-import { ACCOUNT, Cloudflare, serveApi, TOKEN } from "../../test/deploy/stand-in/api.ts";
+import { ACCOUNT, Cloudflare, type Script, serveApi, TOKEN } from "../../test/deploy/stand-in/api.ts";
 import { type Account, chooseAccount, type Zone } from "./account.ts";
 import { type Claim, claimsOf } from "./claims.ts";
 import { CloudflareApi } from "./cloudflare-api.ts";
 import type { DeployableSites } from "./deployable-sites.ts";
 import { handOver } from "./dns-delivery.ts";
-import { moveVisitors, type Routing } from "./routed-sites.ts";
+import { moveVisitors, type Routing, routeOwnDomains } from "./routed-sites.ts";
 import { claimProblems } from "./zone-settings.ts";
 
 const WWW = "www.shop.test";
@@ -23,7 +23,11 @@ async function open(changes: Partial<Cloudflare>): Promise<{ cloudflare: Cloudfl
 }
 
 const routing = (account: Account): Routing =>
-  ({ account, step: { attach: true, script: { name: "sites" }, overrides: ROUTED } }) as unknown as Routing;
+  ({
+    account,
+    withinMs: 0,
+    step: { attach: true, script: { name: "sites" }, overrides: ROUTED },
+  }) as unknown as Routing;
 
 test.each<[string, Partial<Cloudflare>, string]>([
   ["its own record", { records: [LIVE] }, LIVE.content],
@@ -36,6 +40,20 @@ test.each<[string, Partial<Cloudflare>, string]>([
     [],
     [{ name: WWW, content }],
   ]);
+});
+
+test("a custom domain gets its route first, lacks a record for one call, and returns if that call fails", async () => {
+  const { cloudflare, account } = await open({
+    records: [LIVE],
+    domains: [{ id: "d", hostname: WWW, service: "sites" }],
+    scripts: new Map([["sites", {} as Script]]),
+    faults: [{ call: /^POST .*dns_records/, status: 500 }],
+  });
+  await expect(routeOwnDomains(routing(account), ROUTED)).rejects.toThrow("still a custom domain");
+  expect(cloudflare).toMatchObject({ domains: [{ hostname: WWW }], routes: [{ pattern: `${WWW}/*` }] });
+  await routeOwnDomains(routing(account), ROUTED);
+  expect(cloudflare.calls.slice(-2).map(({ method }) => method)).toEqual(["DELETE", "POST"]);
+  expect(cloudflare).toMatchObject({ domains: [], records: [{ name: WWW, proxied: true }] });
 });
 
 test("a release deletes the route and our records, and leaves the user's", async () => {

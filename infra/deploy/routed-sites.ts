@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type Federation, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
@@ -12,10 +13,19 @@ import { endpointsIn } from "../../lib/proxy/fed-endpoints.ts";
 import { hasProxiedPort, NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";
 import { relayHostOf } from "../../lib/proxy/relays.ts";
 import { type Account, type Zone, zoneOf } from "./account.ts";
-import { type DnsRecord, domainsOf, recordsNamed, recordsReaching, recordsToProxy, routesOf } from "./claims.ts";
+import {
+  type DnsRecord,
+  type Domain,
+  domainsOf,
+  recordsNamed,
+  recordsReaching,
+  recordsToProxy,
+  routesOf,
+} from "./claims.ts";
+import { AccountProblem } from "./cloudflare-api.ts";
 import { PEER_KEY } from "./deployable.ts";
 import { isWildcardHost, needsRecord, type RoutedService } from "./deployable-sites.ts";
-import { type CopyRecord, overridesHost, type Proof, unproved, unprovedOf } from "./override-proof.ts";
+import { type CopyRecord, eventually, overridesHost, type Proof, unproved, unprovedOf } from "./override-proof.ts";
 import { secretValues } from "./secrets.ts";
 import { CHECKS, hasRoutes, renderChecksConfig } from "./site-script.ts";
 import { feedOf, type SiteStep, SitesNotReady } from "./site-step.ts";
@@ -36,6 +46,8 @@ type Service = RoutedService & { readonly running: readonly string[] };
 
 /** Packets to this address are discarded (RFC 6666). */
 const NOWHERE = { type: "AAAA", content: "100::" };
+/** Users report that a change of a route or a domain takes effect within seconds. */
+const TAKES_EFFECT_MS = 10_000;
 const commentOf = (script: string): string => `created for ${script}`;
 const peerKeys = (): string[] => Object.values(secretValues([PEER_KEY], process.env)).map(bareKey);
 
@@ -229,6 +241,45 @@ export async function uploadChecks(
   await wrangler({ ...script.tool, config }, CHECKS, ["deploy"], keys);
 }
 
+/**
+ * A Worker cannot reach an origin under the name of a custom domain, and nobody can edit its record. So the script's own
+ * domains become routes while it still serves them as before.
+ */
+export async function routeOwnDomains(routing: Routing, { zones }: Overrides): Promise<void> {
+  const { account, step, withinMs } = routing;
+  const script = step.script.name;
+  const own: [Zone, Domain][] = [];
+  for (const domain of step.attach && Object.keys(zones).length > 0 ? await domainsOf(account) : []) {
+    const zone = domain.service === script && domain.hostname in zones && (await zoneOf(account, domain.hostname));
+    if (!zone) continue;
+    const pattern = `${domain.hostname}/*`;
+    if (!(await routesOf(account, zone)).some((route) => route.pattern === pattern && route.script === script))
+      await account.api.call("POST", `/zones/${zone.id}/workers/routes`, { pattern, script });
+    own.push([zone, domain]);
+  }
+  if (own.length > 0) await sleep(Math.min(withinMs, TAKES_EFFECT_MS));
+  for (const [zone, domain] of own) await replaceDomain(routing, zone, domain);
+}
+
+/** Cloudflare refuses a record beside a custom domain. So the calls follow each other at once, and a failure is undone. */
+async function replaceDomain(routing: Routing, zone: Zone, { id, hostname, service }: Domain): Promise<void> {
+  const { api, path } = routing.account;
+  let failure = "";
+  const fail = ({ message }: Error): false => {
+    failure ||= message;
+    return false;
+  };
+  // A deletion whose answer was lost has removed the record too.
+  await api.call("DELETE", `${path}/workers/domains/${id}`).catch(fail);
+  const add = (): Promise<boolean> => create(routing, zone, { ...NOWHERE, name: hostname }).then(() => true, fail);
+  if (await eventually(Math.min(routing.withinMs, TAKES_EFFECT_MS), add)) return;
+  const outcome = await api.call("PUT", `${path}/workers/domains`, { hostname, service, zone_id: zone.id }).then(
+    () => "It is still a custom domain",
+    () => `It may have no address now. Add the proxied record ${hostname} ${NOWHERE.type} ${NOWHERE.content}`,
+  );
+  throw new AccountProblem(`${hostname} did not get a DNS record of its own: ${failure}\n${outcome}`);
+}
+
 /** Call once the site script has its routes. It leads the visitors to them, and deletes what is no longer used. */
 export async function moveVisitors(routing: Routing, { zones, records, direct = [] }: Overrides): Promise<void> {
   const { account, step } = routing;
@@ -240,10 +291,9 @@ export async function moveVisitors(routing: Routing, { zones, records, direct = 
     const hosts = Object.keys(all).filter((host) => all[host] === name && !isWildcardHost(host));
     const domains = await domainsOf(account);
     for (const host of hosts.filter((each) => each in zones && !direct.includes(each))) {
-      // A Worker cannot reach an origin under the name of a custom domain.
       const domain = domains.find(({ hostname }) => hostname === host);
-      if (domain) await api.call("DELETE", `${account.path}/workers/domains/${domain.id}`);
-      await makeProxied(routing, zone, host);
+      if (domain) await replaceDomain(routing, zone, domain);
+      else await makeProxied(routing, zone, host);
     }
     // wrangler leaves the last routes of a script.
     for (const { id, pattern, script } of await routesOf(account, zone))

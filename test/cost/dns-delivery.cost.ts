@@ -15,6 +15,8 @@ import { Network } from "../deploy/stand-in/network.ts";
 import { describeInPrivateNetwork } from "../interop/private-network.ts";
 
 const WWW = "www.shop.test";
+/** It begins as a custom domain, whose server has a name. */
+const [BLOG, NAMED] = ["blog.eu.shop.test", "blog.hosting.test"];
 /** Hubs take the addresses of documentation for private. The stand-in maps these to loopback, in a namespace without a way out. */
 const [LONDON, ASHBURN, NEW] = ["93.184.215.1", "93.184.215.2", "93.184.215.3"];
 const DEPLOY = "deploy --yes --take-over --no-verify";
@@ -37,10 +39,10 @@ beforeAll(async () => {
   const { onScript } = cloudflare;
   cloudflare.onScript = (name) => inTurn(() => onScript(name));
   network.servers.set("api.cloudflare.com", Number(new URL(api.env.CLOUDFLARE_API_BASE_URL ?? "").port));
-  for (const address of [LONDON, ASHBURN, NEW]) {
+  for (const address of [LONDON, ASHBURN, NEW, NAMED]) {
     const server = createServer(({ headers }, response) => {
       const way = headers["x-request-id"] ? "proxy" : "dns";
-      response.writeHead(headers.host === WWW ? 200 : 421, { "x-way": way }).end();
+      response.writeHead([WWW, BLOG, NAMED].includes(headers.host ?? "") ? 200 : 421, { "x-way": way }).end();
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     servers.push(server);
@@ -77,18 +79,18 @@ async function mpreg(line: string, code = 0): Promise<string> {
   return told;
 }
 
-async function visit(): Promise<string> {
-  const [response] = await once(get({ host: "127.0.0.1", port: network.port, headers: { host: WWW } }), "response");
+async function visit(host: string): Promise<string> {
+  const [response] = await once(get({ host: "127.0.0.1", port: network.port, headers: { host } }), "response");
   return `${response.resume().statusCode} ${response.headers["x-way"]}`;
 }
 
 /** Returns the distinct answers that a visitor gets while the command runs, and just after it. */
-async function answersDuring(line: string): Promise<string[]> {
+async function answersDuring(line: string, host = WWW): Promise<string[]> {
   const answers = new Set<string>();
   const command = mpreg(line);
-  do answers.add(await inTurn(visit));
+  do answers.add(await inTurn(visit, host));
   while ((await Promise.race([command, sleep(100)])) === undefined);
-  return [...answers.add(await visit())];
+  return [...answers.add(await visit(host))];
 }
 
 async function edit(from: string, to: string): Promise<void> {
@@ -132,9 +134,29 @@ describeInPrivateNetwork([], "delivery by DNS on Cloudflare", () => {
     },
   );
 
+  test("a custom domain changes to dns and back, and fails no request while a record leads to it", SLOW, async () => {
+    const cluster = `{ id: blog, place: London, endpoints: ["https://${NAMED}"] }`;
+    await edit("\nsites:\n", `$&  - { hosts: [${BLOG}], service: blog }\n`);
+    await edit("\nservices:\n", `$&  - { name: blog, check: /, clusters: [${cluster}] }\n`);
+    await mpreg(`${DEPLOY} --sites-only`);
+    expect(cloudflare.domains.map(({ hostname }) => hostname)).toContain(BLOG);
+    await expect.poll(() => visit(BLOG), { timeout: 120_000 }).toBe("200 proxy");
+    // It covers the one call of the API during which the host can have no record of its own.
+    cloudflare.records.push({ id: "wide", name: "*.eu.shop.test", type: "AAAA", content: "100::", proxied: true });
+    await edit("service: blog", "$&, delivery: dns");
+    await edit(NAMED, LONDON);
+    expect(await answersDuring(`${DEPLOY} --sites-only`, BLOG)).toEqual(["200 proxy", "200 dns"]);
+    cloudflare.records = cloudflare.records.filter(({ id }) => id !== "wide");
+
+    await edit("service: blog, delivery: dns", "service: blog");
+    expect(await mpreg(`${DEPLOY} --sites-only`, 2)).toContain("Give its service host_header: site");
+    await edit("name: blog", "$&, host_header: site");
+    expect(await answersDuring(`${DEPLOY} --sites-only`, BLOG)).toEqual(["200 dns", "200 proxy"]);
+  });
+
   test("destroy leaves only the working records", SLOW, async () => {
     expect(await answersDuring("destroy --yes")).toEqual(["200 dns"]);
-    expect(cloudflare.records.map(({ content }) => content).sort()).toEqual([ASHBURN, NEW]);
+    expect(cloudflare.records.map(({ content }) => content).sort()).toEqual([LONDON, ASHBURN, NEW]);
     expect([cloudflare.scripts.size, cloudflare.routes, cloudflare.domains]).toEqual([0, [], []]);
   });
 });

@@ -11,7 +11,14 @@ import { PEER_KEY } from "../../deploy/deployable.ts";
 import { type DeployableSites, isRouted, isWildcardHost } from "../../deploy/deployable-sites.ts";
 import { recordHosts } from "../../deploy/deployed-hosts.ts";
 import { admitNewServers, handOver } from "../../deploy/dns-delivery.ts";
-import { moveVisitors, proveOverrides, type Routing, updateChecks, uploadChecks } from "../../deploy/routed-sites.ts";
+import {
+  moveVisitors,
+  proveOverrides,
+  type Routing,
+  routeOwnDomains,
+  updateChecks,
+  uploadChecks,
+} from "../../deploy/routed-sites.ts";
 import { secretStates } from "../../deploy/secrets.ts";
 import {
   deployedSiteScript,
@@ -147,17 +154,19 @@ export async function confirmHosts(
     );
 }
 
+const GAP = "and has no DNS record during one call of the API";
+
 function takeOverEffects({ host, script, zone, worker, records, isRouted, isDirect }: Claim): string[] {
   if (isDirect)
     return [
       "gets the addresses of its healthy servers, and no Worker",
       ...(worker === script
-        ? ["loses its custom domain, which can interrupt it for some seconds"]
+        ? [`loses its custom domain, ${GAP}`]
         : (records ?? []).map(
             (record) => `${record.name === host ? "may replace" : "overrides"} ${recordText(record)}`,
           )),
     ];
-  if (worker === script) return ["changes from a custom domain to a route, which can interrupt it for some seconds"];
+  if (worker === script) return [`changes from a custom domain to a route, ${GAP}`];
   if (worker !== null) return [`is taken from the Worker ${worker}`];
   if (isWildcardHost(host)) {
     const lacksRecord = records?.some(({ proxied }) => proxied) === false;
@@ -203,7 +212,8 @@ export async function deploySites(
   step(`${script.name}: deploying`);
   try {
     const overrides = await proveOverrides(routing);
-    // No origin can be reached under the name of a custom domain, so the checks of such a host must wait for its route.
+    await routeOwnDomains(routing, overrides);
+    // No origin can be reached under the name of another Worker's domain, so its checks must wait for its route.
     const mustWait =
       routing.routed.length > 0 && (await domainsOf(account)).some(({ hostname }) => hostname in overrides.zones);
     await admitNewServers(routing, overrides);
@@ -218,7 +228,7 @@ export async function deploySites(
       if (mustWait) await updateChecks(routing, overrides);
     };
     if (handedOver.length > 0) {
-      // The record of a custom domain cannot be edited, so such a host gets a route first.
+      // The hubs publish only what they can check.
       if (mustWait) await move(planned.detached);
       step("waiting for the hubs to publish the DNS records");
       await handOver(routing, keptHosts);

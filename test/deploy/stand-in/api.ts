@@ -215,7 +215,14 @@ function zoneApi(state: Cloudflare): Hono {
     return ok({ patches: patches.map(listed), posts: added.map(listed) });
   });
   api.get("/workers/routes", () => ok(state.routes));
-  api.post("/workers/routes", () => refused(400, 10026, "Could not parse request body"));
+  api.post("/workers/routes", async ({ req }) => {
+    const route = { ...(await req.json()), id: newId() };
+    if (!route.pattern) return refused(400, 10026, "Could not parse request body");
+    if (state.routes.some(({ pattern }) => pattern === route.pattern))
+      return refused(409, 10020, "A route with the same pattern already exists");
+    state.routes.push(route);
+    return ok(route);
+  });
   api.delete("/workers/routes/:id", ({ req }) => {
     state.routes = state.routes.filter(({ id }) => id !== req.param("id"));
     return ok({ id: req.param("id") });
