@@ -33,6 +33,15 @@ const COUNTED_MS = (values.quick ? 2 : 10) * 14 * 60_000;
 const PHASES_MS = values.quick ? [200] : [200, 6_000, 12_000];
 /** Cloudflare answers 522 after this time. */
 const SILENCE_MS = 19_000;
+const VISIT_EVERY_MS = 100;
+const FIGURES = [
+  "removed after, s",
+  "visitors harmed for, s",
+  "slow visits",
+  "failed visits",
+  "back after, s",
+  "visits harmed by the return",
+];
 
 // Hubs take the addresses of documentation for private. These are only labels, because the platform has no network.
 const copies = ["London", "Ashburn", "Singapore", "Sydney"].slice(0, Number(values.servers)).map((place, i) => ({
@@ -82,10 +91,30 @@ for (const copy of copies)
     },
   });
 
+/** The visits that have met a dead server since the last change of power. */
+const harmed: { readonly endsAt: number; readonly hasFailed: boolean }[] = [];
+/** Visits must not use up the hubs' random numbers. */
+const chance = new Random(2);
+
+/** Cloudflare's proxy picks one of the records, and tries one other after a 522. */
+function visit(): void {
+  const [first, second] = chance
+    .shuffle([...cloudflare.records])
+    .map(({ content }) => copies.some(({ address, hasPower }) => address === content && hasPower));
+  if (!first) harmed.push({ endsAt: scheduler.now + SILENCE_MS, hasFailed: !second });
+}
+
+async function runWithVisitors(forMs: number): Promise<void> {
+  for (let ms = 0; ms < forMs; ms += VISIT_EVERY_MS) {
+    visit();
+    await scheduler.run(VISIT_EVERY_MS);
+  }
+}
+
 async function secondsUntil(holds: () => boolean): Promise<number> {
   const since = scheduler.now;
   while (!holds()) {
-    await scheduler.run(100);
+    await runWithVisitors(VISIT_EVERY_MS);
     const { records } = cloudflare;
     if (scheduler.now - since > 1_800_000 || records.length === 0 || records.some(({ proxied }) => !proxied))
       throw new Error(`after ${scheduler.now - since} ms, the records are ${JSON.stringify(records)}`);
@@ -96,7 +125,7 @@ async function secondsUntil(holds: () => boolean): Promise<number> {
 const arePublished = (): boolean =>
   copies.every(({ address, hasPower }) => hasPower === cloudflare.records.some(({ content }) => content === address));
 
-/** Returns the seconds until the records are right, after the failure and after the return. */
+/** Returns the values of `FIGURES`. */
 async function outage(copy: (typeof copies)[number], phaseMs: number, silenced: Coordinates | null): Promise<number[]> {
   // Two checks within a moment are those of the observers. The cluster's own hub checks alone.
   do {
@@ -105,13 +134,17 @@ async function outage(copy: (typeof copies)[number], phaseMs: number, silenced: 
   } while (copy.checks < 2);
   await scheduler.run(phaseMs);
   [copy.hasPower, platform.silenced] = [false, silenced];
+  const diedAt = scheduler.now;
   const removed = await secondsUntil(arePublished);
-  await scheduler.run(120_000);
+  await runWithVisitors(120_000);
+  const during = harmed.splice(0);
+  const failed = during.filter(({ hasFailed }) => hasFailed).length;
+  const harmedFor = ((during.at(-1)?.endsAt ?? diedAt) - diedAt) / 1_000;
   [copy.hasPower, platform.silenced] = [true, null];
   const returned = await secondsUntil(arePublished);
   // After half an hour, a server no longer counts as flapping.
-  await scheduler.run(values.quick ? 200_000 : 1_900_000);
-  return [removed, returned];
+  await runWithVisitors(values.quick ? 200_000 : 1_900_000);
+  return [removed, harmedFor, during.length - failed, failed, returned, harmed.splice(0).length];
 }
 
 await scheduler.run(90_000);
@@ -137,9 +170,9 @@ for (const silenced of [null, leading])
   for (const copy of copies) {
     const trials: number[][] = [];
     for (const phaseMs of PHASES_MS) trials.push(await outage(copy, phaseMs, silenced));
-    for (const [i, event] of ["removed", "back"].entries()) {
+    for (const [i, figure] of FIGURES.entries()) {
       const worst = Math.max(...trials.map((each) => each[i] as number));
-      rows.push([`${copy.place}${silenced ? " and the leading region" : ""}: ${event} after, s`, worst, ""]);
+      rows.push([`${copy.place}${silenced ? " and the leading region" : ""}: ${figure}`, worst, ""]);
     }
   }
 printReport(
@@ -148,7 +181,10 @@ printReport(
     machine: thisMachine(),
     columns: ["figure", "counted", "planned"],
     rows,
-    notes: [`Times are the worst of ${PHASES_MS.length}, until the API has the change`],
+    notes: [
+      `Each figure is the worst of ${PHASES_MS.length}. Add the time that Cloudflare needs to spread a change`,
+      `${1_000 / VISIT_EVERY_MS} visits a second pass a model of Cloudflare's proxy. A slow one waits ${SILENCE_MS / 1_000} s for its second server`,
+    ],
   },
   values.json,
 );
