@@ -15,6 +15,7 @@ if (isClone)
   process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../node_modules/.cache/mpreg", import.meta.url));
 
 if (!isClone) {
+  await import("./old-node.js");
   const built = new URL("../../dist/programs/cli.js", import.meta.url);
   if (!existsSync(built)) {
     console.error(

@@ -1,5 +1,6 @@
 /** Entry point of the standalone agent, which ships in the client package and in containers. */
 
+import "../bin/old-node.js";
 import { Command, CommanderError } from "commander";
 import { exposeCommand } from "../cli/commands/expose.ts";
 import "../bin/npm-shell.js";
