@@ -162,6 +162,18 @@ test.each([
   expect(connect.mock.calls).toEqual([[address]]);
 });
 
+test("RFC 2136: a CNAME is deleted without naming its target, whose case PowerDNS would compare", async () => {
+  const socket = echo();
+  const [readable, copy] = socket.readable.tee();
+  connect.mockReturnValue({ ...socket, readable });
+  await call(RFC2136, { remove: [record("old.shop.test")], add: [record("192.0.2.1")] });
+  const reader = copy.getReader();
+  let sent = "";
+  while (!sent.includes("hmac")) sent += String.fromCharCode(...(await reader.read()).value);
+  expect(sent).toContain("test\0\0\x05\0\xff\0\0\0\0\0\0");
+  expect(sent).not.toContain("old");
+});
+
 test("RFC 2136: another private port is not contacted, and a silent server is a time-out", async () => {
   expect(await call({ ...RFC2136, server: "127.0.0.1:5353" }, {})).toEqual(failure("private_endpoints"));
   expect(connect).not.toHaveBeenCalled();

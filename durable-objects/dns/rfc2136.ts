@@ -5,12 +5,13 @@ import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
 import type { DnsRecord } from "../../hub-core/sites/dns/calls.ts";
 import { joined, NO_BYTES } from "../../lib/bytes.ts";
 import { isAlias, PRIVATE_ADDRESS, type Provider, type ProviderCall, ProviderError } from "./provider.ts";
-import { sign, wordAt, words } from "./tsig.ts";
+import { CLASS_ANY, sign, wordAt, words } from "./tsig.ts";
 
 const UPDATE_FLAGS = 5 << 11;
 /** It marks a record to delete, or a type that must be absent. The library has no name for it. */
 const CLASS_NONE = 254;
 const CLASS_IN = 1;
+const TYPE_CNAME = 5;
 const TYPE_SOA = 6;
 const NXDOMAIN = 3;
 /** NS, SOA, MX, TXT, SRV, SSHFP, HTTPS and CAA. */
@@ -21,7 +22,8 @@ const FAULTS: Readonly<Record<number, string>> = {
   4: "does not support updates (NOTIMP)",
   5: "refuses (REFUSED). Check that it has the zone, and that the key may update it",
   7: NOT_ALONE,
-  9: "refuses (NOTAUTH). Check dns.zone, and that the key may update it",
+  // PowerDNS gives no further reason for a wrong key.
+  9: "refuses (NOTAUTH). Check dns.zone, dns.key_name and dns.secret, and that it is an hmac-sha256 key that may update the zone",
   10: "finds the host outside dns.zone (NOTZONE)",
 };
 
@@ -58,8 +60,13 @@ async function update(call: ProviderCall, wanted: readonly DnsRecord[], unwanted
   const encoded = ({ type, value, ttl }: DnsRecord): Uint8Array =>
     packets.answer.encode({ name: call.host, type, ttl, data: value });
   // Knot ignores the TTL of a record that it already has, so the wanted records are replaced too.
-  const deletions = [...unwanted, ...wanted].map(encoded);
-  for (const record of deletions) record.set(words(CLASS_NONE, 0, 0), name.length + 2);
+  const deletions = [...unwanted, ...wanted].map((record) => {
+    // PowerDNS would compare the target's upper and lower case, which its responses do not keep.
+    if (isAlias(record)) return joined([name, words(TYPE_CNAME, CLASS_ANY, 0, 0, 0)]);
+    const bytes = encoded(record);
+    bytes.set(words(CLASS_NONE, 0, 0), name.length + 2);
+    return bytes;
+  });
   // A CNAME and addresses exclude each other, so deletions go first. No query sees the state in between.
   const updates = [...deletions, ...wanted.map(encoded)];
   const absent = wanted.some(isAlias)

@@ -11,7 +11,7 @@ export interface Signed {
 
 const ALGORITHM = packets.name.encode("hmac-sha256");
 const HEADER_BYTES = 12;
-const CLASS_ANY = 255;
+export const CLASS_ANY = 255;
 const FUDGE_SECONDS = 300;
 const ERRORS: Readonly<Record<number, string>> = {
   16: "refuses the signature (BADSIG). Check dns.secret",
