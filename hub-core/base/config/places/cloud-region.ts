@@ -10,7 +10,7 @@ const ALSO_CALLED: Readonly<Record<string, string>> = {
   ovhcloud: "ovh",
 };
 /** Providers that need no table, because all their ids contain a city or an airport. */
-const WITHOUT_TABLE = ["vultr", "scaleway", "upcloud", "exoscale", "fly", "ionos", "leaseweb"];
+const WITHOUT_TABLE = ["vultr", "scaleway", "fly", "ionos", "leaseweb"];
 
 /** Prefixes that providers put before a city or an airport in an id, besides countries. */
 const CONTINENTS = ["eu", "ap", "na", "sa", "me", "af", "il", "uk"];

@@ -135,6 +135,7 @@ export const CLOUD_REGIONS = {
     greececentral: "Athens, GR",
     denmarkeast: "Copenhagen",
     swedencentral: "Gävle",
+    swedensouth: "Malmö",
     norwayeast: "Oslo",
     norwaywest: "Stavanger",
     southafricanorth: "Johannesburg",
@@ -179,6 +180,8 @@ export const CLOUD_REGIONS = {
     weur: "Frankfurt",
     eeur: "Warsaw",
     apac: "Singapore",
+    "apac-ne": "Tokyo",
+    "apac-se": "Singapore",
     oc: "Sydney",
     afr: "Johannesburg",
     me: "Dubai",
@@ -238,12 +241,15 @@ export const CLOUD_REGIONS = {
   },
   /** docs.digitalocean.com/platform/regional-availability */
   digitalocean: { sgp: "Singapore" },
+  exoscale: { "ch-dk": "Zurich" },
+  upcloud: { "us-sjo1": "San Jose, CA" },
   /** Colloquial names of cloud regions. */
   spoken: {
     virginia: "Ashburn, US",
     "north-virginia": "Ashburn, US",
     "northern-virginia": "Ashburn, US",
     "n-virginia": "Ashburn, US",
+    "vint-hill": "Ashburn, US",
     ohio: "Columbus, OH",
     "northern-california": "San Jose, CA",
     "n-california": "San Jose, CA",
@@ -277,6 +283,8 @@ export const DATA_CENTRES: Readonly<Record<string, string>> = {
   sng: "Singapore",
   tok: "Tokyo",
   wdc: "Washington, DC",
+  // IONOS, after an airport that has closed
+  txl: "Berlin",
   // Several providers
   iad: "Ashburn, US",
   tor: "Toronto",
