@@ -17,7 +17,9 @@ const ADVICE: Readonly<Record<string, string>> = {
   AUTH: "Check the user and the password in the URL",
   STARTTLS: "The server offers no TLS on this port",
   MAIL: "The server refuses the sender. Check from, and whether it needs a login",
-  RCPT: "The server refuses the recipients",
+  // Postfix delays its objections to the sender until this command.
+  RCPT: "The server refuses the recipients, or this sender. Check to, from and the login",
+  DATA: "The server refuses the message. Check that the provider has verified the address in from",
 };
 
 /** Never rejects. */

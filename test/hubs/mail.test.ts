@@ -136,6 +136,10 @@ test("only a temporary refusal is retried, and none shows the server's text", as
     state: "failed",
     detail: "SMTP 535. Check the user and the password in the URL",
   });
+  expect(await send({ onData: (stream, _, done) => void text(stream).then(() => done(refusal(554))) })).toMatchObject({
+    state: "failed",
+    detail: expect.stringContaining("verified"),
+  });
   expect(await send({ onRcptTo: (_, __, done) => done(refusal(451)) })).toMatchObject({ state: "pending" });
   expect(
     await send({ onRcptTo: ({ address }, _, done) => done(address === TO[0] ? null : refusal(550)) }),
@@ -143,7 +147,7 @@ test("only a temporary refusal is retried, and none shows the server's text", as
 });
 
 test("a silent server times out, and a private one needs proxy.private_endpoints", async () => {
-  expect((await send({ onConnect: () => undefined }, { timeoutMs: 300 })).detail).toContain("in time");
+  expect((await send({ onConnect: () => undefined }, { timeoutMs: 300 })).detail).toMatch(/in time.*587/);
   expect(await send({}, { path: "/public" })).toMatchObject({
     detail: expect.stringContaining("private_endpoints"),
     logins: 0,

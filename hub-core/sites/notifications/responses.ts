@@ -17,6 +17,7 @@ export const UNANSWERED = {
   outdated: "the sending hub does not have the newest sites file yet",
 } as const;
 
+const BLOCKED_PORTS = ". Many hosting providers block the ports 25 and 465, so try smtp:// with 587 or 2525";
 const RETRY: Backoff = { firstMs: 1_000, longestMs: 60_000 };
 const LONGEST_RETRY_AFTER_MS: DurationMs = 3_600_000;
 
@@ -24,8 +25,10 @@ export function afterAttempt(sent: Notification, type: Receiver["type"], outcome
   const tried = { ...sent, attempts: sent.attempts + 1, waitMs: delayOf(RETRY, sent.attempts) };
   // Somebody waits for the result of a test.
   const unlessFinal = sent.phase === "test" ? "failed" : "pending";
-  if (outcome.kind !== "answered")
-    return { ...tried, state: unlessFinal, unanswered: sent.unanswered + 1, detail: UNANSWERED[outcome.kind] };
+  if (outcome.kind !== "answered") {
+    const detail = UNANSWERED[outcome.kind] + (type === "email" && outcome.kind === "timeout" ? BLOCKED_PORTS : "");
+    return { ...tried, state: unlessFinal, unanswered: sent.unanswered + 1, detail };
+  }
   const { text, retryAfterMs } = outcome;
   if (type === "email") {
     // In SMTP, 4xx is temporary and 5xx is final (RFC 5321 §4.2.1).
