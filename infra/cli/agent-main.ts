@@ -4,6 +4,7 @@ import "../bin/old-node.js";
 import { Command, CommanderError } from "commander";
 import { exposeCommand } from "../cli/commands/expose.ts";
 import "../bin/npm-shell.js";
+import "../base/distant-hosts.ts";
 import { EXIT } from "../base/errors.ts";
 import { agentCommand } from "../cli/commands/agent.ts";
 import { validateConfigCommand } from "../cli/commands/validate-config.ts";

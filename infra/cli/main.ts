@@ -1,5 +1,6 @@
 /** Entry point of `mpreg`. Each command has its own file, and only the requested one is loaded. */
 import { CommanderError } from "commander";
+import "../base/distant-hosts.ts";
 import { CommandError, EXIT, usageError } from "../base/errors.ts";
 import { asksForJson, withJsonAfterCommand } from "./json-flag.ts";
 import { fail } from "./output.ts";

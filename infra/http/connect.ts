@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import tls, { type ConnectionOptions, type SecureContext } from "node:tls";
 import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
+import "../base/distant-hosts.ts";
 
 export interface OriginOptions {
   /** Only the scheme, the host and the port count. */
@@ -23,8 +24,6 @@ export interface OriginOptions {
 export type Connect = (protocol: "http/1.1" | "h2") => Promise<Socket>;
 
 export const CONNECT_WITHIN_MS = 3_000;
-/** Node's default of 250 ms gives up on each address of a distant origin. */
-const PER_ADDRESS_MS = 1_000;
 export const TCP_KEEP_ALIVE_MS = 60_000;
 const MAX_CONTEXTS = 64;
 const contexts = new Map<string | undefined, SecureContext>();
@@ -37,7 +36,6 @@ export function connectorOf({ url, servername, ca, isCaOnly, isPublicOnly, socke
   const address = {
     ...(socketPath ? { path: socketPath } : { host, port: Number(port) || (isSecure ? 443 : 80) }),
     ...(isPublicOnly && { lookup: publicLookup }),
-    autoSelectFamilyAttemptTimeout: PER_ADDRESS_MS,
   };
   const secured = (protocol: string): ConnectionOptions => ({
     ...address,
