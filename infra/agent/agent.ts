@@ -12,7 +12,7 @@ import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/back
 import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
-import { hasChanged, inFlightOf, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
+import { awaitedOf, hasChanged, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
 import { SiteHosts } from "./site-hosts.ts";
 import { sparesAmong } from "./spare-edges.ts";
 import { standBy } from "./standby.ts";
@@ -327,7 +327,7 @@ export class Agent implements AgentPart {
     await this.#say("drain");
     log("draining", `${file.clusterId} drains: no new traffic`);
     for (let last = 0; ; ) {
-      const inFlight = this.#tunnel?.inFlight ?? inFlightOf(await this.#probe());
+      const inFlight = this.#tunnel?.inFlight ?? awaitedOf(await this.#probe());
       const waited = steadyNow() - startedAt;
       const isEmpty = inFlight === null ? waited >= UNKNOWN_IN_FLIGHT_MS : inFlight === 0;
       if ((isEmpty && waited >= SETTLE_MS) || waited >= file.drainTimeoutMs) break;

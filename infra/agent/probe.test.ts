@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { CertificateAuthority } from "../../test/hubs/certificates.ts";
-import { hasChanged, probeService, reportOf } from "./probe.ts";
+import { awaitedOf, hasChanged, type Probe, probeService, reportOf } from "./probe.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-probe-"));
 const servers: Server[] = [];
@@ -96,4 +96,11 @@ test("behind a tunnel, a service without a health URL is healthy while one endpo
     reason: `cannot connect to ${closed}: does anything listen there?; ${secure} does not speak TLS: should it begin with http://?`,
   });
   expect(await probeService(service)).toMatchObject({ healthy: true, isChecked: false });
+});
+
+test("a drain does not wait for the unknown requests of services that have all failed", () => {
+  const failed = { healthy: false, inFlight: null } as Probe;
+  expect(awaitedOf([failed])).toBe(0);
+  expect(awaitedOf([failed, { ...failed, healthy: true }])).toBeNull();
+  expect(awaitedOf([{ ...failed, inFlight: 2 }])).toBe(2);
 });

@@ -110,9 +110,14 @@ export function withHealth(registration: Registration, { services }: Report): ob
 }
 
 /** Total requests in flight, or null if no service reports them. */
-export function inFlightOf(probes: readonly Probe[]): number | null {
+function inFlightOf(probes: readonly Probe[]): number | null {
   const known = probes.flatMap(({ inFlight }) => (inFlight === null ? [] : [inFlight]));
   return known.length === 0 ? null : known.reduce((sum, each) => sum + each, 0);
+}
+
+/** The requests that a drain waits for. A failed service has none, and systemd restarts it only after the agent has ended. */
+export function awaitedOf(probes: readonly Probe[]): number | null {
+  return inFlightOf(probes) ?? (probes.some(({ healthy }) => healthy) ? null : 0);
 }
 
 export function hasChanged(report: Report, told: Report): boolean {
