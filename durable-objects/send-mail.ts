@@ -22,6 +22,9 @@ const ADVICE: Readonly<Record<string, string>> = {
   DATA: "The server refuses the message. Check that the provider has verified the address in from",
 };
 
+/** The server lacks the command AUTH, or its mechanisms for passwords (RFC 4954 §4). */
+const NO_SUCH_LOGIN = [500, 502, 503, 504];
+
 /** Never rejects. */
 export async function sendMail(
   post: Post,
@@ -45,6 +48,8 @@ export async function sendMail(
     return replied(250, refused > 0 ? `The server refused ${refused} of the ${mail.to.length} recipients` : "");
   } catch (error) {
     const { responseCode = 0, command = "" } = error as { responseCode?: number; command?: string };
+    if (command.startsWith("AUTH") && NO_SUCH_LOGIN.includes(responseCode))
+      return replied(responseCode, "The server accepts no password on this port");
     if (responseCode >= 400) return replied(responseCode, ADVICE[command.split(" ")[0] as string] ?? "");
     return { kind: isTimeout(error) ? "timeout" : "unreachable" };
   }

@@ -136,6 +136,7 @@ test("only a temporary refusal is retried, and none shows the server's text", as
     state: "failed",
     detail: "SMTP 535. Check the user and the password in the URL",
   });
+  expect((await send({ authMethods: ["XOAUTH2"] })).detail).toContain("no password");
   expect(await send({ onData: (stream, _, done) => void text(stream).then(() => done(refusal(554))) })).toMatchObject({
     state: "failed",
     detail: expect.stringContaining("verified"),
