@@ -261,6 +261,20 @@ test("INC-7, INC-12: both sides of a partition give a fault the same id, and agr
   ]);
 });
 
+test("INC-7: an outage that begins during a partition is one incident afterwards, and is not announced as over", () => {
+  const lab = new Lab();
+  lab.world.island = new Set(["east"]);
+  lab.world.run(400_000);
+  lab.dead.add("web-west").add("web-east");
+  lab.world.run(10_000);
+  const outages = (at: HubId) => lab.list(at).filter(({ kind }) => kind === "cluster");
+  expect(new Set([...outages("east"), ...outages("west")].map(({ id }) => id)).size).toBe(2);
+  lab.world.island = new Set();
+  lab.world.run(60_000);
+  expect(outages("west")).toMatchObject([{ state: "open", severity: "critical" }]);
+  expect(lab.texts).toContainEqual(expect.stringMatching(/^Two hubs had opened .* goes on in another incident\.$/));
+});
+
 test("INC-8, INC-10: the evidence and the decisions outlast restarts, 89 days and the recorder's disk", () => {
   const lab = new Lab();
   const value = { routing: { splits: { web: [{ version: "2.0.0", share: 0.25 }] } } };

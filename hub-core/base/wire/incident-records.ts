@@ -43,8 +43,11 @@ export const FAULT_KINDS = [
   "certificate",
   "disk",
 ] as const;
-/** `failed_over` ends the errors of a cluster that has failed its check, and therefore gets no more requests. A person causes `dismissed`. */
-export const FAULT_OUTCOMES = ["recovered", "removed", "drained", "failed_over", "dismissed"] as const;
+/**
+ * `failed_over` ends the errors of a cluster that has failed its check, and therefore gets no more requests.
+ * A person causes `dismissed`. A `merged` fault goes on in another incident.
+ */
+export const FAULT_OUTCOMES = ["recovered", "removed", "drained", "failed_over", "dismissed", "merged"] as const;
 
 /** An older version gets a value that it knows, because it would otherwise reject the frame. */
 function extended<T extends string>(values: readonly T[], older: Partial<Record<NoInfer<T>, NoInfer<T>>>): Codec<T> {
@@ -68,7 +71,7 @@ export const fault = struct({
   clusterId: nullable(id),
   services: list(id, MAX_LISTED),
   since: uint,
-  end: nullable(struct({ at: uint, outcome: extended(FAULT_OUTCOMES, { dismissed: "removed" }) })),
+  end: nullable(struct({ at: uint, outcome: extended(FAULT_OUTCOMES, { dismissed: "removed", merged: "removed" }) })),
   seen: list(struct({ hubId: id, region: id, detail: text(DETAIL_BYTES) }), 2),
 });
 export type Fault = Decoded<typeof fault>;

@@ -8,7 +8,7 @@ import type { MadeDecision } from "../../catalog/replay/index.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
 import { type Incident, type Ledger, newestFirst } from "./ledger.ts";
 import { sumRows } from "./tallies.ts";
-import { causeOf, impactOf, resolutionOf, severityOf, summaryOf, totalOf } from "./wording.ts";
+import { causeOf, impactOf, isMerged, resolutionOf, severityOf, summaryOf, totalOf } from "./wording.ts";
 
 export interface IncidentFilter {
   /** Selects the incidents that were open at this time or later. */
@@ -111,7 +111,7 @@ export function answerIncidents(ledger: Ledger, request: IncidentRequest): Reply
   const matching = [...ledger.all()]
     .filter((incident) => isAfterCursor(incident) && isInTime(incident.report, request))
     .flatMap((incident) => visibleTo(incident, mayRead) ?? [])
-    .filter((incident) => concerns(incident, request))
+    .filter((incident) => concerns(incident, request) && !incident.report.faults.every(isMerged))
     .sort(newestFirst);
   const last = matching.length > request.limit ? matching[request.limit - 1] : undefined;
   return answered<IncidentAnswers["incident-list"]>({

@@ -70,7 +70,8 @@ export class Ledger {
   isSettled(alarm: ErrorAlarm, now: Millis): boolean {
     const settles = ({ kind, namespace, name, clusterId, end }: Fault): boolean => {
       const isSame = namespace === alarm.namespace && name === alarm.service && clusterId === alarm.clusterId;
-      return kind === "errors" && isSame && end !== null && alarm.since < end.at && end.at <= now;
+      const isOver = end !== null && end.outcome !== "merged";
+      return kind === "errors" && isSame && isOver && alarm.since < end.at && end.at <= now;
     };
     return [...this.all()].some(({ report }) => report.faults.some(settles));
   }

@@ -95,8 +95,9 @@ export class Recorder {
     const drafts = this.#draft(this.#find(scene), scene);
     const faultlessSince = this.#faultlessSince;
     this.#faultlessSince = new Map();
+    const lasting = new Set(drafts.flatMap(({ current }) => [...current]));
     return drafts.filter((draft) => {
-      const report = this.#reportOf(draft, faultlessSince.get(draft.id) ?? scene.now, scene);
+      const report = this.#reportOf(draft, lasting, faultlessSince.get(draft.id) ?? scene.now, scene);
       if (draft.before && changingPartOf(report) === changingPartOf(draft.before)) return false;
       this.#o.ledger.write(draft.id, { report: { ...report, revision: report.revision + 1 } }, ctx);
       return true;
@@ -133,7 +134,9 @@ export class Recorder {
       current: new Set(),
     }));
     const listing = new Map<string, Draft>();
-    for (const draft of drafts.toReversed())
+    // A fault that two recorders have listed stays in the oldest incident, unless that is about their partition (INC-7).
+    const isWide = ({ faults }: Draft): number => Number(faults.some(({ namespace }) => namespace === null));
+    for (const draft of drafts.toSorted((a, b) => isWide(b) - isWide(a)))
       for (const fault of draft.faults) if (!fault.end) listing.set(subjectOf(fault), draft);
     let isGathering = false;
     for (const fault of found) {
@@ -188,13 +191,14 @@ export class Recorder {
     }
   }
 
-  #reportOf(draft: Draft, faultlessSince: Millis, scene: Scene): Report {
+  #reportOf(draft: Draft, lasting: ReadonlySet<string>, faultlessSince: Millis, scene: Scene): Report {
     const { catalog, now, self } = scene;
     const { id, before, beganAt, current } = draft;
     const { sources } = this.#o;
     const at = Math.max(now, beganAt);
-    const all = draft.faults.map((fault) => {
-      const outcome = fault.end || current.has(subjectOf(fault)) ? null : outcomeOf(fault, scene);
+    const all = draft.faults.map((fault): Fault => {
+      if (fault.end || current.has(subjectOf(fault))) return fault;
+      const outcome = lasting.has(subjectOf(fault)) ? "merged" : outcomeOf(fault, scene);
       return outcome ? { ...fault, end: { at, outcome } } : fault;
     });
     const faults = fitting(all.toSorted(weightiestFirst(all)), faultCodec, BYTES.faults);

@@ -22,6 +22,7 @@ const ENDINGS = {
   drained: "was drained",
   failed_over: "was taken out of service",
   dismissed: "was dismissed",
+  merged: "moved to another incident",
 } as const;
 
 /** Returns the fault that explains the others. */
@@ -74,6 +75,8 @@ export function summaryOf(report: Report): string {
 export function impactOf({ faults, services, endedAt, onOwnServers }: Report, tally: readonly TallyRow[]): string {
   if (endedAt !== null) {
     if (faults.some(isDismissed)) return "MPREG has not seen it recover.";
+    const merged = faults.filter(isMerged).map(({ name }) => name);
+    if (merged.length > 0) return `The failure of ${listed(merged)} goes on in another incident.`;
     if (faults.every(({ kind }) => kind === "certificate" || kind === "disk")) return "Nothing is left to do.";
     const isPartial = faults.some(({ kind }) => kind === "region" || kind === "site" || kind === "address");
     const { requests, failed } = totalOf(tally);
@@ -137,6 +140,7 @@ export function resolutionOf(report: Report): string | null {
   const outcome = end?.outcome ?? "recovered";
   const peers = report.faults.filter((fault) => fault.kind === kind);
   if (report.faults.some(isDismissed)) return `An operator ended the incident about ${name} ${after}.`;
+  if (peers.some(isMerged)) return `Two hubs had opened an incident about ${name}, so this one is closed.`;
   if (kind === "certificate" || kind === "disk") {
     const remedy = outcome === "removed" ? "is no longer checked" : kind === "disk" ? "has room again" : "was renewed";
     return `The ${kind} of ${listed(peers.map((fault) => fault.name))} ${remedy}.`;
@@ -171,6 +175,10 @@ export function severityOf({ faults, endedAt }: Pick<Report, "faults" | "endedAt
   return faults.some((fault) => hurtsVisitors(fault) && (endedAt !== null || endOf(fault) === last))
     ? "critical"
     : "warning";
+}
+
+export function isMerged({ end }: Fault): boolean {
+  return end?.outcome === "merged";
 }
 
 function isDismissed({ end }: Fault): boolean {
