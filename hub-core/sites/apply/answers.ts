@@ -96,6 +96,8 @@ export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | 
     readonly healthy: boolean;
     /** True if some visitors get this cluster first. */
     readonly serving: boolean;
+    /** Set if a canary keeps visitors from the cluster's version. */
+    readonly withheld?: "stopped" | "replaced" | undefined;
     readonly failing_endpoints?: readonly FailingEndpoint[] | undefined;
     readonly declared: boolean;
   }[];

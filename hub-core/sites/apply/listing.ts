@@ -73,7 +73,7 @@ function listService(
   const leased = active?.lacks_quorum ? null : active?.cluster_id;
   const servers = serversOf({ catalog, splits, activeOf: () => leased }, namespace, name);
   const clusters = servers
-    .map(({ id, cluster, isHealthy, serves }) => {
+    .map(({ id, cluster, isHealthy, serves, hold }) => {
       const { region, state, reason, declaredIn } = cluster.record;
       const own = sick.filter((one) => one.clusterId === id && one.service === name);
       const usable = usableEndpoints(cluster.record);
@@ -89,6 +89,7 @@ function listService(
         reason,
         healthy: isHealthy && !isSick,
         serving: serves && !(isSick && own.every(({ isEjected }) => isEjected)),
+        ...(hold && hold !== "standby" && { withheld: hold }),
         declared: declaredIn > 0,
         ...(isHealthy && failing.length > 0 && { failing_endpoints: failing }),
       };

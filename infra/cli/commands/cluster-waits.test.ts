@@ -7,7 +7,11 @@ import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
 vi.mock("../../base/api.ts", () => ({ callOk: vi.fn(), segment: String }));
 vi.mock("../output.ts", () => ({ step: vi.fn(), endSteps: vi.fn() }));
 
-type Scene = Partial<UseView> & { readonly active?: object; readonly silent?: string[] };
+type Scene = Partial<UseView> & {
+  readonly active?: object;
+  readonly silent?: string[];
+  readonly withheld?: Record<string, string>;
+};
 const RECORD = { host: "shop.example", clear_in_ms: null, stays: null, is_back: false };
 
 /** Runs against Cloudflare's delays. `scene` holds for the first 100 s. Returns the seconds until the write and the end. */
@@ -26,7 +30,11 @@ async function timed(wait: typeof drainAndWait, scene: Scene, timeoutMs = 300_00
     dns: [],
     readiness: { fault: null, age_ms: 0 },
   };
-  const clusters = ["a", "b"].map((cluster_id) => ({ cluster_id, healthy: true }));
+  const clusters = ["a", "b"].map((cluster_id) => ({
+    cluster_id,
+    healthy: true,
+    withheld: scene.withheld?.[cluster_id],
+  }));
   const api = {
     clusters: { ":id": { drain: write, undrain: write, check: { $post: () => null } } },
     sites: {
@@ -54,6 +62,7 @@ test.each<[string, Scene, number]>([
   ["a hub that lags", { state: "passing" }, 100 + 47 + 29],
   ["a silent hub", { silent: ["far"] }, 100 + 47 + 29],
   ["pinned visitors", { keeps_ms: 1 }, 100 + 29],
+  ["no visitor of a stopped version", { keeps_ms: 1, withheld: { a: "stopped", b: "stopped" } }, 47 + 29],
   ["its DNS record", { dns: [RECORD] }, 100 + 29],
   ["the TTL", { dns: [{ ...RECORD, clear_in_ms: 1 }] }, 100 + 29],
   ["another active cluster", { active: { cluster_id: "a", automatic_failover: true } }, 100 + 29],
@@ -73,4 +82,8 @@ test.each<[string, Scene, number[]]>([
 test("the timeout names the obstacle, and does not count drain_time", async () => {
   await expect(timed(drainAndWait, { dns: [{ ...RECORD, stays: "paused" }] }, 1_000)).rejects.toThrow("(paused)");
   expect(await timed(drainAndWait, { keeps_ms: 1 }, 1_000)).toEqual([0, 129]);
+});
+
+test.each(["stopped", "replaced"])("SITE-31: a drain sends no visitor to a %s version", async (b) => {
+  await expect(timed(drainAndWait, { withheld: { b } })).rejects.toThrow(new RegExp(`${b}.*Nothing was changed`));
 });

@@ -78,9 +78,13 @@ export async function undrainAndWait(target: Target, cluster: Cluster, timeoutMs
 function needFor(id: string, { sites, services }: SiteList): string | null {
   for (const { name, clusters, active } of services) {
     const host = sites.find((site) => !site.maintenance_since && servicesOf(site).includes(name))?.hosts[0];
-    if (host === undefined || !clusters.some(({ cluster_id }) => cluster_id === id)) continue;
-    if (!clusters.some(({ cluster_id, healthy }) => healthy && cluster_id !== id))
+    const own = clusters.find(({ cluster_id }) => cluster_id === id);
+    if (host === undefined || !own) continue;
+    const others = clusters.filter((each) => each.healthy && each !== own);
+    if (!others[0])
       return `${name} has no healthy copy besides ${id}. Start another, or run mpreg maintenance on ${host}`;
+    if (own.withheld !== "stopped" && others.every(({ withheld }) => withheld && withheld !== own.withheld))
+      return `the visitors of ${id} would go to ${others[0].cluster_id}, whose version a canary has ${others[0].withheld}. Update that cluster first`;
     if (active?.cluster_id === id && !active.automatic_failover && !active.change)
       return `${id} is the active cluster of ${name}. Choose another with mpreg services promote`;
   }
@@ -99,7 +103,9 @@ function holderOf(id: string, views: readonly UseView[], { sites, services }: Si
   if (named) return { text: `DNS still names it for ${named.host}${named.stays ? ` (${named.stays})` : ""}` };
   const cachedMs = Math.max(0, ...records.map(({ clear_in_ms }) => clear_in_ms ?? 0));
   if (cachedMs > 0) return { text: `resolvers may keep its address for ${seconds(cachedMs)}`, isTimed: true };
-  const keepsMs = own.length > 0 ? Math.max(...views.map(({ keeps_ms }) => keeps_ms)) : 0;
+  // Visitors leave a stopped version in spite of their cookie.
+  const keeps = own.some(({ clusters }) => clusters.some((one) => one.cluster_id === id && one.withheld !== "stopped"));
+  const keepsMs = keeps ? Math.max(...views.map(({ keeps_ms }) => keeps_ms)) : 0;
   return keepsMs > 0
     ? {
         text: `visitors with its cookie stay for up to ${seconds(keepsMs)}, until the service's drain_time ends`,

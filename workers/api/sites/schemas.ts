@@ -225,6 +225,7 @@ export const siteListSchema = z
             reason: z.string(),
             healthy: z.boolean(),
             serving: z.boolean(),
+            withheld: z.enum(["stopped", "replaced"]).optional(),
             failing_endpoints: z.array(z.object({ url: z.string(), reason: z.string() })).optional(),
             declared: z.boolean(),
           }),
