@@ -25,7 +25,7 @@ export interface Call<A extends Answer> {
   readonly limits: Limits;
   readonly transport: Transport<A>;
   readonly now: () => Millis;
-  readonly observer?: Observer;
+  readonly observer?: Observer | undefined;
   readonly trail?: Trail;
 }
 

@@ -1,7 +1,9 @@
 /**
  * The cookie that keeps a visitor on one cluster of a service. Its value consists of two signatures, of the cluster's id
- * and of the endpoint. It reveals neither, and reading it is a look-up instead of a cryptographic operation.
+ * and of the endpoint. It reveals neither, and reading it is a look-up instead of a cryptographic operation. A third
+ * signature follows the value. It covers only the server's address, so that it outlasts a rename.
  */
+import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { hmac } from "../../lib/http/hmac.ts";
@@ -13,6 +15,7 @@ import type { Visit } from "./visit.ts";
 const SIGNATURE_LENGTH = 16;
 /** The affinity cookie of any service, and the team's pass. */
 const OUR_COOKIE = /^\s*(__Host-|__Secure-)?mpreg-([0-9a-f]{8}|pass)=/;
+const WITH_SERVER = /mpreg-\w{8}=[\w-]{48}/g;
 
 type Reach = NonNullable<ServiceRules["affinity_cookie"]>;
 
@@ -47,7 +50,7 @@ export class Affinity {
       const value = this.#values.get(nameOf(target)) ?? (await this.#sign(target));
       const cluster = value.slice(0, SIGNATURE_LENGTH);
       if (!targets.has(cluster)) targets.set(cluster, target);
-      targets.set(value, target);
+      targets.set(value.slice(0, -SIGNATURE_LENGTH), target).set(value.slice(-SIGNATURE_LENGTH), target);
       values.set(nameOf(target), value);
     }
     this.#targets = targets;
@@ -97,8 +100,19 @@ export class Affinity {
 
   async #sign(target: Target): Promise<string> {
     const signed = [target.cluster_id, nameOf(target)].map((text) => hmac(this.#key, `${this.#service} ${text}`));
+    signed.push(hmac(this.#key, isTunnel(target.url) ? nameOf(target) : target.url));
     return (await Promise.all(signed)).map((signature) => signature.slice(0, SIGNATURE_LENGTH)).join("");
   }
+}
+
+/** The servers in all affinity cookies, because an edit may have changed the cookie's name. Browsers send the newest last. */
+export function serversIn({ headers }: Visit): string[] {
+  return (
+    headers
+      .get("cookie")
+      ?.match(WITH_SERVER)
+      ?.map((cookie) => cookie.slice(-SIGNATURE_LENGTH)) ?? []
+  );
 }
 
 function cookieName(subject: string): string {

@@ -182,8 +182,8 @@ describe("affinity", () => {
   }
 
   test.each([
-    ["https", /^__Host-mpreg-\w{8}=[\w-]{32}; Path=\/; HttpOnly; Secure; SameSite=None$/],
-    ["http", /^mpreg-\w{8}=[\w-]{32}; Path=\/; HttpOnly; SameSite=Lax$/],
+    ["https", /^__Host-mpreg-\w{8}=[\w-]{48}; Path=\/; HttpOnly; Secure; SameSite=None$/],
+    ["http", /^mpreg-\w{8}=[\w-]{48}; Path=\/; HttpOnly; SameSite=Lax$/],
   ])("over %s the cookie is set once, and the application never sees it", async (scheme, form) => {
     const world = new World({ affinity: "cookie" });
     world.does.a = world.does.b = () => new Response("", { headers: { "set-cookie": "own=1" } });
@@ -217,6 +217,26 @@ describe("affinity", () => {
     const cookie = cookieOf(await world.visit());
     world.worker = quiet;
     expect(await world.read("/", { cookie })).toBe("c");
+  });
+
+  test.each([
+    ["the service is renamed", "a", "shop"],
+    ["the cluster is renamed", "c", "web"],
+  ])("a visitor keeps the server when %s", async (_, id, name) => {
+    const { world, session } = await signedIn();
+    world.region.apply([{ hosts: ["www.shop.example"], service: name }], [{ name, affinity: "cookie" }]);
+    world.put("a", {}, "other");
+    world.put("b", {}, name);
+    world.region.put(id, "https://a.example", [name], { at: FAR });
+    await world.update();
+    const cookie = cookieOf(await world.visit("/", session));
+    expect([await world.read("/", session), await world.read("/", { cookie })]).toEqual(["a", "a"]);
+  });
+
+  test("a cookie of the previous release, which has no third signature, stays valid", async () => {
+    const { world, session } = await signedIn();
+    const response = await world.visit("/", { cookie: session.cookie.slice(0, -16) });
+    expect([await response.text(), cookieOf(response)]).toEqual(["a", ""]);
   });
 
   test("each service has its own cookie", async () => {

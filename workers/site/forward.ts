@@ -10,6 +10,7 @@ import { bare, Trail } from "../../lib/proxy/trail.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
 import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
 import { challengeAnswer, isChallenge } from "./acme.ts";
+import { serversIn } from "./affinity.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
 import { choiceFor, RECONSIDER_MS, type SiteChoice } from "./choice.ts";
 import { turnedAway } from "./entrance.ts";
@@ -84,11 +85,13 @@ export function serve<A extends Answer>(
       retryPart: proxy.retry_budget,
     },
     transport,
-    observer: new Sampling(visit, service, transport, follower, scope, report),
+    observer: site.pass ? undefined : new Sampling(visit, service, transport, follower, scope, report),
     trail,
     async choose(active) {
       if (!active) {
         if (value !== undefined) pinned = await pinnedBy(value, service, visit, follower, scope);
+        if (affinity && !pinned)
+          for (const server of serversIn(visit)) pinned = (await follower.catalog?.pinned(service, server)) ?? pinned;
         if (rules.failover === "single_active")
           return { keeper: follower.leases, source: leaseSourceOf(service, position, scope) };
       } else if (follower.catalog?.standing(service, active, Date.now()) === "closed") {
@@ -131,7 +134,7 @@ export function serve<A extends Answer>(
       report(now);
     },
     ended(end, { answer, target }) {
-      if (end === "cut" && answer && answer.status < 500)
+      if (end === "cut" && answer && answer.status < 500 && !site.pass)
         follower.traffic.countBroken(
           { namespace, service: rules.name, site: site.name, cluster: target.cluster_id },
           countedAt ?? Date.now(),
