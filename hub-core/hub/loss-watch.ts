@@ -8,7 +8,10 @@ export interface Circumstances {
   readonly actives: readonly Active[];
 }
 
-type WatchParts = Pick<Hub, "active" | "canaries" | "catchUp" | "config" | "notifications" | "registry" | "self">;
+type WatchParts = Pick<
+  Hub,
+  "active" | "canaries" | "catchUp" | "config" | "declarations" | "notifications" | "registry" | "self"
+>;
 
 export function openLossWatch(hub: WatchParts): LossWatch {
   const { self, config, registry } = hub;
@@ -17,6 +20,7 @@ export function openLossWatch(hub: WatchParts): LossWatch {
     catalog: registry.catalog,
     config: config.registry,
     policy: () => policyOf(hub.canaries.splits, activesOf(hub)),
+    closed: () => hub.declarations.closed,
     isSynced: (now) => hub.catchUp.done(now),
     publish: (key, body, ctx) => registry.publish(key, body, "normal", null, ctx),
     announce: (announcement, ctx) => hub.notifications.announce(announcement, ctx),

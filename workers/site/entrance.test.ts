@@ -31,6 +31,7 @@ test.each([
 
 test("SITE-32: maintenance lets only the team, challenges and checks through, and counts no error", async () => {
   const world = worldWith({ ...SITE, pass: "secret" });
+  const feed = vi.spyOn(world.region, "answer");
   for (const wrong of ["", "secre", "secrets"])
     expect(await world.read(`/?mpreg-pass=${wrong}`, { cookie: `mpreg-pass=${wrong}` })).toContain("Back soon");
   const entered = await world.visit("/admin?mpreg-pass=secret&a=1");
@@ -43,6 +44,17 @@ test("SITE-32: maintenance lets only the team, challenges and checks through, an
   expect(await world.read(CHALLENGE)).toContain("Back soon");
   await world.update();
   expect(world.region.traffic.size).toBe(0);
+  expect(feed.mock.calls.flatMap(([{ traffic }]) => traffic?.samples ?? [])).toEqual([]);
+});
+
+test("a site follows a lower version that keep-log has published again", async () => {
+  const world = worldWith(SITE);
+  world.region.rules = world.region.rules.map((each) => ({ ...each, stamp: 1 }));
+  await world.visit();
+  world.region.apply([{ ...SITE, pass: "secret" }], [{ name: "web" }]);
+  world.region.rules = world.region.rules.map((each) => ({ ...each, version: 1, stamp: 2 }));
+  await world.update();
+  expect(await world.read()).toContain("Back soon");
 });
 
 test("SITE-32: neither an older Worker nor a region that lags opens the site", async () => {
@@ -50,8 +62,8 @@ test("SITE-32: neither an older Worker nor a region that lags opens the site", a
   const { rules } = world.region;
   expect(
     isBehind(
-      rules,
-      rules.map((each) => ({ ...each, switches: 1 })),
+      rules.map((each) => ({ ...each, stamp: 1 })),
+      rules.map((each) => ({ ...each, stamp: 2 })),
     ),
   ).toBe(true);
   world.region.rules = withoutOwnAnswers(rules);

@@ -28,12 +28,8 @@ export function isBehind(rules: readonly SiteRules[], held: readonly SiteRules[]
 
 function hasNewer(rules: readonly SiteRules[], than: readonly SiteRules[]): boolean {
   const others = new Map(than.map((other) => [other.namespace, other]));
-  return rules.some(({ namespace, version, cookie_key, switches = 0 }) => {
+  return rules.some(({ namespace, version, cookie_key, stamp = 0 }) => {
     const other = others.get(namespace);
-    return (
-      other?.cookie_key !== cookie_key ||
-      other.version < version ||
-      (other.version === version && (other.switches ?? 0) < switches)
-    );
+    return other?.cookie_key !== cookie_key || other.version < version || (other.stamp ?? stamp) < stamp;
   });
 }

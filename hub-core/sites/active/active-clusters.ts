@@ -183,7 +183,8 @@ export class ActiveClusters {
     this.#progress.set(serviceKey(name), progress);
     progress.wait?.advance(now);
     const { cluster_id } = stored.decision;
-    const isFaulty = cluster_id === null ? candidates.length > 0 : faultIn(candidates, cluster_id) !== null;
+    const isOpen = !this.#hub.declarations.closed.has(serviceKey(name));
+    const isFaulty = cluster_id === null ? candidates.length > 0 : isOpen && faultIn(candidates, cluster_id) !== null;
     progress.faultySince = isFaulty ? (progress.faultySince ?? now) : null;
     progress.silence.follow(stored.decision, candidates, () => this.#outageEnd, now);
     return progress;
@@ -205,8 +206,10 @@ export class ActiveClusters {
     const decision = this.decisionOf(governed, now);
     this.#publish(governed, decision, progress, ctx);
     if (now < progress.writeAt) return progress.writeAt;
+    // An application that is stopped for maintenance has not failed, and a promotion cannot be undone (SITE-32).
+    const isClosed = this.#hub.declarations.closed.has(serviceKey(governed));
     const step = nextStep(decision, {
-      options: governed.declared,
+      options: isClosed ? { ...governed.declared, automatic_failover: false } : governed.declared,
       candidates,
       timing: timingOf(this.#hub.config),
       now,

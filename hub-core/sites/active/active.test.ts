@@ -534,3 +534,15 @@ test("AGENT-3: a drain counts as the agent's own only while no operator has aske
     "drained by request",
   ]);
 });
+
+test("SITE-32: an application that is stopped during maintenance is replaced only after the site has opened", () => {
+  start(ALONE, { promotion: WEBHOOK, failover_after_ms: 20_000 });
+  hubs.maintain(at, "db.default.test", true);
+  failing.add("a");
+  world.run(60_000);
+  hubs.maintain(at, "db.default.test", false);
+  world.run(10_000);
+  expect([served(), hookCalls()]).toEqual([["a@1"], []]);
+  world.run(12_000);
+  expect(served()).toEqual(["b@2"]);
+});

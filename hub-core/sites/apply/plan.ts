@@ -36,6 +36,7 @@ import { withEarlierSecrets, withStoredSecrets } from "./secrets.ts";
 export interface SavedDeclaration {
   readonly version: number;
   readonly declaration: Declaration;
+  readonly cookie_key?: string | undefined;
   readonly marks?: Head["marks"] | undefined;
   readonly closures?: Head["closures"] | undefined;
   readonly pauses?: Head["pauses"] | undefined;
@@ -227,7 +228,6 @@ export function planSwitch(
     ...head,
     versions,
     closures,
-    switches: (head.switches ?? 0) + 1,
     ...(!asked.on && { reopened_at: isoTime(now) }),
   };
   const writes = writesOf(keyValues.secrets(), next, parts, versions);
@@ -339,7 +339,11 @@ function nextHead(
     json_bytes: packed.json_bytes,
     packed_bytes: packed.packed_bytes,
   };
-  return { namespace, cookie_key: head?.cookie_key ?? cookieKey, versions: keptVersions(current, earlier) };
+  return {
+    namespace,
+    cookie_key: head?.cookie_key ?? saved?.cookie_key ?? cookieKey,
+    versions: keptVersions(current, earlier),
+  };
 }
 
 /** The clock keeps stamps rising when the global group is founded again, while a region still has its copies. */

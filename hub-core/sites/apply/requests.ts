@@ -113,7 +113,7 @@ export function askGlobalGroup(
 }
 
 function savedForm({ dns }: PlanParts, { head, declaration }: Declared): SavedDeclaration {
-  const { namespace, versions, marks, closures } = head;
+  const { namespace, versions, cookie_key, marks, closures } = head;
   const pauses = keptHostsOf(declaration, true).flatMap(({ host }) => {
     const { isOn, revision } = dns.pauseOf({ namespace, host });
     return isOn ? { host, revision } : [];
@@ -121,6 +121,7 @@ function savedForm({ dns }: PlanParts, { head, declaration }: Declared): SavedDe
   return {
     version: versions[0].version,
     declaration,
+    cookie_key,
     ...(marks && { marks }),
     ...(closures?.length && { closures }),
     ...(pauses.length > 0 && { pauses }),

@@ -184,6 +184,10 @@ test("SITE-17: a stopped version stays stopped through renames, exchanges and a 
   answerOf(api.ask("g", { kind: "canary-stop", id: "stop", version: "2.0.0", ...WEB }));
   expect(objections(file(service("shop", [a, b])))).toEqual(["b stopped"]);
   expect(objections(file(service("web", [b])))).toEqual(["b stopped"]);
+  const direct = { hosts: ["shop.example"], service: "web", paths: [], delivery: "dns" } as const;
+  expect(objections({ ...file(service("web", [a, b])), sites: [direct] })).toEqual(["b stopped"]);
+  const [listed] = answerOf(api.ask("g", { kind: "sites-list" })).services;
+  expect(listed?.clusters.map(({ withheld }) => withheld)).toEqual([undefined, "stopped"]);
   expect(objections(file(service("web", swapped(a, b))))).toEqual(["a stopped"]);
   expect(objections(file(service("web", [a, { ...b, version: undefined }])))).toEqual(["b stopped"]);
   expect(objections(file(service("web", [b, a], { failover: "single_active" })))).toEqual(["b stopped"]);
@@ -214,6 +218,24 @@ test("SITE-6: a plan names a host that loses its site, also while that is down, 
   ]);
   answerOf(api.ask("g", { kind: "cluster-drain", clusterId: "a" }));
   expect(planFor("shpo.example")).toMatchObject({ droppedHosts: ["shop.example"], typos: [{ service: "web" }] });
+});
+
+test("SITE-6: clusters are tried again under another host_header or authority, also in a rollback", () => {
+  const web = (more: Partial<DeclaredService>) => file(service("web", [a], { check: { path: "/" }, ...more }));
+  const tried = (wanted: Wanted) => answerOf(api.plan("g", wanted)).risks.flatMap(({ untried }) => untried).length;
+  accept(web({}));
+  accept(web({ host_header: "site" }));
+  const edits = [{ host_header: "typo.example" }, { ca: "other" }, { public: true }];
+  expect([ROLLBACK, ...edits.map((edit) => web({ host_header: "site", ...edit }))].map(tried)).toEqual([1, 1, 1, 0]);
+});
+
+test("SITE-4: affinity cookies stay valid after a restore into a new federation", () => {
+  api.apply("g", file(service("web", [a])), undefined, "first");
+  const { declarations } = answerOf(api.ask("g", { kind: "sites-backup" }));
+  const fresh = new HubWorld([{ id: "g", region: "east", tier: "global", parent: null }]);
+  fresh.run(5_000);
+  for (const saved of declarations) new Applier(fresh).apply("g", { kind: "restore", ...saved });
+  expect(fresh.hubs.get("g")?.declarations.rules.rules).toMatchObject([{ cookie_key: "cookie key first" }]);
 });
 
 test("REG-39: neither a stopped version nor another namespace stands in during maintenance", () => {

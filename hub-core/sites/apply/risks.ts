@@ -5,6 +5,7 @@ import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
+import { canaryKey } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import { candidatesOf } from "../active/candidates.ts";
 import type { Decision } from "../active/decision.ts";
@@ -71,21 +72,21 @@ export function judge(edit: Edit): Judgement {
   const next = catalogWith(catalog, wanted.records, "passing");
   const governed = new Set(singleActiveIn(present.declaration).map(({ name }) => name));
   const oldActives = activesOf(present.declaration, old, decisionOf, "cluster");
-  const before = outlook(edit, old, oldActives);
-  const now = outlook(edit, catalog, oldActives);
+  const before = outlook(edit, "present", old, oldActives);
+  const now = outlook(edit, "present", catalog, oldActives);
   const earlier = recalled(edit.remembered, now, governed, predecessorsIn(wanted, flows), edit.appliedAt);
   const marks = [...marksOf(before, governed), ...earlier];
   const decisions = decisionsOf(edit, next, flows, marks, governed);
   const inherited = (service: string): Decision => decisions.get(service) as Decision;
   const actives = activesOf(wanted.declaration, next, inherited, "cluster");
-  const after = outlook(edit, next, actives);
+  const after = outlook(edit, "wanted", next, actives);
   const shown = marksOf(after, new Set(decisions.keys()));
   const revivedIn = (view: Catalog): Revived[] => {
     // Both ends of a change that is under way must stay the servers that they are.
     const found = (["cluster", "target"] as const).flatMap((end) => {
-      const was = outlook(edit, old, activesOf(present.declaration, old, decisionOf, end));
+      const was = outlook(edit, "present", old, activesOf(present.declaration, old, decisionOf, end));
       const kept = undisturbed(edit, was, view, activesOf(wanted.declaration, view, inherited, end));
-      return revivalsOf(was, outlook(edit, view, kept), flows, [...marksOf(was, governed), ...earlier]);
+      return revivalsOf(was, outlook(edit, "wanted", view, kept), flows, [...marksOf(was, governed), ...earlier]);
     });
     const distinct = new Map([...exchangesOf(marks, shown), ...found].map((revival) => [revival.cluster_id, revival]));
     return [...distinct.values()].map((revival) => ({ ...revival, allowed: isAskedFor(revival, edit, after) }));
@@ -97,7 +98,7 @@ export function judge(edit: Edit): Judgement {
   const targets = activesOf(wanted.declaration, next, inherited, "target");
   const risks = [...Map.groupBy(working, ({ to }) => to)].flatMap(([service, inflows]): Risk[] => {
     if (service === undefined) return [];
-    const doubt = doubtAbout(after.get(service) ?? [], targets.get(service), catalog);
+    const doubt = doubtAbout(after.get(service) ?? [], targets.get(service), catalog, changesHost(edit, service));
     const others = fallback.filter((each) => each.service === service && !isRevived(each.cluster_id));
     return doubt ? [{ service, hosts: hostsIn(inflows), ...doubt, fallback: others }] : [];
   });
@@ -127,12 +128,18 @@ function predecessorsIn({ records }: Version, flows: readonly Flow[]): (address:
 }
 
 /** It covers the services of both declarations, because routes and `/proxy` reach agents' clusters without one. */
-function outlook({ present, wanted, splits }: Edit, catalog: Catalog, actives: Actives): Outlook {
+function outlook(edit: Edit, at: "present" | "wanted", catalog: Catalog, actives: Actives): Outlook {
+  const { present, wanted } = edit;
+  const { namespace, sites } = edit[at].declaration;
+  const splits = { ...edit.splits };
+  // DNS records follow no canary.
+  for (const { delivery, service } of sites)
+    if (service && delivery === "dns") delete splits[canaryKey({ namespace, service })];
   const services = new Set(
     [wanted, present].flatMap(({ declaration }) => declaration.services.map(({ name }) => name)),
   );
   const state: ServingState = { catalog, splits, activeOf: (_, service) => actives.get(service) };
-  return outlookOf(state, wanted.declaration.namespace, [...services]);
+  return outlookOf(state, namespace, [...services]);
 }
 
 /** `end` selects the old or the new cluster of a change. A service without a decision gets its first candidate. */
@@ -189,14 +196,31 @@ function isAskedFor({ cluster_id, service, hold }: Revival, { allow, isRollback 
   return allow.includes(cluster_id) || (isRollback && hold === "replaced" && versions.size === 1);
 }
 
+/**
+ * A passed check says nothing about another `Host` or authority. A change to the site's own `Host` is left out, because
+ * Cloudflare can send that only after the deployment that follows the apply.
+ */
+function changesHost({ present, wanted }: Edit, service: string): boolean {
+  const [old, next] = [present, wanted].map(({ declaration }) =>
+    declaration.services.find(({ name }) => name === service),
+  );
+  if (!old || !next) return false;
+  return old.ca !== next.ca || (old.host_header !== next.host_header && next.host_header !== "site");
+}
+
 /** Returns null if a cluster that is meant to serve is known to work. */
 function doubtAbout(
   servers: readonly Server[],
   active: ClusterId | null | undefined,
   catalog: CatalogView,
+  hasNewHost: boolean,
 ): Pick<Risk, "reasons" | "untried"> | null {
   const meant = servers.filter(({ id, serves, hold }) => (active ? id === active : serves || hold === null));
-  const untried = meant.map(({ cluster }) => cluster.record).filter((record) => isUntried(record, catalog));
+  const untried = meant.flatMap(({ cluster: { record }, isHealthy }) =>
+    isUntried(record, catalog) || (hasNewHost && isHealthy && record.healthCheck && record.ttlMs === null)
+      ? record
+      : [],
+  );
   const known = meant.filter(({ cluster }) => !untried.includes(cluster.record));
   if (known.some(({ serves, isHealthy }) => serves || isHealthy)) return null;
   const none = active ? `its active cluster ${active} would be removed, so promote another first` : "it has no cluster";

@@ -73,13 +73,20 @@ export class Applier {
     );
   }
 
-  write(at: HubId, { write }: Plan, caller?: Caller): () => Reply | undefined {
+  write(at: HubId, { write }: Pick<Plan, "write">, caller?: Caller): () => Reply | undefined {
     if (!write) throw new Error("the plan changes nothing");
     return this.send(
       at,
       { kind: "sites-write", action: "apply", idempotencyKey: `key ${this.#asked}`, ...write },
       caller,
     );
+  }
+
+  maintain(at: HubId, host: string, on: boolean): void {
+    const { write } = answerOf(this.ask(at, { kind: "sites-switch", namespace: "default", host, on, pass: "pass" }));
+    const written = this.write(at, { write });
+    this.#world.run(1_000);
+    answerOf(written());
   }
 
   /** Applies, and lets the hubs act for a second. */

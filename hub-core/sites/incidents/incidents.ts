@@ -23,7 +23,7 @@ import type { Announcement } from "../notifications/index.ts";
 import { OutsideChecks } from "../outside/outside-checks.ts";
 import { observersOf, type Target, targetsOf } from "../outside/targets.ts";
 import { type AddressVerdict, verdictsOf } from "../outside/verdict.ts";
-import type { AllRules } from "../store/declarations.ts";
+import { type AllRules, closedServices } from "../store/declarations.ts";
 import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
@@ -141,16 +141,10 @@ export class Incidents {
     const all = this.#o.sources.declarations();
     this.#hasDeclarations = all.length > 0;
     this.#targets = targetsOf(all);
-    const used = (isClosed: boolean): string[] =>
-      rules.rules.flatMap(({ namespace, sites }) =>
-        sites
-          .filter(({ pass }) => Boolean(pass) === isClosed)
-          .flatMap(servicesOf)
-          .map((service) => `${namespace}/${service}`),
-      );
-    const open = new Set(used(false));
-    this.#closed = new Set(used(true).filter((service) => !open.has(service)));
-    this.#visited = new Set([...open, ...this.#closed]);
+    this.#closed = closedServices(rules);
+    this.#visited = new Set(
+      rules.rules.flatMap(({ namespace, sites }) => sites.flatMap(servicesOf).map((name) => `${namespace}/${name}`)),
+    );
     this.#isStale = true;
   }
 

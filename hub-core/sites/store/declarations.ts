@@ -13,7 +13,7 @@ import type { Declaration } from "../declaration/declaration.ts";
 import { atEdges } from "../declaration/key.ts";
 import { SERVICE, SITE, TOP_LEVEL } from "../declaration/keys.ts";
 import { registrationsOf } from "../declaration/registrations.ts";
-import { asVisitor, serviceHostsOf } from "../declaration/service-hosts.ts";
+import { asVisitor, serviceHostsOf, servicesOf } from "../declaration/service-hosts.ts";
 import type { Audience } from "../notifications/index.ts";
 import type { SiteRules } from "./feed.ts";
 import { closureOf, type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
@@ -42,6 +42,7 @@ export class Declarations {
   readonly #replicas = new Map<GroupId, Replica>();
   readonly #declared = new Map<string, Declared>();
   #rules: AllRules = rulesOf([]);
+  #closed: ReadonlySet<string> = new Set();
   #audiences: readonly Audience[] = [];
   /** Groups whose stored commit index may not cover their newest declaration. */
   readonly #unsealed = new Set<GroupId>();
@@ -54,6 +55,11 @@ export class Declarations {
 
   get rules(): AllRules {
     return this.#rules;
+  }
+
+  /** The result of `closedServices`. It is the same set until a declaration changes. */
+  get closed(): ReadonlySet<string> {
+    return this.#closed;
   }
 
   get audiences(): readonly Audience[] {
@@ -115,6 +121,7 @@ export class Declarations {
     if (!hasNews) return;
     const all = this.all();
     this.#rules = rulesOf(all);
+    this.#closed = closedServices(this.#rules);
     this.#audiences = all.map(({ head, declaration: { namespace, notifications = [] } }) => ({
       namespace,
       stamp: stampOf(head),
@@ -182,13 +189,26 @@ export function clustersOf(declaration: Declaration): ClusterRegistration[] {
   return registrationsOf(declaration).map((body) => registrationOf(body as Parameters<typeof registrationOf>[0]));
 }
 
+/** Each `namespace/service` whose sites are all in maintenance. Its application may be stopped on purpose. */
+export function closedServices({ rules }: AllRules): Set<string> {
+  const used = (isClosed: boolean): string[] =>
+    rules.flatMap(({ namespace, sites }) =>
+      sites
+        .filter(({ pass }) => Boolean(pass) === isClosed)
+        .flatMap(servicesOf)
+        .map((service) => `${namespace}/${service}`),
+    );
+  const open = new Set(used(false));
+  return new Set(used(true).filter((service) => !open.has(service)));
+}
+
 function rulesOf(all: readonly Declared[]): AllRules {
   const stamps = all.map(({ head }) => stampOf(head));
   const rules = all.map(({ head, declaration }) => ({
     ...atEdges(TOP_LEVEL, declaration),
     version: head.versions[0].version,
     cookie_key: head.cookie_key,
-    ...(head.switches && { switches: head.switches }),
+    stamp: stampOf(head),
     sites: declaration.sites.map((site) => {
       const closure = closureOf(head, site);
       return { ...atEdges(SITE, site), ...(closure && { pass: closure.pass }) };

@@ -28,8 +28,8 @@ export interface SiteRules extends AtEdges<typeof TOP_LEVEL> {
   readonly version: number;
   /** Signs affinity cookies. It is made at the first `apply`, so that rotating other keys moves no visitor. */
   readonly cookie_key: string;
-  /** Counts how often maintenance was switched within this version. */
-  readonly switches?: number;
+  /** Also rises when maintenance is switched, and when `keep-log` returns to a lower version. Older hubs omit it. */
+  readonly stamp?: number;
   /** A site with a `pass` is in maintenance. */
   readonly sites: readonly (AtEdges<typeof SITE> & { readonly pass?: string })[];
   readonly services: readonly ServiceRules[];

@@ -69,8 +69,6 @@ export interface Head {
   readonly reopened_at?: string;
   /** A restore stores them with the sites, so that no hub learns of a host before its pause. */
   readonly pauses?: readonly SavedPause[];
-  /** Counts the changes of `closures` within the current version. */
-  readonly switches?: number;
 }
 
 export interface Packed extends Pick<StoredVersion, "json_bytes" | "packed_bytes"> {

@@ -93,6 +93,17 @@ test("TRAFFIC-7: a hub writes a span only when a state changes", () => {
   ]);
 });
 
+test("SITE-32: the time in maintenance counts as planned", () => {
+  const lab = new Lab();
+  lab.api.apply("g", declaration([service("web", [cluster("a", "west")], { check: { path: "/" } })]));
+  lab.api.maintain("g", "web.default.test", true);
+  lab.world.answerCheck = () => ({ kind: "refused" });
+  lab.world.run(8_000);
+  expect(lab.written("uptime").at(-1)?.span.state).toBe("planned");
+  lab.api.maintain("g", "web.default.test", false);
+  expect(lab.written("uptime").at(-1)?.span.state).toBe("down");
+});
+
 test("TRAFFIC-8: a restricted token sees only its namespaces, in queries and in metrics", () => {
   const lab = new Lab();
   lab.serve();

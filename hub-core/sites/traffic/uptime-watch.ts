@@ -15,12 +15,15 @@ const MAX_WATCHED = 10_000;
 /** Bounds the duration of a step. After a start, all clusters are new. */
 const CLUSTERS_AT_ONCE = 100;
 
-type WatchParts = Pick<HubParts, "catchUp" | "registry" | "self" | "storage">;
+type WatchParts = Pick<HubParts, "catchUp" | "registry" | "self" | "storage"> & {
+  readonly declarations: { readonly closed: ReadonlySet<string> };
+};
 
 export class UptimeWatch {
   readonly #hub: WatchParts;
   readonly #open = new Map<ClusterId, readonly Span[]>();
   readonly #changed = new Set<ClusterId>();
+  #closed: ReadonlySet<string> = new Set();
   #watched = 0;
   #version: number | null = null;
 
@@ -34,8 +37,10 @@ export class UptimeWatch {
   }
 
   tick(ctx: Context): void {
-    const { catchUp, registry, self, storage } = this.#hub;
+    const { catchUp, declarations, registry, self, storage } = this.#hub;
     const { catalog } = registry;
+    if (declarations.closed !== this.#closed && declarations.closed.size + this.#closed.size > 0) this.#version = null;
+    this.#closed = declarations.closed;
     if (catalog.version === this.#version && this.#changed.size === 0) return;
     if (self.tier === "local" || storage.shortage !== null || !catchUp.done(ctx.now)) return;
     const changed = (this.#version === null ? null : catalog.changedSince(this.#version)) ?? [
@@ -54,7 +59,10 @@ export class UptimeWatch {
   /** Returns whether anything was written. */
   #review(id: ClusterId, cluster: ClusterView | undefined, ctx: Context): boolean {
     const before = this.#open.get(id) ?? [];
-    const after = (cluster ? spansOf(cluster, ctx.now) : []).slice(0, MAX_WATCHED - this.#watched + before.length);
+    const after = (cluster ? spansOf(cluster, this.#closed, ctx.now) : []).slice(
+      0,
+      MAX_WATCHED - this.#watched + before.length,
+    );
     const ended = before.filter((span) => !after.some((other) => isSame(span, other)));
     const begun = after.filter((span) => !before.some((other) => isSame(span, other)));
     if (ended.length + begun.length === 0) return false;
@@ -68,10 +76,10 @@ export class UptimeWatch {
   }
 }
 
-function spansOf(view: ClusterView, since: Millis): Span[] {
+function spansOf(view: ClusterView, closed: ReadonlySet<string>, since: Millis): Span[] {
   const { clusterId: cluster, namespace, services, reason } = view.record;
   return [...new Set(services.map(({ name }) => name))].flatMap((service) => {
-    const state = stateOf(view, service);
+    const state = closed.has(`${namespace}/${service}`) ? "planned" : stateOf(view, service);
     return state === null ? [] : [{ namespace, service, cluster, state, reason, since, until: null }];
   });
 }

@@ -22,6 +22,7 @@ class Lab {
   readonly announced: Announcement[] = [];
   readonly records = new Map<string, readonly [origin: HubId, key: string, body: RecordBody | null]>();
   readonly #watches = new Map<HubId, LossWatch>();
+  readonly closed = new Set<string>();
   published = 0;
   #now = 0;
 
@@ -40,6 +41,7 @@ class Lab {
       const watch = new LossWatch({
         ...{ self, catalog, config: { healthCheckIntervalMs: 2_000 } },
         policy: () => policyOf({}, []),
+        closed: () => this.closed,
         isSynced: () => true,
         publish: (key, body) => this.#spread(self.hubId, key, body),
         announce: (announcement) => this.announced.push(announcement),
@@ -171,4 +173,12 @@ test("a drain for a release is no weak spot, but a forgotten one is", () => {
   const lab = new Lab([at("london"), at("tokyo")]).run(5);
   expect(lab.put(at("tokyo", {}, { ...DRAINED, stateSince: 5 * 60_000 })).run(25).said).toEqual([]);
   expect(lab.run(20).said).toEqual([ALONE]);
+});
+
+test("SITE-32: a copy that is missing during maintenance is announced only after that", () => {
+  const lab = new Lab(declared()).run(3);
+  lab.closed.add("default/web");
+  expect(lab.put(at("virginia", {}, DRAINED)).run(5).said).toEqual([]);
+  lab.closed.clear();
+  expect(lab.run(5).said).toEqual([ALONE]);
 });

@@ -24,6 +24,8 @@ export interface WatchOptions {
   readonly catalog: CatalogView;
   readonly config: Pick<RegistryConfig, "healthCheckIntervalMs">;
   policy(): Policy;
+  /** Each `namespace/service` whose sites are all in maintenance. */
+  closed(): ReadonlySet<string>;
   isSynced(now: Millis): boolean;
   publish(key: string, body: RecordBody, ctx: Context): void;
   announce(announcement: Announcement, ctx: Context): void;
@@ -143,6 +145,7 @@ export class LossWatch {
     // A service that is removed and later registered again begins as a new one.
     for (const key of standings.keys())
       if (!findings.has(key)) findings.set(key, { key, isTroubled: false, spare: 0, stranding: null, overload: null });
+    for (const service of this.#o.closed()) findings.delete(hash32(service));
     return [...findings.values()];
   }
 

@@ -50,10 +50,20 @@ async function turn(on: boolean, typed: string, options: TargetOptions): Promise
 /** The last check may have met the stopped application, and would open an incident as soon as the site opens. */
 async function recheck(target: Target, site: SiteList["sites"][number]): Promise<void> {
   for (let round = 0; ; round++) {
-    const failing = (await listed(target)).services
-      .filter(({ namespace, name }) => namespace === site.namespace && servicesOf(site).includes(name))
-      .flatMap(({ clusters }) => clusters.flatMap(({ cluster_id, state }) => (state === "critical" ? cluster_id : [])));
-    if (failing.length === 0) return;
+    const services = (await listed(target)).services.filter(
+      ({ namespace, name }) => namespace === site.namespace && servicesOf(site).includes(name),
+    );
+    const failing = services.flatMap(({ clusters }) =>
+      clusters.flatMap(({ cluster_id, state }) => (state === "critical" ? cluster_id : [])),
+    );
+    if (failing.length === 0) {
+      // A forgotten drain opens no incident.
+      for (const { name } of services.filter(({ state }) => state === "down"))
+        progress(
+          `warning: no cluster serves ${name}, so its visitors still get an error. mpreg sites gives the reasons`,
+        );
+      return;
+    }
     if (round === RECHECKS) return progress(`warning: the check of ${failing.join(", ")} still fails`);
     step(`checking ${failing.join(", ")}`);
     await Promise.allSettled(

@@ -79,6 +79,7 @@ export const groupBackupSchema = z
           version: z.int().min(1),
           declaration: value,
           marks: z.array(markSchema).max(1_000).readonly().optional(),
+          cookie_key: z.string().min(1).max(128).optional(),
           closures: z.array(closureSchema).max(MAX_CLOSURES).readonly().optional(),
           pauses: z.array(pauseSchema).max(DNS_SLOTS).readonly().optional(),
         }),
