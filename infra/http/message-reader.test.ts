@@ -36,6 +36,17 @@ test.each([
     "HTTP/1.0 200\nA : b\n c\0d\nContent-Length: 2\n\nhi",
     { headers: ["A", "b c d", "Content-Length", "2"], body: "hi" },
   ],
+  [
+    "response",
+    "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nno colon\r\nA (b): c\r\n: d\r\ncontent-length: 2\r\n\r\nhi",
+    { headers: ["Content-Length", "2"], body: "hi" },
+  ],
+  [
+    "response",
+    `HTTP/1.1 200 OK\r\n${"Transfer-Encoding: chunked\r\n".repeat(2)}\r\n2\r\nhi\r\n0\r\n\r\n`,
+    { body: "hi" },
+  ],
+  ["response", "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\nContent-Length: 2\r\n\r\nhi", { body: "hi" }],
   ["response", "HTTP/1.1 304 x\r\nContent-Length: 2\r\n\r\n", { body: "" }],
 ] as const)("the %s %j is the same in pieces of any size", (kind, text, expected) => {
   for (let size = 1; size < text.length + 5; size++)
@@ -44,6 +55,7 @@ test.each([
 
 test.each([
   `${POST}Content-Length: 1\r\nContent-Length: 2\r\n\r\n`,
+  `${POST}Transfer-Encoding: chunked, chunked\r\n\r\n`,
   `${POST}Content-Length: +1\r\n\r\n`,
   `${POST}Content-Length : 1\r\n\r\n`,
   `${POST}Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n`,

@@ -42,6 +42,7 @@ const FIELD = /([\w!#$%&'*+.^`|~-]+):[ \t]*(?![ \t])([^\r\n]*)\r\n/y;
 const CHUNK_SIZE = /^([\da-f]{1,16})[ \t]*(;[^\r\n\0]*)?\r\n$/i;
 const EMPTY_LINE = /\n\r?\n/;
 const HEAD_END = Buffer.from("\r\n\r\n");
+const FRAMING = ["content-length", "transfer-encoding"];
 const MAX_FIELDS = 1_000;
 const [TAB, LF, CR, SPACE] = [9, 10, 13, 32];
 
@@ -135,6 +136,7 @@ export class MessageReader {
     if (!line || !headers) throw new MalformedMessage(line ? "a header is invalid" : "the status line is invalid");
     const status = Number(line[2]);
     const isHttp10 = line[1] === "0";
+    simplifyFraming(headers);
     const hasBody = this.#frame(headers, isHttp10, !this.hasNoBody && allowsBody(status));
     return { method: "", target: "", status, reason: line[3] ?? "", isHttp10, headers, hasBody, text };
   }
@@ -226,10 +228,26 @@ function fieldsOf(lines: string, from: number): HeaderList | null {
   return headers;
 }
 
-/** Old servers end lines with LF alone, fold them, or put a space before the colon (RFC 9112 §2.2, §5.1 and §5.2). */
+/** An application that copies another server's headers repeats those that its own server adds. Browsers accept that. */
+function simplifyFraming(headers: HeaderList): void {
+  for (const name of FRAMING) {
+    const value = headers.get(name);
+    if (!value?.includes(",")) continue;
+    const [first = "", ...others] = value.split(",").map((each) => each.trim().toLowerCase());
+    if (others.every((other) => other === first)) headers.set(name, first);
+  }
+  // RFC 2616 had this name for no coding.
+  if (headers.get("transfer-encoding")?.toLowerCase() === "identity") headers.delete("transfer-encoding");
+}
+
+/**
+ * Old servers end lines with LF alone, fold them, or put a space before the colon (RFC 9112 §2.2, §5.1 and §5.2).
+ * A line without a valid name is left out, as in a browser.
+ */
 function repaired(head: string): string {
   return head
     .replace(/\r?\n[ \t]+/g, " ")
     .replace(/\r?\n/g, "\r\n")
-    .replace(/(\n[^\s:]+)[ \t]+:/g, "$1:");
+    .replace(/(\n[^\s:]+)[ \t]+:/g, "$1:")
+    .replace(/\r\n(?![\w!#$%&'*+.^`|~-]+:)[^\r\n]+(?=\r\n)/g, "");
 }
