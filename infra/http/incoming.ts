@@ -9,6 +9,9 @@ import type { AnswerHead, OriginAnswer } from "./messages.ts";
 /** An import would run the module's getters, which load all of `fetch`. */
 export const { STATUS_CODES } = createRequire(import.meta.url)("node:http") as typeof import("node:http");
 
+/** Besides `100 Continue`. Caddy answers 502 after the fifth, and Rails sends Early Hints for each of a page's assets. */
+const MAX_INTERIMS = 4;
+
 /** The connection or the stream on which a request has come. */
 export interface Channel {
   /** The peer's IP address. */
@@ -37,6 +40,7 @@ export class Incoming extends Abortable {
   answer: OriginAnswer | null = null;
   readonly #channel: Channel;
   readonly #expectsContinue: boolean;
+  #interims = 0;
   /** Null after the end. */
   #onDone: (() => void)[] | null = [];
 
@@ -79,7 +83,7 @@ export class Incoming extends Abortable {
     if (head.status === 100 && this.#expectsContinue) {
       if (!this.awaitsContinue) return;
       this.awaitsContinue = false;
-    }
+    } else if (++this.#interims > MAX_INTERIMS) return;
     this.#channel.interim(head);
   }
 

@@ -24,6 +24,15 @@ test("pipelined requests are answered in order, also after a body that nobody ha
   expect(await received).toBe(`${head}\r\n/a${head}\r\n${head}Connection: close\r\n\r\n/c`);
 });
 
+test("a client gets at most five interim responses, including the 100 Continue that it waits for", async () => {
+  const request = "PUT / HTTP/1.1\r\nConnection: close\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n";
+  const { received } = await served(request, (incoming) => {
+    for (const status of [103, 103, 102, 103, 103, 103, 100]) incoming.interim(ownAnswer(status, [], ""));
+    incoming.respond(ownAnswer(200, [], ""));
+  });
+  expect((await received).match(/\d{3}/g)?.join(" ")).toBe("103 103 102 103 100 200");
+});
+
 test("an upload that stops gets 408, and aborts its request", async () => {
   const { promise, resolve } = Promise.withResolvers<Incoming>();
   const { server, received } = await served("PUT / HTTP/1.1\r\nContent-Length: 2\r\n\r\nx", resolve);
