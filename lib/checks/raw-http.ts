@@ -60,7 +60,8 @@ async function readHead(input: Input): Promise<{ status: number; headers: Header
   for (let count = 0; count < MAX_HEADERS; count++) {
     const field = await input.line();
     if (field === "") return { status, headers };
-    const [, name, value] = /^(content-(?:type|length|encoding)|transfer-encoding|location):(.*)/i.exec(field) ?? [];
+    const [, name, value] =
+      /^(content-(?:type|length|encoding)|transfer-encoding|location|set-cookie):(.*)/i.exec(field) ?? [];
     if (name) headers.set(name, (value ?? "").replace(/[^\t -~]+/g, encodeURI));
   }
   throw new HttpFault("not_http", "too many headers");

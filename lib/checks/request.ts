@@ -13,10 +13,15 @@ export function requestOf({ options, visitor }: HttpCheck, userAgent: string): C
     method: options?.method ?? "GET",
     headers: {
       "user-agent": userAgent,
+      // Some firewalls and frameworks refuse a request without it.
+      accept: "*/*",
       // A cached response would keep a dead service passing.
       "cache-control": "no-cache",
       ...(host && { host }),
       ...(forwarded && { "x-forwarded-host": forwarded }),
+      // An application that insists on https would redirect before it runs its health page, and a redirect passes.
+      ...(visitor &&
+        !visitor.direct && { "x-forwarded-proto": visitor.site.endsWith(".localhost") ? "http" : "https" }),
       ...Object.fromEntries((options?.headers ?? []).map(({ name, value }) => [name, value])),
     },
   };
