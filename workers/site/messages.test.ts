@@ -18,3 +18,9 @@ test.each([
   const { headers } = visitorAnswer(answer, VISITOR, { endpoint, stripped: "/files", cookie: null });
   expect(headers.get("location")).toBe(expected);
 });
+
+test("a response that begins a session gets the affinity cookie, even if it has a lifetime", () => {
+  const answer = new Response(null, { headers: { "cache-control": "max-age=60", "set-cookie": "session=1" } });
+  const { headers } = visitorAnswer(answer, VISITOR, { endpoint: "http://10.0.0.5", stripped: null, cookie: "ours=1" });
+  expect(headers.getSetCookie()).toEqual(["session=1", "ours=1"]);
+});

@@ -70,7 +70,9 @@ export function visitorAnswer<A extends Answer>(
   if (!moved && cookie === null) return answer;
   const ours = visitor.editable(answer);
   if (moved) ours.headers.set("location", moved);
-  if (cookie !== null && !isShared(ours.headers.get("cache-control"))) ours.headers.append("set-cookie", cookie);
+  // A response that begins a session is personal, whatever lifetime the web server has given it.
+  if (cookie !== null && (ours.headers.get("set-cookie") || !isShared(ours.headers.get("cache-control"))))
+    ours.headers.append("set-cookie", cookie);
   return ours;
 }
 
