@@ -1,5 +1,6 @@
 /** The pipeline's transport on Node. Site processes and the agent's proxy share it. */
 import type { Target } from "../../lib/proxy/candidates.ts";
+import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { Payload } from "../../lib/proxy/payload.ts";
 import {
   type BodyEnd,
@@ -33,6 +34,7 @@ export class ClusterAnswer implements OriginAnswer {
   readonly body: Body;
   socket: OriginAnswer["socket"];
   isCancelled = false;
+  isOwn = false;
   readonly #exchange: Exchange;
 
   constructor({ status, reason, headers, body, socket }: OriginAnswer, exchange: Exchange) {
@@ -91,6 +93,8 @@ export class NodeTransport implements Transport<ClusterAnswer> {
     const { sender, host, path } = this.#routeTo(target, sending);
     const headers = this.#headers.clone();
     headers.set("Host", host);
+    const length = payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes.byteLength : payload.length;
+    if (length !== null) headers.set("Content-Length", String(length));
     fence?.stamp(headers);
     const exchange = sender.send({
       method: incoming.method,
@@ -107,6 +111,7 @@ export class NodeTransport implements Transport<ClusterAnswer> {
     let answer: ClusterAnswer | undefined;
     signal.addEventListener("abort", () => (answer ?? exchange).cancel());
     answer = new ClusterAnswer(await exchange.answer, exchange);
+    answer.isOwn = answer.status >= 500 && !(endpointOf(target.url).isPublic && answer.headers.has("cf-ray"));
     return answer;
   }
 

@@ -1,30 +1,46 @@
 /** Gives the body of a client's request to the pipeline. */
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { isSafe } from "../../lib/proxy/decisions.ts";
 import { type BodyFault, NO_BODY, type Payload, type Upload } from "../../lib/proxy/payload.ts";
 import { Body } from "./body.ts";
 import { HeaderList } from "./header-list.ts";
 import type { Incoming } from "./incoming.ts";
+import { measured } from "./measured.ts";
+import { isGrpc } from "./messages.ts";
 
 const MOST_KEPT_BYTES = 65_536;
 /** The origin gets this long to refuse an upload before it begins. Many origins never send `100 Continue`. */
 const CONTINUE_AFTER_MS: DurationMs = 250;
 const CONTINUE = { status: 100, reason: "Continue", headers: new HeaderList() };
 
-export function uploadOf(incoming: Incoming): Upload {
-  return { body: incoming.body, payload: (maxBytes, now) => payloadOf(incoming, maxBytes, now) };
+/** With `measures`, a chunked upload gets a length if possible. */
+export function uploadOf(incoming: Incoming, measures = false): Upload {
+  return { body: incoming.body, payload: (maxBytes, now) => payloadOf(incoming, measures, maxBytes, now) };
 }
 
-async function payloadOf(incoming: Incoming, maxBytes: number, now: () => Millis): Promise<Payload | BodyFault> {
-  const body = incoming.body as Body;
-  const stated = incoming.headers.get("content-length");
-  const length = stated === null ? null : Number(stated);
+async function payloadOf(
+  incoming: Incoming,
+  measures: boolean,
+  maxBytes: number,
+  now: () => Millis,
+): Promise<Payload | BodyFault> {
+  const { headers } = incoming;
+  let body = incoming.body as Body;
+  const stated = headers.get("content-length");
+  let length = stated === null ? null : Number(stated);
+  if (measures && length === null && !isGrpc(headers) && !headers.has("trailer")) {
+    if (incoming.awaitsContinue) incoming.interim(CONTINUE);
+    body = await measured(incoming, maxBytes);
+    if (body.error) return "incomplete";
+    length = body.whole?.length ?? null;
+  }
   if ((length ?? body.bytes) > maxBytes) return "too-large";
   if (incoming.awaitsContinue) setTimeout(() => incoming.interim(CONTINUE), CONTINUE_AFTER_MS);
   else if (length !== null && length <= MOST_KEPT_BYTES) {
     const bytes = body.whole ?? (await body.collect().catch(() => null));
     return bytes === null
       ? "incomplete"
-      : bytes.length === 0
+      : bytes.length === 0 && isSafe(incoming.method)
         ? NO_BODY
         : { kind: "kept", bytes: bytes as Buffer<ArrayBuffer> };
   }

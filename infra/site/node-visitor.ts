@@ -31,7 +31,7 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
   /** `written` is the path and the query before any normalisation. */
   constructor(incoming: Incoming, visit: Visit, written: string, network: Network) {
     this.visit = visit;
-    this.request = uploadOf(incoming);
+    this.request = uploadOf(incoming, true);
     this.isUpgrade = incoming.upgrade !== null;
     this.gone = incoming;
     this.#written = written;

@@ -1,7 +1,7 @@
 /** One attempt to send a proxied request to one cluster. */
 import type { Millis } from "../../hub-core/base/types.ts";
 import type { Target } from "./candidates.ts";
-import { type Ending, endingOfStatus } from "./ending.ts";
+import { type Ending, endingOf } from "./ending.ts";
 import { keyOf } from "./outliers.ts";
 import { type Answer, Unsent } from "./transport.ts";
 
@@ -37,7 +37,7 @@ export class Attempt<A extends Answer> {
     this.ended = send(target, this.#control).then(
       (answer) => {
         this.status = answer.status;
-        return { ending: endingOfStatus(answer.status), answer };
+        return { ending: endingOf(answer), answer };
       },
       (error) => {
         if (!this.failure) this.error = error;

@@ -30,8 +30,12 @@ export function isFinalStatus(status: number): boolean {
   return status >= 200 && status <= 599;
 }
 
-export function isOfCloudflare(status: number): boolean {
-  return status >= 520 && (UNSENT.has(status) || FAILED.has(status));
+export function isOfCloudflare({ status, isOwn }: Answer): boolean {
+  return status >= 520 && !isOwn && (UNSENT.has(status) || FAILED.has(status));
+}
+
+export function endingOf({ status, isOwn }: Answer): Ending {
+  return status >= 520 && isOwn ? "erred" : endingOfStatus(status);
 }
 
 export function endingOfStatus(status: number): Ending {

@@ -41,6 +41,14 @@ test.each([
   expect(steps).toEqual(["a failed!", "discard 503", ...end, "count a,b"]);
 });
 
+test.each([
+  [true, "count a"],
+  [false, "count a,b"],
+])("a write that gets 521 is repeated only if Cloudflare may have sent that (own: %s)", async (isOwn, count) => {
+  const steps = await phases(async () => ({ status: 521, isOwn, headers: new Headers() }), new Blob(["x"]).stream());
+  expect(steps.at(-1)).toBe(count);
+});
+
 test("an upload that exceeds its limit before the connection is open is not held against any cluster", async () => {
   const steps = await phases(async (_, signal) => {
     await expect.poll(() => signal.aborted, { timeout: 20_000 }).toBe(true);

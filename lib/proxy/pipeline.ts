@@ -118,7 +118,7 @@ function failureOf(passage: Passage<Answer>, payload: Payload, { answer, ending 
   if (gone?.aborted) return "gone";
   if (payload.kind === "stream" && payload.broken?.aborted) return payload.broken.reason as BodyFault;
   // A site shows its own page instead of the one with which Cloudflare reports that it cannot reach an origin.
-  if (answer && !(isSite && isOfCloudflare(answer.status)))
+  if (answer && !(isSite && isOfCloudflare(answer)))
     return isFinalStatus(answer.status) || (answer.status === 101 && isUpgrade) ? null : "invalid";
   if (ending === "timeout" || answer?.status === ORIGIN_TIMEOUT) return "timeout";
   return mayRepeat(method, ending) ? "unreachable" : "broken";

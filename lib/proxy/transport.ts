@@ -8,6 +8,8 @@ import type { Payload } from "./payload.ts";
 export interface Answer {
   readonly status: number;
   readonly headers: HeaderReader;
+  /** True if Cloudflare has certainly not made the response. An application may pass on a status that it got from there. */
+  readonly isOwn?: boolean;
 }
 
 /** The part of `AbortSignal` that the pipeline uses. A real one is expensive on Node. */

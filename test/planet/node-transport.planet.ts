@@ -132,11 +132,25 @@ test("methods, URLs, repeated headers, interim responses and trailers pass uncha
 
 test.each([
   [4, "Content-Length: 4"],
-  [70_000, "Transfer-Encoding: chunked"],
+  [70_000, "Content-Length: 70000"],
 ])("Connection removes neither our headers nor the framing of %i bytes", async (length, framing) => {
   const fields = `Connection: content-length, x-forwarded-for, host\r\nContent-Length: ${length}`;
   const { origin } = await exchange(`PUT / HTTP/1.1\r\nHost: raw.test\r\n${fields}\r\n\r\n${"x".repeat(length)}`);
   for (const line of [framing, "x-forwarded-for: 127.0.0.1", "Host: raw.test"]) await origin.gets(`\r\n${line}\r\n`);
+});
+
+test.each([0, 5, 300_000])("a chunked upload of %i bytes arrives with its length", async (length) => {
+  const content = "x".repeat(length);
+  const chunks = `${length > 0 ? `${length.toString(16)}\r\n${content}\r\n` : ""}0\r\n\r\n`;
+  const fields = "Host: raw.test\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked";
+  const { origin } = await exchange(`POST / HTTP/1.1\r\n${fields}\r\n\r\n${chunks}`);
+  await origin.gets(`\r\nContent-Length: ${length}\r\n\r\n${content}`);
+});
+
+test("an application's own 530 reaches the visitor", async () => {
+  const { visitor, origin } = await exchange("POST / HTTP/1.1\r\nHost: raw.test\r\nContent-Length: 1\r\n\r\nx");
+  origin.send("HTTP/1.1 530 Own\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
+  await visitor.gets("HTTP/1.1 530 Own");
 });
 
 test("an upload that expects 100 Continue goes on, also if the origin sends none", async () => {

@@ -128,7 +128,7 @@ export function choiceFor(
     judged(target, { answer, isDoubtful, isEjected, ending }) {
       const { cluster_id } = target;
       tried.push(cluster_id);
-      if (answer) hasAnswer = !isOfCloudflare(answer.status);
+      if (answer) hasAnswer = !isOfCloudflare(answer);
       if (isDoubtful) follower.reportUnreachable(target);
       if (isEjected) scope.log("warn", "site_cluster_ejected", { service: rules.name, cluster_id, reason: ending });
     },
