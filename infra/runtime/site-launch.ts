@@ -30,12 +30,15 @@ const MALLOC = { MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "131072", MALLOC
 const SYSTEM_AUTHORITIES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/cert.pem", "/etc/ssl/cert.pem"];
 
 export async function prepareNode(options: SiteProcessesOptions, settings: SiteSettings): Promise<Launch> {
-  const { home, sockets, caddyPath, tunnels, output } = options;
+  const { home, sockets, caddyPath, tunnels, output, log } = options;
   const { authorities, publicClusters, trustedProxies, accessLog } = settings;
   const script = resolve(home, await bundleNodeSite(home));
   const system = await Promise.all(SYSTEM_AUTHORITIES.map((file) => readFile(file, "utf8").catch(() => "")));
   const trusted = resolve(home, "authorities.pem");
-  await writeWhole(trusted, [...authorities, system.find(Boolean)].join("\n"));
+  // The mesh's authority has other bytes at each start, and a full disk must not keep the sites down.
+  await writeWhole(trusted, [...authorities, system.find(Boolean)].join("\n")).catch(({ message }: Error) =>
+    log(`${message}. The site processes trust the authorities of their last start`),
+  );
   const inherited = Object.fromEntries(Object.keys(sockets).map((name, i) => [name, CONTROL_FD + 1 + i]));
   const config: NodeSiteConfig = {
     controlFd: CONTROL_FD,
