@@ -18,12 +18,17 @@ await once(site.listen(0, "127.0.0.1"), "listening");
 const host = `shop.localhost:${(site.address() as AddressInfo).port}`;
 afterAll(() => void site.close());
 
-async function check(more: Partial<OutsideCheck>, authorities = [pem], mayBePrivate = true): Promise<OutsideResult[]> {
+async function check(
+  more: Partial<OutsideCheck>,
+  authorities = [pem],
+  mayBePrivate = true,
+  resolve = async (): Promise<string[]> => ["127.0.0.1", "127.0.0.2"],
+): Promise<OutsideResult[]> {
   hosts.length = 0;
   const supervisor = await serveOutsideChecks({
     authorities,
     mayBePrivate,
-    resolve: async () => ["127.0.0.1", "127.0.0.2"],
+    resolve,
   });
   try {
     const body = JSON.stringify({ url: `https://${host}`, ...more });
@@ -39,6 +44,13 @@ test("each address of a name gets its own result, with the dates of its certific
   const [first, second] = await check({});
   expect([first?.state, second?.state, hosts]).toEqual(["served", "failing", [host]]);
   expect((first?.certificate?.until ?? 0) - (first?.certificate?.from ?? 0)).toBe(3 * 86_400_000);
+});
+
+test.each([
+  ["ENOTFOUND", "failing"],
+  ["EAI_AGAIN", "other"],
+])("a name whose lookup ends with %s counts as %s", async (code, state) => {
+  expect(await check({}, [pem], true, () => Promise.reject({ code }))).toMatchObject([{ address: "", state }]);
 });
 
 test("a certificate that a browser would refuse fails the check", async () => {

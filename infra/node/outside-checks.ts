@@ -44,7 +44,10 @@ export async function serveOutsideChecks(around: Surroundings): Promise<{ port: 
   const { authorities, mayBePrivate, resolve = addressesOf } = around;
   const run = async (check: OutsideCheck): Promise<OutsideResult[]> => {
     const trust = contextOf(authorities.join("\n") || undefined);
-    const found = check.at ? [check.at.address] : await resolve(bare(new URL(check.url).hostname));
+    const found = check.at ? [check.at.address] : await resolve(bare(new URL(check.url).hostname)).catch(noneForNow);
+    // The fault may lie with the zone's name servers, or only with this machine's resolver.
+    if (found.length === 0 && check.certificateOf === undefined)
+      return [{ address: "", state: "other", detail: "DNS gives no answer for the name", certificate: null }];
     // `at` is the address that a node has stated as its own, so the author of a site cannot choose it.
     const allowed = [...new Set(found)].filter((address) => mayBePrivate || check.at || isPublicHost(address));
     const chosen = allowed.sort().slice(0, MAX_ADDRESSES);
@@ -71,6 +74,12 @@ async function addressesOf(host: string): Promise<string[]> {
   if (/(^|\.)localhost$/.test(host)) return ["127.0.0.1"];
   const found = await Promise.race([lookup(host, { all: true }), sleep(OUTSIDE_TIMEOUT_MS, [], { ref: false })]);
   return found.map(({ address }) => address);
+}
+
+/** The resolver reports SERVFAIL and its own time-outs with this code. */
+function noneForNow(error: NodeJS.ErrnoException): string[] {
+  if (error.code === "EAI_AGAIN") return [];
+  throw error;
 }
 
 async function visit(check: OutsideCheck, address: string, secureContext: SecureContext): Promise<OutsideResult[]> {

@@ -22,8 +22,8 @@ interface Watched {
   readonly target: Target;
   view: OutsideView;
   dueAt: Millis;
-  /** The number of checks in a row in which an address did not serve. */
-  misses: ReadonlyMap<string, number>;
+  /** The number of checks in a row in which an address did not serve, and the time of the first. */
+  misses: ReadonlyMap<string, { readonly count: number; readonly since: Millis }>;
 }
 
 /** A reload of the front proxy must not count as an outage. */
@@ -124,25 +124,32 @@ export class OutsideChecks {
 }
 
 function isInDoubt({ view, misses }: Watched): boolean {
-  return view.hasServed && [...misses.values()].some((count) => count < MISSES);
+  return view.hasServed && [...misses.values()].some(({ count }) => count < MISSES);
 }
 
 function update(watched: Watched, results: readonly OutsideResult[], now: Millis): void {
   const { view, target } = watched;
   const isSite = target.certificateOf === undefined;
   const missed = results.filter(({ state }) => isSite && state !== "served");
-  watched.misses = new Map(missed.map(({ address }) => [address, (watched.misses.get(address) ?? 0) + 1]));
+  watched.misses = new Map(
+    missed.map(({ address }) => {
+      const { count = 0, since = now } = watched.misses.get(address) ?? {};
+      return [address, { count: count + 1, since }];
+    }),
+  );
   const hasServed = view.hasServed || (isSite && missed.length < results.length);
   const addresses = results.flatMap(({ address, state, detail, certificate }): OutsideAddress[] => {
     const known = view.addresses.find((each) => each.address === address);
-    const isConfirmed = !hasServed || (watched.misses.get(address) ?? MISSES) >= MISSES;
+    const misses = watched.misses.get(address);
+    const isConfirmed = !hasServed || (misses?.count ?? MISSES) >= MISSES;
     if (!isConfirmed) return known && view.hasServed ? [known] : [];
     const expiring = certificate && expiresSoon(certificate, now) ? certificate.until : null;
     const expiresAt = certificate ? expiring : (known?.expiresAt ?? null);
     // The reason of a lasting failure may vary, and each change would be a billed write. During the set-up, it helps.
     if (known?.state === state && known.expiresAt === expiresAt && (hasServed || known.detail === detail))
       return [known];
-    const found = { address, state, detail: cutToBytes(detail, ADDRESS_BYTES), since: now, expiresAt };
+    const since = known?.state === "served" ? (misses?.since ?? now) : now;
+    const found = { address, state, detail: cutToBytes(detail, ADDRESS_BYTES), since, expiresAt };
     return [{ ...found, hasServed: state === "served" || known?.hasServed === true }];
   });
   if (addresses.length > 0)
