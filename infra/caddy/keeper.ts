@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { programFile } from "../base/layout.ts";
 import { splitLines } from "../runtime/lines.ts";
+import { FROZEN, watchForFreeze } from "../runtime/watchdog.ts";
 import { type Ports, SOCKETS, servingConfig } from "./config.ts";
 import { caddyVersion } from "./program.ts";
 
@@ -75,7 +76,7 @@ export async function refuseUsedPorts({ httpPort, httpsPort }: Ports): Promise<v
 export async function holdCaddy(home: string, ports: Ports, output: (line: string) => void): Promise<Keeper> {
   const facts = [servingConfig(ports, "http://keeper"), await caddyVersion(), home, process.getuid?.()];
   const fingerprint = createHash("sha256").update(JSON.stringify(facts)).digest("hex");
-  const running = await hold(home, fingerprint, output);
+  const running = await hold(home, ports, fingerprint, output);
   if (running) return running;
   await refuseUsedPorts(ports);
   const child = spawn(process.execPath, [programFile("caddy-keeper"), JSON.stringify([ports, fingerprint])], {
@@ -87,7 +88,7 @@ export async function holdCaddy(home: string, ports: Ports, output: (line: strin
   await Promise.race([once(child, "message"), once(child, "exit")]);
   if (child.connected) child.disconnect();
   child.unref();
-  const keeper = await hold(home, fingerprint, output);
+  const keeper = await hold(home, ports, fingerprint, output);
   if (!keeper) throw new Error("the process that keeps Caddy has ended at its start");
   const deadline = performance.now() + STARTS_WITHIN_MS;
   while (!((await listens(ports.httpPort)) && (await listens(ports.httpsPort)))) {
@@ -101,12 +102,31 @@ export async function holdCaddy(home: string, ports: Ports, output: (line: strin
 }
 
 /** A keeper with another fingerprint ends, and the result is then null. */
-async function hold(home: string, fingerprint: string, output: (line: string) => void): Promise<Keeper | null> {
+async function hold(
+  home: string,
+  ports: Ports,
+  fingerprint: string,
+  output: (line: string) => void,
+): Promise<Keeper | null> {
   const socket = await toKeeper(home);
   if (!socket) return null;
   socket.write(`${fingerprint}\n`);
   const lines = splitLines(socket);
-  if ((await lines.next().catch(() => null))?.done !== false) return null;
+  const greeting = await lines.next().catch(() => null);
+  if (greeting?.done !== false) return null;
+  let isFrozen = false;
+  const kill = (): void => {
+    isFrozen = true;
+    try {
+      // Caddy ends with its keeper.
+      process.kill(Number(greeting.value), "SIGKILL");
+    } catch {
+      // It has just ended.
+    }
+  };
+  // Each TLS handshake waits for the keeper too.
+  const watched = [{ host: "127.0.0.1", port: ports.httpPort }, { path: socketPath(home, SOCKETS.keeper) }];
+  const watches = watched.map((at) => watchForFreeze(at, kill));
   const read = async (): Promise<string> => {
     let fatal = "";
     for await (const line of lines) {
@@ -115,7 +135,12 @@ async function hold(home: string, fingerprint: string, output: (line: string) =>
     }
     return `has ended${fatal}`;
   };
-  const exited = read().catch(() => "has ended");
+  const exited = read()
+    .catch(() => "has ended")
+    .then((how) => {
+      for (const stop of watches) stop();
+      return isFrozen ? FROZEN : how;
+    });
   return {
     exited,
     end(how) {

@@ -42,14 +42,14 @@ function stop(): void {
   setTimeout(() => caddy.kill("SIGKILL"), KILLS_AFTER_MS);
 }
 
-/** A node sends its fingerprint, gets "held", and then gets Caddy's errors. It ends with "wait" or "stop". */
+/** A node sends its fingerprint, gets this process's id, and then gets Caddy's errors. It ends with "wait" or "stop". */
 async function serve(socket: Socket): Promise<void> {
   socket.on("close", () => node === socket && stop());
   for await (const line of splitLines(socket)) {
     clearTimeout(deadline);
     if (line === fingerprint && !isStopping) {
       node = socket;
-      socket.write("held\n");
+      socket.write(`${process.pid}\n`);
     } else if (line === "wait") {
       node = null;
       deadline = setTimeout(stop, AWAITS_NODE_MS);

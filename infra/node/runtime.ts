@@ -14,6 +14,7 @@ import { originRelay } from "../runtime/origin-relay.ts";
 import { withoutKeys } from "../runtime/secrets.ts";
 import type { Sites } from "../runtime/sites.ts";
 import type { Role } from "../runtime/tokens.ts";
+import { FROZEN } from "../runtime/watchdog.ts";
 import { PLAIN_SOCKET, type WorkerdConfig, workerdConfig } from "../runtime/workerd-config.ts";
 import { listening, startWorkerd, type WorkerdProcess } from "../runtime/workerd-process.ts";
 import type { Certificates } from "./certificates.ts";
@@ -55,6 +56,8 @@ export class CannotStart extends Error {}
 
 const LOOPBACK = "127.0.0.1";
 const LISTENS_WITHIN_MS = 30_000;
+/** A hub stands still while it waits for its disk, and visitors do not wait for it. */
+const FROZEN_AFTER_MS = 60_000;
 export const FINISHES_WITHIN_MS = 30_000;
 /** Minimum grace period after the deadline, so that idle connections can close. */
 export const LEAST_GRACE_MS = 3_000;
@@ -89,6 +92,7 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
     throw error;
   });
   const ended = workerd.exited.then(async (how) => {
+    if (how === FROZEN) log.about("runtime")("error", `the runtime ${FROZEN}`);
     outside.close();
     await Promise.all([takeInventory(storage), reserve.stop()]).catch((error: unknown) => warn(String(error)));
     return how;
@@ -103,9 +107,11 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
     // Delete the configuration file, because it contains the private key.
     if (certificates.keyPair) await rm(configFile, { force: true });
   }
-  const url = certificates.keyPair
-    ? `http://${LOOPBACK}:${workerd.portOf(PLAIN_SOCKET)}`
-    : `http://${hostAndPort(isWildcard(listenHost) ? LOOPBACK : listenHost, ports.listen)}`;
+  const plain = certificates.keyPair
+    ? { host: LOOPBACK, port: workerd.portOf(PLAIN_SOCKET) as number }
+    : { host: isWildcard(listenHost) ? LOOPBACK : listenHost, port: ports.listen };
+  workerd.killIfFrozen(plain, FROZEN_AFTER_MS);
+  const url = `http://${hostAndPort(plain.host, plain.port)}`;
   const access = { url, token: () => tokenFor("admin") };
   return { url, ended, stop: () => stop(workerd, access, hubId, log.about("shutdown")), kill: () => workerd.kill() };
 }

@@ -120,6 +120,7 @@ export class Gateway {
     const workerd = await startWorkerd(configFile, secrets, output, { requests: requests.fd, upgrades: upgrades.fd });
     try {
       await listening(listen, AGENTS_SOCKET, workerd, LISTENS_WITHIN_MS);
+      workerd.killIfFrozen({ host: "127.0.0.1", port: upgrades.port });
       return workerd;
     } catch (error) {
       await workerd.kill();

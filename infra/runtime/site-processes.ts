@@ -132,6 +132,8 @@ export class SiteProcesses {
       await workerd.kill();
       throw error;
     }
+    if (this.#options.runtime === "node")
+      workerd.killIfFrozen({ host: LOOPBACK, port: workerd.portOf(SUPERVISOR_SOCKET) as number });
     return workerd;
   }
 

@@ -2,12 +2,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
-import type { Socket } from "node:net";
+import type { NetConnectOpts, Socket } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { readBatchedLines, withoutReadAhead } from "./batched-lines.ts";
 import { watchClock } from "./clock-steps.ts";
 import { endingOf } from "./supervised-process.ts";
+import { FROZEN, watchForFreeze } from "./watchdog.ts";
 
 export interface WorkerdProcess {
   readonly pid: number;
@@ -15,11 +16,13 @@ export interface WorkerdProcess {
   listensOn(port: number): boolean;
   /** The port of the socket with this name. Null: it does not listen yet. */
   portOf(socket: string): number | null;
-  /** Resolves with a description of the exit, which is `CLOCK_SET_BACK` or comes from `endingOf`. */
+  /** Resolves with a description of the exit, which is `CLOCK_SET_BACK`, `FROZEN` or comes from `endingOf`. */
   readonly exited: Promise<string>;
   /** Stops gracefully, waiting for open connections. Returns false if it had to kill the process after `graceMs`. */
   stop(graceMs: number): Promise<boolean>;
   kill(): Promise<void>;
+  /** `at` must be a socket that no other process accepts from. */
+  killIfFrozen(at: NetConnectOpts, patienceMs?: number): void;
   /** Sends the signal, and lets the process outlive this one. */
   detach(signal: NodeJS.Signals): void;
 }
@@ -98,10 +101,16 @@ export async function startRuntime(
   });
   const { pid } = child;
   if (pid === undefined) throw new Error("the runtime has no process id");
-  const stopWatching = watchClock(() => {
-    ending = CLOCK_SET_BACK;
+  const killBecause = (reason: string): void => {
+    ending = reason;
     child.kill("SIGKILL");
-  });
+  };
+  let stopWatchdog: (() => void) | undefined;
+  const stopClock = watchClock(() => killBecause(CLOCK_SET_BACK));
+  const stopWatching = (): void => {
+    stopClock();
+    stopWatchdog?.();
+  };
   void exited.then(() => {
     stopWatching();
     reaper?.kill("SIGKILL");
@@ -111,7 +120,12 @@ export async function startRuntime(
     exited,
     listensOn: (port) => told.includes(`"port":${port}}`),
     portOf: (socket) => Number(new RegExp(`"socket":"${socket}".*"port":(\\d+)}`).exec(told)?.[1]) || null,
+    killIfFrozen(at, patienceMs) {
+      stopWatchdog = watchForFreeze(at, () => killBecause(FROZEN), patienceMs);
+    },
     async stop(graceMs) {
+      // A process that finishes its requests may accept no new connections.
+      stopWatchdog?.();
       child.kill("SIGTERM");
       const isOver = exited.then(() => true);
       const inTime = await Promise.race([isOver, sleep(graceMs, false, { ref: false })]);
