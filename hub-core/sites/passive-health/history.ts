@@ -93,8 +93,10 @@ export class History {
     for (const sample of this.#recent.splice(0)) this.#learn(sample);
   }
 
+  /** The successes before them go too, or the endpoint would look better than a peer that had the same outage. */
   forgetBad(): void {
-    this.#recent = this.#recent.filter(({ isBad }) => !isBad);
+    const failedAt = Math.max(...this.#recent.filter(({ isBad }) => isBad).map(({ at }) => at));
+    this.#recent = this.#recent.filter(({ at }) => at > failedAt);
   }
 
   /** A request that hangs must not make the next ones look usual. One page that keeps hanging may be a long poll. */

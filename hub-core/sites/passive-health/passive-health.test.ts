@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import { hash32 } from "../../base/random.ts";
+import { Judge } from "./judge.test-helper.ts";
+
+test("PASSIVE-5: the first endpoint to recover from a shared outage gets no other one ejected", () => {
+  const judge = new Judge();
+  let id = 0;
+  const play = (rounds: number, results: Record<string, "served" | "failed">): void => {
+    for (let round = 0; round < rounds; round++)
+      for (const [cluster, result] of Object.entries(results)) {
+        const at = ++id * 1_000;
+        const name = { namespace: "default", service: "web", cluster, endpoint: hash32(`https://${cluster}.example`) };
+        const request = { id, at, visitor: id, page: id, kind: 1, isDocument: true, isRepeat: false };
+        judge.report([{ ...name, ...request, result, ms: 5 }], at);
+      }
+  };
+  play(5, { a: "served", b: "served" });
+  play(1, { b: "failed" });
+  play(20, { a: "served" });
+  play(20, { a: "failed", b: "failed" });
+  play(1, { a: "served", b: "failed" });
+  play(5, { a: "served" });
+  play(6, { b: "served" });
+  expect(new Set(judge.published.flat().map(({ state }) => state))).toEqual(new Set(["failing", "well"]));
+});
