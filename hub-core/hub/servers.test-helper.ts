@@ -2,6 +2,7 @@
 import type { HubConfig } from "../base/config/hub-config.ts";
 import type { HubId } from "../base/types.ts";
 import { Applier, answerOf } from "../sites/apply/sites.test-helper.ts";
+import type { StoredState } from "./contract.ts";
 import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
 
 export const THREE_SERVERS: readonly WorldHub[] = [
@@ -45,9 +46,8 @@ export class Servers {
   boot(...ids: HubId[]): this {
     const { world } = this;
     for (const id of ids) {
-      const steps = world.trace.slice(this.#diskSince.get(id)).filter(({ hub }) => hub === id);
       const config = this.#configs.get(id) as HubConfig;
-      world.boot(id, storedAfter(steps.flatMap(({ effects }) => effects)), world.now, { config });
+      world.boot(id, this.#diskOf(id), world.now, { config });
     }
     return this;
   }
@@ -81,6 +81,20 @@ export class Servers {
     this.world.kill(id);
     this.#diskSince.set(id, this.world.trace.length);
     return this;
+  }
+
+  /** Returns a function that starts the stopped hub with its disk as it is now. */
+  copyDisk(id: HubId): () => this {
+    const stored = this.#diskOf(id);
+    return () => {
+      this.world.boot(id, stored, this.world.now, { config: this.#configs.get(id) as HubConfig });
+      return this.cutOff();
+    };
+  }
+
+  #diskOf(id: HubId): StoredState {
+    const steps = this.world.trace.slice(this.#diskSince.get(id)).filter(({ hub }) => hub === id);
+    return storedAfter(steps.flatMap(({ effects }) => effects));
   }
 
   lineage(id: HubId, group = "global"): number | undefined {

@@ -119,6 +119,36 @@ test("RAFT-36: a new region that waits for a stale seed says how to go on, and t
   expect(servers.stop("b").setSeeds("b", ["a"]).start("b").put("b", "k", "west")).toBe(201);
 });
 
+test("RAFT-82: a follower catches up after its disk went back to an earlier copy", () => {
+  const servers = new Servers(THREE_SERVERS, SEEDS).start(...SEEDS);
+  const startCopy = servers.copyDisk("c");
+  servers.put("b", "later");
+  servers.cutOff().stop("c");
+  expect([startCopy().get("c", "later"), servers.stop("b").put("c", "more")]).toEqual([200, 201]);
+});
+
+test.each([0, 2])("RAFT-83: the copy of a sole voter stops, and the log survives: %i restarts", (restarts) => {
+  const servers = new Servers(THREE_SERVERS).start("a");
+  const startCopy = servers.copyDisk("a");
+  servers.start("b", "c").put("b", "later");
+  for (let n = 0; n < restarts; n++) servers.stop("a").start("a");
+  servers.stop("a");
+  startCopy();
+  expect([servers.get("a", "later"), servers.put("a", "lost"), servers.put("b", "more")]).toEqual([503, 503, 201]);
+  expect(servers.health("a")).toMatch(/^unhealthy.*delete its state directory/);
+  expect(servers.loseDisks("a").start("a").get("a", "later")).toBe(200);
+  for (const id of SEEDS) expect(servers.health(id)).toMatch(/^healthy/);
+});
+
+test("RAFT-83: the other server of two keeps its log and names the contradiction", () => {
+  const servers = new Servers(THREE_SERVERS).start("a");
+  const startCopy = servers.copyDisk("a");
+  servers.start("b").put("b", "later");
+  servers.stop("a");
+  expect(startCopy().health("b")).toContain("the logs of b and a contradict each other");
+  expect(servers.loseDisks("a").start("a").health("b")).toContain("too many voters have lost their disks");
+});
+
 const dated = (year: number): number => newLineage(Date.UTC(year), new Random(year));
 
 test.each([

@@ -33,6 +33,7 @@ export class SplitGroups {
   faultOf(consensus: Consensus): string | null {
     const logs = logsOf(consensus, this.#peersOf(consensus).filter(isRunning));
     if (logs.length < 2 && !consensus.isStopped) return null;
+    if (logs.length < 2 && consensus.raft.state.rival) return consensus.obstacle;
     return `two logs${holdersOf(logs)}${consensus.isStopped ? ", so this hub has stopped its own" : ""}. ${REMEDY}`;
   }
 

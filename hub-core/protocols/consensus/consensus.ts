@@ -10,7 +10,7 @@ import type { Metrics } from "../../base/telemetry/metrics.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../base/types.ts";
 import { inMillionths } from "../../base/voting/required-votes.ts";
 import { isGone } from "../../base/wire/catalog.ts";
-import type { Command } from "../../base/wire/log.ts";
+import type { Command, Replica } from "../../base/wire/log.ts";
 import {
   completed,
   idempotencyOf,
@@ -26,6 +26,7 @@ import type { GroupState } from "./group-state.ts";
 import { onWallClock, refillAfterPause } from "./log-time.ts";
 import { inOwnRoom } from "./own-room.ts";
 import { QuorumLoss } from "./quorum-loss.ts";
+import { isMajority } from "./raft/configuration.ts";
 import { type ConsensusMessage, type QuorumView, type RaftMessage, type RaftTiming, replicasOf } from "./raft/index.ts";
 import { commitStatusUnknown } from "./readers.ts";
 import { Reading } from "./reading.ts";
@@ -105,6 +106,7 @@ export class Consensus {
   #known: GroupLeader | null = null;
   #isResizing = false;
   #isStopped = false;
+  #isOutdated = false;
   #now: Millis = 0;
   #replies: ConsensusContext | null = null;
 
@@ -159,6 +161,11 @@ export class Consensus {
 
   /** Why this replica cannot work, if a count of votes would not explain it. */
   get obstacle(): string | null {
+    const { rival } = this.raft.state;
+    const isBack = ({ hubId, replica }: Replica): boolean =>
+      hubId === rival?.hubId && ![0, rival.replica].includes(replica);
+    if (rival && !this.options.members().some(isBack))
+      return `the logs of ${this.options.self} and ${rival.hubId} contradict each other. Stop the hub whose disk went back to an earlier copy, delete its state directory, and start it`;
     if (this.lineage !== 0)
       return this.voterLoss === "none" ? null : `too many voters have lost their disks. ${RUNBOOK}`;
     const holders = this.options
@@ -197,7 +204,7 @@ export class Consensus {
   /** Stopping ends all waiting requests. */
   setStopped(isStopped: boolean, ctx: ConsensusContext): void {
     this.#begin(ctx);
-    this.#isStopped = isStopped;
+    this.#isStopped = isStopped || this.#isOutdated;
     this.raft.forgetLeader(ctx.now);
     if (isStopped) {
       const quorum = this.#withoutVotes(ctx.now);
@@ -232,6 +239,14 @@ export class Consensus {
       metrics.count("consensus_foreign_messages_total", 1, { group: this.group });
       return;
     }
+    // No other replica can be elected while a sole voter leads.
+    const isAlone = this.raft.leadership && isMajority(state.configuration, ({ hubId }) => hubId === self);
+    if (isAlone && message.kind === "raft-append" && message.term >= state.term) {
+      state.rival = { hubId: from, replica: message.from };
+      this.#isOutdated = true;
+      return this.setStopped(true, ctx);
+    }
+    if (from === state.rival?.hubId && message.from === state.rival.replica) return;
     this.#begin(ctx);
     this.#startupLiveness.met(from);
     this.raft.setSuspected(from, false, ctx);
@@ -550,7 +565,9 @@ export class Consensus {
   /** Clients know from this code that nothing was written, and that another hub may help. */
   stoppedReply(now: Millis): Reply<never> {
     const { group, self } = this.options;
-    const detail = `group ${group} has two logs, and ${self} has stopped its own, so nothing was read or written. Ask another hub, and run mpreg keep-log.`;
+    const detail = this.#isOutdated
+      ? `nothing was read or written, because ${this.obstacle}.`
+      : `group ${group} has two logs, and ${self} has stopped its own, so nothing was read or written. Ask another hub, and run mpreg keep-log.`;
     return refused(503, "no_quorum", detail, { group, quorum: this.#withoutVotes(now) });
   }
 }

@@ -72,6 +72,7 @@ export class Following {
     }
     const last = prevIndex + entries.length;
     if (!this.#store(prevIndex, entries, out)) {
+      s.rival = { hubId: from, replica: message.from };
       return out.log("error", "consensus_committed_contradicted", { group: s.group, from });
     }
     s.commit = Math.max(s.commit, Math.min(message.commit, last, log.lastIndex));

@@ -268,6 +268,8 @@ export class Leadership {
     this.wake(ctx.now);
     const { log } = this.#s;
     if (!isStale(message.prevIndex, progress)) {
+      // The follower lacks what it has acknowledged, so its disk may have gone back to an earlier copy (RAFT-82).
+      if (message.prevIndex <= progress.match) progress.match = 0;
       const agreed = log.lastOfTermUpTo(message.conflictTerm, Math.min(message.index, message.prevIndex - 1));
       progress.backTo(agreed + 1);
       this.#replicate(progress, ctx);
@@ -482,7 +484,7 @@ export class Leadership {
 function isStale(prevIndex: number, { match, next, state }: Progress): boolean {
   switch (state.kind) {
     case "probe":
-      return prevIndex <= match || prevIndex !== next - 1;
+      return prevIndex !== next - 1;
     case "replicate":
       return prevIndex <= match;
     case "snapshot":

@@ -55,6 +55,8 @@ export class RaftState {
   leader: HubId | null = null;
   /** Peers suspected to be down, because membership does not report them alive or their link just closed. */
   readonly suspected = new Set<HubId>();
+  /** A leader whose log contradicts ours. Only a disk that went back to an earlier copy causes that (RAFT-83). */
+  rival: Replica | null = null;
   #vote: StoredVote;
   #behind: DurationMs = 0;
 

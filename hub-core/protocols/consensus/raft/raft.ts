@@ -383,6 +383,7 @@ export class Raft {
       return false;
     }
     if (this.leadership || (state.leader !== null && state.leader !== from)) {
+      state.rival = { hubId: from, replica: message.from };
       ctx.log("error", "consensus_second_leader", { group: state.group, term: state.term, from });
       return false;
     }
