@@ -59,3 +59,6 @@ export function programFile(program: Program): string {
 export const ROSTER_FILE = "mpreg-servers.json";
 /** On a server, after `mpreg join --install`. */
 export const INSTALLED_FILE = "/etc/mpreg/server.join";
+
+/** The advice for a folder whose roster is missing or outdated. */
+export const CURRENT_ROSTER = `Get the current ${ROSTER_FILE}, which git ignores, or see "Share or lose the folder" in docs/operation/OWN-SITES.md`;

@@ -1,7 +1,9 @@
 /** The folder that `mpreg init` has written. Commands that run in it find its files, secrets and deployment. */
 import { existsSync } from "node:fs";
+import { appendFile, readFile } from "node:fs/promises";
 import { usageError } from "../base/errors.ts";
-import { ROSTER_FILE } from "../base/layout.ts";
+import { CURRENT_ROSTER, ROSTER_FILE } from "../base/layout.ts";
+import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
 import { readText } from "../runtime/files.ts";
 import { progress } from "./output.ts";
 import { parseSecrets } from "./secrets-file.ts";
@@ -21,6 +23,30 @@ export function hasServers(): boolean {
 
 export function projectSites(): string | undefined {
   return (projectFederation() || hasServers()) && existsSync(SITES_FILE) ? SITES_FILE : undefined;
+}
+
+/** A git clone of a folder with servers has only its sites file. Advice to start a planet would mislead there. */
+export async function refuseClone(): Promise<void> {
+  if (!hasServers() && (await readFile(SITES_FILE, "utf8").catch(() => "")).includes(".node.internal"))
+    throw usageError(`this folder lacks the keys of its servers. ${CURRENT_ROSTER}`);
+}
+
+/** Includes editors' copies, the drafts of interrupted writes, the manual's key for backups, and what `keep-log` saves. */
+export async function ignoreSecrets(withServers: boolean): Promise<void> {
+  const own = withServers
+    ? [`*${ROSTER_FILE}*`, "*.join", "*.join~", "*.join.*.tmp", "*.join.swp"]
+    : ["mpreg-verify.json"];
+  const patterns = [
+    SECRETS_FILE,
+    `*${SECRETS_FILE}?*`,
+    ...own,
+    `${DEFAULT_STATE_DIR}/`,
+    "backup.key",
+    "discarded*.json",
+  ];
+  const text = await readFile(".gitignore", "utf8").catch(() => "");
+  const missing = patterns.filter((pattern) => !text.split(/\r?\n/).includes(pattern));
+  if (missing.length > 0) await appendFile(".gitignore", `${/[^\n]$/.test(text) ? "\n" : ""}${missing.join("\n")}\n`);
 }
 
 /** Adds the project's secrets to the environment. A variable that is already set wins, so that CI needs no file. */

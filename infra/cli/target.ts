@@ -11,7 +11,7 @@ import { localNode, nodeToken } from "../node/node-access.ts";
 import type { Access } from "../rollout/hub-duties.ts";
 import type { Role } from "../runtime/tokens.ts";
 import { regionNamed } from "./parse-name.ts";
-import { hasServers, projectFederation } from "./project.ts";
+import { hasServers, projectFederation, refuseClone } from "./project.ts";
 import { mpregLine } from "./shell.ts";
 import { edgeUrl } from "./web-address.ts";
 
@@ -127,6 +127,7 @@ export async function localPlanet(stateDir: string): Promise<FederationState> {
   if (state) return state;
   if (existsSync(INSTALLED_FILE))
     throw new CommandError("this machine is a server: run the command in the folder in which mpreg init --server ran");
+  await refuseClone();
   const other = projectFederation() ? "deploy with npx --no-install mpreg deploy" : "name an edge with --url";
   throw new CommandError(
     `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or ${other}`,

@@ -26,13 +26,14 @@ const ok = (text: string): Finding => ({ level: "ok", text });
 const warning = (text: string): Finding => ({ level: "warning", text });
 const error = (text: string): Finding => ({ level: "error", text });
 
-/** `isRunning` is true if this machine's service runs, and is about to be restarted. `stateDirs` may have a waiting Caddy. */
+/** `running` is the file of this machine's service, if that is about to be restarted. `stateDirs` may have a waiting Caddy. */
 export async function checkServer(
   node: NodeFile,
-  isRunning: boolean,
+  running: NodeFile | null,
   stateDirs: readonly string[],
 ): Promise<Finding[]> {
-  const own = isRunning ? null : await probe(node.hub.address);
+  const isRestart = running?.hub.address === node.hub.address;
+  const own = isRestart ? null : await probe(node.hub.address);
   if (own?.health)
     return [
       error(
@@ -43,8 +44,8 @@ export async function checkServer(
   const homes = stateDirs.map((folder) => caddyHome(homeOf(folder, node.hub.hubId)));
   const isAwaited = (await Promise.all(homes.map(isHandedOver))).includes(true);
   const findings = await Promise.all([
-    isRunning ? [] : addressFindings(node),
-    isRunning ? [] : portFindings(isAwaited ? { ...node, mesh: null } : node),
+    isRestart ? [] : addressFindings(node, running),
+    running ? [] : portFindings(isAwaited ? { ...node, mesh: null } : node),
     caddyFinding(node, homes),
     peers.then(async (all) => clockFinding(all, await isSynchronized())),
     peers.then((all) => Promise.all(all.map((peer) => peerFinding(peer, node)))),
@@ -53,13 +54,19 @@ export async function checkServer(
   return findings.flat();
 }
 
-function addressFindings({ hub, seeds }: NodeFile): Finding[] {
+export function addressFindings({ hub, seeds }: NodeFile, running: NodeFile | null): Finding[] {
   const hostOf = (url: string): string => bindAddress(new URL(url).hostname) ?? "";
   const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
   const address = hostOf(hub.address);
   if (own.includes(address)) return [];
   const actual = seeds.map(({ url }) => hostOf(url)).find((host) => own.includes(host));
   if (actual) return [error(`this file is for ${address}, but this machine is ${actual}. Use its own join file`)];
+  if (running && own.includes(hostOf(running.hub.address)))
+    return [
+      error(
+        `this file is for ${address}, but this machine runs as ${hostOf(running.hub.address)}. Use its own join file. If both addresses lead here, add --no-checks`,
+      ),
+    ];
   if (!isIP(address)) return [];
   return [
     warning(

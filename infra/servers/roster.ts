@@ -1,14 +1,15 @@
 /** The private list of a folder's servers and keys. */
 import { existsSync } from "node:fs";
 import { formatError, parseNodeFile, type SecurityConfig } from "../../hub-core/base/config/index.ts";
+import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { usageError } from "../base/errors.ts";
-import { ROSTER_FILE } from "../base/layout.ts";
+import { CURRENT_ROSTER, ROSTER_FILE } from "../base/layout.ts";
 import { readText, writeJson, writeWhole } from "../runtime/files.ts";
 import { joinFileOf, joinText, type Roster, type Server } from "./join-file.ts";
 
 export async function readRoster(): Promise<Roster> {
   if (!existsSync(ROSTER_FILE))
-    throw usageError(`this folder has no ${ROSTER_FILE}. Go to the folder in which mpreg init --server ran`);
+    throw usageError(`this is not the folder in which mpreg init --server ran. ${CURRENT_ROSTER}`);
   return rosterIn(await readText(ROSTER_FILE));
 }
 
@@ -20,6 +21,28 @@ export function rosterIn(text: string): Roster {
     // The parser's message could quote a key.
   }
   throw usageError(`${ROSTER_FILE} is damaged. It holds the servers' keys, so correct it or restore it from your copy`);
+}
+
+/** The reverse of `joinText`, for at least one file. A join file lacks the name of its place. */
+export function rosterOf(files: readonly { readonly file: string; readonly text: string }[]): Roster {
+  const all = files.map(({ file, text }): Roster => {
+    const parsed = parseNodeFile(text, {});
+    if (!parsed.ok) throw usageError(parsed.errors.map((error) => formatError(error, file)).join("\n"));
+    const { hub, mesh, settings } = parsed.value;
+    const { hubId: name, coordinates } = hub;
+    if (!mesh || settings.security.secretKey === null) throw usageError(`${file} is not a join file`);
+    if (file !== joinFileOf({ name }))
+      throw usageError(`${file} is for ${name}, so rename it to ${joinFileOf({ name })}`);
+    const server = { name, place: name, coordinates, address: addressOf(hub.address).host, key: mesh.serverKey };
+    return {
+      secrets: [settings.security.secretKey],
+      first: hub.parent ?? name,
+      ports: mesh.applicationPorts,
+      servers: [server],
+    };
+  });
+  const ports = [...new Set(all.flatMap((each) => each.ports))];
+  return { ...(all[0] as Roster), ports, servers: all.flatMap(({ servers }) => servers) };
 }
 
 /** Also brings all join files up to date. */

@@ -6,9 +6,9 @@ import type { Health } from "../../client/answers.ts";
 import { type NodeFile, parseNodeFile } from "../../hub-core/base/config/index.ts";
 import { requiredVotes } from "../../hub-core/base/voting/required-votes.ts";
 import { listen } from "../runtime/listen.ts";
-import { clockFinding, portFindings } from "./checks.ts";
+import { addressFindings, clockFinding, portFindings } from "./checks.ts";
 import { joinText, type Roster, type Server } from "./join-file.ts";
-import { rosterIn, survivalOf } from "./roster.ts";
+import { rosterIn, rosterOf, survivalOf } from "./roster.ts";
 import { firstSitesText, withAddress, withoutServer, withServer } from "./sites-text.ts";
 
 function server(name: string, address: string): Server {
@@ -38,6 +38,19 @@ test("a rewritten join file has all other servers as seeds, and keeps the user's
     sites: { accessLog: "visits.log" },
     warnings: [],
   });
+});
+
+test("join files give the roster back, even without the first server", () => {
+  const later = { ...roster, servers: [oslo, paris] };
+  const files = later.servers.map((each) => ({ file: `${each.name}.join`, text: joinText(later, each) }));
+  expect(rosterOf(files)).toEqual(later);
+  expect(() => rosterOf([{ file: "server.join", text: joinText(later, oslo) }])).toThrow("rename it to oslo.join");
+});
+
+test("a running server refuses the file of its namesake, unless its own address is gone", () => {
+  const at = (address: string): NodeFile => nodeOf(joinText(roster, { ...london, address }));
+  expect(addressFindings(at("198.51.100.7"), at("127.0.0.1"))).toMatchObject([{ level: "error" }]);
+  expect(addressFindings(at("198.51.100.7"), at("198.51.100.8"))).toMatchObject([{ level: "warning" }]);
 });
 
 test("an edited sites file equals the one that init would write", () => {

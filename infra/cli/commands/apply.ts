@@ -16,7 +16,7 @@ import { pagesBeside } from "../../runtime/sites-file.ts";
 import { confirm } from "../confirm.ts";
 import { print, progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
-import { projectSites, SITES_FILE } from "../project.ts";
+import { projectSites, refuseClone, SITES_FILE } from "../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";
 import { changedFields, failoverWarnings } from "./changed-fields.ts";
@@ -66,6 +66,7 @@ export function rollbackCommand(command: Command): Command {
 
 async function apply(typed: string | undefined, options: ChangeOptions): Promise<void> {
   const file = typed ?? projectSites();
+  if (file === undefined && options.url === undefined) await refuseClone();
   if (file === undefined) throw usageError("name a sites file, or write one with npx --no-install mpreg init");
   const declaration = await declarationIn(file);
   const target = await resolveTarget(options, OWN_ROLE);

@@ -1,11 +1,12 @@
 /** The files and the advice of `mpreg init --server`. */
 import { existsSync } from "node:fs";
+import { findPlace } from "../../../hub-core/base/config/index.ts";
 import { usageError } from "../../base/errors.ts";
 import { ROSTER_FILE } from "../../base/layout.ts";
 import { freshKey } from "../../runtime/secrets.ts";
 import { joinFileOf, PORTS, type Roster, type Server } from "../../servers/join-file.ts";
 import { survivalOf } from "../../servers/roster.ts";
-import { applicationPort, placeOf, withTypedServers } from "../parse-server.ts";
+import { applicationPort, withTypedServers } from "../parse-server.ts";
 import { SECRETS_FILE, SITES_FILE } from "../project.ts";
 
 export const OWN_SECRETS_TEXT = `# Add the variables that ${SITES_FILE} names, as NAME=value.\n`;
@@ -21,7 +22,7 @@ export function firstRoster(typed: readonly string[], port: string, hosts: reado
 }
 
 export function wroteLine(server: Server): string {
-  return `wrote ${joinFileOf(server)}: for ${server.address} in ${placeOf(server.place).label}`;
+  return `wrote ${joinFileOf(server)}: for ${server.address} in ${findPlace(server.place)?.label ?? server.place}`;
 }
 
 export function joinSteps(servers: readonly Server[]): string[] {

@@ -1,6 +1,6 @@
 /** `mpreg init`: asks for a site and its servers, and writes the files that the other commands then find. */
 import { existsSync } from "node:fs";
-import { appendFile, readFile, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { createInterface } from "node:readline/promises";
 import { domainToASCII } from "node:url";
 import { type Command, Option } from "commander";
@@ -20,7 +20,6 @@ import {
   needsOwnName,
   sitesText,
 } from "../../deploy/first-files.ts";
-import { DEFAULT_STATE_DIR } from "../../local/federation-state.ts";
 import { refuseUnwritable } from "../../runtime/files.ts";
 import { freshKey } from "../../runtime/secrets.ts";
 import { joinFileOf } from "../../servers/join-file.ts";
@@ -28,7 +27,7 @@ import { writeRoster } from "../../servers/roster.ts";
 import { firstSitesText } from "../../servers/sites-text.ts";
 import { print, progress } from "../output.ts";
 import { placeOf } from "../parse-server.ts";
-import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
+import { FEDERATION_FILE, ignoreSecrets, SECRETS_FILE, SITES_FILE } from "../project.ts";
 import { jsonOption } from "../target.ts";
 import { webAddress } from "../web-address.ts";
 import { firstRoster, OWN_SECRETS_TEXT, serversSummary } from "./init-servers.ts";
@@ -104,7 +103,7 @@ async function init(typed: InitOptions): Promise<void> {
   for (const warning of warnings) progress(`warning: ${warning}`);
 
   // Git must ignore the secrets before they exist.
-  await ignore([SECRETS_FILE, `${DEFAULT_STATE_DIR}/`, "mpreg-verify.json"]);
+  await ignoreSecrets(false);
   await writeFile(SECRETS_FILE, secretsText(answers), { flag: "wx", mode: 0o600 });
   await writeFile(SITES_FILE, sites, { flag: "wx" });
   await writeFile(FEDERATION_FILE, federation, { flag: "wx" });
@@ -126,7 +125,7 @@ async function initServers(typed: InitOptions): Promise<void> {
   const roster = firstRoster(typed.server, typed.port, hosts);
   const sites = firstSitesText(hosts, check, roster);
   declarationOf(sites);
-  await ignore([SECRETS_FILE, ROSTER_FILE, "*.join", `${DEFAULT_STATE_DIR}/`]);
+  await ignoreSecrets(true);
   await writeFile(SECRETS_FILE, OWN_SECRETS_TEXT, { flag: "wx", mode: 0o600 });
   await writeFile(SITES_FILE, sites, { flag: "wx" });
   await writeRoster(roster);
@@ -282,12 +281,6 @@ async function asked(typed: InitOptions): Promise<InitOptions> {
   } finally {
     terminal.close();
   }
-}
-
-async function ignore(patterns: readonly string[]): Promise<void> {
-  const text = await readFile(".gitignore", "utf8").catch(() => "");
-  const missing = patterns.filter((pattern) => !text.split(/\r?\n/).includes(pattern));
-  if (missing.length > 0) await appendFile(".gitignore", `${/[^\n]$/.test(text) ? "\n" : ""}${missing.join("\n")}\n`);
 }
 
 function secretsText({ delivery }: Answers): string {

@@ -46,6 +46,7 @@ async function join(file: string, options: JoinOptions): Promise<void> {
   const { secretKey } = node.settings.security;
   if (!node.mesh || secretKey === null)
     throw usageError(`${file} is not a join file. Run a node file with mpreg start-node --config`);
+  let running: NodeFile | null = null;
   if (options.install) {
     refuseUninstallable();
     const installed = existsSync(INSTALLED_FILE) ? await load(INSTALLED_FILE, start).catch(() => node) : node;
@@ -53,20 +54,20 @@ async function join(file: string, options: JoinOptions): Promise<void> {
       throw usageError(
         `this machine is the server ${installed.hub.hubId}, and ${file} is for ${node.hub.hubId}. To reuse a removed server, stop its service, and delete ${INSTALLED_FILE} and ${SERVICE_STATE}`,
       );
+    if (await isServiceActive()) running = installed;
   }
   const home = homeOf(options.install ? SERVICE_STATE : options.stateDir, node.hub.hubId);
   const changed = (await storedOrder(home, node.mesh.serverKey))?.secrets ?? [];
   await trustServers([...changed, secretKey]);
-  if (options.checks) await check(node, options);
+  if (options.checks) await check(node, running, options);
   if (options.install) return install(file, node, options);
   const ended = new AbortController();
   void repairAfterLostDisk(node, changed[0] ?? secretKey, options.stateDir, ended.signal);
   await startNode(start).finally(() => ended.abort());
 }
 
-async function check(node: NodeFile, { install, stateDir }: JoinOptions): Promise<void> {
-  const isRunning = Boolean(install) && (await isServiceActive());
-  const findings = await checkServer(node, isRunning, install ? [stateDir, SERVICE_STATE] : [stateDir]);
+async function check(node: NodeFile, running: NodeFile | null, { install, stateDir }: JoinOptions): Promise<void> {
+  const findings = await checkServer(node, running, install ? [stateDir, SERVICE_STATE] : [stateDir]);
   for (const { level, text } of findings) progress(`${level}: ${text}`);
   if (findings.some(({ level }) => level === "error"))
     throw new CommandError("nothing was started. Fix the errors, and run this again", EXIT.failed, { findings });

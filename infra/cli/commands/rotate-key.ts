@@ -13,6 +13,7 @@ import { readRoster, writeRoster } from "../../servers/roster.ts";
 import { print, progress } from "../output.ts";
 import { mpregLine } from "../shell.ts";
 import { addressesServers, jsonOption, localPlanet, stateDirOption } from "../target.ts";
+import { refuseOutdated } from "./roster-copies.ts";
 
 interface RotateKeyOptions {
   readonly stateDir: string;
@@ -35,12 +36,14 @@ async function rotateServers({ finish, json }: RotateKeyOptions): Promise<void> 
   const isResumed = roster.rotation !== undefined;
   if (finish && !isResumed)
     throw usageError("there is nothing to finish. For servers, mpreg rotate-key does all steps");
+  if (!isResumed) await refuseOutdated(roster);
   const servers = roster.servers.map((server) => ({ ...server, port: PORTS.mesh }));
   const save = async (keyring: Keyring): Promise<void> =>
     writeRoster({ ...(await readRoster()), ...keyring } as Roster);
   const missed = await rotateSecret(roster, { servers, save, progress });
   const lines = [
     "The secret has changed, and the join files are rewritten. Renew your copy of this folder, and the tokens that you have issued.",
+    "An earlier copy can still fetch the new secret. If one has leaked, run mpreg servers replace and join for each server, and then this command.",
     ...missed.map(
       (name) =>
         `${name} did not answer. It keeps the old secret until it reaches another server, and then changes by itself.`,

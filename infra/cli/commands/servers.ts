@@ -2,6 +2,7 @@
 import { rm, writeFile } from "node:fs/promises";
 import type { Command } from "commander";
 import { parseDocument } from "yaml";
+import { addressOf, isNodeEndpoint } from "../../../hub-core/base/network/endpoint-address.ts";
 import { callOk, isTransient, type Target } from "../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { label } from "../../deploy/first-files.ts";
@@ -15,12 +16,13 @@ import { withAddress, withoutServer, withServer } from "../../servers/sites-text
 import { print, progress, terminalWidth } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { applicationPort, freeAddress, withTypedServers } from "../parse-server.ts";
-import { SITES_FILE } from "../project.ts";
+import { hasServers, SITES_FILE } from "../project.ts";
 import { targetAmong } from "../project-servers.ts";
 import { table } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { applyDeclaration, declarationIn } from "./apply.ts";
 import { joinSteps, wroteLine } from "./init-servers.ts";
+import { missingServersText, rebuildRoster, refuseOutdatedKeys } from "./roster-copies.ts";
 import { admit, announceReplacement, exclude, refuseWithoutQuorum, retire } from "./server-steps.ts";
 
 interface Options {
@@ -28,6 +30,7 @@ interface Options {
   readonly filesOnly?: boolean;
 }
 
+const APPLY = "Then run mpreg apply in this folder.";
 const STALE_SEEDS = "If the servers have never all run together, run mpreg join on each with its new file.";
 
 export function serversCommand(servers: Command): Command {
@@ -62,14 +65,17 @@ async function printAuthority({ json }: Options): Promise<void> {
 }
 
 async function list({ json }: Options): Promise<void> {
+  if (!hasServers()) await rebuildRoster();
   const roster = await readRoster();
   await trustServers(roster.secrets);
   const probes = await Promise.all(roster.servers.map((server) => probe(apiUrlOf(server))));
   const asked = roster.servers.filter((_, i) => probes[i]?.health);
-  const status = asked[0] && (await callOk(await targetAmong(roster, asked, "viewer"), ({ api }) => api.status.$get()));
+  const target = asked[0] && (await targetAmong(roster, asked, "viewer"));
+  const status = target && (await callOk(target, ({ api }) => api.status.$get()));
   const servers = roster.servers.map(({ name, place, address }, i) => {
     const found = probes[i] as Probe;
-    const checks = Object.values(found.health?.checks ?? {});
+    // A lost quorum says more than the silent gossip that comes with it.
+    const checks = found.health ? [found.health.checks.consensus_manager, ...Object.values(found.health.checks)] : [];
     return {
       name,
       place,
@@ -93,6 +99,11 @@ async function list({ json }: Options): Promise<void> {
     terminalWidth(),
   );
   const problems = servers.flatMap(({ name, problem }) => (problem ? `${name}: ${problem}` : []));
+  const voters = servers.filter(({ votes }) => votes).length;
+  if (problems.length === 0 && voters < Math.min(servers.length, 3))
+    problems.push("Not all servers vote yet. Stop none until they do.");
+  const missing = target && (await missingServersText(roster, target));
+  if (missing) problems.push(missing);
   if (isUnfounded(roster, probes))
     problems.push(
       `No server has the data, and ${roster.first} was removed. See "Lose all disks" in docs/operation/OWN-SITES.md`,
@@ -109,7 +120,18 @@ function isUnfounded({ first, servers }: Roster, probes: readonly Probe[]): bool
 
 async function add(typed: readonly string[], { json }: Options): Promise<void> {
   const { roster, sites } = await readFolder();
+  const named = withTypedServers([], typed.join(" "));
+  const present = roster.servers.filter((each) =>
+    named.some(({ address, place }) => address === each.address && place === each.place),
+  );
+  // An interrupted run may have written the roster, but not yet the join files.
+  if (present.length === named.length) {
+    await writeRoster(roster);
+    const lines = [...present.map(({ name }) => `${name} is already in this folder`), ...joinSteps(present), APPLY];
+    return print(json, { files: present.map(joinFileOf), applied: false }, () => lines.join("\n"));
+  }
   const servers = withTypedServers(roster.servers, typed.join(" "));
+  await refuseOutdatedKeys(roster);
   const added = servers.slice(roster.servers.length);
   const text = added.reduce((before, server) => withServer(before, server, roster.servers), sites);
   if (text === sites) progress(`warning: no cluster was added to ${SITES_FILE}. Add one if the server runs a copy`);
@@ -141,6 +163,7 @@ async function replace(typed: string, separate: string | undefined, { json }: Op
   const others = roster.servers.filter((other) => other !== former);
   const server = { ...former, address: freeAddress(address ?? former.address, others), key: freshKey() };
   const text = withAddress(sites, former, server);
+  await refuseOutdatedKeys(roster, former);
   await trustServers(roster.secrets);
   if ((await probe(apiUrlOf(former))).health) {
     if (others.length === 0)
@@ -188,10 +211,18 @@ async function remove(typed: string, { json, filesOnly }: Options): Promise<void
 }
 
 async function setPorts(typed: readonly string[], { json }: Options): Promise<void> {
-  const { roster } = await readFolder();
+  const { roster, sites } = await readFolder();
   const ports = [...new Set(separateNames(typed.join()).map((port) => applicationPort(port, "port")))];
-  await writeRoster({ ...roster, ports });
   const dropped = roster.ports.filter((port) => !ports.includes(port));
+  const { services = [] } = await declarationIn(SITES_FILE, sites);
+  const endpoints = services.flatMap(({ clusters = [] }) => clusters.flatMap((cluster) => cluster.endpoints));
+  const urls = endpoints.map((each) => (typeof each === "string" ? each : each.url)).filter(isNodeEndpoint);
+  const used = dropped.filter((port) => urls.some((url) => addressOf(url).port === port));
+  if (used.length > 0)
+    throw usageError(
+      `${SITES_FILE} still uses port ${used.join(", ")}. Run mpreg servers ports ${[...used, ...ports].join(" ")}`,
+    );
+  await writeRoster({ ...roster, ports });
   if (dropped.length > 0) progress(`warning: the sites will no longer reach port ${dropped.join(", ")}`);
   const advice = "Copy the join files again, and run mpreg join on one server after the other.";
   print(json, { ports }, () => `the join files now allow ${ports.join(", ")}\n${advice}`);
@@ -243,14 +274,13 @@ async function applyIfPossible(
   before: string,
   after: string,
 ): Promise<string[]> {
-  const apply = "Then run mpreg apply in this folder.";
-  if (servers.length === 0) return [apply];
+  if (servers.length === 0) return [APPLY];
   try {
     if (before !== after) await applyEdit(await targetAmong(roster, servers, "admin"), before, after);
     return [];
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     progress(`warning: the change is written, but not applied: ${error.message}`);
-    return isTransient(error) ? [STALE_SEEDS, apply] : [apply];
+    return isTransient(error) ? [STALE_SEEDS, APPLY] : [APPLY];
   }
 }

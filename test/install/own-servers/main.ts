@@ -51,18 +51,22 @@ try {
       await follow("Release", (text) => text.replaceAll("london", name).replace(london.address, address));
   });
   if (withFaults) await faults();
+  await shell(net.laptop, "mkdir earlier && cp mpreg-servers.json earlier");
   await job("add a fourth server", () => follow("Add a server").then(() => settled([...three, sydney])));
+  await assert.rejects(type("cd earlier; mpreg rotate-key"), /outdated, because it lacks sydney/);
   await job("replace a server", async () => {
     await follow("Replace a server");
     await ashburn.powerOff();
     await settled([london, singapore, sydney, spare]);
   });
+  await assert.rejects(type("cd earlier; mpreg rotate-key"), /outdated, because ashburn was replaced/);
   await job("remove the first server", async () => {
     await follow("Remove a server");
     assert.doesNotMatch(await shell(london, "ss -Hltn"), /:(80|443|744\d) /);
     await london.powerOff();
     await settled([singapore, sydney, spare]);
   });
+  await shareFolder();
   await consoleSurvives(spare);
   assert.deepEqual([...untyped], []);
 } catch (error) {
@@ -87,6 +91,17 @@ async function setUp(): Promise<void> {
   await assert.rejects(type(`ssh root@${london.address} mpreg join "$PWD/ashburn.join"`), /its own join file/);
   const browser = await laptopBrowser(workspace, net);
   await useDjango(browser).finally(() => browser.close());
+}
+
+async function shareFolder(): Promise<void> {
+  await assert.rejects(type("mpreg servers ports 4000"), /still uses port 3000/);
+  assert.match(await type(`mpreg servers add Sydney=${sydney.address}`), /sydney is already in this folder/);
+  const secrets = "backup.key discarded.json sydney.join sydney.join.7.tmp mpreg-servers.json.bak mpreg-secrets.env~";
+  assert.deepEqual((await type(`git init -q && git check-ignore ${secrets}`)).trim().split("\n"), secrets.split(" "));
+  await assert.rejects(type("mkdir clone; cd clone; cp ../sites.yaml .; mpreg apply"), /lacks the keys/);
+  for (const [name, { address }] of Object.entries({ singapore, sydney, ashburn: spare }))
+    await type(`ssh root@${address} cat /etc/mpreg/server.join > clone/${name}.join`);
+  assert.match(await type("cd clone; mpreg servers; mpreg apply"), /nothing changed/);
 }
 
 async function faults(): Promise<void> {
