@@ -39,10 +39,10 @@ export class BackupWriter {
     await this.#file.write(`${this.#seal ? this.#seal.close(text, this.#lines, isLast) : text}\n`);
   }
 
-  async finish(): Promise<void> {
+  async finish(path = this.#path): Promise<void> {
     await this.#file.sync();
     await this.#file.close();
-    await rename(unfinished(this.#path), this.#path);
+    await rename(unfinished(this.#path), path);
   }
 
   async abandon(): Promise<void> {

@@ -46,6 +46,8 @@ const documentSchema = z.looseObject({
   version: z.literal([1, 2], { error: "unsupported format version: use the version of mpreg that wrote it" }),
   federation: z.string(),
   federation_groups: z.array(z.string()),
+  /** Only in a partial backup. */
+  unreachable_groups: z.array(z.string()).optional(),
   created_at: z.iso.datetime(),
   groups: z.array(groupSchema),
   checksum: z.string(),
@@ -118,6 +120,8 @@ export interface Summary {
   readonly eventual_keys: number | null;
   /** Hubs that had failed, so that their latest clusters and eventual keys may be missing. */
   readonly failed_hubs: readonly string[];
+  /** Regions whose strong keys and proposals a partial backup lacks. */
+  readonly unreachable_groups: readonly string[];
   /** Groups and sections that the backup should have and lacks. */
   readonly missing: readonly string[];
 }
@@ -128,6 +132,7 @@ export class Contents {
   readonly #groups: Summary["groups"][number][] = [];
   readonly #sections = new Map<SectionName, { readonly entries: number; readonly nextCursor: string | null }>();
   readonly #failedHubs = new Set<string>();
+  #unreachable: readonly string[] = [];
   #leftOut = 0;
   #sites: number | null = null;
   #declaredClusters = 0;
@@ -138,6 +143,7 @@ export class Contents {
     const { version, federation, federation_groups, created_at } = document;
     this.#first ??= { version, federation, federation_groups, created_at };
     if (federation !== this.#first.federation) return "belongs to a different federation than the first line";
+    this.#unreachable = document.unreachable_groups ?? this.#unreachable;
     for (const { group, revision, taken_at, keys, leased_keys, proposals, declarations, canaries } of document.groups) {
       if (this.#groups.some((known) => known.group === group)) return `has group ${group} a second time`;
       if (declarations) this.#sites = declarations.reduce((sum, { declaration }) => sum + declaration.sites.length, 0);
@@ -167,7 +173,8 @@ export class Contents {
   summary(): Summary | null {
     if (!this.#first) return null;
     const { version, federation, created_at, federation_groups } = this.#first;
-    const groups = federation_groups.filter((name) => !this.#groups.some(({ group }) => group === name));
+    const named = [...this.#groups.map(({ group }) => group), ...this.#unreachable];
+    const groups = federation_groups.filter((name) => !named.includes(name));
     const expected = version === 2 || this.#sections.size > 0 ? SECTION_NAMES : [];
     return {
       federation,
@@ -180,6 +187,7 @@ export class Contents {
       heartbeat_clusters: this.#leftOut,
       eventual_keys: this.#sections.get("eventual_keys")?.entries ?? null,
       failed_hubs: [...this.#failedHubs],
+      unreachable_groups: this.#unreachable,
       missing: [...groups, ...expected.filter((name) => this.#sections.get(name)?.nextCursor !== null)],
     };
   }

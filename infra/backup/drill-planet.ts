@@ -10,8 +10,14 @@ const NOWHERE = "drill.invalid";
 const NO_PROVIDER = { provider: "webhook", url: `https://${NOWHERE}/`, secret: "A".repeat(32) };
 
 /** Returns a federation file as JSON, which is valid YAML. */
-export function planetFor({ federation, groups, clusters }: Summary, clustersPerHub: number): string {
-  const regions = groups.map(({ group }) => group).filter((group) => group !== GLOBAL);
+export function planetFor(
+  { federation, groups, clusters, unreachable_groups }: Summary,
+  clustersPerHub: number,
+): string {
+  const regions = groups
+    .map(({ group }) => group)
+    .filter((group) => group !== GLOBAL)
+    .concat(unreachable_groups);
   const pairs = regions.flatMap((a, i) => regions.slice(i + 1).map((b) => [a, b]));
   const furtherHubs = Math.max(0, Math.ceil((clusters ?? 0) / clustersPerHub) - regions.length - 1);
   return JSON.stringify({

@@ -156,7 +156,7 @@ test.for([
   },
 );
 
-test("while a region is down, a backup fails and the previous file stays", async () => {
+test("while a region is down, the previous file stays, and a partial backup has the rest", async () => {
   const before = await readFile(sealed[0] as string, "utf8");
   await planet.kill("ap-southeast");
   expect(await planet.mpreg("backup", ...sealed)).toMatchObject({
@@ -168,4 +168,11 @@ test("while a region is down, a backup fails and the previous file stays", async
   await expect
     .poll(async () => (await planet.call("us-east", "/admin/backup", onlyClusters)).body, { timeout: 30_000 })
     .toMatchObject({ code: "region_unreachable", region: "ap-southeast" });
+  const partial = [`${sealed[0]}.partial`, ...sealed.slice(1)];
+  const inspected = await planet.mpreg("backup", ...partial, "--inspect", "--json");
+  expect(JSON.parse(inspected.stdout)).toMatchObject({ unreachable_groups: ["ap-southeast"], eventual_keys: 1 });
+  expect(await planet.mpreg("restore", ...partial)).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("lacks the strong keys and proposals of ap-southeast"),
+  });
 });

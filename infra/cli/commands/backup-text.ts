@@ -35,10 +35,14 @@ export function summaryText(file: string, summary: Summary): string {
 }
 
 /** Names what a user would expect in the backup and will not find. */
-export function gapsOf({ groups, clusters, sites, canaries, failed_hubs }: Summary): string[] {
+export function gapsOf({ groups, clusters, sites, canaries, failed_hubs, unreachable_groups }: Summary): string[] {
   if (clusters === null) return ["an older build took this backup. It has no clusters, eventual keys or proposals"];
   const old = groups.filter(({ proposals }) => proposals === null).map(({ group }) => group);
   const gaps: string[] = [];
+  if (unreachable_groups.length > 0)
+    gaps.push(
+      `this partial backup lacks the strong keys and proposals of ${unreachable_groups.join(", ")}. Restore them from an earlier one with --only`,
+    );
   if (old.length > 0) gaps.push(`the backup has no proposals of ${old.join(", ")}, because an older build read them`);
   if (sites && canaries === null)
     gaps.push("an older build took this backup, so it has no canaries. After a restore, stop bad versions again");

@@ -98,10 +98,15 @@ async function run(file: string, options: BackupOptions): Promise<void> {
   warn(gapsOf(summary));
 }
 
-/** Fetches one group or page at a time, which bounds memory use. */
+/**
+ * Fetches one group or page at a time, which bounds memory use. While a region is unreachable, the rest goes into another
+ * file, because the earlier backup may have the only copy of that region's keys.
+ */
 export async function backupTo(file: string, secret: Secret | null, target: Target): Promise<void> {
   await refuseUnwritable(file);
-  const documents = documentsOf(target);
+  const unreachable = new Map<string, string>();
+  const partial = `${file}.partial`;
+  const documents = documentsOf(target, unreachable);
   let document = await documents.next();
   const writer = await BackupWriter.create(file, secret);
   try {
@@ -110,14 +115,18 @@ export async function backupTo(file: string, secret: Secret | null, target: Targ
       await writer.add(document.value, next.done === true);
       document = next;
     }
-    await writer.finish();
+    await writer.finish(unreachable.size > 0 ? partial : file);
   } catch (error) {
     await writer.abandon();
     throw error;
   }
+  if (unreachable.size === 0) return;
+  const saved = `${file} was not written. ${partial} has everything except the strong keys and proposals of ${[...unreachable.keys()].join(", ")}, and mpreg restore accepts it`;
+  throw new CommandError([...unreachable.values(), saved].join("\n"));
 }
 
-async function* documentsOf(target: Target): AsyncGenerator<BackupDocument> {
+/** Adds each region that it skips to `unreachable`, with the reason. */
+async function* documentsOf(target: Target, unreachable: Map<string, string>): AsyncGenerator<BackupDocument> {
   const take = (json: InputOf<EdgeApi["admin"]["backup"]["$post"]>["json"]): Promise<BackupDocument> =>
     callOk(target, ({ admin }) => admin.backup.$post({ json }), {
       timeoutMs: GROUP_WITHIN_MS,
@@ -127,14 +136,22 @@ async function* documentsOf(target: Target): AsyncGenerator<BackupDocument> {
   const { federation_groups: groups } = current ?? (await take({ groups: [] }));
   for (const [i, group] of groups.entries()) {
     step(`group ${i + 1} of ${groups.length}: ${group}`);
-    yield await take({ groups: [group], ...(current && { sections: [] }) });
+    try {
+      yield await take({ groups: [group], ...(current && { sections: [] }) });
+    } catch (error) {
+      if (group === GLOBAL || (problemIn(error).status ?? 0) < 500) throw error;
+      // An older build returns no sections while a region is unreachable.
+      if (!(await nullOn("invalid_request", take({ groups: [], sections: [], without: [group] })))) throw error;
+      unreachable.set(group, (error as Error).message);
+    }
   }
+  const without = unreachable.size > 0 ? [...unreachable.keys()] : undefined;
   for (const name of current ? SECTION_NAMES : []) {
     step(name.replace("_", " "));
     let cursor: string | undefined;
     do {
-      const document = await take({ groups: [], sections: [name], cursor });
-      yield document;
+      const document = await take({ groups: [], sections: [name], cursor, without });
+      yield { ...document, unreachable_groups: without };
       cursor = document[name]?.next_cursor ?? undefined;
     } while (cursor !== undefined);
   }
@@ -150,6 +167,7 @@ export async function restoreFrom(
 ): Promise<Restored> {
   const summary = await checked(file, secret);
   const regions = summary.groups.map(({ group }) => group).filter((group) => group !== GLOBAL);
+  if (!only) regions.push(...summary.unreachable_groups);
   const unknown = (only ?? without).find((region) => !regions.includes(region));
   if (unknown !== undefined)
     throw usageError(`--${only ? "only" : "without"} ${unknown}: regions in ${file}: ${regions.join(", ")}`);

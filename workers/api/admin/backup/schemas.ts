@@ -178,6 +178,11 @@ export const askedSchema = z
     sections: z.array(z.enum(SECTION_NAMES)).max(SECTION_NAMES.length).optional().openapi({
       description: "Return one page of each of these. By default, both come in full with the group `global`",
     }),
+    without: z
+      .array(groupName)
+      .max(512)
+      .optional()
+      .openapi({ description: "Return the sections even if these regions are unreachable" }),
     cursor: z.string().min(1).optional().openapi({ description: "The `next_cursor` of the section's previous page" }),
   })
   .refine(({ sections, cursor }) => cursor === undefined || sections?.length === 1, {

@@ -46,7 +46,8 @@ export async function takeBackup(c: HubContext, asked: Asked): Promise<Reply<Bac
   for (const name of sections) {
     const note = await audited(c, "backup", name);
     if (!note.ok) return note;
-    const failed = await failedHubs(c, known, isPaged ? known : wanted);
+    const required = (isPaged ? known : wanted).filter((group) => !asked.without?.includes(group));
+    const failed = await failedHubs(c, known, required);
     if (!failed.ok) return failed;
     const maxBytes = isPaged ? PAGE_BYTES : MAX_BACKUP_BYTES - bytes;
     const page = await takePage(c, SECTIONS[name], asked.cursor ?? null, maxBytes);
@@ -69,6 +70,9 @@ export async function takeBackup(c: HubContext, asked: Asked): Promise<Reply<Bac
 
 async function takeGroup(c: HubContext, group: GroupId): Promise<Reply<GroupBackup>> {
   if (!isHere(c, group)) {
+    // A machine without power refuses no connection, so asking it would take minutes.
+    const failed = c.env.handover.redirects > 0 ? null : await failedHubs(c, [group], [group]);
+    if (failed && !failed.ok) return failed;
     const reply = await askElsewhere<Backup>(c, group, {}, { groups: [group] });
     return reply.ok ? answered(reply.value.groups[0] as GroupBackup) : reply;
   }
