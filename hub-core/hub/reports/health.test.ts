@@ -144,7 +144,7 @@ test("HUB-14: membership is unhealthy for a while after a second instance of the
     status: "unhealthy",
     details: expect.stringContaining("another instance of l-east-1 was seen 0 s ago"),
   });
-  expect(healthOf(hub, world.now + 300_000).checks.membership_protocol.status).not.toBe("unhealthy");
+  expect(healthOf(hub, world.now + 30_000).checks.membership_protocol.status).not.toBe("unhealthy");
 });
 
 test("HUB-14: a hub briefly reports that it was paused", () => {

@@ -55,6 +55,8 @@ export interface Health {
 const NEARLY_FULL = 0.8;
 /** Faults without a clear end are reported for this long after they were last seen. */
 const REPORTED_FOR_MS: DurationMs = 300_000;
+/** A clone that goes on competing is seen again every ten seconds (SWIM-15). */
+const CLONE_REPORTED_FOR_MS: DurationMs = 30_000;
 const PAUSE_REPORTED_FOR_MS: DurationMs = 10_000;
 
 interface Fault {
@@ -140,7 +142,7 @@ function gossipNote({ id, gossip }: Group): string {
 function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
   const faults = [...refusalFaults(hub), ...otherGlobalFaults(hub, now)];
   const { clonedAt, groups } = hub;
-  if (clonedAt !== null && now - clonedAt < REPORTED_FOR_MS) {
+  if (clonedAt !== null && now - clonedAt < CLONE_REPORTED_FOR_MS) {
     const message = `another instance of ${hub.self.hubId} was seen ${secondsSince(clonedAt, now)}`;
     faults.push({ status: "unhealthy", message });
   }

@@ -245,6 +245,25 @@ describe("two links to one peer", () => {
     greet(links, 2, "b", "in", 1, 2);
     expect(news.map((n) => n.kind)).toEqual(["up", "down", "up"]);
   });
+
+  test("LINK-4: an instance at another address gets a link only when the first one has lost its own", () => {
+    const links = linksOf("a");
+    const arrive = (link: LinkId): void => {
+      links.opened({ link, peer: "b", direction: "in" }, contextAt(link, out));
+      hear(
+        links,
+        link,
+        { ...hello("b", { instance: 2 }), hub: { ...identity("b"), address: "other" } } as Message,
+        link,
+      );
+    };
+    greet(links, 1, "b", "in", 0);
+    arrive(2);
+    expect([news.map((n) => n.kind), out.closed.map(({ link }) => link)]).toEqual([["up"], [2]]);
+    links.closed(1, 3, news);
+    arrive(3);
+    expect(news.map((n) => n.kind)).toEqual(["up", "down", "up"]);
+  });
 });
 
 describe("dialling", () => {
