@@ -2,7 +2,12 @@
 import type { CaddySettings } from "../../hub-core/base/config/caddy.ts";
 import { CADDY_IDLE_MS } from "../runtime/hand-over.ts";
 
-export const SOCKETS = { sites: "sites.sock", challenges: "challenges.sock", keeper: "keeper.sock" } as const;
+export const SOCKETS = {
+  sites: "sites.sock",
+  challenges: "challenges.sock",
+  keeper: "keeper.sock",
+  mesh: "mesh.sock",
+} as const;
 export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
 export const STORAGE = "storage";
 

@@ -72,8 +72,8 @@ export async function sendOrder(
   return status;
 }
 
-/** The order that the node at `address` keeps for the server with `key`. */
+/** The order that the node at `address` keeps for the server with `key`. Rejects with a `MeshFault`. */
 export async function missedOrder({ key, ...at }: KeyedServer): Promise<KeyOrder | null> {
   const opening = { topic: MISSED_TOPIC, value: await recipientOf(key) };
-  return opened("order", await ask({ ...at, trust: null }, opening).catch(() => null), key);
+  return opened("order", await ask({ ...at, trust: null }, opening), key);
 }

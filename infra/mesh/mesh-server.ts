@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
+import { connect, createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { NO_BYTES } from "../http/body.ts";
 import { TCP_KEEP_ALIVE_MS } from "../http/connect.ts";
@@ -14,9 +14,11 @@ interface MeshServerOptions {
   readonly applicationPorts: readonly number[];
   /** Read for each connection, because the secret can change. */
   readonly credentials: () => { readonly secureContext: SecureContext; readonly peerKeys: readonly string[] };
+  /** The Unix socket of the server that answers the topics which this one lacks. */
+  readonly supervisor?: string;
 }
 
-/** The settings with which a site process serves the mesh port while its node restarts. */
+/** The settings with which a site process serves the mesh port. */
 export interface MeshListener {
   readonly host: string | undefined;
   readonly keyPair: KeyPair;
@@ -29,7 +31,9 @@ const OPENS_WITHIN_MS = 10_000;
 const MAX_OPENING = 1_024;
 /** A reset discards bytes that are still on their way, such as a 413 that came before the end of the upload. */
 const RESET_AFTER_MS = 1_000;
-const LISTEN_AGAIN_MS = 25;
+const LISTEN_AGAIN_MS = { first: 25, longest: 250 };
+/** A caller that has lost power closes nothing. Probes from this time on end its connections. */
+const CLOSING_KEEP_ALIVE_MS = 1_000;
 
 export const contextFor = (keyPair: KeyPair): SecureContext =>
   createSecureContext({ ...keyPair, minVersion: "TLSv1.3" });
@@ -51,7 +55,9 @@ export class MeshServer {
 
   /** Waits up to `withinMs` for a port that is in use. */
   async listen(at: ListenOptions, withinMs = 0): Promise<number> {
-    for (const deadline = performance.now() + withinMs; ; await sleep(LISTEN_AGAIN_MS)) {
+    const deadline = performance.now() + withinMs;
+    for (let waitMs = LISTEN_AGAIN_MS.first; ; await sleep(Math.min(waitMs++, LISTEN_AGAIN_MS.longest))) {
+      if (this.#closed) throw new Error("the mesh port was closed");
       try {
         await once(this.#server.listen({ ...at, backlog: 4_096 }), "listening");
         return (this.#server.on("error", console.error).address() as AddressInfo).port;
@@ -81,12 +87,16 @@ export class MeshServer {
   }
 
   async #serve(socket: Socket, raw: Socket): Promise<void> {
-    const { topic, value, token = null } = await readLine<Opening>(socket);
+    const opening = await readLine<Opening>(socket);
+    const { topic, value, token = null } = opening;
+    const { supervisor: path } = this.#options;
+    const isForApplication = topic === "connect" || topic === "watch";
+    if (path && !isForApplication) return passOn(opening, socket, path);
     const { answerer, needsToken = true } = this.#topics.get(topic) ?? {};
     if (needsToken && !(await isFeedToken(token, this.#options.credentials().peerKeys)))
       throw new MeshFault("node_untrusted");
     if (answerer) return void socket.end(lineOf({ value: await answerer(value) })).resume();
-    if (topic !== "connect" && topic !== "watch") throw new MeshFault("failed");
+    if (!isForApplication) throw new MeshFault("failed");
     const application = topic === "connect" ? await connectToApplication(value, this.#options.applicationPorts) : null;
     if (socket.destroyed) return void application?.destroy();
     this.#opening.delete(socket);
@@ -103,6 +113,7 @@ export class MeshServer {
   async close(graceMs: number): Promise<boolean> {
     this.#closed ??= new Promise((resolve) => this.#server.close(resolve));
     for (const socket of [...this.#opening, ...this.#watching]) socket.destroy();
+    for (const raw of this.#joined.values()) raw.setKeepAlive(true, CLOSING_KEEP_ALIVE_MS);
     let isInOrder = true;
     const timer = setTimeout(() => {
       isInOrder = this.#joined.size === 0;
@@ -112,6 +123,14 @@ export class MeshServer {
     clearTimeout(timer);
     return isInOrder;
   }
+}
+
+/** Between two supervisors, the caller finds the node unreachable. */
+function passOn(opening: Opening, caller: Socket, path: string): void {
+  // Only the node's user can create this socket.
+  const supervisor = connect({ path, rejectUnauthorized: false });
+  supervisor.on("error", () => caller.destroy()).write(lineOf(opening));
+  supervisor.pipe(caller.on("close", () => supervisor.destroy()).resume());
 }
 
 function cut(socket: Socket, raw: Socket): void {

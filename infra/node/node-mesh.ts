@@ -1,5 +1,5 @@
 /** A node's part in the mesh: its port, its current secrets, and the certificates that follow from them. */
-import { open } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { SecureContext } from "node:tls";
 import type { NodeFile } from "../../hub-core/base/config/index.ts";
@@ -40,6 +40,8 @@ interface RunningNode {
 }
 
 const ASK_PEERS_MS = 15_000;
+/** A machine that reaches no peer is the one that gets replaced, and must learn that as soon as it is back. */
+const ASK_WHILE_CUT_OFF_MS = 1_000;
 /** A site process of the previous node serves the port until it notices this node. */
 const PORT_FREE_WITHIN_MS = 10_000;
 
@@ -129,9 +131,14 @@ export class NodeMesh implements Secrets {
     return this.client.ask(address, topic, value);
   }
 
-  async listen(running: RunningNode): Promise<void> {
+  /** With `path`, a site process has the port, and passes the questions on to that Unix socket. */
+  async listen(running: RunningNode, path?: string): Promise<void> {
     this.#server.answer(ORDER_TOPIC, (text) => this.#receive(text, running), { needsToken: false });
-    await this.#server.listen({ host: this.listener.host, port: this.#options.port }, PORT_FREE_WITHIN_MS);
+    if (path) await rm(path, { force: true });
+    await this.#server.listen(
+      path ? { path } : { host: this.listener.host, port: this.#options.port },
+      PORT_FREE_WITHIN_MS,
+    );
   }
 
   /** Returns false if requests were cut off after `graceMs`. */
@@ -147,8 +154,11 @@ export class NodeMesh implements Secrets {
       const order = await missedOrder({ address: addressOf(url).host, port, key });
       if (order) await this.#obey(order);
     };
-    await Promise.allSettled([...new Set(peers())].map(askPeer));
-    void pause(ASK_PEERS_MS, this.#ending.signal).then((goesOn) => goesOn && void this.follow(peers));
+    const asked = await Promise.allSettled([...new Set(peers())].map(askPeer));
+    const isCutOff = asked.length > 0 && asked.every(({ status }) => status === "rejected");
+    void pause(isCutOff ? ASK_WHILE_CUT_OFF_MS : ASK_PEERS_MS, this.#ending.signal).then(
+      (goesOn) => goesOn && void this.follow(peers),
+    );
   }
 
   async #receive(text: unknown, running: RunningNode): Promise<string | null> {

@@ -10,7 +10,8 @@ import { delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { Clearance } from "../../hub-core/sites/dns/answers.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { type Caddy, caddyHome } from "../caddy/caddy.ts";
-import { declineHandOver, isHandedOver } from "../caddy/keeper.ts";
+import { SOCKETS } from "../caddy/config.ts";
+import { declineHandOver, isHandedOver, socketPath } from "../caddy/keeper.ts";
 import { buildConsole, CONSOLE_FILES } from "../console/build.ts";
 import { bundleWorker } from "../runtime/bundle.ts";
 import { makeDirectory, useStateDirectory } from "../runtime/files.ts";
@@ -107,16 +108,20 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
   kill.addEventListener("abort", () => void Promise.all([sites.stop(0), mesh?.stop(0)]));
   try {
     await (caddy ? sites.start() : declineHandOver(caddyHome(prepared.home)));
-    await mesh?.listen({ isSettled: () => isSettled(prepared) });
+    await mesh?.listen(
+      { isSettled: () => isSettled(prepared) },
+      caddy && socketPath(caddyHome(prepared.home), SOCKETS.mesh),
+    );
     await caddy?.start().catch(({ message }: Error) => Promise.reject(new CannotStart(message)));
     void sites.follow();
     void gateway?.follow();
     // The hub must not start before the node knows whether it was replaced.
-    await mesh?.follow(() => [...node.seeds, ...sites.hubs].map(({ url }) => url));
+    await mesh?.follow(() =>
+      [...node.seeds, ...sites.hubs].map(({ url }) => url).filter((url) => url !== node.hub.address),
+    );
     const ending = await runHubUntilReplaced({ ...options, ...prepared, stop });
     const graceMs = Math.max(LEAST_GRACE_MS, deadline - Date.now());
     const handsOver = caddy !== undefined && stop.aborted && options.mayRestart();
-    // This frees the mesh port at once, for a site process to take over.
     const drained = Promise.all([handsOver || sites.stop(graceMs), mesh?.stop(graceMs)]);
     if (handsOver && !kill.aborted) {
       await Promise.all([sites.handOver(), caddy.end("wait")]);

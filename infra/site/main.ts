@@ -1,9 +1,11 @@
 /** Entry point of a node's site process. It inherits its sockets and reports its start as workerd does. */
 
-import { writeSync } from "node:fs";
+import { realpathSync, writeSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { feedToken, isFeedToken } from "../../lib/http/feed-token.ts";
 import type { SiteEnv } from "../../workers/site/env.ts";
+import { SOCKETS } from "../caddy/config.ts";
 import { ownAnswer } from "../http/incoming.ts";
 import { HttpServer } from "../http/server.ts";
 import { MeshClient } from "../mesh/mesh-client.ts";
@@ -48,7 +50,7 @@ const closed = [...servers].map(async ([name, server]) => {
   await Promise.race([terminated, isForCaddy ? replaced : handedOver]);
   await server.close(DRAINS_WITHIN_MS, isForCaddy ? 2 * CADDY_IDLE_MS : 0);
 });
-void Promise.all([...closed, serveMeshBetweenNodes()])
+void Promise.all([...closed, serveMesh()])
   .then(() => log?.flush())
   .then(() => process.exit(0));
 // Nobody reads the log after a hand-over.
@@ -57,14 +59,19 @@ for (const output of [process.stdout, process.stderr]) output.on("error", () => 
 process.on("uncaughtException", (error) => console.error(error));
 writeSync(controlFd, `${JSON.stringify({ event: "listen", socket: SUPERVISOR_SOCKET, port })}\n`);
 
-/** Other servers thus reach this machine's applications during a restart, so no check fails and no session ends. */
-async function serveMeshBetweenNodes(): Promise<void> {
+/** This process outlives a restart of the node, and so do the other servers' connections to this machine's applications. */
+async function serveMesh(): Promise<void> {
   const listener = JSON.parse(process.env.MPREG_MESH_LISTENER ?? "null") as MeshListener | null;
-  if (!MESH || !listener || (await Promise.race([terminated, handedOver])) !== HAND_OVER_SIGNAL) return;
+  if (!MESH || !listener || !caddyPath) return;
   const credentials = { secureContext: contextFor(listener.keyPair), peerKeys };
-  const server = new MeshServer({ applicationPorts: MESH.applicationPorts, credentials: () => credentials });
-  // Only one of the site processes gets the port.
-  await server.listen({ host: listener.host, port: MESH.port }).catch(() => undefined);
+  const server = new MeshServer({
+    applicationPorts: MESH.applicationPorts,
+    credentials: () => credentials,
+    // The whole path may be too long for a socket.
+    supervisor: relative(".", join(realpathSync(dirname(caddyPath)), SOCKETS.mesh)),
+  });
+  // One site process has the port, and the others wait for it.
+  server.listen({ host: listener.host, port: MESH.port }, Number.POSITIVE_INFINITY).catch(() => undefined);
   await replaced;
   await server.close(DRAINS_WITHIN_MS);
 }

@@ -136,6 +136,7 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
       const first = await visit(london, WWW, { headers: { "user-agent": String(Math.random()) } });
       return first.text.includes(`"copy":"${london.address}"`) ? first : null;
     });
+    const [, relayed] = await once(send(ashburn, WWW, { headers: { ...headers, cookie } }).end(), "upgrade");
     const outcomes = new Set<unknown>();
     let isOver = false;
     const visitors = [false, new Agent({ keepAlive: true })].map(async (agent) => {
@@ -162,9 +163,11 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
       await Promise.all(visitors);
     }
     expect([...outcomes]).toEqual([true]);
-    socket.write("still open");
-    expect(String(await once(socket, "data"))).toBe("still open");
-    socket.destroy();
+    for (const each of [socket, relayed]) {
+      each.write("still open");
+      expect(String(await once(each, "data"))).toBe("still open");
+      each.destroy();
+    }
     expect(net.issued()).toBe(2);
   });
 
