@@ -1,7 +1,7 @@
 /** Derives the current faults from the catalog and the hubs' alarms. Hubs with equal records find equal faults. */
 
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
-import { isHttp } from "../../base/network/endpoint-address.ts";
+import { addressOf, isHttp, nodeAddressOf } from "../../base/network/endpoint-address.ts";
 import { NO_HEARTBEAT } from "../../base/time/agent-silence.ts";
 import { type DurationMs, type HubId, type Millis, TIERS } from "../../base/types.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
@@ -13,6 +13,8 @@ import { type Found, NOWHERE, type Outcome, type Scene, type Serving, seenBy } f
 
 /** Time for a new cluster to pass its first check, and for the other hubs to start after this one. */
 const START_GRACE_MS: DurationMs = 60_000;
+/** Time for a person to run `mpreg join` on a server that was added. */
+const JOIN_GRACE_MS: DurationMs = 1_800_000;
 /** The alarms of a failed hub count this long, so that the hub which now gets its traffic can raise them again. */
 const ALARMS_OUTLIVE_MS: DurationMs = 30_000;
 const MAX_SERVICES_NAMED = 8;
@@ -179,7 +181,11 @@ function failedCluster(cluster: ClusterView, { catalog, now }: Scene): Found {
       ? checkViews.map(({ hubId, region, detail }) => ({ hubId, region, detail }))
       : [seenBy(cluster.owner, cluster.record.reason, catalog)],
     occurrence: stateSince,
-    notBefore: Math.max(afterRegistration(cluster.record, now), afterReturn(cluster.record, now)),
+    notBefore: Math.max(
+      afterRegistration(cluster.record, now),
+      afterReturn(cluster.record, now),
+      afterJoin(cluster.record, catalog, now),
+    ),
   };
 }
 
@@ -309,6 +315,18 @@ function afterStart(failed: readonly HubView[], { startedAt }: Scene): Millis {
 function afterRegistration({ stateSince, registeredAt }: ClusterRecord, now: Millis): Millis {
   const isNew = stateSince <= registeredAt && registeredAt - stateSince < 1_000;
   return isNew && Math.abs(now - stateSince) < START_GRACE_MS ? stateSince + START_GRACE_MS : 0;
+}
+
+/** The sites file names a server before its node joins. Its application can pass a check only after that. */
+function afterJoin({ endpoints, stateSince }: ClusterRecord, catalog: CatalogView, now: Millis): Millis {
+  const addresses = endpoints.map(({ url }) => nodeAddressOf(url));
+  if (addresses.length === 0 || addresses.includes(null) || Math.abs(now - stateSince) >= JOIN_GRACE_MS) return 0;
+  const node = [...catalog.hubs()].find(
+    ({ address }) => isHttp(address) && addresses.includes(addressOf(address).host),
+  );
+  if (!node) return stateSince + JOIN_GRACE_MS;
+  const joinedAt = catalog.hubSince(node.hubId);
+  return !isGone(node.state) && joinedAt > stateSince ? Math.min(now, joinedAt) + START_GRACE_MS : 0;
 }
 
 /** A cluster that is critical from the end of its drain or window may only have failed a check while it restarted. */

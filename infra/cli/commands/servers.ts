@@ -143,7 +143,7 @@ async function add(typed: readonly string[], { json }: Options): Promise<void> {
   const rest = await applyIfPossible(roster, roster.servers, sites, text);
   const lines = [
     ...added.map(wroteLine),
-    "Its copy counts as failed until the server has joined.",
+    "Its copy gets no visitors until the server has joined. After 30 minutes, that is an incident.",
     survivalOf(servers.length),
     "",
     ...joinSteps(added),
