@@ -175,6 +175,7 @@ export class Hub {
         this.passiveHealth.changed(origin, body?.kind === "verdicts" ? body.verdicts : []),
       dnsChanged: (...change) => this.dns.changed(...change),
       wasDrained: (id) => this.dns.wasDrained(id),
+      isStorageFull: () => this.storage.shortage !== null,
       watchChanged: (...change) => this.lossWatch.changed(...change),
       replica: this.#identity.replica,
       self: this.self,
@@ -390,6 +391,7 @@ export class Hub {
         this.storage.shortage = event.shortage;
         return;
       case "requests":
+        if (this.registry.hasUndecidedSpares && this.catchUp.done(now)) this.registry.synced(ctx);
         return answer(this, event.asked, ctx);
       default:
         return unreachable(event);

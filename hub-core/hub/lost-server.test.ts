@@ -67,3 +67,17 @@ test("AUDIT-1: polling a drain leaves one record", () => {
   for (let poll = 0; poll < 5; poll++) ask("a", { kind: "drain" }, 200);
   expect(audit("hub.drain")).toMatchObject({ value: { entries: [{ count: 1 }] } });
 });
+
+test("REG-104: a window outlives its owner's absence, and costs a hub that is no node its only spare", () => {
+  const offer = { region: "ap", endpoints: [{ url: "https://web.example" }], services: [{ name: "web" }] };
+  for (const clusterId of ["held", "other"]) ask("c", { kind: "cluster-register", cluster: { clusterId, ...offer } });
+  ask("c", { kind: "state-eventual-put", key: "k", op: { type: "counter", op: "increment", by: 7 } });
+  ask("c", { kind: "cluster-maintenance", clusterId: "held", startsAt: world.now, endsAt: world.now + 600_000 }, 5_000);
+  const writes = world.trace.flatMap(({ hub, effects }) =>
+    effects.flatMap((effect) => (hub === "a" && effect.kind === "persist" ? effect.write : [])),
+  );
+  expect(writes.filter((write) => write.table === "record" && write.key.startsWith("spare/"))).toHaveLength(1);
+  world.kill("c");
+  restart("a", "b");
+  expect(ask("b", { kind: "cluster-get", clusterId: "held" })).toMatchObject({ value: { state: "maintenance" } });
+});

@@ -103,3 +103,84 @@ test("REG-12: the recovery of a log of many pages ends", () => {
   const compaction = registry.storeFor(null).newest("b", "compaction")?.body;
   expect([registry.clustersOwned, compaction?.kind === "compaction" && compaction.upTo > 0]).toEqual([40, true]);
 });
+
+function register({ api }: Servers, clusterId: string): void {
+  const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
+  answerOf(api.ask("b", { kind: "cluster-register", cluster: { clusterId, region: "west", ...offer } }));
+}
+
+const COUNT = { kind: "state-eventual-put", key: "k", op: { type: "counter", op: "increment", by: 7 } } as const;
+
+test.each(["stays away", "has a new disk"])("REG-104: a restart of all hubs loses nothing of one that %s", (fate) => {
+  const servers = withSite();
+  const { api, world } = servers;
+  register(servers, "manual");
+  answerOf(api.ask("b", COUNT));
+  answerOf(api.ask("b", { kind: "cluster-drain", clusterId: "old" }));
+  world.run(1_000);
+  servers.stop("a", "b", "c").boot("a", "c");
+  if (fate === "has a new disk") servers.swapDisk("b").boot("b");
+  const states = new Set<string>();
+  for (let poll = 0; poll < 400; poll++) {
+    world.run(50);
+    for (const { registry } of world.hubs.values())
+      states.add(registry.catalog.cluster("old")?.record.state ?? "draining");
+  }
+  expect([...states]).toEqual(["draining"]);
+  const seen = () =>
+    [...world.hubs.values()].map(({ registry: { catalog }, eventual }) =>
+      [catalog.cluster("old")?.record.state, catalog.cluster("manual")?.record.state, eventual.read("k")?.value].join(),
+    );
+  expect(new Set(seen())).toEqual(new Set(["draining,passing,7"]));
+  servers.stop("b").start("b");
+  expect(seen()).toEqual(Array(3).fill("draining,passing,7"));
+});
+
+test("REG-104: the spares of a hub that was away undo no removal, deletion or undrain", () => {
+  const servers = withSite();
+  const { api, world } = servers;
+  register(servers, "manual");
+  answerOf(api.ask("b", COUNT));
+  answerOf(api.ask("b", { kind: "cluster-drain", clusterId: "old" }));
+  world.run(1_000);
+  servers.stop("c");
+  answerOf(api.ask("b", { kind: "cluster-remove", clusterId: "manual" }));
+  answerOf(api.ask("b", { kind: "state-eventual-delete", key: "k" }));
+  answerOf(api.ask("b", { kind: "cluster-undrain", clusterId: "old" }));
+  world.run(1_000);
+  servers.stop("a", "b").start("c").start("a");
+  for (const {
+    registry: { catalog },
+    eventual,
+  } of world.hubs.values())
+    expect([catalog.cluster("old")?.record.draining, catalog.cluster("manual"), eventual.read("k")]).toEqual([
+      false,
+      undefined,
+      undefined,
+    ]);
+});
+
+test.each([
+  ["joins", 0],
+  ["joins without its application", 1],
+  ["never joins", 1],
+])("INC-2: an added server that %s causes %i incidents", (fate, count) => {
+  const servers = new Servers(THREE_SERVERS).start("a", "b");
+  const { api, world } = servers;
+  let isReached = false;
+  world.answerCheck = (id) =>
+    id === "added" && !isReached ? { kind: "refused" } : { kind: "answered", status: 200, latencyMs: 5 };
+  for (const [clusterId, node] of Object.entries({ first: "b", added: "c" })) {
+    const healthCheck = { url: `http://${node}.test.node.internal:3000` };
+    const offer = { endpoints: [healthCheck], healthCheck, services: [{ name: "web" }] };
+    answerOf(api.ask("b", { kind: "cluster-register", cluster: { clusterId, region: "west", ...offer } }));
+  }
+  const incidents = () => answerOf(api.ask("a", { kind: "incident-list", limit: 10 })).incidents;
+  world.run(70_000);
+  expect(incidents()).toEqual([]);
+  isReached = fate === "joins";
+  if (fate === "never joins") world.stepClock(1_800_000);
+  else servers.start("c");
+  world.run(50_000);
+  expect(incidents()).toHaveLength(count);
+});

@@ -7,8 +7,6 @@ import type { World } from "./world.ts";
 
 /** As in `infra/node/introduction.ts`. */
 const RETRY_MS: DurationMs = 500;
-/** An undisturbed hub must have its records back by then. */
-const RECOVERED_AFTER_MS: DurationMs = 10_000;
 
 /** The seeds of each node are the addresses of its parent, its siblings and its children. */
 export function asNodes({ name, hubs }: Topology): Topology {
@@ -57,32 +55,4 @@ export function replaceDisks(theatre: Theatre, span: DurationMs): void {
     });
   };
   for (let at = random.below(30_000); at < span; at += 10_000 + random.below(50_000)) world.clock.after(at, replace);
-}
-
-/**
- * Calls `lost` if all peers of a hub stop between the loss of its disk and its recovery. They held its records only in
- * memory, so no copy may be left.
- */
-export function watchLastCopies(world: World, lost: () => void): void {
-  for (const hub of world.hubs) {
-    const peers = world.hubs.filter(({ identity }) => hub.config.seedUrls?.includes(identity.address));
-    // A peer has none if it has been cut off since its own restart.
-    const hasCopy = (peer: SimHub): boolean => Boolean(world.inspect(peer)?.store.completeTo(hub.id));
-    let { epoch } = hub.storage;
-    let holders: { readonly peer: SimHub; readonly run: number }[] | null = null;
-    world.watchers.push(() => {
-      if (epoch !== hub.storage.epoch) holders = peers.filter(hasCopy).map((peer) => ({ peer, run: peer.run }));
-      epoch = hub.storage.epoch;
-      if (!holders) return;
-      holders = holders.filter(({ peer, run }) => peer.alive && peer.run === run);
-      if (holders.length === 0) {
-        holders = null;
-        world.note(hub.id, "has lost the last copy of its records");
-        world.marks.reach("last-copy-lost");
-        return lost();
-      }
-      const calmSince = Math.max(hub.calmSince, Math.min(...holders.map(({ peer }) => peer.calmSince)));
-      if (world.clock.now - calmSince > RECOVERED_AFTER_MS) holders = null;
-    });
-  }
 }

@@ -15,7 +15,7 @@ import { inspect } from "./inspector.ts";
 import { allInvariants } from "./invariants/index.ts";
 import type { Machine, MachineKind } from "./machine.ts";
 import { CLEAN } from "./network/paths.ts";
-import { asNodes, introduceSeeds, replaceDisks, watchLastCopies } from "./nodes.ts";
+import { asNodes, introduceSeeds, replaceDisks } from "./nodes.ts";
 import { Operator } from "./operator/operator.ts";
 import { type Episode, Outages } from "./outages/outages.ts";
 import { SingleActive } from "./single-active/single-active.ts";
@@ -177,13 +177,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const theatre = new Theatre(world, world.random("faults"), (hub) => groups.mayLose(hub));
   unleash(theatre, plan, options.minutes * 60_000);
   const trouble = options.minutes * 60_000;
-  if (options.nodes) {
-    replaceDisks(theatre, trouble);
-    watchLastCopies(world, () => {
-      writers.excuseLostDisks();
-      operator?.excuseDrains();
-    });
-  }
+  if (options.nodes) replaceDisks(theatre, trouble);
   operator?.begin(theatre);
   outages?.begin(theatre, options.outages ?? []);
   dns?.begin();

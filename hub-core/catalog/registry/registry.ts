@@ -63,6 +63,7 @@ import { isLoaded, type Readiness, withoutLoad } from "./owned/owned-cluster.ts"
 import { OwnedClusters } from "./owned/owned-clusters.ts";
 import { RememberedRegions } from "./owned/remembered-regions.ts";
 import { SelfRecords } from "./owned/self-records.ts";
+import { SpareRecords } from "./owned/spare-records.ts";
 import { Succession } from "./owned/succession.ts";
 import { AuditRecords } from "./records/audit-records.ts";
 import { Confirmations } from "./records/confirmations.ts";
@@ -107,6 +108,7 @@ export interface RegistryOptions {
   dnsChanged?(origin: HubId, key: string, body: RecordBody | null): void;
   /** True if a declared cluster was drained when its record was last seen. */
   wasDrained?(id: ClusterId): boolean;
+  isStorageFull?(): boolean;
   /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
   reserveSeq(upTo: number): void;
 }
@@ -142,6 +144,7 @@ export class Registry {
   readonly #upkeep: Upkeep;
   readonly idempotentWrites: IdempotentWrites;
   readonly #recovery: LogRecovery;
+  readonly #spares: SpareRecords;
   readonly #stored: readonly Rumor[];
   readonly #unreadable: readonly string[];
   #seenDirectory = -1;
@@ -249,6 +252,17 @@ export class Registry {
     const { wasDrained } = this.#o;
     const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining, wasDrained });
     this.declared = declared;
+    this.#spares = new SpareRecords({
+      ...options,
+      // A node's file names no other hub.
+      isNode: config.named.length === 1,
+      store,
+      catalog,
+      log,
+      owned,
+      declared,
+      hasLogOf: (hub) => this.hasLogOf(hub),
+    });
     const { withheld } = options;
     const writes = new ClusterWrites({
       self,
@@ -329,6 +343,17 @@ export class Registry {
     if (this.#compaction.isHeld) this.#recovery.remembered();
     this.#hubStatePublisher.start(now);
     this.#settle(ctx);
+  }
+
+  /** True if `synced` may bring records back. */
+  get hasUndecidedSpares(): boolean {
+    return this.#spares.isUndecided;
+  }
+
+  /** Call once the hub has all records that its peers can give it. */
+  synced(ctx: Context): void {
+    if (this.#spares.synced(ctx)) this.#settle(ctx);
+    this.declared.synced(ctx.now);
   }
 
   /** Handles a membership change in one of this hub's groups. */
@@ -457,6 +482,9 @@ export class Registry {
       case "service-get":
         return getService(catalog, request.name);
       default: {
+        // An agent may return before the hub is synced. Its registration must find the drain.
+        if (request.kind === "cluster-register")
+          this.#spares.decide(recordKeys.cluster(request.cluster.clusterId), ctx);
         const reply = this.idempotentWrites.answer(request, ctx);
         this.#settle(ctx);
         return reply;
@@ -517,7 +545,7 @@ export class Registry {
       this.#upkeep.nextDeadline(),
       this.#compaction.nextDeadline(),
       this.#tombstones.nextDeadline(),
-      this.confirmations.nextDeadline(),
+      this.#spares.isUndecided ? Number.POSITIVE_INFINITY : this.confirmations.nextDeadline(),
     );
   }
 
@@ -532,7 +560,7 @@ export class Registry {
     this.#hubStatePublisher.tick(ctx);
     this.#orphanProber.tick(ctx);
     this.#tombstones.tick(ctx.now);
-    this.confirmations.tick(ctx);
+    if (!this.#spares.isUndecided) this.confirmations.tick(ctx);
     this.#store.dropVoid(ctx.now);
     this.#upkeep.tick(ctx);
     if (this.#compaction.tick(ctx)) this.selfRecords.republish(ctx);
@@ -570,6 +598,7 @@ export class Registry {
     if (key === recordKeys.usage || key === recordKeys.standings) this.#o.watchChanged?.(origin, key, body);
     if (key === recordKeys.regions) this.regions.received(body);
     if (isNotificationKey(key)) this.notifications.changed(origin, key, body);
+    if (isClusterKey(key) || isStateKey(key)) this.#spares.changed(origin, key);
     if (isClusterKey(key)) this.#tombstones.changed(origin, key, this.#store.newest(origin, key), now);
   }
 
@@ -577,6 +606,7 @@ export class Registry {
   #settle(ctx: Context): void {
     const { now } = ctx;
     this.#yieldLost(ctx);
+    this.#spares.review(ctx);
     if (this.#seenDirectory !== this.#catalog.directory.version) {
       this.#seenDirectory = this.#catalog.directory.version;
       this.confirmations.censusChanged(now);

@@ -94,7 +94,7 @@ export class Declarations {
   review(ctx: ReplyContext): void {
     const { agreement, catchUp, registry } = this.#hub;
     this.read(ctx.now);
-    if (catchUp.done(ctx.now)) registry.declared.synced(ctx.now);
+    if (catchUp.done(ctx.now)) registry.synced(ctx);
     const isSealing = this.#seal(ctx.now);
     if (this.#handDown(ctx.now) || isSealing) agreement.catalogChanged(ctx);
   }

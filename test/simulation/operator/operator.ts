@@ -89,11 +89,6 @@ export class Operator {
     perform(this.#work(theatre));
   }
 
-  /** A drain is part of its cluster's record, and is lost with the last copy of that. */
-  excuseDrains(): void {
-    this.#decisions.lift("drained");
-  }
-
   rest(): void {
     this.#isResting = true;
     this.#estate.failing.clear();

@@ -96,11 +96,6 @@ export class StateLedger {
       if (place?.hub.alive && place.hub.storage.epoch === place.epoch) place.isEverywhere = true;
   }
 
-  excuseLostDisks(): void {
-    for (const place of this.keys.flatMap((key) => this.#placesOf(key)))
-      if (place && place.hub.storage.epoch !== place.epoch) place.isEverywhere = false;
-  }
-
   #placesOf(key: string): (Place | null)[] {
     return [
       ...(this.#counters.get(key) ?? []).map(({ answered }) => answered),

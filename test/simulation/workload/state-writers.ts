@@ -25,8 +25,6 @@ const MANY_KEYS = 40;
 export interface StateWriters {
   /** Stops all writers. */
   rest(): void;
-  /** Stops expecting the writes that were acknowledged by a disk that is now lost. */
-  excuseLostDisks(): void;
   /** Describes a lost write or a difference between hubs, or returns null. */
   complaint(): string | null;
 }
@@ -58,7 +56,6 @@ export function writeState(world: World, perMinute: number): StateWriters {
   if (perMinute > 0) look();
   return {
     rest: () => writers.rest(),
-    excuseLostDisks: () => writers.excuseLostDisks(),
     complaint: () => writers.complaint(),
   };
 }
@@ -77,10 +74,6 @@ class Writers {
 
   rest(): void {
     this.resting = true;
-  }
-
-  excuseLostDisks(): void {
-    this.#ledger.excuseLostDisks();
   }
 
   act(): void {
@@ -124,6 +117,8 @@ class Writers {
   /** Records which acknowledged writes have reached all live hubs. */
   look(): void {
     const states = this.#world.hubs.flatMap((hub) => this.#world.inspect(hub)?.state ?? []);
+    // The writes of a hub that runs alone have reached no second disk.
+    if (states.length < 2) return;
     for (const key of this.#ledger.keys) {
       const versions = new Set(states.map((state) => state.read(key)?.version));
       // A missing key is ambiguous, because the hub may have received a deletion or nothing at all.

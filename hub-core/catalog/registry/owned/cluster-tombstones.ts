@@ -128,7 +128,7 @@ export class ClusterTombstones implements TombstoneHolder {
     this.#o.confirmer.changed(now);
   }
 
-  /** Stores the tombstones of hubs that are gone, which the other hubs hold only in memory. */
+  /** Stores the tombstones of hubs that are gone, which the other hubs may hold only in memory. */
   #adoptOrphans(ctx: Context): void {
     const { catalog, succession } = this.#o;
     const isHere = (hub: HubId): boolean => !catalog.directory.isGone(hub);

@@ -27,6 +27,8 @@ const STORED_VERSION = 3;
 /** Records with fields that this version lacks and a restart needs. They are stored in `SECOND_VERSION` too. */
 const STORED_TWICE: ReadonlySet<RecordBody["kind"]> = new Set(["cluster", "compaction"]);
 const SECOND_VERSION = 7;
+/** Begins the keys of the stored rows that hold other hubs' records. */
+export const SPARE_PREFIX = "spare/";
 /**
  * A new log starts at the sequence number `now / MS_PER_NUMBER`. No hub uses numbers that fast, so the new log starts
  * above any log that the hub has lost.
@@ -233,6 +235,16 @@ function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Ui
   return STORED_TWICE.has(body.kind) ? { bytes, newest: storedBytes(rumor, version) } : { bytes };
 }
 
+/**
+ * A build without spares would let them become outdated. It finds an expired withdrawal of its own instead, and so
+ * deletes the row without reporting damage.
+ */
+export function spareForm(self: HubId, key: string, rumor: Rumor): ReturnType<typeof storedForm> {
+  const body = { kind: "withdrawn", incarnation: 0 } as const;
+  const expired: Rumor = { origin: self, seq: UNPUBLISHED, key, priority: "bulk", expiresAt: 1, body };
+  return { bytes: storedBytes(expired, STORED_VERSION), newest: storedBytes(rumor, NEWEST_VERSION) };
+}
+
 /** Returns the oldest version that loses nothing that a restart needs. The next check renews `checkViews`. */
 function versionFor(record: RecordBody): number {
   const lasting = record.kind === "cluster" ? { ...record, checkViews: null } : record;
@@ -277,6 +289,7 @@ export function readStoredLog(
   const rumors: Rumor[] = [];
   const unreadable: string[] = [];
   for (const [key, record] of stored) {
+    if (key.startsWith(SPARE_PREFIX)) continue;
     const rumor = readEither(record);
     if (rumor instanceof DecodeError || rumor.origin !== self || rumor.key !== key || isUncarried(rumor))
       unreadable.push(key);

@@ -8,6 +8,7 @@ import type { StateReader } from "./state-reader.ts";
 /** A stub for tests that do not use eventual keys. */
 export const NO_STATES: StateReader = {
   changed: () => {},
+  rescue: () => {},
   takeOver: () => {},
   tombstones: { hasTombstones: false, isCrowded: false, settled: () => [], collect: () => {} },
 };

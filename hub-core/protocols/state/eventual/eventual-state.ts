@@ -8,11 +8,12 @@ import { MAX_PAGE, pageSize } from "../../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../../base/problem.ts";
 import { type HubId, type Millis, unreachable } from "../../../base/types.ts";
 import { type RecordBody, readStateKey } from "../../../base/wire/catalog.ts";
+import type { Contribution } from "../../../base/wire/state-records.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import type { Conflict, EventualStatus, EventualValue, StateAnswers, StateRequest } from "../requests.ts";
 import { Conflicts } from "./conflicts.ts";
 import { contentOf } from "./content.ts";
-import { newestStamp } from "./contribution.ts";
+import { fromContribution, newestStamp } from "./contribution.ts";
 import { DeletedKeys } from "./deleted-keys.ts";
 import { type EventualKey, isOnBehalf, type Source } from "./eventual-key.ts";
 import { KeyTable } from "./key-table.ts";
@@ -99,6 +100,11 @@ export class EventualState {
 
   takeOver(hubId: HubId, ctx: Context): void {
     this.#orphanKeeper.takeOver(hubId, ctx);
+  }
+
+  rescue(recordKey: string, contribution: Contribution, ctx: Context): void {
+    const key = this.#table.get(readStateKey(recordKey)?.key ?? "");
+    this.#orphanKeeper.rescue(key, recordKey, fromContribution(contribution), ctx);
   }
 
   // ── Timers ─────────────────────────────────────────────────────────────────────────────────────────────────────────

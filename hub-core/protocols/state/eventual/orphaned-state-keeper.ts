@@ -7,7 +7,7 @@ import { hash32 } from "../../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import { isGone, recordKeys } from "../../../base/wire/catalog.ts";
 import { MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
-import { covers, type KeyState } from "../types/key-state.ts";
+import { covers, join, type KeyState } from "../types/key-state.ts";
 import { sizeOf, toContribution } from "./contribution.ts";
 import type { DeletedKeys } from "./deleted-keys.ts";
 import { type EventualKey, isOnBehalf, joinSources, type Source } from "./eventual-key.ts";
@@ -84,6 +84,13 @@ export class OrphanedStateKeeper {
     for (const key of [...this.#table.all()]) {
       if ([...key.sources].some(({ origin }) => origin === removed)) this.#republishOrphans(key, ctx, removed);
     }
+  }
+
+  rescue(key: EventualKey | undefined, recordKey: string, state: KeyState, ctx: Context): void {
+    if (key && covers(joinSources(key.sources), state)) return;
+    const own = key?.source(this.#options.self, recordKey);
+    if (this.#publishState(recordKey, own ? join(joinSources([own]), state) : state, ctx))
+      this.#options.metrics.count("state_words_taken_over_total");
   }
 
   /** Republishes contributions that only departed hubs provide, unless a higher-ranked hub does so first. */

@@ -1,0 +1,209 @@
+/**
+ * Stores spares of the other hubs' records that nothing could create again (REG-104). Gossip never sees a spare. After a
+ * start, the hub publishes as its own those that have not come back, as it would have done at their origin's failure.
+ */
+import type { Context, StoredRecord } from "../../../base/machine/outbox.ts";
+import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import {
+  type ClusterRecord,
+  type ClusterTombstone,
+  isStateKey,
+  type Rumor,
+  recordKeys,
+} from "../../../base/wire/catalog.ts";
+import { DecodeError } from "../../../base/wire/codec.ts";
+import { MAX_RECORDS, MAX_STATE_RECORDS } from "../limits.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { formAt } from "../merged/store-view.ts";
+import { type OwnLog, readStored, SPARE_PREFIX, spareForm } from "../records/own-log.ts";
+import type { RecordStore } from "../records/record-store.ts";
+import type { StateReader } from "../records/state-reader.ts";
+import type { DeclaredClusters } from "./declared-clusters.ts";
+import { withoutLoad } from "./owned-cluster.ts";
+import type { OwnedClusters } from "./owned-clusters.ts";
+
+interface SpareRecordsOptions {
+  readonly self: HubIdentity;
+  /** Other hubs keep only drains and windows, because Cloudflare loses no disk and bills each row. */
+  readonly isNode: boolean;
+  readonly storedRecords: ReadonlyMap<string, StoredRecord>;
+  readonly store: RecordStore;
+  readonly catalog: Catalog;
+  readonly log: OwnLog;
+  readonly owned: OwnedClusters;
+  readonly declared: DeclaredClusters;
+  readonly states: StateReader;
+  isStorageFull?(): boolean;
+  hasLogOf(hub: HubId): boolean;
+}
+
+interface Spare {
+  readonly row: string;
+  readonly rumor: Rumor;
+}
+
+type Place = Pick<Rumor, "origin" | "key">;
+
+const MAX_SPARES = MAX_RECORDS + MAX_STATE_RECORDS;
+const CLUSTER_PREFIX = recordKeys.cluster("");
+
+export class SpareRecords {
+  readonly #o: SpareRecordsOptions;
+  /** The spares of records that are in the store, by `nameOf`. */
+  readonly #current = new Map<string, Spare>();
+  /** The spares from before the start. A name has several if the hub has stopped again before it was synced. */
+  readonly #earlier = new Map<string, Spare[]>();
+  /** The earlier spares with a drain or a window. */
+  readonly #held = new Set<Rumor>();
+  readonly #changed = new Map<string, Place>();
+  readonly #unreadable: string[] = [];
+  #lastRow = 0;
+  #isSynced = false;
+
+  constructor(options: SpareRecordsOptions) {
+    this.#o = options;
+    for (const [row, { newest }] of options.storedRecords) {
+      if (!row.startsWith(SPARE_PREFIX)) continue;
+      this.#lastRow = Math.max(this.#lastRow, Number(row.slice(SPARE_PREFIX.length)));
+      const rumor = newest && readStored(newest);
+      if (!rumor || rumor instanceof DecodeError) this.#unreadable.push(row);
+      else {
+        this.#earlier.set(nameOf(rumor), [...(this.#earlier.get(nameOf(rumor)) ?? []), { row, rumor }]);
+        if (rumor.body.kind === "cluster" && isHeld(rumor.body, 0)) this.#held.add(rumor);
+      }
+    }
+  }
+
+  /** While true, the hub must confirm no deletion, because a spare could still undo it. */
+  get isUndecided(): boolean {
+    return !this.#isSynced && this.#earlier.size > 0;
+  }
+
+  /** Call for each change of a cluster or an eventual key. */
+  changed(origin: HubId, key: string): void {
+    const { isNode, self } = this.#o;
+    if (isNode || (self.tier !== "local" && !isStateKey(key)))
+      this.#changed.set(nameOf({ origin, key }), { origin, key });
+  }
+
+  /** Returns true if the hub may have published records. */
+  synced(ctx: Context): boolean {
+    if (this.#isSynced) return false;
+    this.#isSynced = true;
+    this.#o.log.forget(this.#unreadable, ctx);
+    this.#held.clear();
+    const names = [...this.#earlier.keys()];
+    for (const name of names) this.decide(name, ctx);
+    return names.length > 0;
+  }
+
+  review(ctx: Context): void {
+    for (const [name, place] of this.#changed) this.#store(name, place, ctx);
+    this.#changed.clear();
+    // An origin with a new disk is about to register its declared clusters without their drains.
+    for (const rumor of this.#held) {
+      if (!this.#o.hasLogOf(rumor.origin)) continue;
+      this.#held.delete(rumor);
+      if (this.#o.store.newest(rumor.origin, rumor.key)?.body.kind !== "withdrawn") this.decide(rumor.key, ctx);
+    }
+  }
+
+  /** Publishes the earlier spares of this name if the catalog lacks their content, and deletes them. */
+  decide(name: string, ctx: Context): void {
+    for (const { row, rumor } of this.#earlier.get(name) ?? []) {
+      const { key, body } = rumor;
+      if (body.kind === "state" && body.contribution) this.#o.states.rescue(key, body.contribution, ctx);
+      else if (body.kind === "tombstone") this.#rescueRemoval(key, body, ctx);
+      else if (body.kind === "cluster") this.#rescueCluster(body, ctx);
+      this.#o.log.forget([row], ctx);
+    }
+    this.#earlier.delete(name);
+  }
+
+  #store(name: string, place: Place, ctx: Context): void {
+    const { log, store, isStorageFull } = this.#o;
+    const before = this.#current.get(name);
+    const rumor = this.#worthKeeping(place, ctx.now);
+    if (rumor && before && isAlike(rumor, before.rumor)) return;
+    const earlier = this.#earlier.get(name) ?? [];
+    const alike = rumor && !before ? earlier.findIndex((spare) => isAlike(spare.rumor, rumor)) : -1;
+    if (rumor && alike >= 0) {
+      for (const { row } of earlier.splice(alike, 1)) this.#current.set(name, { row, rumor });
+      if (earlier.length === 0) this.#earlier.delete(name);
+    } else if (rumor && !isStorageFull?.() && (before || this.#current.size + this.#earlier.size < MAX_SPARES)) {
+      const row = before?.row ?? `${SPARE_PREFIX}${++this.#lastRow}`;
+      this.#current.set(name, { row, rumor });
+      ctx.persist({ table: "record", key: row, ...spareForm(this.#o.self.hubId, row, rumor) });
+    } else if (before) {
+      // A withdrawal can arrive before the record of the next owner.
+      if (store.newest(place.origin, place.key)?.body.kind === "withdrawn" && !this.#latest(place)) return;
+      this.#current.delete(name);
+      log.forget([before.row], ctx);
+    }
+  }
+
+  #latest({ origin, key }: Place): Rumor | undefined {
+    const { store, catalog } = this.#o;
+    if (isStateKey(key)) return store.newest(origin, key);
+    const winner = catalog.claims.winner(key.slice(CLUSTER_PREFIX.length));
+    if (!winner || winner.body.kind === "withdrawn") return undefined;
+    const later = winner.body.kind === "cluster" ? catalog.claims.claimWithLaterRequest(winner.body) : undefined;
+    return store.newest((later ?? winner).origin, key);
+  }
+
+  #worthKeeping(place: Place, now: Millis): Rumor | undefined {
+    const { self, isNode, catalog } = this.#o;
+    const rumor = this.#latest(place);
+    if (!rumor || rumor.origin === self.hubId || rumor.expiresAt !== null) return undefined;
+    const { body } = rumor;
+    if (body.kind !== "cluster") return isNode ? rumor : undefined;
+    if (formAt(self, catalog.hub(rumor.origin)) !== "whole") return undefined;
+    return isHeld(body, now) || (isNode && !returnsByItself(body)) ? rumor : undefined;
+  }
+
+  #rescueCluster(spare: ClusterRecord, ctx: Context): void {
+    const { catalog, owned, declared } = this.#o;
+    const { clusterId, declaredIn } = spare;
+    const best = catalog.claims.winner(clusterId)?.body;
+    if (best && spare.directedAt <= catalog.claims.latestDirection(clusterId)) return;
+    if (best && best.kind !== "cluster" && best.incarnation >= spare.incarnation) return;
+    if (declaredIn > 0 && declaredIn < declared.stamp && !declared.refusal(clusterId)) return;
+    if (!owned.has(clusterId) && !owned.hasRoom) return;
+    // Without a rival, the incarnation stays, so that a later owner's record still wins.
+    const incarnation = Math.max(spare.incarnation, (best?.incarnation ?? 0) + 1);
+    const verified = spare.healthCheck === null && spare.ttlMs === null;
+    owned.register({ ...withoutLoad(spare), incarnation, verified }, ctx);
+  }
+
+  /** A hub that has missed the removal may still have a spare of the cluster. */
+  #rescueRemoval(key: string, body: ClusterTombstone, ctx: Context): void {
+    const { catalog, owned, declared, log } = this.#o;
+    const { clusterId } = body;
+    const isOutdated = body.deletedAt < catalog.claims.latestDirection(clusterId) || declared.refusal(clusterId);
+    if (isOutdated || catalog.claims.isCovered(body, () => true)) return;
+    if (owned.has(clusterId)) owned.release(clusterId, ctx);
+    log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
+  }
+}
+
+/** A cluster has one spare, whichever hub owns it. */
+function nameOf({ origin, key }: Place): string {
+  return isStateKey(key) ? `${key} ${origin}` : key;
+}
+
+function isHeld({ draining, maintenance }: ClusterRecord, now: Millis): boolean {
+  return draining || (maintenance !== null && maintenance.endsAt > now);
+}
+
+/** False after an undrain too, which must outrank the spare of a hub that has missed it. */
+function returnsByItself({ declaredIn, ttlMs, directedAt, registeredAt }: ClusterRecord): boolean {
+  return declaredIn > 0 ? directedAt <= 1 : ttlMs !== null && directedAt <= registeredAt;
+}
+
+/** Health and load cause no write, because the next owner measures them again. */
+function isAlike(a: Rumor, b: Rumor): boolean {
+  if (a.origin !== b.origin) return false;
+  if (a.body.kind !== "cluster" || b.body.kind !== "cluster") return a.seq === b.seq;
+  const [first, second] = [a.body, b.body];
+  return (["incarnation", "directedAt", "declaredIn"] as const).every((field) => first[field] === second[field]);
+}
