@@ -47,6 +47,7 @@ test.each([
     { body: "hi" },
   ],
   ["response", "HTTP/1.1 200 OK\r\nTransfer-Encoding: identity\r\nContent-Length: 2\r\n\r\nhi", { body: "hi" }],
+  ["response", "HTTP/1.1 204 x\r\nContent-Length: 4\r\n\r\n", { headers: [], body: "" }],
   ["response", "HTTP/1.1 304 x\r\nContent-Length: 2\r\n\r\n", { body: "" }],
 ] as const)("the %s %j is the same in pieces of any size", (kind, text, expected) => {
   for (let size = 1; size < text.length + 5; size++)

@@ -137,7 +137,11 @@ export class MessageReader {
     const status = Number(line[2]);
     const isHttp10 = line[1] === "0";
     simplifyFraming(headers);
+    // Frameworks send 204 with a body, whose length is a protocol error in HTTP/2. Its bytes may still come.
+    const hasStrayBody = status === 204 && Number(headers.get("content-length")) > 0;
+    if (hasStrayBody) headers.delete("content-length");
     const hasBody = this.#frame(headers, isHttp10, !this.hasNoBody && allowsBody(status));
+    this.keepAlive &&= !hasStrayBody;
     return { method: "", target: "", status, reason: line[3] ?? "", isHttp10, headers, hasBody, text };
   }
 
