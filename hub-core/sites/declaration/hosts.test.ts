@@ -27,11 +27,12 @@ test.each([
   ["/api/", "/api"],
   ["/api/v2/x", "/api/v2"],
   ["/api/v22", "/api"],
+  ["/caf%c3%a9/x", "/caf%C3%A9"],
   ["/apis", undefined],
   ["/API", undefined],
   ["/", undefined],
 ])("the path %s has the prefix %s, in any order of the prefixes", (path, prefix) => {
-  const paths = [{ prefix: "/api" }, { prefix: "/api/v2" }];
+  const paths = [{ prefix: "/api" }, { prefix: "/api/v2" }, { prefix: "/caf%C3%A9" }];
   expect(longestPrefix(paths, path)?.prefix).toBe(prefix);
   expect(longestPrefix(paths.toReversed(), path)?.prefix).toBe(prefix);
 });

@@ -34,8 +34,15 @@ export function longestPrefix<T extends Pick<Site["paths"][number], "prefix">>(
   let found: T | undefined;
   for (const entry of paths) {
     const { prefix } = entry;
-    const matches = path.startsWith(prefix) && (path.length === prefix.length || path[prefix.length] === "/");
+    const matches =
+      upperEscapes(path.slice(0, prefix.length)) === upperEscapes(prefix) &&
+      (path.length === prefix.length || path[prefix.length] === "/");
     if (matches && prefix.length > (found?.prefix.length ?? -1)) found = entry;
   }
   return found;
+}
+
+/** Browsers write `%C3%A9`, and curl and WordPress write `%c3%a9` (RFC 3986 §6.2.2.1). */
+function upperEscapes(path: string): string {
+  return path.includes("%") ? path.replace(/%[\da-f]{2}/gi, (byte) => byte.toUpperCase()) : path;
 }
