@@ -47,7 +47,9 @@ export async function readResponse(
     return reading(null);
   }
   const received = await readStart(body);
-  if (received.error) return reading(isTimeout(received.error) ? "unfinished" : "broken_off");
+  // The runtime fails to decode an empty body that a middleware has labelled as compressed.
+  if (received.error && headers.get("content-length") !== "0")
+    return reading(isTimeout(received.error) ? "unfinished" : "broken_off");
   const text = options?.bodyContains ?? null;
   const content = text !== null || keepsBody ? await decompressed(received.bytes, encoding) : null;
   const kept = received.isCut ? null : content;

@@ -226,6 +226,11 @@ const CASES: Record<string, readonly [RequestListener, WrittenCheckOptions, RegE
     TEXT,
     /does not contain/,
   ],
+  "an empty body that is labelled as gzip": [
+    verbatim("HTTP/1.1 200 OK\r\nContent-Encoding: gzip\r\nContent-Length: 0\r\n\r\n"),
+    {},
+    null,
+  ],
   "a body that breaks off": [(_, answer) => void answer.write("grün", () => answer.destroy()), TEXT, /broke off/],
   "a page that needs a method and a header": [
     ({ method, headers }, answer) => void answer.end(`${method} ${headers.authorization} ${headers["cache-control"]}`),
