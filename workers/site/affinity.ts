@@ -120,8 +120,11 @@ function cookieName(subject: string): string {
 }
 
 function valueNamed(name: string, cookies: string): string | undefined {
-  const at = cookies.indexOf(`${name}=`);
-  return at < 0 ? undefined : cookies.slice(at + name.length + 1, at + name.length + 1 + 2 * SIGNATURE_LENGTH);
+  // Clients that follow RFC 2965 put quotes around the value.
+  return cookies
+    .split(`${name}=`, 2)[1]
+    ?.replace(/^"/, "")
+    .slice(0, 2 * SIGNATURE_LENGTH);
 }
 
 function nameOf({ cluster_id, url }: Target): string {
