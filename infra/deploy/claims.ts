@@ -53,6 +53,8 @@ export interface Claim extends Attachment {
   readonly records: readonly DnsRecord[] | null;
 }
 
+/** Packets to this address are discarded (RFC 6666). */
+export const NOWHERE = { type: "AAAA", content: "100::" };
 /** A custom domain leaves all other types alone, such as MX and TXT. */
 const ADDRESS_TYPES = ["A", "AAAA", "CNAME"];
 
@@ -145,7 +147,8 @@ export function recordsToProxy({ host, records }: Pick<Claim, "host" | "records"
 export async function saveReplaced(claims: readonly Claim[], file: string): Promise<void> {
   const entries = claims.flatMap((claim) => {
     const records = claim.isRouted ? recordsToProxy(claim) : recordsInTheWay(claim);
-    return claim.zone && !claim.isDirect && records.length > 0
+    // The placeholder behind a route must not displace the records that were saved before it.
+    return claim.zone && !claim.isDirect && records.some(({ content }) => content !== NOWHERE.content)
       ? [[claim.host, { zone: claim.zone.id, records }] as const]
       : [];
   });

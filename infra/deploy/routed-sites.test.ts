@@ -1,9 +1,12 @@
+import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { DnsHost } from "../../hub-core/sites/dns/answers.ts";
 import { NO_OVERRIDES } from "../../lib/proxy/overrides.ts";
 import { ACCOUNT, Cloudflare, type Script, serveApi, TOKEN } from "../../test/deploy/stand-in/api.ts";
 import { type Account, chooseAccount, type Zone } from "./account.ts";
-import { type Claim, claimsOf } from "./claims.ts";
+import { type Claim, claimsOf, NOWHERE, saveReplaced } from "./claims.ts";
 import { CloudflareApi } from "./cloudflare-api.ts";
 import type { DeployableSites } from "./deployable-sites.ts";
 import { handOver } from "./dns-delivery.ts";
@@ -54,6 +57,18 @@ test("a custom domain gets its route first, lacks a record for one call, and ret
   await routeOwnDomains(routing(account), ROUTED);
   expect(cloudflare.calls.slice(-2).map(({ method }) => method)).toEqual(["DELETE", "POST"]);
   expect(cloudflare).toMatchObject({ domains: [], records: [{ name: WWW, proxied: true }] });
+});
+
+test("a host that returns from a route to a custom domain keeps its saved records", async () => {
+  const { cloudflare, account } = await open({});
+  const folder = await mkdtemp(join(tmpdir(), "mpreg-replaced-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const file = join(folder, "replaced.json");
+  for (const record of [LIVE, { ...LIVE, ...NOWHERE }]) {
+    cloudflare.records = [record];
+    await saveReplaced(await claimsOf(account, [{ host: WWW, script: "sites" }]), file);
+  }
+  expect(await readFile(file, "utf8")).toContain(LIVE.content);
 });
 
 test("a release deletes the route and our records, and leaves the user's", async () => {

@@ -17,6 +17,7 @@ import {
   type DnsRecord,
   type Domain,
   domainsOf,
+  NOWHERE,
   recordsNamed,
   recordsReaching,
   recordsToProxy,
@@ -44,8 +45,6 @@ export interface Routing {
 /** `running` has the endpoints in the catalog, which include those of agents. */
 type Service = RoutedService & { readonly running: readonly string[] };
 
-/** Packets to this address are discarded (RFC 6666). */
-const NOWHERE = { type: "AAAA", content: "100::" };
 /** Users report that a change of a route or a domain takes effect within seconds. */
 const TAKES_EFFECT_MS = 10_000;
 const commentOf = (script: string): string => `created for ${script}`;
