@@ -7,8 +7,9 @@ import { type Page, plainPage } from "../../workers/site/pages.ts";
 import { visitFrom } from "../../workers/site/visit.ts";
 import type { Visitor } from "../../workers/site/visitor.ts";
 import { siteWorker } from "../../workers/site/worker.ts";
-import { escapedBytes } from "../http/header-list.ts";
+import { escapedBytes, type HeaderList } from "../http/header-list.ts";
 import { type Incoming, ownAnswer } from "../http/incoming.ts";
+import { allowsBody } from "../http/message-reader.ts";
 import { ClusterAnswer } from "../http/transport.ts";
 import type { AccessLog } from "./access-log.ts";
 import { type Network, NodeVisitor } from "./node-visitor.ts";
@@ -58,7 +59,8 @@ export class SiteServer {
       return visitor;
     };
     const answer = await this.#worker.respond(visitorOf, this.#env, BACKGROUND);
-    if (answer instanceof ClusterAnswer) answer.deliver(incoming);
+    if (answer instanceof ClusterAnswer)
+      answer.deliver(incoming, socket === "caddy" && allowsBody(answer.status) ? keepUntyped : undefined);
     else showPage(incoming, answer);
     if (this.#accessLog)
       incoming.whenDone(() => visitor && this.#accessLog?.add(incoming, visitor.visit, visitor.trail));
@@ -69,6 +71,11 @@ export class SiteServer {
     if (regions !== this.#env.MPREG_SITE_REGIONS) this.#env = { ...this.#env, MPREG_SITE_REGIONS: regions };
     return this.#worker.scheduled(null, this.#env, BACKGROUND);
   }
+}
+
+/** Caddy guesses a missing type even with `nosniff`, so a file that a stranger has uploaded could run as a page of the site. */
+function keepUntyped(headers: HeaderList): void {
+  if (!headers.has("content-type") && headers.has("x-content-type-options")) headers.set("Content-Type", "");
 }
 
 function showPage(incoming: Incoming, { status, headers, text }: Page): void {
