@@ -16,6 +16,7 @@ import { withDeadline } from "../deadline.ts";
 import { type Env, peerKeysOf } from "../deployment/env.ts";
 import { USER_AGENT } from "../version.ts";
 import { type Connect, faultInNetwork, faultOf } from "./connection-fault.ts";
+import { grpcHealth, mayBeGrpc } from "./grpc-health.ts";
 import { requestOverSocket } from "./socket-request.ts";
 
 /** The Worker's own `env`, which also has the bindings of private networks. */
@@ -26,6 +27,20 @@ export async function httpCheck(
   check: HttpCheck,
   connect: Connect,
   env: CheckEnv = {},
+  onHeaders?: (headers: CheckResponse["headers"]) => void,
+): Promise<CheckOutcome> {
+  const deadline = Date.now() + check.timeoutMs;
+  const outcome = await overHttp1(check, connect, env, onHeaders);
+  const relay = env.ORIGINS;
+  if (!relay || !mayBeGrpc(outcome, check)) return outcome;
+  const health = withDeadline(Math.max(1, deadline - Date.now()), (signal) => grpcHealth(check, relay, signal));
+  return (await health.catch(() => null)) ?? outcome;
+}
+
+async function overHttp1(
+  check: HttpCheck,
+  connect: Connect,
+  env: CheckEnv,
   onHeaders?: (headers: CheckResponse["headers"]) => void,
 ): Promise<CheckOutcome> {
   const { url, timeoutMs } = check;

@@ -38,6 +38,7 @@ export class Http2Sender implements Sender {
       const send = (session: Session | null): void => {
         if (signal.aborted || request.mayLeave?.() === false) throw new Error("the request may no longer be sent");
         if (session) return resolve(exchange(session, request, signal));
+        if (request.needsHttp2) throw new Error("the origin does not speak HTTP/2");
         const other = this.#http1.send({ ...request, isHttp2: false });
         signal.addEventListener("abort", () => other.cancel());
         resolve(other.answer);

@@ -25,6 +25,8 @@ export interface OriginRequest {
   readonly body: Body | Uint8Array | null;
   /** Uses HTTP/2 if the origin speaks it. */
   readonly isHttp2?: boolean;
+  /** With `isHttp2`, an origin without HTTP/2 does not get the request. */
+  readonly needsHttp2?: boolean;
   /** Called just before the request is written. */
   readonly mayLeave?: (() => boolean) | undefined;
   readonly interim?: (head: AnswerHead) => void;

@@ -36,12 +36,18 @@ async function open(authorities: readonly string[], mesh?: MeshClient): Promise<
 
 async function pass(incoming: Incoming, authorities: readonly string[], mesh?: MeshClient): Promise<void> {
   const { method, target: path, headers, body } = incoming;
-  const { origin, host, servername, ca } = JSON.parse(String(headers.get(DESTINATION_HEADER))) as Destination;
+  const {
+    origin,
+    host,
+    servername,
+    ca,
+    needsHttp2 = false,
+  } = JSON.parse(String(headers.get(DESTINATION_HEADER))) as Destination;
   headers.delete(DESTINATION_HEADER);
   headers.delete(RELAY_KEY_HEADER);
   headers.set("Host", host ?? new URL(origin).host);
   const sender = mesh?.originOf(origin) ?? originOf({ url: origin, servername, ca: [...authorities, ca].join("\n") });
-  const exchange = sender.send({ method, path, headers, body });
+  const exchange = sender.send({ method, path, headers, body, isHttp2: needsHttp2, needsHttp2 });
   incoming.addEventListener("abort", () => exchange.cancel());
   try {
     new ClusterAnswer(await exchange.answer, exchange).deliver(incoming);

@@ -19,6 +19,7 @@ export interface Destination {
   readonly host: string | null;
   readonly servername: string | null;
   readonly ca?: string | undefined;
+  readonly needsHttp2?: boolean;
 }
 
 export function relayed(

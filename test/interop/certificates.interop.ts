@@ -22,15 +22,18 @@ const WITHIN_MS = 90_000;
 const APPLICATION = `
 require("node:http").createServer(async (request, response) => {
   const body = await require("node:stream/consumers").text(request);
+  if (request.url === "/upload") return response.setHeader("x-content-type-options", "nosniff").end("<html>");
   const copy = require("node:os").networkInterfaces().eth0[0].address;
   response.end(JSON.stringify({ ...request.headers, body, copy }));
 }).on("upgrade", (_, socket) => {
   socket.write("HTTP/1.1 101 OK\\r\\nconnection: upgrade\\r\\nupgrade: websocket\\r\\n\\r\\n");
   socket.on("error", () => {}).pipe(socket);
 }).listen(3000, "127.0.0.1");
-require("node:http2").createServer((_, response) => {
+require("node:http2").createServer(({ url }, response) => {
+  const health = Buffer.from([0, 0, 0, 0, 2, 8, require("node:fs").existsSync("serving") ? 1 : 2]);
   response.addTrailers({ "grpc-status": "0" });
-  response.writeHead(200, { "content-type": "application/grpc" }).end("reply");
+  response.writeHead(200, { "content-type": "application/grpc" });
+  response.end(url === "/grpc.health.v1.Health/Check" ? health : "reply");
 }).listen(3001, "127.0.0.1");`;
 
 /** Serves a host by itself, and passes challenges on to a node. */
@@ -129,6 +132,13 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
     expect(seen).not.toHaveProperty("accept-encoding");
   });
 
+  test("a file without a type does not become a page", async () => {
+    for (const version of ["--http1.1", "--http2"]) {
+      const words = [version, "--write-out", " type=%{content_type}", `https://${WWW}/upload`];
+      expect((await net.laptop.run("curl", words)).stdout).toBe("<html> type=");
+    }
+  });
+
   test("new hosts and a restart of the node fail no POST, close no WebSocket and end no session", async () => {
     const headers = { connection: "upgrade", upgrade: "websocket" };
     const [, socket] = await once(send(london, WWW, { headers }).end(), "upgrade");
@@ -149,7 +159,7 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
       edit(net.laptop, "sites.yaml", ({ sites, services }) => {
         sites.push({ hosts: [APEX], redirect_to: `https://${WWW}` }, { hosts: [WILDCARD], service: "grpc" });
         const endpoints = [`http://${london.address}.node.internal:3001`];
-        services.push({ name: "grpc", clusters: [{ id: "grpc", place: "London", endpoints }] });
+        services.push({ name: "grpc", check: "/", clusters: [{ id: "grpc", place: "London", endpoints }] });
       });
       await net.setRecords(APEX, [singapore.address]);
       await mpreg("apply");
@@ -181,6 +191,16 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
     expect(await text(call)).toBe("reply");
     expect((await trailers)[0]).toMatchObject({ "grpc-status": "0" });
     session.destroy();
+  });
+
+  test("a server that speaks only gRPC is as healthy as its health service reports", async () => {
+    const shows = (words: RegExp): Promise<unknown> =>
+      until(`sites shows ${words}`, WITHIN_MS, async () =>
+        words.test((await net.laptop.run("mpreg", ["sites"])).stdout),
+      );
+    await shows(/grpc is critical: .* reports that it is not serving/);
+    writeFileSync(join(london.folder, "serving"), "");
+    await shows(/^grpc +up/m);
   });
 
   test("Caddy gives no key to other programs of its machine, starts again after its death, and ends with Ctrl-C", async () => {

@@ -21,6 +21,7 @@ const FAULTS = {
   host_unknown: (address: string) => `cannot find the host of ${address}`,
   no_answer: (address: string) => `${address} ended the connection without a valid HTTP answer`,
   not_http: (address: string) => `what listens at ${address} does not speak HTTP`,
+  not_serving: (address: string) => `the gRPC server at ${address} reports that it is not serving`,
   tls_missing: (address: string) => `${address} does not speak TLS: should it begin with http://?`,
   tls_expected: (address: string) => `${address} speaks TLS: should it begin with https://?`,
   tls_failed: (address: string) =>
