@@ -42,10 +42,14 @@ export class Http1Exchange implements Exchange, ConnectionUser, MessageReceiver 
   }
 
   #open(): void {
+    const startedAt = performance.now();
     this.#connect("http/1.1")
-      .then((socket) =>
-        this.#isOver ? socket.destroy() : this.#write(new Connection(socket, this.#pool), performance.now()),
-      )
+      .then((socket) => {
+        const now = performance.now();
+        this.#pool.noteOpened(now - startedAt);
+        if (this.#isOver) socket.destroy();
+        else this.#write(new Connection(socket, this.#pool), now);
+      })
       .catch((error: Error) => this.#fail(error));
   }
 

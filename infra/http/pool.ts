@@ -9,6 +9,9 @@ const MAX_IDLE = 512;
 export const IDLE_MS: DurationMs = 15_000;
 /** Covers the delays of this process and of the origin's. */
 const MARGIN_MS: DurationMs = 20;
+/** A spare connection stays open this many times as long as it takes to open another. */
+const SPARE_FACTOR = 20;
+const MIN_SPARE_MS: DurationMs = 100;
 
 /** The exchange that currently uses a connection. */
 export interface ConnectionUser {
@@ -69,6 +72,8 @@ export class Pool {
   /** The quickest response, which is an upper bound of the round trip. */
   #roundTripMs: DurationMs = Infinity;
   #sweep: NodeJS.Timeout | null = null;
+  #spareMs: DurationMs = IDLE_MS;
+  #spareSweep: NodeJS.Timeout | null = null;
   #mayReuse = true;
 
   setReuse(mayReuse: boolean): void {
@@ -92,6 +97,11 @@ export class Pool {
     connection.socket.unref().resume();
     this.#idle.push(connection);
     this.#sweep ??= setTimeout(() => this.#closeOld(), IDLE_MS).unref();
+    if (!this.#spareSweep) this.#closeSpare(now);
+  }
+
+  noteOpened(tookMs: DurationMs): void {
+    this.#spareMs = Math.min(this.#spareMs, Math.max(MIN_SPARE_MS, SPARE_FACTOR * tookMs));
   }
 
   lost(connection: Connection): void {
@@ -103,6 +113,19 @@ export class Pool {
 
   noteClosed(idleMs: DurationMs): void {
     this.#keptMs = Math.min(this.#keptMs, idleMs);
+  }
+
+  /**
+   * Apache with PHP and other forking servers give each open connection a worker, so the idle ones after a burst lock out
+   * further requests and checks. The oldest stays, because it shows for how long the origin keeps a connection.
+   */
+  #closeSpare(now: number): void {
+    this.#spareSweep = null;
+    for (let spare = this.#idle[1]; spare && !this.#spareSweep; spare = this.#idle[1]) {
+      const leftMs = Math.ceil(spare.idleSince + this.#spareMs - now);
+      if (leftMs > 0) this.#spareSweep = setTimeout(() => this.#closeSpare(performance.now()), leftMs).unref();
+      else this.#idle.splice(1, 1)[0]?.socket.destroy();
+    }
   }
 
   #closeOld(): void {
