@@ -24,3 +24,18 @@ test("a response that begins a session gets the affinity cookie, even if it has 
   const { headers } = visitorAnswer(answer, VISITOR, { endpoint: "http://10.0.0.5", stripped: null, cookie: "ours=1" });
   expect(headers.getSetCookie()).toEqual(["session=1", "ours=1"]);
 });
+
+test.each([
+  ["GET", "http://shop.example/wiki/", "https://shop.example/wiki/"],
+  ["GET", "http://shop.example", "https://shop.example"],
+  ["POST", "http://shop.example/wiki", "https://shop.example/wiki"],
+  ["GET", "http://shop.example/wiki", "http://shop.example/wiki"],
+  ["GET", "http://shop.example.test/", "http://shop.example.test/"],
+])("after %s /wiki over https, a redirect to %s arrives as %s", (method, location, expected) => {
+  const visit = { ...VISITOR.visit, method, scheme: "https", authority: "shop.example", path: "/wiki", search: "" };
+  const answer = new Response(null, { status: 302, headers: { location } });
+  const changes = { endpoint: "http://10.0.0.5:3000", stripped: null, cookie: null };
+  expect(visitorAnswer(answer, new FetchVisitor(new Request(location), visit), changes).headers.get("location")).toBe(
+    expected,
+  );
+});

@@ -2,6 +2,7 @@
 
 import type { HeaderEditor } from "../../lib/http/request-head.ts";
 import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
+import { isSafe } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
@@ -66,7 +67,7 @@ export function visitorAnswer<A extends Answer>(
   const { visit } = visitor;
   const { status } = answer;
   const location = status === 201 || (status >= 300 && status < 400) ? answer.headers.get("location") : null;
-  const moved = location && atSite(location, endpoint, visit, stripped ?? "");
+  const moved = location && (atSite(location, endpoint, visit, stripped ?? "") ?? keptSecure(location, visit));
   if (!moved && cookie === null) return answer;
   const ours = visitor.editable(answer);
   if (moved) ours.headers.set("location", moved);
@@ -101,6 +102,15 @@ function atSite(location: string, endpoint: string, visit: Visit, prefix: string
   const scheme =
     location.startsWith("https:") && (isSamePage || !endpoint.startsWith("https:")) ? "https" : visit.scheme;
   return hasLostBytes(rest) ? null : `${scheme}://${authority}${prefix}${rest}`;
+}
+
+/** Apache and Tomcat ignore `x-forwarded-proto`, so their redirects would make the visitor send cookies and passwords unencrypted. */
+function keptSecure(location: string, { scheme, authority, method, path, search }: Visit): string | null {
+  const plain = `http://${authority}`;
+  // A page that insists on http would redirect for ever.
+  const insists = isSafe(method) && (location.slice(plain.length) || "/") === path + search;
+  const isDowngrade = scheme === "https" && `${location}/`.startsWith(`${plain}/`);
+  return isDowngrade && !insists && !hasLostBytes(location) ? location.replace(":", "s:") : null;
 }
 
 /** Whether a cache may give the response to other visitors. They would get its cookies too (RFC 9111 §7.3). */
