@@ -50,8 +50,10 @@ export function isFromCache({ headers }: Answer): boolean {
   return status === "HIT" || status === "STALE" || status === "UPDATING";
 }
 
-/** False for WebSockets, event streams and gRPC, where a pause or a sudden end is normal. */
+/** False for WebSockets, event streams, gRPC and live media, where a pause or a sudden end is normal. */
 export function hasFiniteBody(method: string, { status, headers }: Answer): boolean {
   if (method === "HEAD" || status < 200 || status === 204 || status === 205 || status === 304) return false;
-  return !/^(text\/event-stream|application\/grpc|multipart\/x-mixed)/i.test(headers.get("content-type") ?? "");
+  const type = headers.get("content-type") ?? "";
+  if (/^(audio|video|application\/ogg)/i.test(type)) return headers.get("content-length") !== null;
+  return !/^(text\/event-stream|application\/grpc|multipart\/x-mixed)/i.test(type);
 }
