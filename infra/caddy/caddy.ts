@@ -48,12 +48,13 @@ export class Caddy {
 
   private constructor(options: CaddyOptions, certificates: HostCertificates, ending: AbortController) {
     const { home, settings, output, log } = options;
+    const { httpPort, httpsPort, trustedProxies } = settings;
     this.certificates = certificates;
     this.#options = options;
     this.#ending = ending;
     this.#keeper = new SupervisedProcess({
       name: "Caddy",
-      start: () => holdCaddy(home, { httpPort: settings.httpPort, httpsPort: settings.httpsPort }, output),
+      start: () => holdCaddy(home, { httpPort, httpsPort, trustedProxies }, output),
       log: (line) => log("warn", line),
       changed: () => undefined,
     });

@@ -11,7 +11,8 @@ export const SOCKETS = {
 export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
 export const STORAGE = "storage";
 
-export type Ports = Pick<CaddySettings, "httpPort" | "httpsPort">;
+/** The public ports, and the proxies that may name a visitor there. */
+export type Ports = Pick<CaddySettings, "httpPort" | "httpsPort" | "trustedProxies">;
 
 function common(level: string): object {
   return {
@@ -36,9 +37,13 @@ function proxyTo(socket: string, transport: object = {}): object {
 }
 
 /** `keeper` is the URL at which Caddy gets certificates. */
-export function servingConfig({ httpPort, httpsPort }: Ports, keeper: string): object {
+export function servingConfig({ httpPort, httpsPort, trustedProxies }: Ports, keeper: string): object {
+  const toSites = (transport?: object): object => ({
+    ...proxyTo(SOCKETS.sites, transport),
+    trusted_proxies: trustedProxies,
+  });
   // Caddy repeats only GET requests, as after the death of a site process.
-  const sites = { handle: [{ ...proxyTo(SOCKETS.sites), load_balancing: { retries: 1 } }] };
+  const sites = { handle: [{ ...toSites(), load_balancing: { retries: 1 } }] };
   // An unknown challenge may be the application's own.
   const unknown = { match: { status_code: [404] }, routes: [sites] };
   const challenges = {
@@ -49,10 +54,16 @@ export function servingConfig({ httpPort, httpsPort }: Ports, keeper: string): o
   const grpc = { header: { "Content-Type": ["application/grpc", "application/grpc+*", "application/grpc;*"] } };
   const routes = [
     { match: [{ method: ["GET"], path: [`${CHALLENGE_PATH}*`] }], handle: [challenges] },
-    { match: [grpc], handle: [proxyTo(SOCKETS.sites, { versions: ["h2c", "2"] })] },
+    { match: [grpc], handle: [toSites({ versions: ["h2c", "2"] })] },
     sites,
   ];
-  const server = { routes, automatic_https: { disable: true }, read_header_timeout: "60s" };
+  // The default for headers is 1 MB or 16 KB, depending on the version. This is the limit of the site processes.
+  const server = {
+    routes,
+    automatic_https: { disable: true },
+    read_header_timeout: "60s",
+    max_header_bytes: 128 * 1_024,
+  };
   const servers = {
     http: { ...server, listen: [`:${httpPort}`] },
     https: { ...server, listen: [`:${httpsPort}`], tls_connection_policies: [{}] },

@@ -62,7 +62,8 @@ export class Orders implements Authority {
     });
     return Promise.any(trials).then(
       () => null,
-      () => `DNS names ${found.sort().join(", ")}, where none of these servers answers on port 80`,
+      () =>
+        `DNS names ${found.sort().join(", ")}, where none of these servers answers on port 80. A proxy there must pass ${CHALLENGE_PATH} on, without a redirect to https`,
     );
   }
 

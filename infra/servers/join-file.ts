@@ -58,12 +58,12 @@ export function joinText({ secrets, first, ports, servers }: Roster, server: Ser
       // A hub with an empty disk asks all seeds for their data before it founds a group (RAFT-36).
       seeds: servers.filter((other) => other.name !== name).map(apiUrlOf),
       site_port: PORTS.site,
-      trusted_proxies: ["127.0.0.1"],
     },
     mesh: { port: PORTS.mesh, application_ports: ports, server_key: key },
     monitoring: { metrics_port: PORTS.metrics },
     security: { ...FIRST_SECURITY, authentication: { ...FIRST_SECURITY.authentication, secret_key: secrets[0] } },
   });
+  if (!file.hasIn(["network", "trusted_proxies"])) file.setIn(["network", "trusted_proxies"], ["127.0.0.1"]);
   if (!file.hasIn(["caddy", "enabled"])) file.setIn(["caddy", "enabled"], true);
   file.commentBefore = ` Keep this file private, because it contains the key to all servers.\n On ${address}, run: mpreg join ${joinFileOf(server)} --install`;
   return file.toString({ lineWidth: 0 });

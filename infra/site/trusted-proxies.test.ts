@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { HeaderCopy } from "../../lib/http/request-head.ts";
-import { behindProxies } from "./trusted-proxies.ts";
+import { asForwarded, behindProxies } from "./trusted-proxies.ts";
 
 const FORWARDED = { "x-forwarded-for": "198.51.100.1, 203.0.113.7", "x-forwarded-proto": "HTTPS" };
 const corrected = behindProxies(["127.0.0.1", "10.1.0.0/16", "fd00::/8"]);
@@ -26,3 +26,10 @@ test("no proxy is trusted unless it is listed, not even on this machine", () => 
 test("a proxy that sends no usable headers counts as the visitor", () => {
   expect(seen("127.0.0.1", { "x-forwarded-proto": "gopher" })).toBe("http 127.0.0.1");
 });
+
+test.each(["203.0.113.7", "203.0.113.7, 10.1.0.1", "198.51.100.1,203.0.113.7, 10.1.0.1"])(
+  "Caddy's list %s names the visitor",
+  (list) => {
+    expect(seen("unknown", { "x-forwarded-for": list }, asForwarded)).toBe("http 203.0.113.7");
+  },
+);

@@ -18,16 +18,22 @@ export function behindProxies(proxies: readonly string[]): <V extends Seen>(visi
     const { address: peer } = visit;
     if (peer === null || (peer !== proxy && !(ipaddr.isValid(peer) && isTrusted(peer)))) return visit;
     proxy = peer;
-    return asForwarded(visit);
+    return from(lastOf(visit.headers.get("x-forwarded-for")), visit);
   };
 }
 
+/** The node's Caddy appends its peer to the list, and keeps earlier entries only if that peer is a trusted proxy. */
 export function asForwarded<V extends Seen>(visit: V): V {
+  const list = visit.headers.get("x-forwarded-for") ?? "";
+  return from(list.split(",").at(-2)?.trim() || lastOf(list), visit);
+}
+
+function from<V extends Seen>(address: string, visit: V): V {
   const { address: peer, headers } = visit;
   const scheme = lastOf(headers.get("x-forwarded-proto")).toLowerCase();
   return {
     ...visit,
-    address: lastOf(headers.get("x-forwarded-for")) || peer,
+    address: address || peer,
     scheme: scheme === "https" || scheme === "http" ? scheme : visit.scheme,
   };
 }

@@ -20,17 +20,22 @@ export const caddySection = z.strictObject({
 export interface CaddySettings {
   readonly httpPort: number;
   readonly httpsPort: number;
+  readonly trustedProxies: readonly string[];
   readonly email: string | null;
   readonly acmeDirectory: string;
   readonly acmeRoot: string | null;
   readonly certificates: readonly { readonly cert: string; readonly key: string }[];
 }
 
-export function resolveCaddy(input: z.infer<typeof caddySection> | undefined): CaddySettings | null {
+export function resolveCaddy(
+  input: z.infer<typeof caddySection> | undefined,
+  trustedProxies: readonly string[] = [],
+): CaddySettings | null {
   if (!input?.enabled) return null;
   return {
     httpPort: input.http_port ?? 80,
     httpsPort: input.https_port ?? 443,
+    trustedProxies,
     email: input.email ?? null,
     acmeDirectory: input.acme_directory ?? LETS_ENCRYPT,
     acmeRoot: input.acme_root ?? null,

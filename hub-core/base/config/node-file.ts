@@ -123,7 +123,7 @@ function resolveNode(input: NodeFileInput): NodeFile {
       accessLog: network.access_log ?? null,
       publicAddresses: network.public_addresses ?? [],
     },
-    caddy: resolveCaddy(input.caddy),
+    caddy: resolveCaddy(input.caddy, network.trusted_proxies),
     mesh: input.mesh
       ? { port: input.mesh.port, applicationPorts: input.mesh.application_ports, serverKey: input.mesh.server_key }
       : null,
