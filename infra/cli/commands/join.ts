@@ -73,9 +73,9 @@ async function check(node: NodeFile, running: NodeFile | null, { install, stateD
     throw new CommandError("nothing was started. Fix the errors, and run this again", EXIT.failed, { findings });
 }
 
-async function install(file: string, { hub }: NodeFile, { stateDir, json }: JoinOptions): Promise<void> {
+async function install(file: string, { hub }: NodeFile, { stateDir, checks, json }: JoinOptions): Promise<void> {
   const since = Date.now();
-  await installService(file, hub.hubId, stateDir);
+  await installService(file, hub.hubId, stateDir, checks);
   const until = performance.now() + STARTS_WITHIN_MS;
   while (!(await runningNodes(SERVICE_STATE)).some(({ startedAt = 0 }) => startedAt >= since)) {
     if (performance.now() > until || !(await isServiceActive()))
