@@ -6,6 +6,7 @@ import {
   type BodyEnd,
   type Sending,
   type Signal,
+  STALL_BYTES,
   STALL_MS,
   type Transport,
   Unsent,
@@ -147,10 +148,11 @@ export class NodeTransport implements Transport<ClusterAnswer> {
     };
     let { bytes } = body;
     let silent = 0;
+    const least = answer.headers.get("content-length") ? STALL_BYTES : 1;
     const timer = setInterval(() => {
       // While the client still sends, the cluster may be waiting for it.
-      silent = body.bytes > bytes || body.isPaused || this.#incoming.body?.isOver === false ? 0 : silent + 1;
-      bytes = body.bytes;
+      silent = body.bytes >= bytes + least || body.isPaused || this.#incoming.body?.isOver === false ? 0 : silent + 1;
+      if (silent === 0) bytes = body.bytes;
       if (silent >= STALL_SAMPLES) report("stalled");
     }, STALL_MS / STALL_SAMPLES);
     body.onOver = () => report(endOf(answer));

@@ -43,6 +43,8 @@ export type Watch = (close: () => void) => () => void;
 export type BodyEnd = "complete" | "cut" | "stalled" | "left";
 
 export const STALL_MS = 4_000;
+/** A body with a length is no stream, so fewer bytes than this in `STALL_MS` count as nothing. */
+export const STALL_BYTES = 256;
 
 export interface Transport<A extends Answer> {
   /** Rejects with `Unsent` if the request has certainly not left. `signal` also ends a response that has begun. */

@@ -1,5 +1,5 @@
 /** Passes a body on through the Worker, to see how it ends. The runtime would otherwise do that unseen. */
-import { type BodyEnd, STALL_MS } from "../../lib/proxy/transport.ts";
+import { type BodyEnd, STALL_BYTES, STALL_MS } from "../../lib/proxy/transport.ts";
 
 /** Each chunk costs CPU time, so the runtime passes on the rest of a larger body. */
 const MOST_BYTES = 2 * 1_024 * 1_024;
@@ -46,12 +46,14 @@ async function pump(
   };
   let clock = setTimeout(check, STALL_MS);
   try {
-    for (let bytes = 0; bytes < mostBytes; ) {
-      readingSince = Date.now();
+    for (let bytes = 0, progress = 0, waitedMs = 0; bytes < mostBytes; ) {
+      readingSince = Date.now() - waitedMs;
       const { done, value } = await reader.read();
       if (done && bytes < (length ?? 0)) throw new Error("the body ended before its length");
-      readingSince = null;
       bytes += value?.byteLength ?? 0;
+      if (length === null || bytes >= progress + STALL_BYTES) progress = bytes;
+      waitedMs = progress === bytes ? 0 : Date.now() - readingSince;
+      readingSince = null;
       // The request may end with its last byte.
       if (done || bytes === length) end("complete");
       if (done) return await writer.close();

@@ -9,6 +9,11 @@ import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 const fails = () => new Response("error", { status: 500 });
 const slow = () => new Promise<Response>((resolve) => setTimeout(() => resolve(new Response("a")), 10_000));
 const stalls = () => new Response(new ReadableStream(), { headers: { "content-length": "8" } });
+const trickles = () => {
+  const pull = (body: ReadableStreamDefaultController) =>
+    new Promise<void>((resolve) => setTimeout(resolve, 900)).then(() => body.enqueue(new Uint8Array(1)));
+  return new Response(new ReadableStream({ pull }), { headers: { "content-length": "20" } });
+};
 const breaks = () => new Response(new ReadableStream({ pull: (body) => body.error(new Error("reset")) }));
 
 /** The copy `a` is near and holds the sessions. `b` has had no request. */
@@ -53,6 +58,7 @@ test.each([
   ["takes 10 s", slow, 12],
   ["hangs", hangs, 12],
   ["stalls in each body", stalls, 13],
+  ["sends each body byte by byte", trickles, 13],
   ["breaks each body off", breaks, 10],
 ])("PASSIVE-1: all visitors leave a copy that %s, although its check passes", async (_, fault, most) => {
   const { world, judge, browse } = await shop();
