@@ -9,9 +9,11 @@ import { readStored } from "../catalog/registry/records/own-log.ts";
 import { Applier, answerOf, declaration, service } from "../sites/apply/sites.test-helper.ts";
 import type { Site } from "../sites/declaration/declaration.ts";
 import type { IncidentAnswer } from "../sites/incidents/index.ts";
+import { addResponse, noFigures } from "../sites/traffic/figures.ts";
 import type { HubOptions } from "./contract.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
+import { countedOf } from "./incidents.ts";
 import type { Request } from "./requests/requests.ts";
 
 const TWO: readonly WorldHub[] = [
@@ -153,7 +155,7 @@ test("INC-3, INC-5, INC-9: errors are an incident of their own beside a dead clu
   lab.world.run(3_000);
   expect(lab.texts.slice(1)).toEqual([
     "Errors of the service web rose at cluster web-west (10 of 20 requests failed). Some visitors of web get errors.",
-    "The errors of the service web ended after 8 s, when cluster web-west was drained. 25 of 80 requests failed during that time.",
+    "The errors of the service web ended after 8 s, when cluster web-west was drained. 25 of 80 requests failed in this incident.",
   ]);
 });
 
@@ -430,6 +432,43 @@ test("INC-13: a sick endpoint is critical while it keeps its visitors, and a war
   ]);
 });
 
+test("INC-13: a sick endpoint is not named as the one that takes over", () => {
+  const lab = new Lab();
+  const name = { namespace: "default", service: "web", clusterId: "web-west", url: "https://web-west.example" };
+  const verdict = { ...name, since: lab.world.now, hubId: "west", detail: "7 requests hung", isEjected: false };
+  vi.spyOn((lab.world.hubs.get("east") as Hub).passiveHealth, "sick", "get").mockReturnValue([verdict]);
+  lab.dead.add("web-east");
+  lab.world.run(4_000);
+  expect(lab.texts).toContainEqual(expect.stringMatching(/^Cluster web-east failed .* no other cluster can take over/));
+});
+
+test("INC-13: checks that time out are critical only once visitors give up waiting", () => {
+  const lab = new Lab(TWO.slice(0, 1));
+  const play = (status: number, tookMs: number): string => {
+    const row = {
+      ...noFigures(),
+      at: lab.world.now,
+      namespace: "default",
+      service: "web",
+      site: "",
+      cluster: "web-east",
+    };
+    addResponse(row, status, tookMs, "east");
+    for (let second = 0; second < 8; second++) {
+      lab.world.act("east", (hub, { now }) => hub.incidents.counted(countedOf([row], now), now));
+      lab.world.run(1_000);
+    }
+    return `${answerOf(lab.api.ask("east", { kind: "sites-list" })).sites[0]?.state} ${lab.list("east")[0]?.severity}`;
+  };
+  const { answerCheck } = lab.world;
+  lab.world.answerCheck = () => ({ kind: "timeout" });
+  expect([play(200, 2_000), play(404, 5)]).toEqual(["degraded warning", "degraded warning"]);
+  expect(play(400, 10_000)).toBe("down critical");
+  lab.world.answerCheck = answerCheck;
+  lab.world.run(10_000);
+  expect(lab.texts.at(-1)).toMatch(/Visitors who gave up waiting are not counted as failures\.$/);
+});
+
 test("INC-1: an endpoint that fails its check beside a working one is a warning", () => {
   const lab = new Lab();
   lab.register("west", "web-west", {
@@ -473,6 +512,22 @@ test("INC-16: an address that two regions cannot reach is critical, but only onc
     "Site web.default.test failed the check from outside (b: refused). Visitors of web.default.test whom DNS sends to a failing address do not get through.",
     expect.stringMatching(/^Site web.default.test recovered .* Visitors who could not reach MPREG are not counted\.$/),
   ]);
+});
+
+test("INC-16: one of two servers cannot tell a dead peer from a broken connection, and counts from the first miss", () => {
+  const lab = new Lab(TWO, { outside: "by-address" });
+  lab.world.answerOutside = () => [result("b", true)];
+  lab.declare(SHOP);
+  lab.world.run(2_000);
+  lab.world.kill("west");
+  let missedAt = 0;
+  lab.world.answerOutside = () => {
+    missedAt ||= lab.world.now;
+    return [result("b", false)];
+  };
+  lab.world.run(15_000);
+  expect(lab.texts.at(-1)).toMatch(/\(b: refused\), unless only the connection from east has failed\.$/);
+  expect(lab.world.hubs.get("east")?.incidents.addresses()[0]?.seen[0]?.since).toBeLessThan(missedAt + 1_000);
 });
 
 test("INC-16: a firewall's page instead of the site is only a warning, which ends when the check is turned off", () => {

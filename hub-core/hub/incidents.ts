@@ -2,7 +2,7 @@
 import type { TrafficRow } from "../base/machine/traffic-rows.ts";
 import type { Millis } from "../base/types.ts";
 import { type Counted, Incidents } from "../sites/incidents/index.ts";
-import { errorsOf, isCurrent, requestsOf } from "../sites/traffic/figures.ts";
+import { abandonedOf, errorsOf, isCurrent, requestsOf } from "../sites/traffic/figures.ts";
 import type { HubOptions } from "./contract.ts";
 import type { Hub } from "./hub.ts";
 
@@ -61,6 +61,7 @@ export function countedOf(rows: readonly TrafficRow[], now: Millis): Counted[] {
         clusterId: cluster || null,
         requests: requestsOf(row),
         failed: errorsOf(row),
+        abandoned: abandonedOf(row),
         failovers,
       };
     });

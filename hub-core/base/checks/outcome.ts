@@ -169,3 +169,8 @@ function shortened(url: string): string {
   const whole = new TextDecoder().decode(bytes.subarray(0, MAX_ADDRESS_BYTES), { stream: true });
   return `${whole}…`;
 }
+
+/** Whether a text contains the result of `checkProblem` for a time-out. */
+export function isTimeoutProblem(text: string): boolean {
+  return /no answer from \S+ within \d/.test(text);
+}

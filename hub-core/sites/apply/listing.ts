@@ -14,19 +14,22 @@ import type { ListedAddress, ListedService, SiteList, SiteState } from "./answer
 
 type ActiveOf = (namespace: string, service: string) => ActiveService | undefined;
 
+/** The results of visitors' requests, which may contradict the checks. */
+type Visits = Record<"hasErrors" | "isAnswering", (namespace: string, service: string) => boolean>;
+
 export function listSites(
   declarations: readonly Declaration[],
   catalog: CatalogView,
   splits: Splits,
   activeOf: ActiveOf,
   sick: readonly SickEndpoint[],
-  hasErrors: (namespace: string, service: string) => boolean = () => false,
+  visits: Visits = { hasErrors: () => false, isAnswering: () => false },
 ): SiteList {
   const lists = declarations.map(({ namespace, sites, services }) => {
     const listed = new Map(
       services.map((service) => [
         service.name,
-        listService(service, namespace, catalog, splits, activeOf, sick, hasErrors(namespace, service.name)),
+        listService(service, namespace, catalog, splits, activeOf, sick, visits),
       ]),
     );
     const withStates = sites.map(({ hosts, service = "", paths, redirect_to }) => {
@@ -66,7 +69,7 @@ function listService(
   splits: Splits,
   activeOf: ActiveOf,
   sick: readonly SickEndpoint[],
-  hasErrors: boolean,
+  visits: Visits,
 ): ListedService {
   const { name, affinity } = service;
   const active = activeOf(namespace, name);
@@ -97,11 +100,13 @@ function listService(
     .sort((a, b) => (a.cluster_id < b.cluster_id ? -1 : 1));
   const healthy = clusters.filter((cluster) => cluster.healthy).length;
   const isWhole =
-    !hasErrors &&
+    isServed(servers) &&
+    !visits.hasErrors(namespace, name) &&
     clusters.every((one) => one.healthy && !one.failing_endpoints) &&
     service.clusters.every(({ id }) => catalog.cluster(id));
   const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
   const isHelpless = active ? clusters.every((one) => one.cluster_id !== leased || !one.healthy) : healthy === 0;
-  const state = !isServed(servers) || isHelpless ? "down" : isWhole && !isLastResort ? "up" : "degraded";
+  const isDown = isServed(servers) ? isHelpless : !visits.isAnswering(namespace, name);
+  const state = isDown ? "down" : isWhole && !isLastResort ? "up" : "degraded";
   return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };
 }

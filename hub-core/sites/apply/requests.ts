@@ -77,7 +77,7 @@ export interface SitesAnswers {
 type SitesParts = PlanParts &
   Pick<HubParts, "agreement" | "catchUp" | "now"> & {
     readonly passiveHealth: { readonly sick: readonly SickEndpoint[] };
-    readonly incidents: Pick<Incidents, "addresses" | "hasErrors">;
+    readonly incidents: Pick<Incidents, "addresses" | "hasErrors" | "isAnswering">;
   };
 
 export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
@@ -147,7 +147,7 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
       hub.canaries.splits,
       (namespace, service) => hub.active.of(namespace, service),
       hub.passiveHealth.sick,
-      (namespace, service) => hub.incidents.hasErrors(namespace, service),
+      hub.incidents,
     );
     const sites = list.sites.map((site) => {
       const closure = closureOf(declarations.of(site.namespace)?.head, site);

@@ -17,6 +17,8 @@ export interface Counted {
   readonly requests: number;
   readonly failed: number;
   readonly failovers: number;
+  /** At most this many visitors gave up waiting. */
+  readonly abandoned?: number;
 }
 
 type Source = Pick<Counted, "namespace" | "service" | "clusterId">;

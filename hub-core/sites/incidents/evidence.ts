@@ -20,7 +20,7 @@ import type { ActiveService } from "../active/answers.ts";
 import { type Declaration, singleActiveIn } from "../declaration/declaration.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { type ServingState, serversOf } from "../serving/serving.ts";
-import { isEjected } from "./faults.ts";
+import { isSick } from "./faults.ts";
 import type { Serving } from "./scene.ts";
 
 export interface Sources {
@@ -103,7 +103,7 @@ export function withRemaining(
   const serving = servingIn(sources);
   const lasting = faults.filter(({ kind, end }) => kind !== "endpoint" && !end);
   const remaining = serversOf(serving, namespace, name)
-    .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isEjected(cluster, name, serving))
+    .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving))
     .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
     .map(({ id }) => id);
   const servers = remaining.length > 0 ? remaining : fallbacksOf({ namespace, name }, sources.declarations());

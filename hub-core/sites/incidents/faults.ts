@@ -1,5 +1,6 @@
 /** Derives the current faults from the catalog and the hubs' alarms. Hubs with equal records find equal faults. */
 
+import { isTimeoutProblem } from "../../base/checks/outcome.ts";
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { addressOf, isHttp, nodeAddressOf } from "../../base/network/endpoint-address.ts";
 import { NO_HEARTBEAT } from "../../base/time/agent-silence.ts";
@@ -65,8 +66,12 @@ export function isUnexplained(
   return !hasFault && servers.some((server) => server.isHealthy);
 }
 
-export function isEjected({ record }: ClusterView, service: string, { sick }: Serving): boolean {
-  const own = sick.filter((each) => each.isEjected && each.clusterId === record.clusterId && each.service === service);
+function isEjected(cluster: ClusterView, service: string, { sick }: Serving): boolean {
+  return isSick(cluster, service, { sick: sick.filter((each) => each.isEjected) });
+}
+
+export function isSick({ record }: ClusterView, service: string, { sick }: Pick<Serving, "sick">): boolean {
+  const own = sick.filter((each) => each.clusterId === record.clusterId && each.service === service);
   return own.length > 0 && record.endpoints.every(({ url }) => own.some((each) => each.url === url));
 }
 
@@ -114,13 +119,19 @@ export function outcomeOf(fault: Fault, scene: Scene): Outcome | null {
   return needsSuccess && !latestAnswers(fault, scene).includes(true) ? null : outcome;
 }
 
-function latestAnswers({ namespace, name }: Fault, { alarms, catalog }: Scene): boolean[] {
+function latestAnswers(
+  { namespace, name }: Pick<Fault, "namespace" | "name">,
+  { alarms, catalog }: Pick<Scene, "alarms" | "catalog">,
+): boolean[] {
   return [...alarms]
     .flatMap(([hubId, { answering }]) => (isGone(catalog.hub(hubId)?.state ?? "left") ? [] : answering))
     .flatMap((each) => (each.namespace === namespace && each.service === name ? each.isServed : []));
 }
 
-function isAnswering(fault: Fault, scene: Scene): boolean {
+export function isAnswering(
+  fault: Pick<Fault, "namespace" | "name">,
+  scene: Pick<Scene, "alarms" | "catalog">,
+): boolean {
   const answers = latestAnswers(fault, scene);
   return answers.length > 0 && !answers.includes(false);
 }
@@ -339,7 +350,9 @@ function afterReturn({ stateSince, directedAt, registeredAt, maintenance, ttlMs 
 
 /** An application outlives its agent, unless the agent carries its traffic. */
 function mayStillAnswer({ reason, endpoints }: ClusterRecord): boolean {
-  return STILL_ANSWERS.test(reason) || (reason.startsWith(NO_HEARTBEAT) && endpoints.some(({ url }) => isHttp(url)));
+  // Visitors wait much longer than a check does.
+  if (STILL_ANSWERS.test(reason) || isTimeoutProblem(reason)) return true;
+  return reason.startsWith(NO_HEARTBEAT) && endpoints.some(({ url }) => isHttp(url));
 }
 
 function byRank(a: HubView, b: HubView): number {

@@ -28,7 +28,7 @@ import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
 import { type Sources, servingIn } from "./evidence.ts";
-import { downServices, isTroubled } from "./faults.ts";
+import { downServices, isAnswering, isTroubled } from "./faults.ts";
 import { type Doubt, LatestAnswers } from "./latest-answers.ts";
 import { Ledger, type LedgerStore } from "./ledger.ts";
 import { expiryText } from "./outside-faults.ts";
@@ -184,6 +184,11 @@ export class Incidents {
           (each) => each.kind === "errors" && !each.end && each.namespace === namespace && each.name === service,
         ),
       );
+  }
+
+  /** Whether visitors are served although the checks of the service fail. */
+  isAnswering(namespace: string, name: string): boolean {
+    return isAnswering({ namespace, name }, { alarms: this.#ledger.alarms, catalog: this.#o.sources.catalog });
   }
 
   counted(rows: readonly Counted[], now: Millis): void {

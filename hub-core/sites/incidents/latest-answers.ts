@@ -32,7 +32,7 @@ export class LatestAnswers {
     for (const [key, own] of Map.groupBy(rows, keyOf)) {
       const requests = own.reduce((sum, row) => sum + row.requests, 0);
       if (requests === 0) continue;
-      const share = own.reduce((sum, row) => sum + row.failed, 0) / requests;
+      const share = own.reduce((sum, row) => sum + row.failed + (row.abandoned ?? 0), 0) / requests;
       const failed = share + 0.5 ** requests * ((this.#latest.get(key)?.failed ?? share) - share);
       this.#latest.delete(key);
       this.#latest.set(key, { at: now, failed });

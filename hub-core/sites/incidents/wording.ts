@@ -1,4 +1,5 @@
 /** Describes an incident in sentences, for notifications, the command line and the console. */
+import { isTimeoutProblem } from "../../base/checks/outcome.ts";
 import type { DurationMs } from "../../base/types.ts";
 import {
   type AffectedService,
@@ -83,9 +84,14 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
     const share = `${failed === 0 ? "None" : failed.toLocaleString("en")} of ${requests.toLocaleString("en")}`;
     if (faults.some(({ seen }) => seen.some(({ detail }) => isUncounted(detail))))
       return `An unknown number of requests were slow, hung or broke off${failed > 0 ? `, and ${share} got an error` : ""}.`;
+    // The failures of other clusters during that time belong to other incidents (INC-9).
     const counted =
-      requests === 0 ? "No requests were counted" : `${share} ${isPartial ? "counted " : ""}requests failed`;
-    return `${counted} during that time.${isPartial ? " Visitors who could not reach MPREG are not counted." : ""}`;
+      requests === 0
+        ? "No requests were counted during that time."
+        : `${share} ${isPartial ? "counted " : ""}requests failed in this incident.`;
+    if (isPartial) return `${counted} Visitors who could not reach MPREG are not counted.`;
+    const hasHung = requests > 0 && faults.some(({ seen }) => seen.some(({ detail }) => isTimeoutProblem(detail)));
+    return hasHung ? `${counted} Visitors who gave up waiting are not counted as failures.` : counted;
   }
   const current = (kind: Fault["kind"]): string[] =>
     faults.filter((fault) => fault.kind === kind && !fault.end).map(({ name }) => name);
@@ -96,7 +102,9 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
   const unreached = faults.find(({ kind, end }) => kind === "site" && !end);
   if (unreached) {
     const evidence = unreached === causeOf({ faults }) ? "" : ` (${unreached.seen[0]?.detail})`;
-    return `Visitors of ${listed(current("site"))} ${onOwnServers ? "whom DNS sends to a failing address " : ""}do not get through${evidence}.`;
+    const isAlone = unreached.seen.length === 1 && current("region").length > 0;
+    const unless = isAlone ? `, unless only the connection from ${unreached.seen[0]?.region} has failed` : "";
+    return `Visitors of ${listed(current("site"))} ${onOwnServers ? "whom DNS sends to a failing address " : ""}do not get through${evidence}${unless}.`;
   }
   if (current("address").length > 0) return "MPREG cannot tell whether visitors get through.";
   if (current("certificate").length > 0) return "Connections fail from then on, unless it is renewed.";

@@ -34,6 +34,16 @@ export function errorsOf({ statuses }: Figures): number {
   return statuses[4] as number;
 }
 
+/** A visitor who leaves sooner has only clicked on. */
+const GIVES_UP_AFTER_MS: DurationMs = 1_500;
+
+/** An upper bound for the visitors who gave up waiting. Each is counted as a late 400. */
+export function abandonedOf({ statuses, latency }: Figures): number {
+  let late = 0;
+  for (const bucket in latency) if (Number(bucket) >= GIVES_UP_AFTER_MS) late += latency[bucket] as number;
+  return Math.min(late, statuses[3] as number);
+}
+
 /** The sum of all response times. Divided by the length of the period, it gives the concurrent requests (Little's law). */
 export function busyMsOf({ latency }: Figures): DurationMs {
   return Object.entries(latency).reduce((sum, [bucket, count]) => sum + Number(bucket) * count, 0);
