@@ -98,10 +98,18 @@ async function caddyFinding({ caddy, sites }: NodeFile, homes: readonly string[]
     const version = await caddyVersion();
     const kept = await Promise.all(homes.map(isKept));
     if (!kept.includes(true)) await refuseUsedPorts(caddy);
-    return ok(`Caddy ${version} will serve the ports ${caddy.httpPort} and ${caddy.httpsPort}`);
+    return flawOfCaddy(version) ?? ok(`Caddy ${version} will serve the ports ${caddy.httpPort} and ${caddy.httpsPort}`);
   } catch (thrown) {
     return error((thrown as Error).message);
   }
+}
+
+/** Debian has 2.6.2, so it is accepted. No setting of these versions passes the failure on. */
+export function flawOfCaddy(version: string): Finding | null {
+  if (!/^v?2\.(6\.|7\.[0-5]\b)/.test(version)) return null;
+  return warning(
+    `with Caddy ${version}, a streamed download that breaks off looks complete. Install a current one: https://caddyserver.com/docs/install`,
+  );
 }
 
 /** Null if the system does not say. */

@@ -6,7 +6,7 @@ import type { Health } from "../../client/answers.ts";
 import { type NodeFile, parseNodeFile } from "../../hub-core/base/config/index.ts";
 import { requiredVotes } from "../../hub-core/base/voting/required-votes.ts";
 import { listen } from "../runtime/listen.ts";
-import { addressFindings, clockFinding, portFindings } from "./checks.ts";
+import { addressFindings, clockFinding, flawOfCaddy, portFindings } from "./checks.ts";
 import { joinText, type Roster, type Server } from "./join-file.ts";
 import { rosterIn, rosterOf, survivalOf } from "./roster.ts";
 import { firstSitesText, withAddress, withoutServer, withServer } from "./sites-text.ts";
@@ -107,4 +107,8 @@ test("a port in use is named", async () => {
     level: "error",
     text: expect.stringContaining(`port ${port} is in use`),
   });
+});
+
+test("join warns about a Caddy that hides a broken download", () => {
+  expect(["2.6.2", "v2.7.5", "v2.7.6", "v2.11.2", "(devel)"].filter(flawOfCaddy)).toEqual(["2.6.2", "v2.7.5"]);
 });
