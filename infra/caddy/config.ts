@@ -12,6 +12,9 @@ export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
 export const STORAGE = "storage";
 
 /** The public ports, and the proxies that may name a visitor there. */
+/** A site process marks a response that begins before its upload has ended. */
+export const EARLY_HEADER = "X-Mpreg-Early";
+
 export type Ports = Pick<CaddySettings, "httpPort" | "httpsPort" | "trustedProxies">;
 
 function common(level: string): object {
@@ -42,8 +45,12 @@ export function servingConfig({ httpPort, httpsPort, trustedProxies }: Ports, ke
     ...proxyTo(SOCKETS.sites, transport),
     trusted_proxies: trustedProxies,
   });
-  // Caddy repeats only GET requests, as after the death of a site process.
-  const sites = { handle: [{ ...toSites(), load_balancing: { retries: 1 } }] };
+  const routeWith = (earlyHeaders: object): object => {
+    const response = { require: { headers: { [EARLY_HEADER]: ["1"] } }, delete: [EARLY_HEADER], set: earlyHeaders };
+    // Caddy repeats only GET requests, as after the death of a site process.
+    return { handle: [{ ...toSites(), load_balancing: { retries: 1 }, headers: { response } }] };
+  };
+  const sites = routeWith({});
   // An unknown challenge may be the application's own.
   const unknown = { match: { status_code: [404] }, routes: [sites] };
   const challenges = {
@@ -55,6 +62,8 @@ export function servingConfig({ httpPort, httpsPort, trustedProxies }: Ports, ke
   const routes = [
     { match: [{ method: ["GET"], path: [`${CHALLENGE_PATH}*`] }], handle: [challenges] },
     { match: [grpc], handle: [toSites({ versions: ["h2c", "2"] })] },
+    // To keep a connection of HTTP/1.1 open, Go discards the next 256 KiB of an upload when the response begins.
+    { match: [{ protocol: "http/1.1" }], ...routeWith({ Connection: ["close"] }) },
     sites,
   ];
   // The default for headers is 1 MB or 16 KB, depending on the version. This is the limit of the site processes.

@@ -30,6 +30,7 @@ export class Body {
   onOver: (() => void) | null = null;
   readonly #source: Source | null;
   #sink: Sink | null = null;
+  #onBegun: (() => void) | null = null;
   #waiting: Buffer[] = [];
   #trailers: HeaderList | null = null;
 
@@ -57,6 +58,7 @@ export class Body {
 
   push(bytes: Buffer): void {
     if (this.isOver || bytes.length === 0) return;
+    if (this.bytes === 0) this.#onBegun?.();
     this.bytes += bytes.length;
     const hasRoom = this.#sink
       ? this.#sink.write(bytes)
@@ -68,6 +70,7 @@ export class Body {
     if (this.isOver) return;
     this.isOver = true;
     this.#trailers = trailers;
+    this.#onBegun?.();
     this.onOver?.();
     this.#sink?.end(trailers);
   }
@@ -76,6 +79,7 @@ export class Body {
     if (this.isOver) return;
     this.isOver = true;
     this.error = error;
+    this.#onBegun?.();
     this.onOver?.();
     this.#sink?.fail(error);
   }
@@ -107,6 +111,14 @@ export class Body {
     if (this.isOver || !this.isPaused) return;
     this.isPaused = false;
     this.#source?.resume();
+  }
+
+  /** Resolves at the first byte or at the end, and reads nothing. */
+  begun(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.bytes > 0 || this.isOver) resolve();
+      else this.#onBegun = resolve;
+    });
   }
 
   /** Only for a body whose size is known to be small. */

@@ -7,9 +7,11 @@ import { type Page, plainPage } from "../../workers/site/pages.ts";
 import { visitFrom } from "../../workers/site/visit.ts";
 import type { Visitor } from "../../workers/site/visitor.ts";
 import { siteWorker } from "../../workers/site/worker.ts";
+import { EARLY_HEADER } from "../caddy/config.ts";
 import { escapedBytes, type HeaderList } from "../http/header-list.ts";
 import { type Incoming, ownAnswer } from "../http/incoming.ts";
 import { allowsBody } from "../http/message-reader.ts";
+import { isGrpc } from "../http/messages.ts";
 import { ClusterAnswer } from "../http/transport.ts";
 import type { AccessLog } from "./access-log.ts";
 import { type Network, NodeVisitor } from "./node-visitor.ts";
@@ -36,6 +38,11 @@ export class SiteServer {
 
   /** `socket` is the name of the listening socket. The edge and Caddy name the visitor and the scheme in headers. */
   async serve(incoming: Incoming, socket: string): Promise<void> {
+    if (socket === "caddy" && incoming.awaitsContinue) {
+      // Caddy sends `100 Continue` itself. Version 2.6 crashes if an empty response, such as a redirect, overtakes that.
+      incoming.awaitsContinue = false;
+      await incoming.body?.begun();
+    }
     const isFromEdge = socket === "edge";
     const { method, target, headers, address } = incoming;
     // RFC 9112 §3.2.2: a whole URL replaces `Host`.
@@ -59,6 +66,9 @@ export class SiteServer {
       return visitor;
     };
     const answer = await this.#worker.respond(visitorOf, this.#env, BACKGROUND);
+    const isEarly = socket === "caddy" && incoming.body?.isOver === false && !isGrpc(headers);
+    // After a refusal, the rest of the upload is not needed.
+    if (isEarly && answer instanceof ClusterAnswer && answer.status < 300) answer.headers.set(EARLY_HEADER, "1");
     if (answer instanceof ClusterAnswer)
       answer.deliver(incoming, socket === "caddy" && allowsBody(answer.status) ? keepUntyped : undefined);
     else showPage(incoming, answer);

@@ -21,6 +21,7 @@ const WITHIN_MS = 90_000;
 
 const APPLICATION = `
 require("node:http").createServer(async (request, response) => {
+  if (request.url === "/echo") return request.pipe(response);
   const body = await require("node:stream/consumers").text(request);
   if (request.url === "/upload") return response.setHeader("x-content-type-options", "nosniff").end("<html>");
   const copy = require("node:os").networkInterfaces().eth0[0].address;
@@ -137,6 +138,16 @@ describeInPrivateNetwork([...INTERNET_PROGRAMS, "caddy"], "the Caddy of a node",
       const words = [version, "--write-out", " type=%{content_type}", `https://${WWW}/upload`];
       expect((await net.laptop.run("curl", words)).stdout).toBe("<html> type=");
     }
+  });
+
+  test("an upload over HTTP/1.1 stays whole if the response begins first", async () => {
+    const half = "x".repeat(50_000);
+    const headers = { connection: "keep-alive", "content-length": 2 * half.length };
+    const upload = send(london, WWW, { method: "POST", path: "/echo", headers });
+    upload.write(half);
+    const [response] = await once(upload, "response");
+    upload.end(half);
+    expect(Buffer.concat(await response.toArray())).toHaveLength(2 * half.length);
   });
 
   test("new hosts and a restart of the node fail no POST, close no WebSocket and end no session", async () => {
