@@ -127,6 +127,16 @@ test("all servers together fail five orders in the first hour, even if they keep
   expect(servers.orders).toHaveLength(5);
 });
 
+test.each([
+  ["Service busy; retry later.", 2],
+  ["too many certificates", 1],
+])("after the authority's answer %j, the first minute has %i orders", async (detail, orders) => {
+  servers.issue = () => Promise.reject(new Error(`urn:ietf:params:acme:error:rateLimited - ${detail}`));
+  await servers.start("a");
+  await servers.pass(MINUTE, 5_000);
+  expect(servers.orders).toHaveLength(orders);
+});
+
 test("after a failure, another server orders", async () => {
   servers.issue = (host, server) => (server === "a" ? Promise.reject(new Error("no route")) : issue(host));
   await servers.start("ab");

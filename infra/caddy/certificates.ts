@@ -251,7 +251,8 @@ export class HostCertificates {
     // It is stored first, so that a node that keeps crashing, or has a full disk, does not keep ordering.
     await record(retryMs);
     const pem = await this.#options.authority.order(host.name).catch(async ({ message }: Error) => {
-      const waitMs = message.includes("rateLimited") ? LAST_RETRY_MS : retryMs;
+      // Let's Encrypt reports a moment of overload with the same type of error as an exceeded limit.
+      const waitMs = /rateLimited(?!.*service busy)/i.test(message) ? LAST_RETRY_MS : retryMs;
       await record(waitMs);
       throw new Error(`${message}. The next attempt waits for at least ${waitMs / 1_000} s`);
     });
