@@ -223,13 +223,16 @@ function* endpointFaults({ catalog, serving, now }: Scene): Iterable<Found> {
 }
 
 /** The services without a healthy cluster. `mayServe` is true if a failing cluster may still answer a site's visitors. */
-export function* downServices({ catalog, serving, now, hasSite }: Scene): Iterable<Found & { mayServe: boolean }> {
+export function* downServices(
+  { catalog, serving, now, hasSite }: Scene,
+  onlyOfSites = false,
+): Iterable<Found & { mayServe: boolean }> {
   const visited = new Set<string>();
   for (const { record } of catalog.clusters()) {
     if (!isTroubled(record)) continue;
     for (const { name } of record.services) {
       const { namespace } = record;
-      if (visited.has(`${namespace}/${name}`)) continue;
+      if (visited.has(`${namespace}/${name}`) || (onlyOfSites && !hasSite(namespace, name))) continue;
       visited.add(`${namespace}/${name}`);
       const servers = serversOf(serving, namespace, name);
       if (isServed(servers)) continue;

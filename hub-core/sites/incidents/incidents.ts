@@ -326,7 +326,7 @@ export class Incidents {
       .open()
       .flatMap(({ report }) => report.faults.filter(({ kind, end }) => kind === "errors" && !end))
       .filter(({ name, clusterId }) => !raised.some((each) => each.service === name && each.clusterId === clusterId));
-    const doubted = [...[...downServices(scene)].filter(({ mayServe }) => mayServe), ...silent];
+    const doubted = [...[...downServices(scene, true)].filter(({ mayServe }) => mayServe), ...silent];
     return doubted.map(({ namespace, name, since }) => ({ namespace: namespace ?? "", service: name, since }));
   }
 
