@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { Judge } from "../../hub-core/sites/passive-health/judge.test-helper.ts";
 import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
@@ -17,7 +17,7 @@ const trickles = () => {
 const breaks = () => new Response(new ReadableStream({ pull: (body) => body.error(new Error("reset")) }));
 
 /** The copy `a` is near and holds the sessions. `b` has had no request. */
-async function shop(rules: Partial<ServiceRules> = {}) {
+async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
   const world = new World({ affinity: "cookie", ...rules });
   const judge = new Judge(world.region.catalog);
   judge.rules = rules;
@@ -26,6 +26,10 @@ async function shop(rules: Partial<ServiceRules> = {}) {
     pace: { wait_ms: 5_000, freshness_ms: null },
     active: { cluster_id: "a", epoch: 1 },
   });
+  if (isOnNode) {
+    world.region.put("a", "http://a.node.internal:3000", ["web"]);
+    Object.assign(world.env, { MPREG_MESH: "{}" });
+  }
   world.put("b", { at: FAR });
   const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0] ?? "";
   let visitors = 0;
@@ -316,4 +320,13 @@ test("the traffic figures count each body that breaks off", async () => {
   await browse(2);
   await world.pass(30_000);
   expect(sumOf(world.region.traffic.all())).toMatchObject({ statuses: [0, 5, 0, 0, 0], broken: 2 });
+});
+
+test("PASSIVE-1: a failed connection through the mesh does not count against the copy", async () => {
+  const { world, judge, browse } = await shop({}, true);
+  const sampled = vi.spyOn(judge.health, "sampled");
+  world.does.a = () => new Response(null, { status: 521 });
+  expect(harmed(await browse(10, mixed))).toBe(0);
+  const samples = sampled.mock.calls.flatMap(([all]) => all).filter(({ result }) => result !== "served");
+  expect(new Set(samples.map(({ result, ms }) => `${result} ${ms}`))).toEqual(new Set(["waiting 0"]));
 });

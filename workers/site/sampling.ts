@@ -2,6 +2,7 @@
  * Follows some attempts to their end, and reports them to the hubs. While the hubs doubt an endpoint, it also repeats a few
  * reads in the background, so that both sides of the comparison get the same requests and no visitor pays for a trial.
  */
+import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
@@ -136,6 +137,10 @@ export class Sampling<A extends Answer> implements Observer {
       if (ending === "timeout" || ms >= WAITING_MARKS_MS[0] / 2) this.#report(followed, "unanswered", ms);
       return;
     }
+    // The fault may lie between two servers, and an ejection would end the sessions at all of them. The node's own check
+    // sees an application that refuses connections. This sample replaces an overdue one, and counts as nothing.
+    if (ending === "unsent" && isNodeEndpoint(followed.target.url))
+      return this.#follower.traffic.sample({ ...followed.base, result: "waiting", ms: 0 }, false);
     if (answer && isFromCache(answer)) return;
     if (!answer || ending !== "answered") return this.#report(followed, "failed", ms);
     const { status, headers } = answer;
