@@ -2,18 +2,30 @@ import { expect, test } from "vitest";
 import { hash32 } from "../../base/random.ts";
 import { Judge } from "./judge.test-helper.ts";
 
-test("PASSIVE-5: the first endpoint to recover from a shared outage gets no other one ejected", () => {
+function site(everyMs: number) {
   const judge = new Judge();
   let id = 0;
-  const play = (rounds: number, results: Record<string, "served" | "failed">): void => {
+  const play = (rounds: number, results: Record<string, "served" | "failed" | "unanswered">): void => {
     for (let round = 0; round < rounds; round++)
       for (const [cluster, result] of Object.entries(results)) {
-        const at = ++id * 1_000;
+        const at = ++id * everyMs;
         const name = { namespace: "default", service: "web", cluster, endpoint: hash32(`https://${cluster}.example`) };
         const request = { id, at, visitor: id, page: id, kind: 1, isDocument: true, isRepeat: false };
-        judge.report([{ ...name, ...request, result, ms: 5 }], at);
+        judge.report([{ ...name, ...request, result, ms: result === "unanswered" ? 12_000 : 5 }], at);
       }
   };
+  return { judge, play };
+}
+
+test("PASSIVE-5: pages that all hang are reported at one request a minute for each endpoint", () => {
+  const { judge, play } = site(30_000);
+  play(3, { a: "served", b: "served" });
+  play(4, { a: "unanswered", b: "unanswered" });
+  expect(judge.health.sick).toMatchObject([{ isEjected: false }, { isEjected: false }]);
+});
+
+test("PASSIVE-5: the first endpoint to recover from a shared outage gets no other one ejected", () => {
+  const { judge, play } = site(1_000);
   play(5, { a: "served", b: "served" });
   play(1, { b: "failed" });
   play(20, { a: "served" });

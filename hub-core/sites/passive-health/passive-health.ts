@@ -39,6 +39,7 @@ interface Watched {
 /** A pause or a restart fails many requests at once, and must end no session. */
 const EJECT_AFTER_MS: DurationMs = 8_000;
 const FAILING = { afterMs: 20_000, leastBad: 8, leastShare: 0.9, leastLost: 0.25 };
+const NO_PAGE = { leastBad: 4, leastMs: 75_000 };
 /** Failures that lead to no verdict in this time, and with this many samples, become the usual state. */
 const ACQUIT = { afterMs: 120_000, leastSamples: 40 };
 const FIRST_EJECTION_MS: DurationMs = 15_000;
@@ -187,7 +188,7 @@ export class PassiveHealth {
       certain.length === 0 &&
       (found.peers === "alike" || peers.length === 0) &&
       bad.some(({ result }) => result === "served");
-    if (!isFailing && lastedMs >= patienceMs && (failsAll(found) || losesMany(found)))
+    if (!isFailing && lastedMs >= patienceMs && (failsAll(found) || losesMany(found) || showsNoPage(found)))
       this.#decide({ ...finding, state: "failing", ejections }, now);
     else if (!isFailing && (isItsPace || (lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples))) {
       watched.doubtedSince = null;
@@ -303,6 +304,13 @@ function losesMany({ run, bad }: Diagnosis): boolean {
     (each) => each.result === "cut" || (hangs(each) && !each.mayBePoll && (each.isDocument || !late.has(each.kind))),
   );
   return lost.length >= Math.max(FAILING.leastBad, FAILING.leastLost * run.length);
+}
+
+/** A quiet site's samples are spread over hubs and endpoints, and may expire before any of them has eight. */
+function showsNoPage({ run, bad }: Diagnosis): boolean {
+  const lost = bad.filter((each) => each.isDocument && hangs(each));
+  if (lost.length < NO_PAGE.leastBad || run.some(({ isDocument, isBad }) => isDocument && !isBad)) return false;
+  return (lost.at(-1) as Judged).at - (lost[0] as Judged).at >= NO_PAGE.leastMs;
 }
 
 /** A suspect gets few requests, so it would take minutes until they outweigh a burst of failures. */
