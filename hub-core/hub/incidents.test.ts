@@ -576,5 +576,6 @@ test("SITE-32: an application that is stopped during maintenance is reported onl
   lab.world.run(20_000);
   expect(lab.texts).toEqual([]);
   turn(false);
+  expect(lab.texts[0]).toMatch(/^Clusters .* failed \(web-\w+: cannot connect/);
   expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
 });

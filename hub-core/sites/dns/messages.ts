@@ -53,7 +53,7 @@ export function alertOf({ flag, impact, end }: Alert, namespace: string, opened:
   const about = { ...SHARED, namespace, id: `dns/${flag}/${opened.revision}`, subject: `dns/${flag}` };
   return cause === undefined
     ? { ...about, phase: "ended", summary: end, impact: "Visitors notice nothing." }
-    : { ...about, phase: "opened", summary: cause, impact };
+    : { ...about, phase: "opened", summary: withFullStop(cause), impact };
 }
 
 /** Null for planned work and for a return. `state` is from before the change. */
@@ -67,9 +67,13 @@ export function noticeOf({ values, isForeign, reason }: Found, state: HostState,
     id: `dns/${hash32(`${isForeign} ${values}`)}/${Math.floor(now / NOTICE_EVERY_MS)}`,
     phase: "notice",
     subject: `dns/${kept.host}`,
-    summary: `${kept.host} now leads to ${values.join(", ") || "nothing"}: ${reason}`,
+    summary: `${kept.host} now leads to ${values.join(", ") || "nothing"}: ${withFullStop(reason)}`,
     impact: isForeign
       ? "The hubs correct records that are wrong. To edit them by hand, run mpreg dns pause first."
       : `Resolvers may keep the old records for ${Math.ceil((report.published?.ttlMs ?? 0) / 1_000)} s. Run mpreg dns to see all hosts.`,
   };
+}
+
+function withFullStop(text: string): string {
+  return /[.?]$/.test(text) ? text : `${text}.`;
 }

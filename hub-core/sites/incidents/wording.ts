@@ -54,7 +54,7 @@ export function summaryOf(report: Report): string {
     case "cluster":
       return clusters.length === 1
         ? `Cluster ${cause.name} failed${evidence}.`
-        : `${titled("Cluster", clusters)} failed.`;
+        : `${titled("Cluster", clusters)} failed${evidence.replace("(", () => `(${cause.name}: `)}.`;
     case "errors":
       return `Errors of the service ${cause.name} rose${cause.clusterId ? ` at cluster ${cause.clusterId}` : ""}${evidence}.`;
     case "service":

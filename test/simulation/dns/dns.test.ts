@@ -220,7 +220,7 @@ test("DNS-10: a node that runs but serves nobody causes an alert", () => {
   const scene = new Scene(2).open();
   scene.zone.dead.add(entranceOf(scene.hubs[1]));
   scene.world.run(45_000);
-  expect(aboutDns(scene).at(-1)).toMatch(/^trigger: .*runs, but does not serve www/);
+  expect(aboutDns(scene).at(-1)).toMatch(/^trigger: .*runs, but does not serve www.*\. The hubs keep/);
 });
 
 test("DNS-12: only the first plan takes over, nodes enter DNS for their first certificate, and a removal leaves the records", () => {
