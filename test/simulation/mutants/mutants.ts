@@ -116,7 +116,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "hub-core/sites/what-if/watch.ts",
     find: "[next.spare, spot] = [spare, stranding];",
     replace: "[next.spare, spot] = [was.spare + 1, stranding];",
-    scenario: ["--hubs", "4", "--regions", "2", "--minutes", "12", "--clients", "0", "--faults", "none", "--canaries"],
+    scenario: "--hubs 3 --regions 2 --minutes 20 --clusters 10 --clients 0 --state-writes 0 --faults none".split(" "),
     withinSeeds: 8,
   },
   {
