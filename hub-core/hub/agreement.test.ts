@@ -177,3 +177,10 @@ test("STRONG-18: a store outgrows its first limits only if it must, and once all
   expect(briefly(ask("l-east-1", { ...grant, idempotencyKey: "once" }))).toBe("201");
   expect(resizedTo()).toBe(32 * 1_048_576);
 });
+
+test("a regional hub without a parent says why it refuses a write to the global group", () => {
+  const { config } = world.hubs.get("r-west") as Hub;
+  world.island = new Set(["r-west"]);
+  world.boot("r-west", EMPTY, 7, { config: { ...config, hub: { ...config.hub, parent: null }, seeds: [] } });
+  expect(JSON.stringify(ask("r-west", ballot("quota", 5), 10_000))).toContain("waiting for a global hub");
+});

@@ -292,7 +292,8 @@ export class Agreement {
   #open(group: Group, stored: Pick<StoredState, "isLost" | "logs">): Consensus {
     const { config, identity, random, metrics } = this.#o;
     const { hub, consensus, limits, membership } = config;
-    const parent = group.role === "up" ? (hub.parent as HubId) : hub.hubId;
+    // A region that runs alone waits for a parent that never comes. No id has a blank.
+    const parent = group.role === "up" ? (hub.parent ?? "a global hub") : hub.hubId;
     return new Consensus({
       group: group.id,
       self: hub.hubId,
