@@ -11,10 +11,10 @@ export const SOCKETS = {
 export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
 export const STORAGE = "storage";
 
-/** The public ports, and the proxies that may name a visitor there. */
 /** A site process marks a response that begins before its upload has ended. */
 export const EARLY_HEADER = "X-Mpreg-Early";
 
+/** The public ports, and the proxies that may name a visitor there. */
 export type Ports = Pick<CaddySettings, "httpPort" | "httpsPort" | "trustedProxies">;
 
 function common(level: string): object {

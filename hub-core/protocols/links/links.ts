@@ -343,7 +343,7 @@ export class Links {
   #settle(held: Link, newcomer: Link, events: LinkEvent[], ctx: LinkContext): void {
     const restarted = held.greeting?.instance !== newcomer.greeting?.instance;
     if (restarted && held.greeting?.hub.address !== newcomer.greeting?.hub.address) {
-      // A replaced machine has returned. If the hub has moved instead, its old link soon closes for its silence.
+      // A replaced machine has returned. If the hub has moved instead, its old link falls silent and is closed.
       ctx.log("warn", "peer_clone_detected", { hub_id: newcomer.peer, address: newcomer.greeting?.hub.address ?? "" });
       this.#dismiss(newcomer, "over-limit", events, ctx);
     } else if (restarted) {

@@ -24,7 +24,7 @@ import type { OwnedClusters } from "./owned-clusters.ts";
 
 interface SpareRecordsOptions {
   readonly self: HubIdentity;
-  /** Other hubs keep only drains and windows, because Cloudflare loses no disk and bills each row. */
+  /** A hub that is not a node keeps only drains and windows, because Cloudflare loses no disk and bills each row. */
   readonly isNode: boolean;
   readonly storedRecords: ReadonlyMap<string, StoredRecord>;
   readonly store: RecordStore;
