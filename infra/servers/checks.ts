@@ -5,10 +5,12 @@ import { createServer, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { promisify } from "node:util";
 import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
+import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { caddyHome } from "../caddy/caddy.ts";
 import { isHandedOver, isKept, refuseUsedPorts } from "../caddy/keeper.ts";
 import { caddyVersion } from "../caddy/program.ts";
 import { connectorOf } from "../http/connect.ts";
+import { missedOrder } from "../mesh/key-orders.ts";
 import { bindAddress } from "../node/metrics-port.ts";
 import { homeOf } from "../node/node-access.ts";
 import { type Probe, probe } from "./reach.ts";
@@ -46,6 +48,7 @@ export async function checkServer(
   const findings = await Promise.all([
     isRestart ? [] : addressFindings(node, running),
     running ? [] : portFindings(isAwaited ? { ...node, mesh: null } : node),
+    replacementFindings(node),
     caddyFinding(node, homes),
     peers.then(async (all) => clockFinding(all, await isSynchronized())),
     peers.then((all) => Promise.all(all.map((peer) => peerFinding(peer, node)))),
@@ -73,6 +76,16 @@ export function addressFindings({ hub, seeds }: NodeFile, running: NodeFile | nu
       `no interface has the address ${address}. Unless your provider forwards it, run mpreg servers replace ${hub.hubId}=ADDRESS`,
     ),
   ];
+}
+
+/** The node would keep its hub stopped. */
+async function replacementFindings({ hub, seeds, mesh }: NodeFile): Promise<Finding[]> {
+  if (!mesh) return [];
+  const asked = seeds.map(({ url }) =>
+    missedOrder({ address: addressOf(url).host, port: mesh.port, key: mesh.serverKey }),
+  );
+  if (!(await Promise.all(asked)).some((order) => order?.isReplaced)) return [];
+  return [error(`${hub.hubId} was replaced after this file was written. Use the current join file`)];
 }
 
 export async function portFindings({ ports, sites, mesh, listenHost }: NodeFile): Promise<Finding[]> {

@@ -40,6 +40,7 @@ import {
   lacksCertificate,
   nodesOf,
   providerOf,
+  runningAmong,
   type Target,
   withDrain,
 } from "./targets.ts";
@@ -451,7 +452,8 @@ export class Dns {
       candidates,
       published,
       // With the fallback in DNS, the nodes could never get their first certificate.
-      fallback: !kept.clusters && lacksCertificate(kept, this.#entrances) ? null : kept.fallback,
+      fallback:
+        !kept.clusters && lacksCertificate(kept, runningAmong(this.#entrances, this.#o.catalog)) ? null : kept.fallback,
       needed: observers.reached === 1 && observers.side !== "minority" ? 1 : 2,
       rival: observers.side === "majority" ? null : (this.#writers.get(keyOf(kept))?.rivalAt(now) ?? null),
     });

@@ -5,6 +5,7 @@ import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { recordValue, targetOf, typeOf } from "../../base/network/dns-values.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { isGone } from "../../base/wire/catalog.ts";
 import { type Entrance, type HostReport, MAX_VALUES } from "../../base/wire/dns-records.ts";
 import type { Declaration, DeclaredService, DnsSettings } from "../declaration/declaration.ts";
 import { isInZone } from "../declaration/dns.ts";
@@ -100,6 +101,11 @@ export function lacksCertificate({ host, url }: KeptHost, entrances: ReadonlyMap
   return url.startsWith("https:") && ![...entrances.values()].some(({ ready }) => ready.includes(hash32(host)));
 }
 
+/** A node that is down can neither share its certificate nor pass a challenge on. */
+export function runningAmong(nodes: Iterable<[HubId, Entrance]>, catalog: CatalogView): Map<HubId, Entrance> {
+  return new Map([...nodes].filter(([server]) => !isGone(catalog.hub(server)?.state ?? "left")));
+}
+
 export function nodesOf(
   kept: KeptHost,
   entrances: ReadonlyMap<HubId, Entrance>,
@@ -112,15 +118,20 @@ export function nodesOf(
       : [[server, { addresses: [value], ready: [], leaving: drain !== null }]],
   );
   const nodes = [...entrances, ...away].sort(([a], [b]) => (a < b ? -1 : 1));
-  const isNamed = nodes.some(([, { addresses }]) => addresses.some((each) => report.published?.values.includes(each)));
-  // An authority issues the first certificate only after DNS leads to a node. A wildcard never gets one that way.
-  const takesAnyAnswer = (!isNamed || kept.host.startsWith("*")) && lacksCertificate(kept, entrances);
-  const url = takesAnyAnswer ? `http://${new URL(kept.url).hostname}` : kept.url;
+  const running = runningAmong(nodes, catalog);
+  const isNamed = [...running.values()].some(({ addresses }) =>
+    addresses.some((each) => report.published?.values.includes(each)),
+  );
+  // An authority issues a certificate only after DNS leads to a node. A wildcard never gets one that way.
+  const isPlain = (!isNamed || kept.host.startsWith("*")) && lacksCertificate(kept, running);
   const targets = nodes.flatMap(([server, { addresses, ready, leaving }]) => {
     const hub = catalog.hub(server);
     const planned = leaving ? "is being stopped" : hub?.record?.draining ? DRAINED : null;
     const drain = !hub || hub.state === "left" ? "has stopped or was removed" : planned;
     const isReady = ready.includes(hash32(kept.host));
+    // A node whose hub is gone may still serve with its certificate, and then comes first.
+    const takesAnyAnswer = isPlain && !isReady;
+    const url = takesAnyAnswer ? `http://${new URL(kept.url).hostname}` : kept.url;
     const isVouchedFor = server === self && (takesAnyAnswer || isReady);
     return addresses.map((address): Target => {
       const probe = {
@@ -129,7 +140,7 @@ export function nodesOf(
         isReady,
         request: { address, takesAnyAnswer, isVouchedFor },
       };
-      return { value: address, server, priority: 0, drain, probe };
+      return { value: address, server, priority: Number(takesAnyAnswer), drain, probe };
     });
   });
   return targets.slice(0, MAX_VALUES);

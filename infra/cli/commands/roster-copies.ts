@@ -51,6 +51,12 @@ async function removedAt(target: Target): Promise<string[]> {
   return [...states].flatMap(([name, state]) => (state === "removed" ? name : []));
 }
 
+/** Empty if no server answers. */
+export async function removedServers(roster: Roster): Promise<string[]> {
+  const target = await viewerTarget(roster);
+  return target ? removedAt(target) : [];
+}
+
 /** Null if the roster has every server that the hubs know in one of these states. */
 export async function missingServersText(
   { servers }: Roster,
@@ -90,6 +96,6 @@ export async function rebuildRoster(): Promise<void> {
   const text = await missingServersText(roster, target, ["alive"]);
   if (text) throw new CommandError(text);
   await ignoreSecrets(true);
-  await writeRoster({ ...roster, removed: await removedAt(target) });
+  await writeRoster(roster);
   progress(`wrote ${ROSTER_FILE} from the join files`);
 }

@@ -22,7 +22,7 @@ import { table } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { applyDeclaration, declarationIn } from "./apply.ts";
 import { joinSteps, wroteLine } from "./init-servers.ts";
-import { missingServersText, rebuildRoster, refuseOutdatedKeys } from "./roster-copies.ts";
+import { missingServersText, rebuildRoster, refuseOutdatedKeys, removedServers } from "./roster-copies.ts";
 import { admit, announceReplacement, exclude, refuseWithoutQuorum, retire } from "./server-steps.ts";
 
 interface Options {
@@ -136,7 +136,9 @@ async function add(typed: readonly string[], { json }: Options): Promise<void> {
   const text = added.reduce((before, server) => withServer(before, server, roster.servers), sites);
   if (text === sites) progress(`warning: no cluster was added to ${SITES_FILE}. Add one if the server runs a copy`);
   await declarationIn(SITES_FILE, text);
-  const returning = added.filter(({ name }) => roster.removed?.includes(name));
+  // After a restore, only the hubs know of a removal.
+  const removed = [...(roster.removed ?? []), ...(await removedServers(roster))];
+  const returning = added.filter(({ name }) => removed.includes(name));
   for (const server of returning) await admit(await targetAmong(roster, roster.servers, "admin"), server);
   await writeFile(SITES_FILE, text);
   await writeRoster({ ...roster, servers });

@@ -56,6 +56,7 @@ try {
   await assert.rejects(type("cd earlier; mpreg rotate-key"), /outdated, because it lacks sydney/);
   await job("replace a server", async () => {
     await follow("Replace a server");
+    await assert.rejects(shell(ashburn, "mpreg join ashburn.join --install"), /was replaced after this file/);
     await ashburn.powerOff();
     await settled([london, singapore, sydney, spare]);
   });

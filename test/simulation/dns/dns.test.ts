@@ -362,6 +362,23 @@ test("DNS-11: a drain waits for the provider's longer TTL, and a cluster is back
   expect(scene.ask({ kind: "cluster-use", clusterId }).dns[0]?.clear_in_ms).toBeGreaterThan(590_000);
 });
 
+test.each([false, true])(
+  "DNS-12: a node with an expired certificate replaces a dead one, restarted: %s",
+  (restarts) => {
+    const scene = new Scene(2).open();
+    const { zone, world, hubs } = scene;
+    zone.leaving.add(hubs[0]);
+    scene.until(WWW, [entranceOf(hubs[1])]);
+    world.run(2_000);
+    for (const hub of restarts ? hubs : [hubs[1]]) world.kill(hub, "silent");
+    zone.leaving.clear();
+    zone.hasCertificates = false;
+    world.run(2_000);
+    if (restarts) world.start(hubs[0]);
+    expect(scene.until(WWW, [entranceOf(hubs[0])])).toBeLessThan(60_000);
+  },
+);
+
 test("DNS-12: a wildcard without a certificate fails over, and a host's first certificate removes no node", () => {
   const scene = new Scene(3);
   const { zone, world, hubs } = scene;
