@@ -82,7 +82,7 @@ export function addressFindings({ hub, seeds }: NodeFile, running: NodeFile | nu
 async function replacementFindings({ hub, seeds, mesh }: NodeFile): Promise<Finding[]> {
   if (!mesh) return [];
   const asked = seeds.map(({ url }) =>
-    missedOrder({ address: addressOf(url).host, port: mesh.port, key: mesh.serverKey }),
+    missedOrder({ address: addressOf(url).host, port: mesh.port, key: mesh.serverKey }).catch(() => null),
   );
   if (!(await Promise.all(asked)).some((order) => order?.isReplaced)) return [];
   return [error(`${hub.hubId} was replaced after this file was written. Use the current join file`)];

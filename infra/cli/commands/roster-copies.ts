@@ -16,7 +16,7 @@ import { decidedStates } from "./regions.ts";
 async function keptOrders({ servers }: Roster): Promise<{ secret: string | undefined; replaced: Server[] }> {
   const asked = servers.flatMap((server) =>
     servers.map(async ({ address }) => {
-      const order = await missedOrder({ address, port: PORTS.mesh, key: server.key });
+      const order = await missedOrder({ address, port: PORTS.mesh, key: server.key }).catch(() => null);
       return order ? [{ ...order, server }] : [];
     }),
   );
