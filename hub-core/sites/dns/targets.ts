@@ -119,10 +119,9 @@ export function nodesOf(
   );
   const nodes = [...entrances, ...away].sort(([a], [b]) => (a < b ? -1 : 1));
   const running = runningAmong(nodes, catalog);
-  const isNamed = [...running.values()].some(({ addresses }) =>
-    addresses.some((each) => report.published?.values.includes(each)),
-  );
-  // An authority issues a certificate only after DNS leads to a node. A wildcard never gets one that way.
+  const named = nodes.filter(([, { addresses }]) => addresses.some((each) => report.published?.values.includes(each)));
+  const isNamed = named.length > 0 && named.every(([server]) => running.has(server));
+  // An authority issues a certificate only after DNS leads to running nodes. A wildcard never gets one that way.
   const isPlain = (!isNamed || kept.host.startsWith("*")) && lacksCertificate(kept, running);
   const targets = nodes.flatMap(([server, { addresses, ready, leaving }]) => {
     const hub = catalog.hub(server);

@@ -371,9 +371,9 @@ test.each([false, true])(
     scene.until(WWW, [entranceOf(hubs[1])]);
     world.run(2_000);
     for (const hub of restarts ? hubs : [hubs[1]]) world.kill(hub, "silent");
-    zone.leaving.clear();
     zone.hasCertificates = false;
-    world.run(2_000);
+    world.run(10_000);
+    zone.leaving.clear();
     if (restarts) world.start(hubs[0]);
     expect(scene.until(WWW, [entranceOf(hubs[0])])).toBeLessThan(60_000);
   },
