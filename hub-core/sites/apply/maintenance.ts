@@ -2,7 +2,7 @@
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { Millis } from "../../base/types.ts";
-import type { Declaration, Site } from "../declaration/declaration.ts";
+import type { Declaration, DeclaredCluster, Site } from "../declaration/declaration.ts";
 import { HostTable } from "../declaration/hosts.ts";
 import { exampleOf, servicesOf } from "../declaration/service-hosts.ts";
 import { PASS_NAME } from "../store/feed.ts";
@@ -77,7 +77,8 @@ export function carriedOver(
   const closed = new Map(returning.flatMap((closure) => named(closure).map((site) => [site, closure] as const)));
   const dormant = (head?.dormant ?? []).filter((closure) => named(closure).length === 0);
   for (const closure of head?.closures ?? []) {
-    const heirs = heirsOf(former.find(closure.host), former, serving);
+    const old = former.find(closure.host);
+    const heirs = old ? heirsOf(old, former, serving, (service) => namesOf(service, present, wanted)) : [];
     for (const site of heirs) closed.set(site, closure);
     if (heirs.length === 0) dormant.unshift(closure);
   }
@@ -93,19 +94,38 @@ export function carriedOver(
 }
 
 /** The sites that get the visitors of a closed one. One whose hosts are all new is recognised by its service. */
-function heirsOf(old: Site | undefined, former: HostTable<Site>, serving: readonly Site[]): Site[] {
-  if (!old) return [];
+function heirsOf(
+  old: Site,
+  former: HostTable<Site>,
+  serving: readonly Site[],
+  names: (service: string) => string[],
+): Site[] {
+  const [main = [], ...below] = servicesOf(old).map(names);
+  const all = [main, ...below].flat();
   const originsOf = ({ hosts }: Site): Site[] =>
     hosts.flatMap((host) => former.find(host) ?? []).filter(({ service }) => service !== undefined);
   const kept = serving.filter((site) => {
     const origins = originsOf(site);
-    if (servicesOf(site).some((name) => servicesOf(old).includes(name))) return origins.includes(old);
+    if (servicesOf(site).some((name) => all.includes(name))) return origins.includes(old);
     // The site of another application stays open when it takes over a host.
     return origins.every((each) => each === old) && site.hosts.some((host) => old.hosts.includes(host));
   });
   if (kept.length > 0) return kept;
   const isNew = (host: string): boolean => !former.find(host)?.service || !former.find(host)?.hosts.includes(host);
-  return serving.filter(({ hosts, service }) => service === old.service && hosts.every(isNew));
+  return serving.filter(({ hosts, service = "" }) => main.includes(service) && hosts.every(isNew));
+}
+
+/** The names of a service after an edit. If agents register its clusters, any new service of that kind may be it. */
+function namesOf(service: string, present: Declaration, wanted: Declaration): string[] {
+  if (wanted.services.some(({ name }) => name === service)) return [service];
+  const known = new Map(present.services.map(({ name, clusters }) => [name, clusters]));
+  const keysOf = (clusters: readonly DeclaredCluster[] = []): string[] =>
+    clusters.flatMap(({ id, endpoints }) => [id, ...endpoints.map(({ url }) => url)]);
+  const own = new Set(keysOf(known.get(service)));
+  return wanted.services.flatMap(({ name, clusters }) => {
+    const isAlike = own.size + clusters.length === 0 || keysOf(clusters).some((key) => own.has(key));
+    return isAlike && !known.has(name) ? name : [];
+  });
 }
 
 function tableOf(sites: readonly Site[]): HostTable<Site> {

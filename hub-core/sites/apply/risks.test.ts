@@ -238,6 +238,17 @@ test("SITE-4: affinity cookies stay valid after a restore into a new federation"
   expect(fresh.hubs.get("g")?.declarations.rules.rules).toMatchObject([{ cookie_key: "cookie key first" }]);
 });
 
+test.each([
+  ["the same server", [a], [{ ...a, id: "c" }], true],
+  ["agents", [], [], true],
+  ["another server", [a], [b], false],
+])("SITE-32: maintenance follows the application when host and service are renamed, with %s", (_, old, next, stays) => {
+  accept(file(service("web", old)));
+  api.maintain("g", "shop.example", true);
+  accept(declaration([service("shop", next)]));
+  expect(answerOf(api.ask("g", { kind: "sites-list" })).sites[0]?.maintenance_since !== undefined).toBe(stays);
+});
+
 test("REG-39: neither a stopped version nor another namespace stands in during maintenance", () => {
   const maintain = (clusterId: string) =>
     api.ask("g", { kind: "cluster-maintenance", clusterId, startsAt: world.now, endsAt: world.now + 60_000 });
