@@ -448,12 +448,13 @@ export class Dns {
         return finding ? { ...finding, from: name } : [];
       }),
     }));
+    const running = runningAmong(this.#entrances, this.#o.catalog);
     const decision = decide({
       candidates,
       published,
-      // With the fallback in DNS, the nodes could never get their first certificate.
+      // With the fallback in DNS, a running node could never get a certificate.
       fallback:
-        !kept.clusters && lacksCertificate(kept, runningAmong(this.#entrances, this.#o.catalog)) ? null : kept.fallback,
+        !kept.clusters && lacksCertificate(kept, running.size > 0 ? running : this.#entrances) ? null : kept.fallback,
       needed: observers.reached === 1 && observers.side !== "minority" ? 1 : 2,
       rival: observers.side === "majority" ? null : (this.#writers.get(keyOf(kept))?.rivalAt(now) ?? null),
     });

@@ -142,6 +142,15 @@ test("DNS-1: the standby and then the fallback take over, and each change has it
   expect(scene.zone.messages.join()).toContain(`until DNS leads them to the fallback of ${FILES} (${FALLBACK})`);
 });
 
+test("DNS-1: a hub that serves no sites publishes the fallback when the last node dies", () => {
+  const scene = new Scene(2, "responsive", 1);
+  const { zone, world, hubs } = scene;
+  scene.apply({ ...zone.file, sites: [{ hosts: [WWW], service: "files", paths: [], fallback: FALLBACK }] });
+  scene.until(WWW, [entranceOf(hubs[0])]);
+  world.kill(hubs[0], "silent");
+  expect(scene.until(WWW, [FALLBACK])).toBeLessThan(60_000);
+});
+
 test("DNS-11: planned work leaves DNS a TTL ahead, returns at once, and causes no message", () => {
   const scene = new Scene(2).open();
   const {

@@ -23,7 +23,7 @@ export class Scene {
   readonly hubs: readonly [SimHub, SimHub, ...SimHub[]];
   readonly #commands: Commands;
 
-  constructor(servers: number, profile: Profile = "responsive") {
+  constructor(servers: number, profile: Profile = "responsive", serving = servers) {
     const identities = federation(servers + 1, profile, servers).hubs.flatMap(({ hub }, i) => (i === 1 ? [] : hub));
     const topology = asNodes({
       name: "servers",
@@ -34,7 +34,7 @@ export class Scene {
     this.#commands = new Commands(this.world, new Set());
     introduceSeeds(this.world);
     for (const hub of this.hubs) this.world.start(hub);
-    this.zone = new Zone(this.world);
+    this.zone = new Zone(this.world, serving);
     this.world.run(profile === "economy" ? 60_000 : 8_000);
   }
 

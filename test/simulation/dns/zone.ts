@@ -51,9 +51,10 @@ export class Zone {
   readonly #inTouchAt = new Map<SimHub, Millis>();
   readonly #regions: number;
 
-  constructor(world: World) {
+  /** Only the first `serving` hubs above the local tier serve sites. */
+  constructor(world: World, serving?: number) {
     this.#world = world;
-    this.nodes = world.hubs.filter(({ identity }) => identity.tier !== "local");
+    this.nodes = world.hubs.filter(({ identity }) => identity.tier !== "local").slice(0, serving);
     this.#regions = regionsOf(this.nodes);
     this.file = fileFor(this.nodes);
     const { answerCheck } = world;
