@@ -8,6 +8,8 @@ export const SOCKETS = {
   keeper: "keeper.sock",
   mesh: "mesh.sock",
 } as const;
+/** A symbolic link whose target is the id of the keeper's process. Unlike a file, it fits on a full disk. */
+export const KEEPER_PID = "keeper.pid";
 export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
 export const STORAGE = "storage";
 

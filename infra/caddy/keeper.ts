@@ -3,14 +3,14 @@ import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { openSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { readlink, rm } from "node:fs/promises";
 import { connect, type NetConnectOpts, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { programFile } from "../base/layout.ts";
 import { splitLines } from "../runtime/lines.ts";
 import { FROZEN, watchForFreeze } from "../runtime/watchdog.ts";
-import { type Ports, SOCKETS, servingConfig } from "./config.ts";
+import { KEEPER_PID, type Ports, SOCKETS, servingConfig } from "./config.ts";
 import { caddyVersion } from "./program.ts";
 
 export interface Keeper {
@@ -21,6 +21,7 @@ export interface Keeper {
 
 const MAX_SOCKET_PATH_BYTES = 100;
 const STARTS_WITHIN_MS = 30_000;
+const FOLLOWS_WITHIN_MS = 1_000;
 
 const opened = new Map<string, number>();
 
@@ -110,16 +111,15 @@ async function hold(
 ): Promise<Keeper | null> {
   const socket = await toKeeper(home);
   if (!socket) return null;
+  const pid = Number(await readlink(join(home, KEEPER_PID)).catch(() => undefined));
   socket.write(`${fingerprint}\n`);
   const lines = splitLines(socket);
-  const greeting = await lines.next().catch(() => null);
-  if (greeting?.done !== false) return null;
   let isFrozen = false;
   const kill = (): void => {
     isFrozen = true;
     try {
       // Caddy ends with its keeper.
-      process.kill(Number(greeting.value), "SIGKILL");
+      process.kill(pid, "SIGKILL");
     } catch {
       // It has just ended.
     }
@@ -127,6 +127,12 @@ async function hold(
   // Each TLS handshake waits for the keeper too.
   const watched = [{ host: "127.0.0.1", port: ports.httpPort }, { path: socketPath(home, SOCKETS.keeper) }];
   const watches = watched.map((at) => watchForFreeze(at, kill));
+  if ((await lines.next().catch(() => null))?.done !== false) {
+    for (const stop of watches) stop();
+    // The ports are free only when Caddy has followed its keeper.
+    if (isFrozen) await sleep(FOLLOWS_WITHIN_MS);
+    return null;
+  }
   const read = async (): Promise<string> => {
     let fatal = "";
     for await (const line of lines) {

@@ -1,13 +1,13 @@
 /** The keeper: it runs Caddy for one node after another, and ends when Caddy ends. It starts in Caddy's directory. */
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, rmSync } from "node:fs";
+import { existsSync, rmSync, symlinkSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { createServer, type Socket } from "node:net";
 import { AWAITS_NODE_MS } from "../runtime/hand-over.ts";
 import { splitLines } from "../runtime/lines.ts";
 import { listen } from "../runtime/listen.ts";
-import { type Ports, SOCKETS, servingConfig } from "./config.ts";
+import { KEEPER_PID, type Ports, SOCKETS, servingConfig } from "./config.ts";
 import { entryOf, runCaddy } from "./program.ts";
 import { pemFor } from "./store.ts";
 
@@ -42,14 +42,14 @@ function stop(): void {
   setTimeout(() => caddy.kill("SIGKILL"), KILLS_AFTER_MS);
 }
 
-/** A node sends its fingerprint, gets this process's id, and then gets Caddy's errors. It ends with "wait" or "stop". */
+/** A node sends its fingerprint, gets "held", and then gets Caddy's errors. It ends with "wait" or "stop". */
 async function serve(socket: Socket): Promise<void> {
   socket.on("close", () => node === socket && stop());
   for await (const line of splitLines(socket)) {
     clearTimeout(deadline);
     if (line === fingerprint && !isStopping) {
       node = socket;
-      socket.write(`${process.pid}\n`);
+      socket.write("held\n");
     } else if (line === "wait") {
       node = null;
       deadline = setTimeout(stop, AWAITS_NODE_MS);
@@ -57,7 +57,8 @@ async function serve(socket: Socket): Promise<void> {
   }
 }
 
-rmSync(SOCKETS.keeper, { force: true });
+for (const name of [SOCKETS.keeper, KEEPER_PID]) rmSync(name, { force: true });
+symlinkSync(String(process.pid), KEEPER_PID);
 const nodes = createServer((socket) => void serve(socket.on("error", () => undefined)).catch(() => undefined));
 await once(nodes.listen(SOCKETS.keeper), "listening");
 process.send?.("listening");
