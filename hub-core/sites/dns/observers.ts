@@ -21,11 +21,12 @@ export interface Observers {
 
 /** `isSilent` means that messages from other regions are overdue. Unlike a suspicion, this has a fixed delay. */
 export function observersAmong(known: readonly HubView[], isSilent: boolean): Observers {
-  const members = known
-    .filter(({ state }) => state !== "left")
-    .sort((a, b) => TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1));
   // In a single region, each hub counts as one. Otherwise a local hub cannot see whether other regions are in reach.
-  const isSingle = members.every(({ region }) => region === members[0]?.region);
+  const isSingle = known.every(({ region }) => region === known[0]?.region);
+  // A region that was shut down counts until it is removed, because it may be back on the other side of a partition.
+  const members = known
+    .filter(({ state }) => !isSingle || state !== "left")
+    .sort((a, b) => TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1));
   const regionOf = ({ hubId, region }: HubIdentity): string => (isSingle ? hubId : region);
   const regions = Map.groupBy(
     members.filter(({ tier }) => isSingle || tier !== "local"),
