@@ -28,6 +28,13 @@ export function openDns(hub: Parts, outside: HubOptions["outside"]): Dns {
   const { catalog } = registry;
   // After a restart, the catalog lacks a peer until it answers or is declared failed. It must count all the same.
   let unseen = hub.known().map((peer): HubView => ({ ...peer, state: "failed", incarnation: 0, record: null }));
+  // The catalog forgets a hub some time after it has left, but one that is still configured may return.
+  const forgotten = (): HubView[] =>
+    hub
+      .known()
+      .filter(({ hubId }) => !catalog.hub(hubId))
+      .filter(({ hubId, address }) => config.named.includes(hubId) || config.seedUrls?.includes(address))
+      .map((peer) => ({ ...peer, state: "left", incarnation: 0, record: null }));
   return new Dns({
     self: self.hubId,
     config,
@@ -37,7 +44,9 @@ export function openDns(hub: Parts, outside: HubOptions["outside"]): Dns {
     publish: (key, body, ctx) => registry.publish(key, body, "urgent", null, ctx),
     observers: () => {
       unseen = unseen.filter(({ hubId }) => !catalog.hub(hubId));
-      const members = [...catalog.hubs(), ...unseen].filter(({ region }) => !hub.decisions.removed.has(region));
+      const members = [...catalog.hubs(), ...unseen, ...forgotten()].filter(
+        ({ region }) => !hub.decisions.removed.has(region),
+      );
       return observersAmong(members, !hearsOtherRegions(hub.groups, config.membership, hub.now));
     },
     peers: {
