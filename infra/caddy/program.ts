@@ -10,7 +10,7 @@ interface CaddyProcess {
   kill(signal: NodeJS.Signals): void;
 }
 
-const INSTALL = "Run apt-get install caddy && systemctl disable --now caddy, or see https://caddyserver.com/download";
+const INSTALL = "Install a current one (https://caddyserver.com/docs/install), and run systemctl disable --now caddy";
 /** Caddy gets none of the node's secrets. */
 const INHERITED = /^(PATH|SSL_CERT_(FILE|DIR)|HTTPS_PROXY|NO_PROXY)$/i;
 
