@@ -29,6 +29,11 @@ const [london, paris, oslo] = [
 const roster: Roster = { secrets: ["1".repeat(64)], first: "london", ports: [3_000], servers: [london, paris] };
 const sitesOf = (...servers: Server[]): string => firstSitesText(["shop.example"], "/", { ...roster, servers });
 
+test("the first sites file redirects plain HTTP, unless no host can get a certificate", () => {
+  expect(sitesOf(london)).toContain("https_only: true");
+  expect(firstSitesText(["shop.localhost", "shop.internal"], "/", roster)).not.toContain("https_only");
+});
+
 test("a rewritten join file has all other servers as seeds, and keeps the user's keys", () => {
   const edited = joinText(roster, paris).replace("network:", "network:\n  access_log: visits.log");
   const node = nodeOf(joinText({ ...roster, servers: [paris, oslo] }, paris, edited));

@@ -11,8 +11,10 @@ export function firstSitesText(hosts: readonly string[], check: string, { server
     region: name,
     endpoints: ports.map((port) => nodeEndpoint(address, port)),
   }));
+  // No public authority certifies these names.
+  const isPublic = hosts.some((host) => !/\.(localhost|local|internal|lan|home\.arpa|\d+)$/.test(host));
   const file = new Document({
-    sites: [{ hosts, service: "web" }],
+    sites: [{ hosts, service: "web", ...(isPublic && { https_only: true }) }],
     services: [{ name: "web", host_header: "site", affinity: "cookie", drain_time: "30s", check, clusters }],
   });
   file.commentBefore =
