@@ -71,7 +71,10 @@ async function serveMesh(): Promise<void> {
     supervisor: relative(".", join(realpathSync(dirname(caddyPath)), SOCKETS.mesh)),
   });
   // One site process has the port, and the others wait for it.
-  server.listen({ host: listener.host, port: MESH.port }, Number.POSITIVE_INFINITY).catch(() => undefined);
+  server.listen({ host: listener.host, port: MESH.port }, Number.POSITIVE_INFINITY).catch((error: Error) => {
+    // An error without a code only ends the wait.
+    if ("code" in error) console.error(`cannot open the mesh port: ${error.message}`);
+  });
   await replaced;
   await server.close(DRAINS_WITHIN_MS);
 }
