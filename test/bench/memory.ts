@@ -25,11 +25,15 @@ function heap(): number {
   return heapUsed + external;
 }
 
+/** A hub that was collected during the next measurement would make that one too small. */
+const kept: Hub[] = [];
+
 /** Fills a hub with clusters of so much metadata. */
 function fill(textBytes: number): (string | number)[] {
   const [config] = federation(1 + ORIGINS, "economy").hubs;
   if (!config) throw new Error("a federation has hubs");
   const hub = new Hub({ config, stored: STORED, seed: 1, softwareVersion: "bench" }, EPOCH);
+  kept.push(hub);
   hub.step({ kind: "start" }, EPOCH);
   const store = hub.registry.storeFor(null);
   const before = heap();
