@@ -36,7 +36,7 @@ const REQUESTS_SIZE = 32 * 1_024;
 const MAX_SENDERS = 10_000;
 export const MAX_BUSY = 256;
 const FEW_SAMPLES = 8;
-/** A sampled request costs twice as much. A service whose good sample found no room is sampled once in this many batches. */
+/** Sampling is expensive. A service whose good sample found no room is sampled once in this many batches. */
 const REST_BATCHES = 4;
 
 export class TrafficOutbox {
