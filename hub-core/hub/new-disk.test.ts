@@ -111,13 +111,18 @@ function register({ api }: Servers, clusterId: string): void {
 
 const COUNT = { kind: "state-eventual-put", key: "k", op: { type: "counter", op: "increment", by: 7 } } as const;
 
-test.each(["stays away", "has a new disk"])("REG-104: a restart of all hubs loses nothing of one that %s", (fate) => {
+function withRecordsAtB() {
   const servers = withSite();
-  const { api, world } = servers;
   register(servers, "manual");
-  answerOf(api.ask("b", COUNT));
-  answerOf(api.ask("b", { kind: "cluster-drain", clusterId: "old" }));
-  world.run(1_000);
+  answerOf(servers.api.ask("b", COUNT));
+  answerOf(servers.api.ask("b", { kind: "cluster-drain", clusterId: "old" }));
+  servers.world.run(1_000);
+  return servers;
+}
+
+test.each(["stays away", "has a new disk"])("REG-104: a restart of all hubs loses nothing of one that %s", (fate) => {
+  const servers = withRecordsAtB();
+  const { world } = servers;
   servers.stop("a", "b", "c").boot("a", "c");
   if (fate === "has a new disk") servers.swapDisk("b").boot("b");
   const states = new Set<string>();
@@ -137,12 +142,8 @@ test.each(["stays away", "has a new disk"])("REG-104: a restart of all hubs lose
 });
 
 test("REG-104: the spares of a hub that was away undo no removal, deletion or undrain", () => {
-  const servers = withSite();
+  const servers = withRecordsAtB();
   const { api, world } = servers;
-  register(servers, "manual");
-  answerOf(api.ask("b", COUNT));
-  answerOf(api.ask("b", { kind: "cluster-drain", clusterId: "old" }));
-  world.run(1_000);
   servers.stop("c");
   answerOf(api.ask("b", { kind: "cluster-remove", clusterId: "manual" }));
   answerOf(api.ask("b", { kind: "state-eventual-delete", key: "k" }));

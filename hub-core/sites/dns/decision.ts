@@ -44,7 +44,7 @@ export function decide(situation: Situation): Decision {
     return { wanted: sorted(values), addresses, exception };
   const both = sorted([...published, ...values]);
   const wanted = both.length > 1 && both.some(isName) ? published : both;
-  return { wanted, addresses, exception: "the other side of a partition writes too, so nothing is removed for now" };
+  return { wanted, addresses, exception: "the other side of a partition writes too, so removals wait" };
 }
 
 /** Explains the step from `before` to the wanted values. */
