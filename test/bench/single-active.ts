@@ -23,7 +23,8 @@ import { medianAndRange, printReport, thisMachine } from "./table.ts";
 const ROUNDS = process.argv.includes("--quick") ? 2 : 5;
 const EVERY_MS = 100;
 const SETTLE_MS = 1_000;
-const PATIENCE_MS = 60_000;
+/** Repeated crashes count as flapping, which delays a return by up to four flap windows. */
+const PATIENCE_MS = 150_000;
 
 const arrivals: Arrival[] = [];
 const applications = new Map<string, Orders>();

@@ -37,15 +37,16 @@ export class FlapDamper {
     this.#relapsedAt = now;
   }
 
-  mayImprove(now: Millis): boolean {
+  /** A recovery in several `steps` begins only when all of them can be paid for. */
+  mayImprove(now: Millis, steps = 1): boolean {
     this.#refill(now);
-    return this.#isFree(now) || (this.#credit >= 2 && now >= this.#relapsedAt + this.#windowMs);
+    return this.#isFree(now) || (this.#credit >= steps + 1 && now >= this.#relapsedAt + this.#windowMs);
   }
 
   /** When `mayImprove` will be true, if nothing is spent until then. */
-  improvesAt(now: Millis): Millis {
-    if (this.mayImprove(now)) return now;
-    const paidAt = this.#at + Math.ceil(Math.max(0, 2 - this.#credit) * this.#windowMs);
+  improvesAt(now: Millis, steps = 1): Millis {
+    if (this.mayImprove(now, steps)) return now;
+    const paidAt = this.#at + Math.ceil(Math.max(0, steps + 1 - this.#credit) * this.#windowMs);
     return Math.max(paidAt, this.#relapsedAt + this.#windowMs);
   }
 

@@ -351,7 +351,9 @@ export class OwnedCluster {
   #show(verdict: Verdict, now: Millis): ClusterRecord | null {
     const wanted = this.#wanted(verdict, now);
     const old = this.record;
-    const mayImprove = this.#damper.mayImprove(now);
+    // An agent often sees a recovery just before the hub does. Its report must not use up what the cluster's return needs.
+    const steps = old.state === "critical" && wanted.state === "critical" ? 2 : 1;
+    const mayImprove = this.#damper.mayImprove(now, steps);
     let held = false;
     let damped = false;
     const services = old.services.map((service, i) => {
@@ -371,7 +373,7 @@ export class OwnedCluster {
       } else held = true;
     }
     if (!held && this.#heldUntil < Number.POSITIVE_INFINITY && !damped) this.#damper.relapsed(now);
-    this.#heldUntil = held ? this.#damper.improvesAt(now) : Number.POSITIVE_INFINITY;
+    this.#heldUntil = held ? this.#damper.improvesAt(now, steps) : Number.POSITIVE_INFINITY;
     if (damped) this.#damper.spend(now);
     const maintenance = this.#maintenance;
     const directed = this.#directedAt !== old.directedAt || !sameWindow(maintenance, old.maintenance);

@@ -134,6 +134,20 @@ test("REG-35: a flapping cluster's changes are limited, and it stays down in bet
   expect(record()?.state).toBe("passing");
 });
 
+test("REG-35: one crash is not flapping, although the agent and the hub notice it at different times", () => {
+  const { world, record, heartbeat } = single();
+  world.register("h", "a", HEALTH_CHECK);
+  world.run(60_000);
+  world.outcome = () => REFUSED;
+  world.run(3_000);
+  heartbeat({ services: { web: { healthy: false } } });
+  world.run(3_000);
+  world.outcome = () => OK;
+  heartbeat({ services: { web: { healthy: true } } });
+  world.run(6_000);
+  expect(record()).toMatchObject({ state: "passing", services: [{ healthy: true }] });
+});
+
 test("REG-35: a thousand changes an hour of one cluster do not hold another's back", () => {
   const { world, record, heartbeat } = single();
   world.register("h", "a");
