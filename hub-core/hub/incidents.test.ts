@@ -563,6 +563,19 @@ test("INC-17: certificates and a disk are warnings of their own, which end with 
   ]);
 });
 
+test("without sites, the heartbeats during an incident cause reviews only at the recorder", () => {
+  const lab = new Lab();
+  lab.api.apply("east", { ...declaration([service("web", [])]), sites: [] }, ADMIN);
+  lab.dead.add("web-west");
+  lab.world.run(20_000);
+  expect(lab.list()).toMatchObject([{ state: "open" }]);
+  const [east, west] = [...lab.world.hubs.values()].map(({ incidents }) => vi.spyOn(incidents, "tick"));
+  lab.do("east", { kind: "cluster-heartbeat", clusterId: "web-east", load: 0.6 });
+  lab.world.run(2_000);
+  expect(east).toHaveBeenCalled();
+  expect(west).not.toHaveBeenCalled();
+});
+
 test("SITE-32: an application that is stopped during maintenance is reported only if it outlasts it", () => {
   const lab = new Lab();
   const turn = (on: boolean): void => {

@@ -92,6 +92,7 @@ export class Incidents {
   #visited: ReadonlySet<string> = new Set();
   /** Those of them whose sites are all in maintenance. */
   #closed: ReadonlySet<string> = new Set();
+  #isRecorder = false;
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
@@ -261,8 +262,8 @@ export class Incidents {
     this.#errors.withdraw(isSettled);
     const { catalog } = sources;
     const recorders = bySeniority(catalog.hubs(), INCIDENTS_SINCE);
-    const isRecorder = recorders[0]?.hubId === self.hubId;
-    if (!isRecorder) this.#recorder.rest();
+    this.#isRecorder = recorders[0]?.hubId === self.hubId;
+    if (!this.#isRecorder) this.#recorder.rest();
     const scene: Scene = {
       self,
       startedAt,
@@ -278,7 +279,7 @@ export class Incidents {
       hasSite: (namespace, service) => this.#visited.has(`${namespace}/${service}`),
     };
     this.#publishAlarms(scene, ctx);
-    const revisions = isRecorder ? this.#recorder.review({ ...scene, outside: this.addresses() }, ctx) : [];
+    const revisions = this.#isRecorder ? this.#recorder.review({ ...scene, outside: this.addresses() }, ctx) : [];
     // The services in doubt follow from the open incidents.
     if (revisions.length > 0) this.#publishAlarms(scene, ctx);
     this.#tallies.review(ctx);
@@ -296,6 +297,8 @@ export class Incidents {
       return notice.kind === "member-changed" || notice.kind === "coordinator-changed";
     const { body } = notice.rumor;
     if (body.kind === "hub-state" || (body.kind === "hub" && notice.from !== null)) return true;
+    // The other hubs read clusters only for their alarms about visitors.
+    if (!this.#isRecorder && this.#visited.size === 0 && !this.#errors.isRaised) return false;
     if (body.kind === "cluster" && (isTroubled(body) || body.failingEndpoints.length > 0)) return true;
     const isAboutCluster = body.kind === "cluster" || body.kind === "tombstone" || body.kind === "withdrawn";
     return (

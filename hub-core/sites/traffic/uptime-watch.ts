@@ -8,7 +8,6 @@ import type { Span, UptimeState } from "../../base/machine/traffic-rows.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
 import { isHealthy } from "../../catalog/view/service-health.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
-import { offerKey } from "./parts.ts";
 
 /** The number of services of clusters that a hub watches. */
 const MAX_WATCHED = 10_000;
@@ -92,6 +91,7 @@ function stateOf(view: ClusterView, service: string): UptimeState | null {
   return view.vouched ? "up" : null;
 }
 
+/** Both spans belong to one cluster. */
 function isSame(a: Span, b: Span): boolean {
-  return a.state === b.state && offerKey(a) === offerKey(b);
+  return a.state === b.state && a.service === b.service && a.namespace === b.namespace;
 }
