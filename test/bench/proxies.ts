@@ -14,7 +14,7 @@ import { cpuMsOf } from "./edge/runtime.ts";
 import { cookieOf, regionWith } from "./sites/region.ts";
 import { printReport, thisMachine } from "./table.ts";
 
-type Measured = Subject & { readonly pid: number };
+type Measured = Subject & { readonly pids: readonly number[] };
 
 const SCHEDULE = { warmUpSeconds: IS_QUICK ? 3 : 15, rounds: IS_QUICK ? 3 : 9, roundSeconds: 2 };
 const PATH = `${process.env.PATH}:/usr/sbin`;
@@ -29,19 +29,19 @@ const port = await freePort();
 const origin = `127.0.0.1:${port}`;
 const NGINX = `daemon off; pid ${directory}/pid; error_log stderr; events {}
 http { access_log off; keepalive_requests 10000000; server { listen ${origin}; return 200 "${"x".repeat(1_000)}"; } }`;
-const CADDY = `{\nadmin off\nauto_https off\n}\n:${port + 1} {\nbind 127.0.0.1\nreverse_proxy ${origin}\n}\n`;
 const HAPROXY = `global\nnbthread 1\nmaxconn 200
 listen web\nmode http\noption forwardfor\nbind 127.0.0.1:${port + 2}\nserver a ${origin}\n`;
 const running: { stop(): unknown }[] = [];
 try {
   await program("nginx", ["-c"], NGINX, port);
-  const caddy = await program("Caddy", ["run", "--adapter", "caddyfile", "--config"], CADDY, port + 1);
+  const caddy = await caddyFor(origin, port + 1);
   const all = [
     caddy,
     await program("HAProxy", ["-f"], HAPROXY, port + 2),
     await site("MPREG, 1 site", 1, "none"),
     await site("MPREG, 1,000 sites", 1_000, "none"),
     await site("MPREG, 1,000 sites with affinity", 1_000, "cookie"),
+    await behindCaddy(await site("MPREG, 1 site with affinity", 1, "cookie"), port + 3),
   ];
   await alternate(all, SCHEDULE);
   printReport(
@@ -60,7 +60,7 @@ try {
 }
 
 async function program(title: string, args: readonly string[], config: string, at: number): Promise<Measured> {
-  const file = join(directory, title);
+  const file = join(directory, `${title}-${at}`);
   await writeFile(file, config);
   const child = spawn(title.toLowerCase(), [...args, file], {
     stdio: "ignore",
@@ -69,8 +69,21 @@ async function program(title: string, args: readonly string[], config: string, a
   running.push({ stop: () => child.kill() });
   const url = `http://127.0.0.1:${at}/`;
   const pid = child.pid as number;
-  await until(`${title} answers`, 30_000, async () => (await fetch(url)).ok);
-  return { title, url, pid, cpuMs: () => cpuMsOf(pid), rounds: [] };
+  await until(`${title} answers`, 30_000, async () => (await fetch(url)).status < 500);
+  return { title, url, pids: [pid], cpuMs: () => cpuMsOf(pid), rounds: [] };
+}
+
+function caddyFor(upstream: string, at: number): Promise<Measured> {
+  const config = `{\nadmin off\nauto_https off\n}\n:${at} {\nbind 127.0.0.1\nreverse_proxy ${upstream}\n}\n`;
+  return program("Caddy", ["run", "--adapter", "caddyfile", "--config"], config, at);
+}
+
+/** The path on a server of `mpreg init --server`, without TLS. */
+async function behindCaddy(inner: Measured, at: number): Promise<Measured> {
+  const caddy = await caddyFor(new URL(inner.url).host, at);
+  const pids = [...caddy.pids, ...inner.pids];
+  const cpuMs = (): number => pids.reduce((sum, pid) => sum + cpuMsOf(pid), 0);
+  return { ...inner, title: `${inner.title}, behind Caddy`, url: caddy.url, pids, cpuMs };
 }
 
 /** Requests go to all sites in turn. */
@@ -82,11 +95,12 @@ async function site(title: string, count: number, affinity: "none" | "cookie"): 
   await fetch(url);
   const visitors = [];
   for (const host of hosts) visitors.push({ host, cookie: affinity === "cookie" ? await cookieOf(url, host) : "" });
-  return { title, url, pid, visitors, cpuMs: () => cpuMsOf(pid), rounds: [] };
+  return { title, url, pids: [pid], visitors, cpuMs: () => cpuMsOf(pid), rounds: [] };
 }
 
 async function rowOf(proxy: Measured, caddy: Subject): Promise<string[]> {
-  const peakKb = Number(/VmHWM:\s+(\d+)/.exec(await readFile(`/proc/${proxy.pid}/status`, "utf8"))?.[1]);
+  const statuses = await Promise.all(proxy.pids.map((pid) => readFile(`/proc/${pid}/status`, "utf8")));
+  const peakKb = statuses.reduce((sum, status) => sum + Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]), 0);
   const [title = "", , ratio = ""] = ratioRow(proxy, caddy);
   return [title, ratio, `${overall(proxy).cpuUs.toFixed(0)} µs`, `${(peakKb / 1_024).toFixed(0)} MB`];
 }
