@@ -235,3 +235,20 @@ test("RAFT-43, RAFT-47: a stable configuration leaves no timer, even with a perm
   stage.judge("h", "failed");
   expect(stage.runUntil(() => stage.isSilent, 60_000)).toBe(true);
 });
+
+test("RAFT-43: a group does not come to depend on a voter whose lost disk the catalog does not show yet", () => {
+  const { stage, leader, others } = settledGroup(["a", "b", "c"]);
+  const [lost, leaving] = others as [HubId, HubId];
+  stage.stop(lost);
+  stage.judge(leaving, "left");
+  stage.run(300);
+  stage.judge(leaving, "alive");
+  stage.loseDisk(lost);
+  stage.start(lost);
+  stage.rosterChanged();
+  stage.run(10_000);
+  expect(stage.configurationAt(leader).voters).toContainEqual({ hubId: lost, replica: 2 });
+  const name = stage.put(leader, "k");
+  stage.run(1_000);
+  expect(briefly(stage.replies.get(name))).toBe("201");
+});

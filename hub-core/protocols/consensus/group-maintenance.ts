@@ -4,7 +4,8 @@
  */
 import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
-import type { Verdict } from "../../base/wire/log.ts";
+import { requiredVotes } from "../../base/voting/required-votes.ts";
+import type { Configuration, Verdict } from "../../base/wire/log.ts";
 import type { Consensus, ConsensusContext } from "./consensus.ts";
 import { LeadershipReturn } from "./leadership-return.ts";
 import { newLineage } from "./lineage.ts";
@@ -26,6 +27,14 @@ const COMMAND_TIMEOUT_MS: DurationMs = 10_000;
 /** Delay before a rejected internal command is retried. An immediate retry would fail for the same reason. */
 const COMMAND_RETRY_MS: DurationMs = 1_000;
 
+/** A change of the voters that waits for their responses to a heartbeat round. */
+interface PendingChange {
+  readonly to: Configuration;
+  readonly round: number;
+  /** After this time, the earliest responses are too old to count. */
+  readonly until: Millis;
+}
+
 export class GroupMaintenance {
   readonly #c: Consensus;
   #foundingChecks = 0;
@@ -44,6 +53,7 @@ export class GroupMaintenance {
    * thesis §4.2.1).
    */
   #round = { at: 0, commit: 0 };
+  #pending: PendingChange | null = null;
   #handedOver = false;
   #transferAgainAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #return: LeadershipReturn;
@@ -109,7 +119,7 @@ export class GroupMaintenance {
     if (!leadership) return;
     if (this.#leads.term !== raft.state.term) this.#begin(now);
     this.#lapse(now);
-    if (this.#checkAt > now) return;
+    if (this.#checkAt > now && !(this.#pending && isConfirmed(this.#pending, leadership))) return;
     this.#checkAt = Number.POSITIVE_INFINITY;
     this.#followRoster(leadership, ctx);
     this.#giveLeadership(ctx);
@@ -120,6 +130,7 @@ export class GroupMaintenance {
     const { term, commit } = this.#c.raft.state;
     this.#leads = { term, since: now };
     this.#round = { at: now, commit };
+    this.#pending = null;
     this.#checkAt = now;
   }
 
@@ -150,6 +161,8 @@ export class GroupMaintenance {
     const { now } = ctx;
     const { options, raft } = this.#c;
     const { state } = raft;
+    const pending = this.#pending && now < this.#pending.until ? this.#pending : null;
+    this.#pending = null;
     const busy =
       !leadership.settled || state.configuration.outgoing !== null || state.log.configurationIndex > state.commit;
     if (busy) {
@@ -167,9 +180,22 @@ export class GroupMaintenance {
       now,
     };
     const next = nextConfiguration(state.configuration, view);
-    if (next) leadership.changeConfiguration(next, ctx);
+    if (next) this.#change(next, pending, leadership, ctx);
     this.#checkAt = next ? now + RECHECK_MS : nextCheckAt(state.configuration, view, RECHECK_MS);
     if (now - this.#round.at >= options.timing.electionMs) this.#round = { at: now, commit: state.commit };
+  }
+
+  /**
+   * Membership reports a hub with a new disk as alive before its record shows the new replica. A change that needs the
+   * lost replica could be neither committed nor undone, so the new voters must respond first (RAFT-43).
+   */
+  #change(to: Configuration, pending: PendingChange | null, leadership: Leadership, ctx: ConsensusContext): void {
+    if (to.outgoing !== null) {
+      const until = ctx.now + 2 * this.#c.options.timing.electionMs;
+      const change = { ...(pending ?? { round: leadership.beginRound(ctx), until }), to };
+      if (!isConfirmed(change, leadership)) this.#pending = change;
+    }
+    if (!this.#pending) leadership.changeConfiguration(to, ctx);
   }
 
   #hasCaughtUp(leadership: Leadership, hubId: HubId): boolean {
@@ -295,4 +321,10 @@ export class GroupMaintenance {
       this.#voteAt = Math.min(this.#voteAt, again);
     });
   }
+}
+
+function isConfirmed({ to: { voters, threshold }, round }: PendingChange, leadership: Leadership): boolean {
+  return (
+    voters.filter((voter) => leadership.hasAnswered(voter, round)).length >= requiredVotes(voters.length, threshold)
+  );
 }

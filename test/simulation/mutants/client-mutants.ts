@@ -6,8 +6,8 @@ const CLIENTS: readonly Mutant[] = [
   {
     name: "serves a read though it may lead no more",
     file: `${RAFT}/leadership.ts`,
-    find: "progress.round >= (round as number);",
-    replace: "progress.round >= 0;",
+    find: "this.hasAnswered(member, round as number);",
+    replace: "this.hasAnswered(member, 0);",
     scenario: group(3, "leader-isolation,late-timers", 4),
     withinSeeds: 20,
   },

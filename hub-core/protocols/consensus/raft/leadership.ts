@@ -153,6 +153,21 @@ export class Leadership {
     return true;
   }
 
+  /** Sends a heartbeat, and returns its round for `hasAnswered`. */
+  beginRound(ctx: Context): number {
+    this.wake(ctx.now);
+    this.#round += 1;
+    this.broadcast(ctx);
+    return this.#round;
+  }
+
+  /** True if this very replica has responded to `round` or a later one. */
+  hasAnswered(member: Replica, round: number): boolean {
+    if (this.#isSelf(member)) return true;
+    const progress = this.#progress.get(member.hubId);
+    return progress?.member.replica === member.replica && progress.round >= round;
+  }
+
   /** Queues reads and returns those that are confirmed now. Returns null if the queue is full. */
   read(asked: ReadAsked, ctx: Context): ReadReady[] | null {
     this.wake(ctx.now);
@@ -450,11 +465,7 @@ export class Leadership {
       // its client before the leader does.
       if (this.#reads.begin(() => ++this.#round, this.#s.log.lastIndex)) this.broadcast(ctx);
       const round = this.#reads.earliestRound;
-      const isConfirmed = (member: Replica): boolean => {
-        if (this.#isSelf(member)) return true;
-        const progress = this.#progress.get(member.hubId);
-        return progress?.member.replica === member.replica && progress.round >= (round as number);
-      };
+      const isConfirmed = (member: Replica): boolean => this.hasAnswered(member, round as number);
       if (round === null || !isMajority(this.#s.configuration, isConfirmed)) return ready;
       ready.push(...this.#reads.confirmed(round));
     }
