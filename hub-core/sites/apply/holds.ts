@@ -70,21 +70,21 @@ export function revivalsOf(before: Outlook, after: Outlook, flows: readonly Flow
   if (marks.length === 0) return [];
   const [byAddress, byService] = [Map.groupBy(marks, (m) => m.address), Map.groupBy(marks, (m) => m.service)];
   const inflows = Map.groupBy(flows, ({ to }) => to);
-  const knownIds = new Set([...before.values()].flatMap((servers) => servers.map(({ id }) => id)));
+  const known = new Map([...before.values()].flat().map((server) => [server.id, server]));
   return [...after].flatMap(([service, servers]) => {
     const sources = new Set(inflows.get(service)?.map(({ from }) => from));
     if (before.get(service)?.length) sources.add(service);
     const inherited = [...sources].flatMap((source) => byService.get(source) ?? []);
     return servers.flatMap((server): Revival[] => {
       const isRevived = (mark: Mark, address: string): boolean => {
-        if (!defies(server, mark) || isUpdated(server, mark, knownIds.has(server.id))) return false;
+        if (!defies(server, mark) || isUpdated(server, mark, known.get(server.id))) return false;
         if (sources.has(mark.service)) return !before.get(mark.service)?.some((old) => isNoNews(old, server, mark));
         // One machine can run several services, and another one's decision does not take it from this one.
         const others = [...sources].flatMap((source) => before.get(source) ?? []);
         return !others.some((old) => defies(old, mark) && isAt(old, address));
       };
       const alike = inherited.filter((mark) =>
-        isOfVersion(mark) ? mark.version === server.version : mark.id === server.id && knownIds.has(mark.id),
+        isOfVersion(mark) ? mark.version === server.version : mark.id === server.id && known.has(mark.id),
       );
       const [mark] = addressesOf(server.cluster.record).flatMap((address) =>
         [...(byAddress.get(address) ?? []), ...alike].filter((each) => isRevived(each, address)),
@@ -117,7 +117,13 @@ export function remembered(marks: readonly Mark[], shown: readonly Mark[], allow
   const lasts = ({ role }: Mark): boolean => role !== "drained" && role !== "trial";
   const current = shown.filter(({ role }) => role !== "drained");
   const [subjects, names] = [new Set(current.map(subjectOf)), new Set(current.map(nameOf))];
-  const lifted = new Set(allowed.flatMap(({ cluster }) => addressesOf(cluster.record)));
+  const lifted = Map.groupBy(
+    allowed.flatMap(({ cluster, version }) => addressesOf(cluster.record).map((address) => ({ address, version }))),
+    ({ address }) => address,
+  );
+  // Allowing one version on a server says nothing about the others that it has run.
+  const isLifted = (mark: Mark): boolean =>
+    lifted.get(mark.address)?.some(({ version }) => !isOfVersion(mark) || version === mark.version) ?? false;
   // An active cluster that only loses some of its endpoints has not moved.
   const active = new Set(shown.filter(({ role }) => role === "active").map(({ address }) => address));
   const staying = new Set(
@@ -125,7 +131,7 @@ export function remembered(marks: readonly Mark[], shown: readonly Mark[], allow
   );
   let characters = 0;
   return marks.filter(lasts).flatMap((mark): Mark[] => {
-    if (lifted.has(mark.address) || names.has(nameOf(mark))) return [];
+    if (isLifted(mark) || names.has(nameOf(mark))) return [];
     const role =
       subjects.has(subjectOf(mark)) || (mark.role === "active" && staying.has(mark.id)) ? "renamed" : mark.role;
     subjects.add(subjectOf(mark));
@@ -169,8 +175,9 @@ function isOfVersion({ role }: Mark): boolean {
 }
 
 /** Another version means that the server was updated, unless its endpoint has only moved to another existing cluster. */
-function isUpdated({ id, version }: Server, mark: Mark, existed: boolean): boolean {
-  return isOfVersion(mark) && version !== null && version !== mark.version && (id === mark.id || !existed);
+function isUpdated({ id, version }: Server, mark: Mark, old: Server | undefined): boolean {
+  const hasMoved = id !== mark.id && old !== undefined && !isAt(old, mark.address);
+  return isOfVersion(mark) && version !== null && version !== mark.version && !hasMoved;
 }
 
 function reasonOf(server: Server, { id, service, version, address }: Mark, hold: Revived["hold"]): string {

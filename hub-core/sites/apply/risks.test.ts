@@ -197,6 +197,34 @@ test("SITE-17: a stopped version stays stopped through renames, exchanges and a 
   accept(file(service("shop", [a, { ...b, version: "2.0.1" }])));
 });
 
+describe("after a server with a stopped version was updated, and the canary was cleared", () => {
+  const running = (version: string, id = "b") => file(service("web", [a, { ...b, id, version }]));
+
+  beforeEach(() => {
+    for (const version of ["2.0.0", "3.0.0"]) {
+      accept(running(version));
+      answerOf(api.ask("g", { kind: "canary-stop", id: version, version, ...WEB }));
+    }
+    accept(running("4.0.0"));
+    answerOf(api.ask("g", { kind: "canary-clear", ...WEB }));
+  });
+
+  test("SITE-17: allowing one stopped version does not allow another", () => {
+    api.allow = ["b"];
+    accept(running("3.0.0"));
+    api.allow = [];
+    expect(objections(running("2.0.0"))).toEqual(["b stopped"]);
+    accept(running("4.0.0"));
+    accept(running("3.0.0"));
+  });
+
+  test("SITE-17: it can be renamed and updated again", () => {
+    accept(running("4.0.0", "c"));
+    accept(running("5.0.0", "c"));
+    expect(objections(running("2.0.0", "c"))).toEqual(["c stopped"]);
+  });
+});
+
 test("SITE-17: a rename ends neither a running canary nor a drain", () => {
   accept(file(service("web", [a, b])));
   const plan = { version: "2.0.0", steps: [5, 100], everyMs: 1_000, minRequests: 9, slowMs: null };
