@@ -78,7 +78,7 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
         ? withheldFromTunnel(request.tunnelIn, hub.declarations, caller)
         : null) ??
       hub.storage.refusal(request, hub) ??
-      (isSynced ? null : refusalWhileStarting(hub.self.hubId, request)) ??
+      (isSynced ? null : refusalWhileStarting(hub.self.hubId, request, hub.registry, now)) ??
       tooFast(hub, request, caller, now);
     if (refusal) {
       ctx.reply(id, refusal);

@@ -162,6 +162,73 @@ test("REG-104: the spares of a hub that was away undo no removal, deletion or un
 });
 
 test.each([
+  ["cluster-undrain", false],
+  ["cluster-remove", false],
+  [null, true],
+] as const)("REG-104: after a missed %s, an early registration leaves draining %s", (kind, draining) => {
+  const servers = withRecordsAtB();
+  const { api, world } = servers;
+  answerOf(api.ask("b", { kind: "cluster-drain", clusterId: "manual" }));
+  world.run(1_000);
+  servers.stop("c");
+  if (kind) answerOf(api.ask("b", { kind, clusterId: "manual" }));
+  else servers.stop("a", "b");
+  world.run(1_000);
+  servers.boot("c");
+  const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
+  const mustWait = (clusterId: string): boolean => {
+    const reply = api.ask("c", { kind: "cluster-register", cluster: { clusterId, ...offer }, assigned: true });
+    return !reply.ok && reply.problem.code === "hub_starting";
+  };
+  const early = ["manual", "unknown"].map(mustWait);
+  world.run(kind ? 3_000 : 30_000);
+  expect(mustWait("manual")).toBe(false);
+  world.run(1_000);
+  for (const { registry } of world.hubs.values())
+    expect(registry.catalog.cluster("manual")?.record.draining).toBe(draining);
+  expect(early).toEqual([true, false]);
+});
+
+test.each([
+  [0, "runs"],
+  [3, "is down"],
+  [3, "has a new disk"],
+])("REG-104: a copy of a disk that is %i days old revives nothing of a hub that %s", (days, fate) => {
+  const servers = withRecordsAtB();
+  const { api, world } = servers;
+  const startCopy = servers.copyDisk("c");
+  answerOf(api.ask("b", { kind: "cluster-remove", clusterId: "manual" }));
+  answerOf(api.ask("a", { kind: "state-eventual-delete", key: "k" }));
+  world.run(60_000);
+  for (let day = 0; day < days; day++) {
+    world.stepClock(DAY_MS);
+    world.run(25_000);
+  }
+  expect(world.hubs.get("a")?.eventual.status(world.now).removed_keys).toBe(0);
+  if (fate === "is down") servers.stop("b");
+  if (fate === "has a new disk") servers.loseDisks("b").start("b").stop("c").start("c");
+  servers.stop("c");
+  startCopy().cutOff();
+  for (const { registry, eventual } of world.hubs.values())
+    expect([registry.catalog.cluster("manual"), eventual.read("k")]).toEqual([undefined, undefined]);
+});
+
+test("REG-104: spares bring back what the copy of their origin's disk lacks", () => {
+  const servers = withSite();
+  const { api, world } = servers;
+  const startCopy = servers.copyDisk("b");
+  register(servers, "manual");
+  answerOf(api.ask("b", COUNT));
+  world.run(1_000);
+  servers.stop("a", "b", "c");
+  world.stepClock(DAY_MS);
+  servers.boot("a", "c");
+  startCopy();
+  for (const { registry, eventual } of world.hubs.values())
+    expect([registry.catalog.cluster("manual")?.record.state, eventual.read("k")?.value]).toEqual(["passing", 7]);
+});
+
+test.each([
   ["joins", 0],
   ["joins without its application", 1],
   ["never joins", 1],

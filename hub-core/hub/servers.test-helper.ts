@@ -83,12 +83,12 @@ export class Servers {
     return this;
   }
 
-  /** Returns a function that starts the stopped hub with its disk as it is now. */
-  copyDisk(id: HubId): () => this {
+  /** Returns a function that starts the stopped hub with its disk as it is now, and cuts off the given hubs. */
+  copyDisk(id: HubId): (...island: HubId[]) => this {
     const stored = this.#diskOf(id);
-    return () => {
+    return (...island) => {
       this.world.boot(id, stored, this.world.now, { config: this.#configs.get(id) as HubConfig });
-      return this.cutOff();
+      return this.cutOff(...island);
     };
   }
 

@@ -350,6 +350,11 @@ export class Registry {
     return this.#spares.isUndecided;
   }
 
+  /** True if a registration would inherit a drain or a window that may have ended while this hub was stopped. */
+  isHoldInDoubt(id: ClusterId, now: Millis): boolean {
+    return this.#spares.isHoldInDoubt(id, now) && !this.declared.refusal(id);
+  }
+
   /** Call once the hub has all records that its peers can give it. */
   synced(ctx: Context): void {
     if (this.#spares.synced(ctx)) this.#settle(ctx);
@@ -482,8 +487,8 @@ export class Registry {
       case "service-get":
         return getService(catalog, request.name);
       default: {
-        // An agent may return before the hub is synced. Its registration must find the drain.
-        if (request.kind === "cluster-register")
+        // An agent may return before the hub is synced. Its registration must continue the earlier record.
+        if (request.kind === "cluster-register" && !this.declared.refusal(request.cluster.clusterId))
           this.#spares.decide(recordKeys.cluster(request.cluster.clusterId), ctx);
         const reply = this.idempotentWrites.answer(request, ctx);
         this.#settle(ctx);

@@ -3,7 +3,8 @@
  * does not exist. It answers `hub_starting` instead of 404, so that the edge tries another hub.
  */
 import { type Reply, refused } from "../../base/problem.ts";
-import type { HubId } from "../../base/types.ts";
+import type { HubId, Millis } from "../../base/types.ts";
+import type { Registry } from "../../catalog/registry/index.ts";
 import type { Request } from "./requests.ts";
 
 /** Requests about purely local state, for which a 404 is reliable. */
@@ -37,7 +38,15 @@ const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
 ]);
 
 /** Rejects a conditional cluster write, because another hub may own the cluster by now. Returns null to proceed. */
-export function refusalWhileStarting(self: HubId, request: Request): Reply | null {
+export function refusalWhileStarting(
+  self: HubId,
+  request: Request,
+  registry: Pick<Registry, "isHoldInDoubt">,
+  now: Millis,
+): Reply | null {
+  // As the latest request, the registration would override an undrain that this hub has missed (REG-104).
+  if (request.kind === "cluster-register" && registry.isHoldInDoubt(request.cluster.clusterId, now))
+    return starting(self, "Nothing was changed.");
   // A plan must know the clusters of all hubs, whose ids it may not take.
   if (request.kind === "sites-plan" || request.kind === "sites-switch") return starting(self, "Nothing was changed.");
   if (request.kind === "active-promote") return starting(self, "Nothing was changed.");

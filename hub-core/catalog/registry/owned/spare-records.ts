@@ -3,7 +3,7 @@
  * start, the hub publishes as its own those that have not come back, as it would have done at their origin's failure.
  */
 import type { Context, StoredRecord } from "../../../base/machine/outbox.ts";
-import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import type { ClusterId, DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import {
   type ClusterRecord,
   type ClusterTombstone,
@@ -45,6 +45,8 @@ interface Spare {
 type Place = Pick<Rumor, "origin" | "key">;
 
 const MAX_SPARES = MAX_RECORDS + MAX_STATE_RECORDS;
+/** A compaction that is due at a start ends within this time. */
+const OVERDUE_COMPACTION_MS: DurationMs = 60_000;
 const CLUSTER_PREFIX = recordKeys.cluster("");
 
 export class SpareRecords {
@@ -108,16 +110,42 @@ export class SpareRecords {
     }
   }
 
-  /** Publishes the earlier spares of this name if the catalog lacks their content, and deletes them. */
+  /** True if only an earlier spare says that the cluster is drained or has a window. */
+  isHoldInDoubt(clusterId: ClusterId, now: Millis): boolean {
+    const known = this.#o.catalog.claims.latestDirection(clusterId);
+    return (this.#earlier.get(recordKeys.cluster(clusterId)) ?? []).some(
+      ({ rumor: { body } }) => body.kind === "cluster" && isHeld(body, now) && body.directedAt > known,
+    );
+  }
+
+  /** Publishes the earlier spares of this name if the catalog has lost their content, and deletes them. */
   decide(name: string, ctx: Context): void {
     for (const { row, rumor } of this.#earlier.get(name) ?? []) {
+      this.#o.log.forget([row], ctx);
+      if (this.#isObsolete(rumor)) continue;
       const { key, body } = rumor;
       if (body.kind === "state" && body.contribution) this.#o.states.rescue(key, body.contribution, ctx);
       else if (body.kind === "tombstone") this.#rescueRemoval(key, body, ctx);
       else if (body.kind === "cluster") this.#rescueCluster(body, ctx);
-      this.#o.log.forget([row], ctx);
     }
     this.#earlier.delete(name);
+  }
+
+  /** An earlier copy of a disk has spares whose deletion this hub has since confirmed, so no tombstone is left. */
+  #isObsolete({ origin, key, seq, body }: Rumor): boolean {
+    const { catalog, log, store } = this.#o;
+    // A peer that has run beside the later disk has all that it had.
+    if (log.hasJumped) return true;
+    const present = store.newest(origin, key);
+    // The next owner may be lost.
+    if (present?.body.kind === "withdrawn") return false;
+    if (present?.body.kind === "state" && body.kind === "state" && present.body.saidIn === body.saidIn)
+      return present.seq > seq && present.body.contribution === null;
+    const compaction = store.compactionOf(origin);
+    if (!compaction || seq < compaction.from || seq > compaction.upTo) return false;
+    // If the origin itself started from an earlier copy, its overdue compaction covers records that it has lost.
+    const ranForMs = compaction.at - (catalog.hub(origin)?.record?.startedAt ?? 0);
+    return ranForMs < 0 || ranForMs > OVERDUE_COMPACTION_MS;
   }
 
   #store(name: string, place: Place, ctx: Context): void {

@@ -103,6 +103,11 @@ export class OwnLog {
     return true;
   }
 
+  /** True if a peer has more of this log than the disk had. */
+  get hasJumped(): boolean {
+    return this.#floor > 0;
+  }
+
   /**
    * True if `seq` is at or below the floor. Before losing its storage, this hub may have used the number for another
    * record.

@@ -285,14 +285,14 @@ export class RecordStore implements RumorStore {
 
   /** True if `dropVoid` has work to do. */
   get hasVoid(): boolean {
-    for (const origin of this.#compacted) if (this.#compactionOf(origin)) return true;
+    for (const origin of this.#compacted) if (this.compactionOf(origin)) return true;
     return false;
   }
 
   /** Drops the records that their origins have declared void (REG-101). */
   dropVoid(now: Millis): void {
     for (const origin of this.#compacted) {
-      const compaction = this.#compactionOf(origin);
+      const compaction = this.compactionOf(origin);
       if (!compaction) continue;
       this.#compacted.delete(origin);
       for (const { key, seq, body } of [...this.rumorsOf(origin)]) {
@@ -304,7 +304,7 @@ export class RecordStore implements RumorStore {
   }
 
   /** Returns the origin's latest compaction, once all the records that it published again have arrived. */
-  #compactionOf(origin: HubId): CompactionRecord | undefined {
+  compactionOf(origin: HubId): CompactionRecord | undefined {
     const rumor = this.newest(origin, recordKeys.compaction);
     const completeTo = this.#givenUp.get(origin) ?? this.completeTo(origin);
     return rumor?.body.kind === "compaction" && completeTo >= rumor.seq ? rumor.body : undefined;
