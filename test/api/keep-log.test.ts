@@ -130,3 +130,22 @@ test.each([
   expect(await regainQuorum(callsTo(servers.cutOff()), hub)).toBe(isSafe);
   expect(servers.get(hub, "old")).toBe(isSafe ? 200 : 503);
 });
+
+// With one restart, the copy leads the same term as the original did. Three writes make their logs equally long.
+test.each([
+  [0, 0],
+  [1, 3],
+  [1, 4],
+])("RAFT-83: a sole voter's copy from before %i restarts stops after %i writes alone", async (restarts, writes) => {
+  const servers = new Servers(THREE_SERVERS).start("a");
+  const startCopy = servers.copyDisk("a");
+  for (let n = 0; n < restarts; n++) servers.stop("a").start("a");
+  servers.start("b").put("b", "later");
+  servers.stop("a");
+  startCopy("a");
+  for (let n = 0; n < writes; n++) servers.put("a", `alone-${n}`);
+  expect([servers.cutOff().put("a", "lost"), servers.get("a", "later")]).toEqual([503, 503]);
+  for (const id of "ab") expect(servers.health(id)).toMatch(/contradict each other.*delete its state directory/);
+  await regainQuorum(callsTo(servers.loseDisks("a").start("a")), "a");
+  expect([servers.cutOff().get("a", "later"), servers.put("a", "more")]).toEqual([200, 201]);
+});

@@ -140,13 +140,20 @@ test.each([0, 2])("RAFT-83: the copy of a sole voter stops, and the log survives
   for (const id of SEEDS) expect(servers.health(id)).toMatch(/^healthy/);
 });
 
-test("RAFT-83: the other server of two keeps its log and names the contradiction", () => {
+test("RAFT-83: the copy of a sole voter works again if the other server gives up its disk", () => {
   const servers = new Servers(THREE_SERVERS).start("a");
   const startCopy = servers.copyDisk("a");
   servers.start("b").put("b", "later");
   servers.stop("a");
-  expect(startCopy().health("b")).toContain("the logs of b and a contradict each other");
-  expect(servers.loseDisks("a").start("a").health("b")).toContain("too many voters have lost their disks");
+  expect(startCopy().put("a", "k")).toBe(503);
+  expect(servers.loseDisks("b").start("b").put("b", "k")).toBe(201);
+});
+
+test("RAFT-83: a sole voter works after a restart without the other server, and after its return", () => {
+  const servers = new Servers(THREE_SERVERS).start("a", "b");
+  servers.api.ask("b", { kind: "shutdown", withinMs: 5_000 });
+  expect(servers.cutOff().stop("a", "b").start("a").put("a", "alone")).toBe(201);
+  expect([servers.start("b").get("b", "alone"), servers.put("b", "more")]).toEqual([200, 201]);
 });
 
 const dated = (year: number): number => newLineage(Date.UTC(year), new Random(year));

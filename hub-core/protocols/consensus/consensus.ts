@@ -26,7 +26,6 @@ import type { GroupState } from "./group-state.ts";
 import { onWallClock, refillAfterPause } from "./log-time.ts";
 import { inOwnRoom } from "./own-room.ts";
 import { QuorumLoss } from "./quorum-loss.ts";
-import { isMajority } from "./raft/configuration.ts";
 import { type ConsensusMessage, type QuorumView, type RaftMessage, type RaftTiming, replicasOf } from "./raft/index.ts";
 import { commitStatusUnknown } from "./readers.ts";
 import { Reading } from "./reading.ts";
@@ -90,6 +89,8 @@ export interface GroupLeader {
 const INVITES: ReadonlySet<ConsensusMessage["kind"]> = new Set(["raft-append", "raft-snapshot", "raft-vote"]);
 /** Longest wait before an unanswered request to the leader is retried. It is well below the proposal timeout. */
 const MAX_RETRY_MS: DurationMs = 4_000;
+/** The `match` with which a replica answers a leader that contradicts it. Earlier builds ignore it (RAFT-20). */
+const BEYOND_ANY_LOG = Number.MAX_SAFE_INTEGER;
 
 export class Consensus {
   readonly group: GroupId;
@@ -161,10 +162,8 @@ export class Consensus {
 
   /** Why this replica cannot work, if a count of votes would not explain it. */
   get obstacle(): string | null {
-    const { rival } = this.raft.state;
-    const isBack = ({ hubId, replica }: Replica): boolean =>
-      hubId === rival?.hubId && ![0, rival.replica].includes(replica);
-    if (rival && !this.options.members().some(isBack))
+    const rival = this.#rival();
+    if (rival)
       return `the logs of ${this.options.self} and ${rival.hubId} contradict each other. Stop the hub whose disk went back to an earlier copy, delete its state directory, and start it`;
     if (this.lineage !== 0)
       return this.voterLoss === "none" ? null : `too many voters have lost their disks. ${RUNBOOK}`;
@@ -204,6 +203,7 @@ export class Consensus {
   /** Stopping ends all waiting requests. */
   setStopped(isStopped: boolean, ctx: ConsensusContext): void {
     this.#begin(ctx);
+    this.#isOutdated &&= this.#rival() !== null;
     this.#isStopped = isStopped || this.#isOutdated;
     this.raft.forgetLeader(ctx.now);
     if (isStopped) {
@@ -239,18 +239,18 @@ export class Consensus {
       metrics.count("consensus_foreign_messages_total", 1, { group: this.group });
       return;
     }
-    // No other replica can be elected while a sole voter leads.
-    const isAlone = this.raft.leadership && isMajority(state.configuration, ({ hubId }) => hubId === self);
-    if (isAlone && message.kind === "raft-append" && message.term >= state.term) {
+    if (this.#showsLaterLog(message)) {
       state.rival = { hubId: from, replica: message.from };
       this.#isOutdated = true;
       return this.setStopped(true, ctx);
     }
-    if (from === state.rival?.hubId && message.from === state.rival.replica) return;
+    if (message.kind === "raft-appended" && message.match === BEYOND_ANY_LOG) return;
+    if (this.#rejectsRival(from, message, ctx)) return;
     this.#begin(ctx);
     this.#startupLiveness.met(from);
     this.raft.setSuspected(from, false, ctx);
     this.#take(from, message, ctx);
+    this.#rejectsRival(from, message, ctx);
     this.settle(ctx);
   }
 
@@ -397,6 +397,31 @@ export class Consensus {
   }
 
   // ── Internals ──────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** The replica whose log contradicts ours, until its hub returns with a new disk. */
+  #rival(): Replica | null {
+    const { rival } = this.raft.state;
+    const isBack = ({ hubId, replica }: Replica): boolean =>
+      hubId === rival?.hubId && ![0, rival.replica].includes(replica);
+    return rival && !this.options.members().some(isBack) ? rival : null;
+  }
+
+  /** While a sole voter leads, no other replica can be elected, or have committed entries that it lacks (RAFT-83). */
+  #showsLaterLog(message: ConsensusMessage): boolean {
+    const { state, leadership } = this.raft;
+    if (!leadership || message.term < state.term) return false;
+    const isAhead = message.kind === "raft-appended" && message.match > state.log.lastIndex;
+    return (isAhead || message.kind === "raft-append") && state.isSoleVoter;
+  }
+
+  /** Returns true for a message of the rival. Silence would not stop a sole voter, which needs no acknowledgement. */
+  #rejectsRival(from: HubId, { kind, from: replica, term }: ConsensusMessage, ctx: Context): boolean {
+    const { state } = this.raft;
+    if (from !== state.rival?.hubId || replica !== state.rival.replica) return false;
+    if (kind === "raft-append" || kind === "raft-snapshot")
+      ctx.send(from, { kind: "raft-appended", ...state.envelope(replica, term), match: BEYOND_ANY_LOG, round: 0 });
+    return true;
+  }
 
   #raftDeadline(): Millis {
     return this.#isStopped ? Number.POSITIVE_INFINITY : this.raft.nextDeadline();

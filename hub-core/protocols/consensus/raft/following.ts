@@ -68,16 +68,18 @@ export class Following {
       return out.log("error", "consensus_entry_unreadable", { group: s.group, from });
     }
     if (prevIndex >= log.snapshotIndex && log.termAt(prevIndex) !== prevTerm) {
-      return this.#refuse(from, message, out);
+      return prevIndex <= s.commit ? this.#contradicted(from, message, out) : this.#refuse(from, message, out);
     }
     const last = prevIndex + entries.length;
-    if (!this.#store(prevIndex, entries, out)) {
-      s.rival = { hubId: from, replica: message.from };
-      return out.log("error", "consensus_committed_contradicted", { group: s.group, from });
-    }
+    if (!this.#store(prevIndex, entries, out)) return this.#contradicted(from, message, out);
     s.commit = Math.max(s.commit, Math.min(message.commit, last, log.lastIndex));
     this.#quiet = message.quiesce && last === log.lastIndex && s.commit === last;
     this.#acknowledge(from, message, Math.max(last, Math.min(s.commit, log.lastIndex)), round, out);
+  }
+
+  #contradicted(from: HubId, message: MessageOf<"raft-append">, out: Outbox): void {
+    this.#s.rival = { hubId: from, replica: message.from };
+    out.log("error", "consensus_committed_contradicted", { group: this.#s.group, from });
   }
 
   /**
@@ -89,6 +91,9 @@ export class Following {
     for (const [offset, added] of entries.entries()) {
       const index = prevIndex + 1 + offset;
       const here = s.log.termAt(index);
+      // The copy of a sole voter can lead a term for the second time.
+      if (index > s.log.snapshotIndex && here === added.entry.term && s.log.entry(index)?.entry.at !== added.entry.at)
+        return false;
       if (index <= s.log.snapshotIndex || here === added.entry.term) continue;
       if (here !== undefined && index <= s.commit) return false;
       if (here !== undefined) s.truncate(index, out);

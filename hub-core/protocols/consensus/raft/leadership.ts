@@ -43,9 +43,11 @@ export class Leadership {
     this.#heartbeatAt = now + state.timing.heartbeatMs;
     this.#retryAt = this.#heartbeatAt;
     this.#checkQuorumAt = now + FIRST_QUORUM_CHECK_TIMEOUTS * state.timing.electionMs;
-    this.#followConfiguration(now);
+    if (!state.isSoleVoter) this.#followConfiguration(now);
     state.setClock(now);
     this.#noop = state.appendOwn({ kind: "noop" }, ctx);
+    // The first probe of a sole voter is empty, so that a learner stores nothing before it has compared an entry.
+    if (state.isSoleVoter) this.#followConfiguration(now);
     this.#advanceCommit(ctx);
     this.broadcast(ctx);
   }
@@ -265,6 +267,10 @@ export class Leadership {
     if (!progress) return [];
     // Ignore an acknowledgement beyond the end of our log, so that a faulty peer cannot crash this hub.
     if (match > this.#s.log.lastIndex) return [];
+    if (progress.needsComparison) {
+      this.#probe(progress, match, ctx);
+      return [];
+    }
     const wasSnapshot = progress.state.kind === "snapshot";
     const advanced = progress.acknowledged(match);
     if (advanced) {
@@ -286,8 +292,7 @@ export class Leadership {
       // The follower lacks what it has acknowledged, so its disk may have gone back to an earlier copy (RAFT-82).
       if (message.prevIndex <= progress.match) progress.match = 0;
       const agreed = log.lastOfTermUpTo(message.conflictTerm, Math.min(message.index, message.prevIndex - 1));
-      progress.backTo(agreed + 1);
-      this.#replicate(progress, ctx);
+      this.#probe(progress, agreed, ctx);
     }
     return this.#runReads(ctx);
   }
@@ -347,9 +352,18 @@ export class Leadership {
     }
     for (const member of members) {
       if (!this.#progress.has(member.hubId)) {
-        this.#progress.set(member.hubId, new Progress(member, s.log.lastIndex + 1, now));
+        const progress = new Progress(member, s.log.lastIndex + 1, now);
+        progress.needsComparison = s.isSoleVoter;
+        this.#progress.set(member.hubId, progress);
       }
     }
+  }
+
+  /** A sole voter repeats the entry that seems to match, so that the follower can compare it (RAFT-83). */
+  #probe(progress: Progress, agreed: number, ctx: Context): void {
+    progress.needsComparison = false;
+    progress.backTo(this.#s.isSoleVoter && agreed > this.#s.log.snapshotIndex ? agreed : agreed + 1);
+    this.#replicate(progress, ctx);
   }
 
   #recordResponse(from: HubId, replica: number, round: number, now: Millis): Progress | null {

@@ -31,6 +31,8 @@ export class Progress {
   isSpare = false;
   /** True while the leader collects entries for a spare follower instead of sending them. */
   isHeldBack = false;
+  /** True until a sole voter has sent the follower an entry to compare (RAFT-83). */
+  needsComparison = false;
 
   constructor(member: Replica, next: number, now: Millis) {
     this.member = member;

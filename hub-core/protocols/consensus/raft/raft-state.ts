@@ -6,7 +6,7 @@ import type { Context, Outbox, StoredLog, StoredVote } from "../../../base/machi
 import type { Random } from "../../../base/random.ts";
 import { type DurationMs, type GroupId, type HubId, invariant, type Millis } from "../../../base/types.ts";
 import type { Configuration, Entry, Replica, Snapshot } from "../../../base/wire/log.ts";
-import { isCommitQuorum, isVoter } from "./configuration.ts";
+import { isCommitQuorum, isMajority, isVoter } from "./configuration.ts";
 import { type LogEntry, loadLog, logEntry, type RaftLog } from "./log.ts";
 
 export interface RaftTiming {
@@ -55,7 +55,7 @@ export class RaftState {
   leader: HubId | null = null;
   /** Peers suspected to be down, because membership does not report them alive or their link just closed. */
   readonly suspected = new Set<HubId>();
-  /** A leader whose log contradicts ours. Only a disk that went back to an earlier copy causes that (RAFT-83). */
+  /** A replica whose log contradicts ours. Only a disk that went back to an earlier copy causes that (RAFT-83). */
   rival: Replica | null = null;
   #vote: StoredVote;
   #behind: DurationMs = 0;
@@ -106,6 +106,10 @@ export class RaftState {
 
   get isVoter(): boolean {
     return isVoter(this.configuration, this.self, this.replica);
+  }
+
+  get isSoleVoter(): boolean {
+    return isMajority(this.configuration, ({ hubId }) => hubId === this.self);
   }
 
   /** True if this leader and the follower alone are a commit quorum. The follower then commits entries on receipt. */

@@ -432,7 +432,7 @@ export class Raft {
       return;
     }
     // A sole voter can elect itself immediately.
-    const alone = isMajority(state.configuration, ({ hubId }) => hubId === state.self);
+    const alone = state.isSoleVoter;
     const share = this.#hasKnownLeader ? 1 : Math.min(1, FIRST_ELECTION_MS / state.timing.electionMs);
     this.#electionAt = alone ? now : now + share * state.randomElectionMs();
     if (state.leader !== null && state.suspected.has(state.leader)) this.#scheduleEarlyElection(now);
