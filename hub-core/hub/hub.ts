@@ -269,6 +269,7 @@ export class Hub {
       metrics: this.metrics,
     });
     this.incidents = openIncidents(this, options.outside);
+    if (stored.identity !== null) this.incidents.wasAbsent(now, now);
     const { registry, eventual, tests, latencyProber, agreement, audit, incidents, waits } = this;
     this.#machines = [registry, eventual, tests, latencyProber, agreement, audit, incidents, incidents.outside, waits];
   }
@@ -290,6 +291,8 @@ export class Hub {
   step(event: HubEvent, now: Millis): Effect[] {
     this.#now = Math.max(this.#now, now);
     this.active.leases.setClock(now);
+    const missedAt = this.#wake.missedAt(now);
+    if (missedAt !== null) this.incidents.wasAbsent(missedAt, now);
     if (event.kind === "timer" && !this.#wake.accept(event.token)) return [];
     const ctx = new StepContext(this.links, this.metrics, this.#now, this.audit, this.declarations.addressed);
     if (this.departure.state === "left")

@@ -15,6 +15,7 @@ import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
 import { countedOf } from "./incidents.ts";
 import type { Request } from "./requests/requests.ts";
+import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
 
 const TWO: readonly WorldHub[] = [
   { id: "east", region: "east", tier: "global", parent: null },
@@ -591,4 +592,57 @@ test("SITE-32: an application that is stopped during maintenance is reported onl
   turn(false);
   expect(lab.texts[0]).toMatch(/^Clusters .* failed \(web-\w+: cannot connect/);
   expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
+});
+
+test.each(["pause", "restart"])("INC-18: no duration is claimed for what the only hub missed in a %s", (how) => {
+  const lab = new Lab(TWO.slice(0, 1));
+  const { world, dead } = lab;
+  const miss = (): void => {
+    world.stepClock(60_000);
+    if (how === "restart") world.restart("east");
+  };
+  const outage = (missed?: "start" | "end") => {
+    dead.add("web-east");
+    if (missed === "start") miss();
+    world.run(60_000);
+    dead.clear();
+    if (missed === "end") miss();
+    world.run(60_000);
+    return lab.list("east")[0]?.resolution;
+  };
+  expect(outage("start")).toMatch(/recovered after at least \d+ s \(hub east was not running shortly before\)\./);
+  expect(outage("end")).toContain("recovered after an unknown time (hub east was not running for part of it).");
+  expect(outage()).toMatch(/recovered after \d+ s\./);
+});
+
+test("INC-2: a copy that dies while all hubs restart does not get the time of an added server", () => {
+  const servers = new Servers(THREE_SERVERS).start("a", "b");
+  const { api, world } = servers;
+  const healthCheck = { url: "http://b.test.node.internal:3000" };
+  const offer = { endpoints: [healthCheck], healthCheck, services: [{ name: "web" }] };
+  answerOf(api.ask("b", { kind: "cluster-register", cluster: { clusterId: "dies", region: "west", ...offer } }));
+  answerOf(api.ask("a", { kind: "cluster-register", cluster: { clusterId: "lives", region: "east", ...offer } }));
+  world.run(5_000);
+  world.answerCheck = (id) => (id === "dies" ? { kind: "refused" } : { kind: "answered", status: 200, latencyMs: 5 });
+  world.island = new Set(["a"]);
+  servers.stop("a", "b").boot("a", "b");
+  world.run(3_000);
+  servers.cutOff();
+  const { incidents } = answerOf(api.ask("a", { kind: "incident-list", limit: 10 }));
+  expect(incidents.flatMap(({ faults }) => faults.map(({ name }) => name))).toContain("dies");
+});
+
+test.each([
+  [0, "warning"],
+  [10, "critical"],
+])("INC-13: after a restart with a failing check, %i failures a second give a %s incident", (failed, severity) => {
+  const lab = new Lab(TWO.slice(0, 1));
+  lab.world.answerCheck = () => ({ kind: "answered", status: 500, latencyMs: 5 });
+  lab.serve(10, "east", { "web-east": 0 });
+  lab.world.restart("east");
+  while (!lab.world.hubs.get("east")?.catchUp.done(lab.world.now)) lab.world.run(500);
+  lab.world.run(2_000);
+  lab.serve(12, "east", { "web-east": failed });
+  expect(lab.list("east")).toMatchObject([{ severity }]);
+  expect(faultsOf(lab.list("east")[0])?.includes("service web")).toBe(failed > 0);
 });

@@ -224,7 +224,7 @@ function* endpointFaults({ catalog, serving, now }: Scene): Iterable<Found> {
 
 /** The services without a healthy cluster. `mayServe` is true if a failing cluster may still answer a site's visitors. */
 export function* downServices(
-  { catalog, serving, now, hasSite }: Scene,
+  { catalog, serving, now, hasSite, absence }: Scene,
   onlyOfSites = false,
 ): Iterable<Found & { mayServe: boolean }> {
   const visited = new Set<string>();
@@ -256,6 +256,8 @@ export function* downServices(
           Math.min(...failing.map((cluster) => afterRegistration(cluster.record, now))),
           ...failing.map((cluster) => afterReturn(cluster.record, now)),
           mayServe && Math.abs(now - since) < EVIDENCE_MS ? since + EVIDENCE_MS : 0,
+          // A hub that runs again does not know yet what the visitors get.
+          mayServe && absence ? absence.until + RETURN_GRACE_MS : 0,
         ),
       };
     }
@@ -339,7 +341,8 @@ function afterJoin({ endpoints, stateSince }: ClusterRecord, catalog: CatalogVie
     ({ address }) => isHttp(address) && addresses.includes(addressOf(address).host),
   );
   if (!node) return stateSince + JOIN_GRACE_MS;
-  const joinedAt = catalog.hubSince(node.hubId);
+  // After a restart of both hubs, this one meets the node later than the node has checked its cluster.
+  const joinedAt = node.record?.startedAt ?? catalog.hubSince(node.hubId);
   return !isGone(node.state) && joinedAt > stateSince ? Math.min(now, joinedAt) + START_GRACE_MS : 0;
 }
 

@@ -24,6 +24,7 @@ import { OutsideChecks } from "../outside/outside-checks.ts";
 import { observersOf, type Target, targetsOf } from "../outside/targets.ts";
 import { type AddressVerdict, verdictsOf } from "../outside/verdict.ts";
 import { type AllRules, closedServices } from "../store/declarations.ts";
+import type { Absence } from "./absence.ts";
 import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
@@ -93,6 +94,7 @@ export class Incidents {
   /** Those of them whose sites are all in maintenance. */
   #closed: ReadonlySet<string> = new Set();
   #isRecorder = false;
+  #absence: Absence | null = null;
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
@@ -117,6 +119,10 @@ export class Incidents {
   start(now: Millis): void {
     this.#errors.restore(this.#ledger.alarms.get(this.#o.self.hubId)?.errors ?? [], now);
     this.#machine = this.#ledger.alarms.get(this.#o.self.hubId)?.machine ?? [];
+  }
+
+  wasAbsent(from: Millis, until: Millis): void {
+    this.#absence = { hubId: this.#o.self.hubId, from, until };
   }
 
   /** Receives every change of a record of incidents or alarms. */
@@ -267,6 +273,7 @@ export class Incidents {
     const scene: Scene = {
       self,
       startedAt,
+      absence: this.#absence,
       now,
       catalog,
       serving: servingIn(sources),

@@ -16,6 +16,7 @@ import {
 } from "../../base/wire/incident-records.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { keepDecisions } from "../../catalog/replay/index.ts";
+import { returnNear } from "./absence.ts";
 import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemaining } from "./evidence.ts";
 import { causesFirst, findFaults, hurtsVisitors, outcomeOf, subjectOf } from "./faults.ts";
 import { belongsTo } from "./grouping.ts";
@@ -52,6 +53,8 @@ const GATHER_IN_DOUBT_MS: DurationMs = 1_500;
 const LINGER_MS: DurationMs = 2_000;
 /** Alarms of failed hubs expire without any event. */
 const RECHECK_MS: DurationMs = 30_000;
+/** A hub that runs again needs up to this long for its catalog, and then some checks. */
+const CATCH_UP_MS: DurationMs = 30_000;
 /** Beyond this number, further faults join the newest incident. It leaves half of the slots to ended ones. */
 const MAX_OPEN = 256;
 /** Together with the decisions and the tally, these limits keep a record within a frame. */
@@ -192,7 +195,7 @@ export class Recorder {
   }
 
   #reportOf(draft: Draft, lasting: ReadonlySet<string>, faultlessSince: Millis, scene: Scene): Report {
-    const { catalog, now, self } = scene;
+    const { catalog, now, self, absence } = scene;
     const { id, before, beganAt, current } = draft;
     const { sources } = this.#o;
     const at = Math.max(now, beganAt);
@@ -220,13 +223,16 @@ export class Recorder {
     const evidence = before ?? {
       revision: 0,
       onOwnServers: this.#o.onOwnServers,
-      changes: fitting(changesBefore(beganAt, services, sources), priorChange, BYTES.changes),
+      changes: changesBefore(beganAt, services, sources),
       kept: keepDecisions(catalog, self.hubId, sampleQuestions(id, faults, services, sources), now),
     };
+    const times = { beganAt, endedAt: isOver ? Math.max(faultlessSince, beganAt) : null };
+    const noticeMs = CATCH_UP_MS + 2 * this.#o.windowMs();
+    const returns = absence && (!before || isOver) ? returnNear(times, absence, noticeMs) : [];
     return {
       ...evidence,
-      beganAt,
-      endedAt: isOver ? Math.max(faultlessSince, beganAt) : null,
+      ...times,
+      changes: fitting([...returns, ...evidence.changes], priorChange, BYTES.changes),
       faults,
       unlisted,
       services,

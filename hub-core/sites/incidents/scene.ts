@@ -7,6 +7,7 @@ import type { Target } from "../outside/targets.ts";
 import type { AddressVerdict } from "../outside/verdict.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import type { ServingState } from "../serving/serving.ts";
+import type { Absence } from "./absence.ts";
 
 export interface Found extends Fault {
   /** Distinguishes this occurrence from earlier ones, and is the same on every hub that sees it. */
@@ -22,6 +23,7 @@ export interface Serving extends ServingState {
 export interface Scene {
   readonly self: HubIdentity;
   readonly startedAt: Millis;
+  readonly absence: Absence | null;
   readonly now: Millis;
   readonly catalog: CatalogView;
   readonly serving: Serving;

@@ -1,6 +1,6 @@
 /** Describes an incident in sentences, for notifications, the command line and the console. */
 import { isTimeoutProblem } from "../../base/checks/outcome.ts";
-import type { DurationMs } from "../../base/types.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
 import {
   type AffectedService,
   FALLBACK_OF,
@@ -9,6 +9,7 @@ import {
   type TallyRow,
 } from "../../base/wire/incident-records.ts";
 import { isUncounted } from "../passive-health/diagnosis.ts";
+import { missedOf } from "./absence.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
 
 const MOST_NAMED = 3;
@@ -144,7 +145,7 @@ export function resolutionOf(report: Report): string | null {
     ({ kind, end }) => (kind === "service" || kind === "endpoint") && end?.outcome === "recovered",
   );
   const { kind, name, clusterId, end } = (cause.end?.outcome !== "recovered" && returned) || cause;
-  const after = `after ${spoken(report.endedAt - report.beganAt)}`;
+  const after = `after ${durationOf(report, report.endedAt)}`;
   const outcome = end?.outcome ?? "recovered";
   const peers = report.faults.filter((fault) => fault.kind === kind);
   if (report.faults.some(isDismissed)) return `An operator ended the incident about ${name} ${after}.`;
@@ -173,6 +174,15 @@ export function resolutionOf(report: Report): string | null {
     peers.map((fault) => fault.name),
   );
   return `${all} ${haveRecovered ? "recovered" : "recovered or were taken out of service"} ${after}.`;
+}
+
+function durationOf(report: Report, endedAt: Millis): string {
+  const missed = missedOf(report);
+  const seen = spoken(endedAt - report.beganAt);
+  if (!missed) return seen;
+  return missed.part === "start"
+    ? `at least ${seen} (hub ${missed.hubId} was not running shortly before)`
+    : `an unknown time (hub ${missed.hubId} was not running for part of it)`;
 }
 
 /** An open incident is critical while visitors are harmed. An ended one is critical if they ever were. */

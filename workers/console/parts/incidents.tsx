@@ -44,6 +44,6 @@ const COLUMNS: readonly Column<IncidentAnswer>[] = [
   },
   { title: "State", cell: (incident) => <IncidentState of={incident} /> },
   { title: "Began", cell: ({ began_at }) => clockTime(Date.parse(began_at)) },
-  { title: "Duration", isNumber: true, cell: ({ began_at, ended_at }) => lasted(began_at, ended_at) },
+  { title: "Open for", isNumber: true, cell: ({ began_at, ended_at }) => lasted(began_at, ended_at) },
   { title: "Failed requests", isNumber: true, cell: ({ traffic }) => amount(traffic.failed) },
 ];

@@ -48,7 +48,7 @@ export function Incident({ id }: { id: string }) {
             Impact: data.impact,
             Began: timeOf(began_at),
             Ended: ended_at && `${timeOf(ended_at)}. ${data.resolution ?? ""}`,
-            Duration: lasted(began_at, ended_at),
+            "Open for": lasted(began_at, ended_at),
             Requests: `${amount(traffic.requests)}, with ${amount(traffic.failovers)} failovers`,
             Errors: <Errors of={{ requests: traffic.requests, errors: traffic.failed }} />,
             Services:
@@ -86,7 +86,8 @@ function Changes({ of: { changes, began_at } }: { of: IncidentAnswer }) {
           <li key={`${at} ${action} ${target}`}>
             <p>{summary}</p>
             <p class="dim">
-              {ago(Date.parse(began_at) - Date.parse(at))} before, at {timeOf(at)}
+              {at > began_at ? "after the start" : `${ago(Date.parse(began_at) - Date.parse(at))} before`}, at{" "}
+              {timeOf(at)}
               {by && `, by ${by}`}
             </p>
           </li>
