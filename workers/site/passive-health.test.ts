@@ -36,13 +36,13 @@ async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
   /** One request every 2 s. Returns the bodies that have arrived before the next one. */
   const browse = async (
     requests: number,
-    ask = (_: number): { path?: string; method?: string; isNew?: boolean; agent?: string } => ({}),
+    ask = (_: number): { path?: string; method?: string; isNew?: boolean; agent?: string; accept?: string } => ({}),
   ) => {
     const got: string[] = [];
     for (let n = 0; n < requests; n++) {
-      const { path = "/page", method = "GET", isNew, agent = `browser ${visitors++}` } = ask(n);
+      const { path = "/page", method = "GET", isNew, accept = "*/*", agent = `browser ${visitors++}` } = ask(n);
       let body = "nothing";
-      const answer = world.start(path, { "user-agent": agent, ...(!isNew && { cookie }) }, { method });
+      const answer = world.start(path, { "user-agent": agent, accept, ...(!isNew && { cookie }) }, { method });
       answer.then(async (response) => (body = await response.text())).catch(() => undefined);
       for (const ms of [0, 1_000]) await world.pass(ms);
       got.push(body);
@@ -252,6 +252,40 @@ test.each([
   world.does.a = undefined;
   await browse(44, ask);
   expect(judge.health.sick).toEqual([]);
+});
+
+const rarelyWrites = (n: number) => ({
+  ...(n % 8 === 0 && { method: "POST", path: "/order" }),
+  isNew: n % 3 === 0,
+  accept: "text/html,application/xhtml+xml",
+});
+
+test("PASSIVE-8: a copy that fails its few writes is ejected, and only writes bring it back", async () => {
+  const { world, judge, browse } = await shop();
+  await browse(2, rarelyWrites);
+  world.does.a = ({ method }) => (method === "POST" ? fails() : new Response("a"));
+  await browse(200, rarelyWrites);
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
+  expect(
+    judge.published
+      .flat()
+      .map(({ state }) => state)
+      .join(),
+  ).toMatch(/^(failing,)?ejected$/);
+  world.does.a = undefined;
+  for (let n = 0; n < 12 && judge.health.sick.length > 0; n++) await browse(24, rarelyWrites);
+  expect(judge.health.sick).toEqual([]);
+});
+
+test.each([
+  ["used to work are reported", 1, ["failing"]],
+  ["have never worked are ignored", 0, []],
+])("PASSIVE-8: if all copies fail them, writes that %s", async (_, served, states) => {
+  const { world, judge, browse } = await shop();
+  await browse(served, rarelyWrites);
+  for (const id of ["a", "b"]) world.does[id] = ({ method }) => (method === "POST" ? fails() : new Response(id));
+  await browse(100, rarelyWrites);
+  expect(judge.published.flat().map(({ state }) => state)).toEqual(states);
 });
 
 test.each([

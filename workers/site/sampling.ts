@@ -5,7 +5,7 @@
 import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
-import { type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
+import { FIRST_WRITE_KIND, type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
 import { Attempt, type Ended } from "../../lib/proxy/attempt.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { hasFiniteBody, isFromCache } from "../../lib/proxy/ending.ts";
@@ -244,5 +244,6 @@ const VISITOR_SHIFT = 16;
 export function kindOf({ method, path, search }: Visit): number {
   const segments = path.split("/", 8).filter((segment) => segment !== "" && !/\d/.test(segment));
   const type = /\.[a-z]\w{1,4}$/.exec(path.slice(-6))?.[0] ?? "";
-  return hash32(`${method} ${segments.slice(0, 3).join("/")} ${type} ${search.replace(/=[^&]*|\d/g, "")}`);
+  const hash = hash32(`${method} ${segments.slice(0, 3).join("/")} ${type} ${search.replace(/=[^&]*|\d/g, "")}`);
+  return (hash >>> 1) + (/^(POST|PUT|PATCH|DELETE)$/.test(method) ? FIRST_WRITE_KIND : 0);
 }

@@ -14,6 +14,7 @@ export interface Diagnosis {
 
 /** A lower share of bad requests is not worth the sessions that an ejection ends. */
 const LEAST_SHARE = 0.2;
+const LEAST_SHARE_OF_WRITES = 0.8;
 const LEAST_VISITORS = 3;
 const LEAST_TO_EJECT = 6;
 /** A fault may reach a peer this much earlier, and still be a shared one. */
@@ -62,6 +63,16 @@ export function diagnose(own: History, peers: readonly History[], now: Millis): 
     return { run, bad, peers: "better" };
   const isUnusual = [own.past, there].some((usual) => isConclusive(evidenceOf(usual, countsOf(run)), TESTS.suspicion));
   return isUnusual ? { run, bad, peers: isAlike ? "alike" : "unknown" } : null;
+}
+
+/** Like `diagnose`, for histories of writes. Only errors count, in nearly all writes, and of kinds that have worked (PASSIVE-8). */
+export function diagnoseWrites(own: History, peers: readonly History[], now: Millis): Diagnosis | null {
+  const found = diagnose(own, peers, now);
+  if (!found) return null;
+  const failed = found.bad.filter(({ result }) => result === "failed");
+  // A scanner's writes may fail at a healthy endpoint too.
+  const known = failed.filter(({ kind }) => [own, ...peers].some((each) => each.usualMs(kind) !== undefined));
+  return known.length >= LEAST_VISITORS && failed.length >= LEAST_SHARE_OF_WRITES * found.run.length ? found : null;
 }
 
 /** Whether the endpoint has spells in which it serves nothing, while its peers never fail. Its good times hide that from the test. */

@@ -10,12 +10,13 @@ import type { Server } from "../serving/serving.ts";
 import {
   type Caution,
   type EndpointName,
+  FIRST_WRITE_KIND,
   RETURN_MS,
   type Sample,
   SUSPICION_MS,
   WAITING_MARKS_MS,
 } from "../traffic/samples.ts";
-import { type Diagnosis, detailOf, diagnose } from "./diagnosis.ts";
+import { type Diagnosis, detailOf, diagnose, diagnoseWrites } from "./diagnosis.ts";
 import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
 import type { SickEndpoint } from "./sick-endpoint.ts";
 
@@ -32,6 +33,8 @@ export interface PassiveHealthOptions {
 interface Watched {
   readonly name: EndpointName;
   readonly history: History;
+  /** The writes again, because in `history` the reads outweigh and displace them. */
+  readonly writes: History;
   /** The start of the failures that speak against the endpoint. */
   doubtedSince: Millis | null;
 }
@@ -42,6 +45,8 @@ const FAILING = { afterMs: 20_000, leastBad: 8, leastShare: 0.9, leastLost: 0.25
 const NO_PAGE = { leastBad: 4, leastMs: 75_000 };
 /** Failures that lead to no verdict in this time, and with this many samples, become the usual state. */
 const ACQUIT = { afterMs: 120_000, leastSamples: 40 };
+/** This many reads may fail by chance during a fault of writes. */
+const STRAY_READS = 2;
 const FIRST_EJECTION_MS: DurationMs = 15_000;
 const RECOVERY = { served: 5, ofFailedKinds: 3 };
 /** An endpoint that fails only some requests often serves five in a row. */
@@ -106,7 +111,9 @@ export class PassiveHealth {
         const { history } = watched;
         const usualMs = histories.reduce((ms, other) => ms ?? other.usualMs(sample.kind), history.usualMs(sample.kind));
         // The sender's clock may be ahead.
-        history.add(sample.at > now ? { ...sample, at: now } : sample, usualMs);
+        const timely = sample.at > now ? { ...sample, at: now } : sample;
+        history.add(timely, usualMs);
+        if (isWrite(sample.kind)) watched.writes.add(timely, watched.writes.usualMs(sample.kind));
         touched.add(watched);
       }
       for (const key of endpoints.keys()) {
@@ -154,21 +161,22 @@ export class PassiveHealth {
   }
 
   #judge(watched: Watched, endpoints: Endpoints, now: Millis): void {
-    const { name, history } = watched;
+    const { name, history, writes } = watched;
     const key = keyOf(name);
     const verdict = this.#latest.get(key)?.verdict;
     this.#suspects.delete(key);
-    if (verdict && isSick(verdict) && hasRecovered(verdict, history.recent(now), now)) {
+    if (verdict && isSick(verdict) && hasRecovered(verdict, tellingFor(verdict, watched, now), now)) {
       this.#forgive(key);
       return this.#decide({ ...verdict, state: verdict.state === "ejected" ? "returning" : "well" }, now);
     }
     if (verdict?.state === "ejected") return;
-    const peers = history.hasBad ? this.#peersOf(name, endpoints) : null;
-    const found = peers && diagnose(history, this.#bestOf(peers), now);
+    const peers = history.hasBad || writes.hasBad ? this.#peersOf(name, endpoints) : null;
+    const found = peers && this.#diagnose(watched, peers, now);
     const isFailing = verdict?.state === "failing";
     if (!found) {
       watched.doubtedSince = null;
-      return isFailing ? undefined : history.learn();
+      if (!isFailing) for (const each of [history, writes]) each.learn();
+      return;
     }
     const { run, bad } = found;
     // The first failure of a run may be an earlier one by chance.
@@ -192,6 +200,7 @@ export class PassiveHealth {
       this.#decide({ ...finding, state: "failing", ejections }, now);
     else if (!isFailing && (isItsPace || (lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples))) {
       watched.doubtedSince = null;
+      writes.acquit();
       return history.acquit();
     }
     if (found.peers !== "alike" && peers.length > 0 && !servesAgain(found) && this.#suspects.size < MAX_VERDICTS)
@@ -204,12 +213,20 @@ export class PassiveHealth {
       });
   }
 
+  #diagnose({ history, writes }: Watched, peers: readonly string[], now: Millis): Diagnosis | null {
+    const ofAll = history.hasBad ? diagnose(history, this.#bestOf(peers, "history"), now) : null;
+    // The writes of a wider fault must not keep the endpoint in doubt when its reads work again.
+    if (ofAll && ofAll.bad.filter(({ kind }) => !isWrite(kind)).length > STRAY_READS) writes.forgetBad();
+    const ofWrites = writes.hasBad ? diagnoseWrites(writes, this.#bestOf(peers, "writes"), now) : null;
+    return ofAll?.peers === "better" && ofWrites?.peers !== "better" ? ofAll : (ofWrites ?? ofAll);
+  }
+
   /** Two sick endpoints must not excuse each other while a third one works. */
-  #bestOf(peers: readonly string[]): History[] {
+  #bestOf(peers: readonly string[], part: "history" | "writes"): History[] {
     const all = peers.map((key) => this.#watched.get(key));
-    const undoubted = all.filter((peer) => !peer?.history.hasBad);
+    const undoubted = all.filter((peer) => !peer?.[part].hasBad);
     return (undoubted.length > 0 && all.some((peer) => peer?.doubtedSince) ? undoubted : all).flatMap(
-      (peer) => peer?.history ?? [],
+      (peer) => peer?.[part] ?? [],
     );
   }
 
@@ -246,6 +263,7 @@ export class PassiveHealth {
     const watched = this.#watched.get(key);
     this.#suspects.delete(key);
     watched?.history.forgetBad();
+    watched?.writes.forgetBad();
     if (watched) watched.doubtedSince = null;
   }
 
@@ -276,7 +294,12 @@ export class PassiveHealth {
 
   #watch(sample: Sample): Watched {
     const key = keyOf(sample);
-    const watched = this.#watched.get(key) ?? { name: nameOf(sample), history: new History(), doubtedSince: null };
+    const watched = this.#watched.get(key) ?? {
+      name: nameOf(sample),
+      history: new History(),
+      writes: new History(),
+      doubtedSince: null,
+    };
     this.#watched.delete(key);
     this.#watched.set(key, watched);
     if (this.#watched.size > MAX_WATCHED) this.#watched.delete(this.#watched.keys().next().value as string);
@@ -320,6 +343,21 @@ function servesAgain({ run, bad }: Diagnosis): boolean {
   return run.filter(({ at, kind }) => at > failedAt && kinds.has(kind)).length >= RECOVERY.served;
 }
 
+/** Reads show nothing about a fault of writes. They count in the end, because a standby may never get another write. */
+function tellingFor({ kinds, changedAt }: Verdict, { history, writes }: Watched, now: Millis): Judged[] {
+  const recent = writes.recent(now);
+  const mayGetWrites = recent.length > 0 || Math.abs(now - changedAt) < REMEMBER_MS;
+  return areWrites(kinds) && mayGetWrites ? recent : history.recent(now);
+}
+
+function areWrites(kinds: readonly number[]): boolean {
+  return kinds.length > 0 && kinds.every(isWrite);
+}
+
+function isWrite(kind: number): boolean {
+  return kind >= FIRST_WRITE_KIND;
+}
+
 /** Other pages prove a recovery only after a while, because a sick application often still serves its files (PASSIVE-6). */
 function hasRecovered(
   { state, changedAt, ejections, kinds }: Verdict,
@@ -337,7 +375,7 @@ function hasRecovered(
   const mayBeChance = served.length < PARTIAL_RECOVERY.served && now - until < PARTIAL_RECOVERY.orAfterMs;
   if (state === "failing" && between.length >= RECOVERY.ofFailedKinds && mayBeChance) return false;
   const proofs = served.filter(({ kind, isDocument }) => isDocument || kinds.length === 0 || kinds.includes(kind));
-  return served.length >= RECOVERY.served && proofs.length >= RECOVERY.ofFailedKinds;
+  return (served.length >= RECOVERY.served || areWrites(kinds)) && proofs.length >= RECOVERY.ofFailedKinds;
 }
 
 function isSick({ state }: Verdict): boolean {

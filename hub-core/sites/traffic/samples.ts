@@ -36,6 +36,9 @@ export interface Sample extends EndpointName {
   readonly ms: DurationMs;
 }
 
+/** The kinds of writes are this number or higher, and those of reads are lower. */
+export const FIRST_WRITE_KIND = 2 ** 31;
+
 /** A request that still waits is reported after each of these times, because its Worker may end without a sign. */
 export const WAITING_MARKS_MS = [2_000, 8_000, 20_000, 60_000] as const;
 /** The most samples in a batch. The service that has most loses its oldest. */

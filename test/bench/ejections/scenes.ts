@@ -2,7 +2,7 @@
 import { hash32, Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { Judge } from "../../../hub-core/sites/passive-health/judge.test-helper.ts";
-import { type Sample, WAITING_MARKS_MS } from "../../../hub-core/sites/traffic/samples.ts";
+import { FIRST_WRITE_KIND, type Sample, WAITING_MARKS_MS } from "../../../hub-core/sites/traffic/samples.ts";
 
 interface Asked {
   readonly copy: string;
@@ -37,7 +37,7 @@ export const HARMLESS: Readonly<Record<string, Scene>> = {
 export const CONTROL: Scene = ({ copy, at }) => copy === "a" && isEpisode(at) && FAILED;
 
 /**
- * Forty visitors ask for eight pages. The copy `a` is nearer, half of the requests have a session, and a quarter of the
+ * Forty visitors ask for eight pages, of which two are writes. The copy `a` is nearer, half of the requests have a session, and a quarter of the
  * sessions are at `b`. Reports and comparisons follow the rules of site Workers.
  */
 export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, seed: number) {
@@ -59,7 +59,7 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
       at,
       visitor,
       page,
-      kind: page,
+      kind: page < 6 ? page : FIRST_WRITE_KIND + page,
       isDocument: false,
       isRepeat: false,
       result,
