@@ -7,6 +7,7 @@ export const SOCKETS = {
   challenges: "challenges.sock",
   keeper: "keeper.sock",
   mesh: "mesh.sock",
+  probes: "probes.sock",
 } as const;
 /** A symbolic link whose target is the id of the keeper's process. Unlike a file, it fits on a full disk. */
 export const KEEPER_PID = "keeper.pid";
@@ -78,6 +79,8 @@ export function servingConfig({ httpPort, httpsPort, trustedProxies }: Ports, ke
   const servers = {
     http: { ...server, listen: [`:${httpPort}`] },
     https: { ...server, listen: [`:${httpsPort}`], tls_connection_policies: [{}] },
+    // At a public port, the watchdog could not tell a full queue from a firewall.
+    probes: { listen: [`unix/${SOCKETS.probes}`], automatic_https: { disable: true } },
   };
   const policy = {
     get_certificate: [{ via: "http", url: keeper }],

@@ -77,7 +77,7 @@ export async function refuseUsedPorts({ httpPort, httpsPort }: Ports): Promise<v
 export async function holdCaddy(home: string, ports: Ports, output: (line: string) => void): Promise<Keeper> {
   const facts = [servingConfig(ports, "http://keeper"), await caddyVersion(), home, process.getuid?.()];
   const fingerprint = createHash("sha256").update(JSON.stringify(facts)).digest("hex");
-  const running = await hold(home, ports, fingerprint, output);
+  const running = await hold(home, fingerprint, output);
   if (running) return running;
   await refuseUsedPorts(ports);
   const child = spawn(process.execPath, [programFile("caddy-keeper"), JSON.stringify([ports, fingerprint])], {
@@ -89,7 +89,7 @@ export async function holdCaddy(home: string, ports: Ports, output: (line: strin
   await Promise.race([once(child, "message"), once(child, "exit")]);
   if (child.connected) child.disconnect();
   child.unref();
-  const keeper = await hold(home, ports, fingerprint, output);
+  const keeper = await hold(home, fingerprint, output);
   if (!keeper) throw new Error("the process that keeps Caddy has ended at its start");
   const deadline = performance.now() + STARTS_WITHIN_MS;
   while (!((await listens(ports.httpPort)) && (await listens(ports.httpsPort)))) {
@@ -103,12 +103,7 @@ export async function holdCaddy(home: string, ports: Ports, output: (line: strin
 }
 
 /** A keeper with another fingerprint ends, and the result is then null. */
-async function hold(
-  home: string,
-  ports: Ports,
-  fingerprint: string,
-  output: (line: string) => void,
-): Promise<Keeper | null> {
+async function hold(home: string, fingerprint: string, output: (line: string) => void): Promise<Keeper | null> {
   const socket = await toKeeper(home);
   if (!socket) return null;
   const pid = Number(await readlink(join(home, KEEPER_PID)).catch(() => undefined));
@@ -125,7 +120,7 @@ async function hold(
     }
   };
   // Each TLS handshake waits for the keeper too.
-  const watched = [{ host: "127.0.0.1", port: ports.httpPort }, { path: socketPath(home, SOCKETS.keeper) }];
+  const watched = [SOCKETS.probes, SOCKETS.keeper].map((name) => ({ path: socketPath(home, name) }));
   const watches = watched.map((at) => watchForFreeze(at, kill));
   if ((await lines.next().catch(() => null))?.done !== false) {
     for (const stop of watches) stop();

@@ -57,7 +57,7 @@ async function serve(socket: Socket): Promise<void> {
   }
 }
 
-for (const name of [SOCKETS.keeper, KEEPER_PID]) rmSync(name, { force: true });
+for (const name of [SOCKETS.keeper, SOCKETS.probes, KEEPER_PID]) rmSync(name, { force: true });
 symlinkSync(String(process.pid), KEEPER_PID);
 const nodes = createServer((socket) => void serve(socket.on("error", () => undefined)).catch(() => undefined));
 await once(nodes.listen(SOCKETS.keeper), "listening");

@@ -102,7 +102,7 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
     if (certificates.keyPair) await listening(LOOPBACK, PLAIN_SOCKET, workerd, LISTENS_WITHIN_MS);
   } catch (error) {
     await workerd.kill();
-    throw new CannotStart(`${(error as Error).message}. The log has the reason`);
+    throw reserve.explain(new CannotStart(`${(error as Error).message}. The log has the reason`));
   } finally {
     // Delete the configuration file, because it contains the private key.
     if (certificates.keyPair) await rm(configFile, { force: true });

@@ -23,8 +23,8 @@ export function watchForFreeze(at: NetConnectOpts, frozen: () => void, patienceM
     forget();
   };
   const timer = setInterval(() => {
-    // A firewall's rule says nothing about the process.
-    for (const probe of probes) if (probe.connecting) probes.delete(probe.destroy());
+    // A firewall's rule says nothing about the process. After an unanswered probe, the cause is a full queue instead.
+    if ([...probes].every(({ connecting }) => connecting)) forget();
     if (probes.size * PROBE_EVERY_MS >= patienceMs) {
       stop();
       return frozen();

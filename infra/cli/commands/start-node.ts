@@ -17,6 +17,7 @@ import { secretStates } from "../../deploy/secrets.ts";
 import { LOG_FORMATS, type LogFormat, NodeLog, readableLine, type TopicLog } from "../../node/node-log.ts";
 import { metricsHost, runNode } from "../../node/run-node.ts";
 import { CannotStart } from "../../node/runtime.ts";
+import { killSelfIfFrozen } from "../../node/self-watch.ts";
 import { readText } from "../../runtime/files.ts";
 import { AUTHENTICATION_OFF } from "../../runtime/tokens.ts";
 import { printLine } from "../output.ts";
@@ -80,6 +81,7 @@ export async function startNode(options: StartNodeOptions): Promise<void> {
   const log = logOf(node, options);
   for (const warning of warningsOf(node)) log.about("config")("warn", warning);
   const { stop, kill } = stopSignals(log.about("shutdown"));
+  if (process.env.MPREG_WATCHDOG === "1") killSelfIfFrozen();
   const ready = (): void => logReady(node, log);
   const storage = { stateDir: resolve(options.stateDir), leavesBehind: options.leaveBehind };
   // Service managers restart with SIGTERM. Nothing outlives the first process of a container.

@@ -1,0 +1,25 @@
+/** Nothing supervises the supervisor, and a service manager notices only its exit. A shell turns a freeze into one. */
+import { spawn } from "node:child_process";
+import { FROZEN } from "../runtime/watchdog.ts";
+import { startReaper } from "../runtime/workerd-process.ts";
+
+const BEAT_EVERY_MS = 3_000;
+/**
+ * Counts 20 missed beats instead of time, so that a pause of the whole machine kills nothing. SIGWINCH is harmless
+ * before the trap is set. The message is written in the background, because a blocked log may be the cause.
+ */
+const SCRIPT = `missed=0; trap missed=0 WINCH
+while [ $missed -lt 20 ]; do sleep "$2" 2>/dev/null || exit; missed=$((missed + 1)); done
+echo "$3" >&2 & kill -9 "$1"`;
+
+/** Call only if something starts this process again, because Caddy and the site processes end with it. */
+export function killSelfIfFrozen(everyMs = BEAT_EVERY_MS): void {
+  const args = ["mpreg-watchdog", String(process.pid), String(everyMs / 1_000), `mpreg ${FROZEN}`];
+  const shell = spawn("/bin/sh", ["-c", SCRIPT, ...args], { stdio: ["ignore", "ignore", "inherit"], detached: true });
+  shell.on("error", console.error).unref();
+  if (shell.pid === undefined) return;
+  const reaper = startReaper(shell.pid);
+  reaper.unref();
+  shell.once("exit", () => reaper.kill("SIGKILL"));
+  setInterval(() => shell.kill("SIGWINCH"), everyMs).unref();
+}
