@@ -3,14 +3,14 @@
  * key, and regions are updated at different times. Tokens are therefore signed as in that release, and verified with
  * and without the line break.
  */
-import { cleaned } from "./typed-value.ts";
+import { cleaned, NOT_IN_SECRET } from "./typed-value.ts";
 
 const LINE_BREAK = /^\r?\n$/;
 
 /** Strips surrounding white space and quotes from a key. A key with invalid characters is returned unchanged. */
 export function bareKey(written: string): string {
-  const { value, found } = cleaned(written, "secret");
-  return found ? written : value;
+  const { value } = cleaned(written, "secret");
+  return NOT_IN_SECRET.test(value) ? written : value;
 }
 
 /**

@@ -27,12 +27,11 @@ interface Rule {
   readonly impossible: RegExp;
 }
 
+export const NOT_IN_SECRET = /(?![ \t\n])[\s\p{C}\uFFFD]|^[\u201C\u201D\u201E\u201F]|[\u201C\u201D\u201E\u201F]$/u;
+
 const RULES: Readonly<Record<TypedKind, Rule>> = {
   token: { called: "a token", impossible: /[^A-Za-z0-9._~+/=-]/u },
-  secret: {
-    called: "a secret",
-    impossible: /(?![ \t\n])[\s\p{C}\uFFFD]|^[\u201C\u201D\u201E\u201F]|[\u201C\u201D\u201E\u201F]$/u,
-  },
+  secret: { called: "a secret", impossible: NOT_IN_SECRET },
   url: { called: "a URL", impossible: /[\s\p{C}\uFFFD"<>`\u2010-\u201F\u2026\u2212]/u },
   identifier: { called: "an identifier", impossible: /[\s\p{C}\uFFFD"'`\u2010-\u201F\u2026\u2212]/u },
   name: { called: "a name", impossible: /(?! )[\s\p{C}\uFFFD\u201C\u201D\u201E\u201F]/u },
@@ -78,7 +77,8 @@ const NAMES: Readonly<Record<string, string>> = {
 
 /** Returns the cleaned value, which may be empty, or an error that names the first invalid character. */
 export function typedValue(text: string, kind: TypedKind): TypedValue {
-  const { value, start, found } = cleaned(text, kind);
+  const { value, start } = cleaned(text, kind);
+  const found = RULES[kind].impossible.exec(value);
   if (!found) return { ok: true, value };
   const position = start + [...value.slice(0, found.index)].length + 1;
   return {
@@ -87,16 +87,13 @@ export function typedValue(text: string, kind: TypedKind): TypedValue {
   };
 }
 
-/** `found` is the first invalid character. Small scripts use this, because it needs no names of characters. */
-export function cleaned(
-  text: string,
-  kind: TypedKind,
-): { value: string; start: number; found: RegExpExecArray | null } {
+/** Small scripts use this, because it needs no rules and no names of characters. */
+export function cleaned(text: string, kind: TypedKind): { value: string; start: number } {
   const characters = [...text];
   const { start, end } = kind === "token" ? withoutScheme(characters) : bare(characters, kind);
   const written = characters.slice(start, end).join("");
   const value = kind === "secret" ? written.replace(/\r\n?/g, "\n") : written;
-  return { value, start, found: RULES[kind].impossible.exec(value) };
+  return { value, start };
 }
 
 /** Describes a character for an error message, for example "a right double quotation mark (U+201D)". */

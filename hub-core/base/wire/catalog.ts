@@ -418,8 +418,11 @@ const wholeRumor = struct({
 
 /** Size of the codec cache for recent rumors, which typically arrive on several links and are forwarded on others. */
 const RUMOR_CACHE_SLOTS = 1_024;
-/** The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. */
-export const rumor = cachedCodec(wholeRumor, RUMOR_CACHE_SLOTS, (idBytes) => 1 + idBytes + 8);
+/**
+ * The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. The annotation keeps
+ * the cache out of the site Worker.
+ */
+export const rumor = /* @__PURE__ */ cachedCodec(wholeRumor, RUMOR_CACHE_SLOTS, (idBytes) => 1 + idBytes + 8);
 
 export type Rumor = Decoded<typeof rumor>;
 
