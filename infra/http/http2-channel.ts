@@ -14,6 +14,9 @@ const OPTIONS = {
   settings: { maxConcurrentStreams: 1_000 },
 };
 
+/** Caddy's Unix socket carries the calls of all visitors, so the cancellations of one must not close it. */
+const SHARED_OPTIONS = { ...OPTIONS, streamResetBurst: 1_000_000, streamResetRate: 1_000_000 };
+
 export class Http2Connection {
   #session: ServerHttp2Session | undefined;
   /** For how long the client has read nothing of each open stream. */
@@ -21,7 +24,7 @@ export class Http2Connection {
   #idleMs = 0;
 
   constructor(socket: Socket, address: string, handler: Handler) {
-    const server = createServer(OPTIONS).once("session", (session) => {
+    const server = createServer(socket.remoteAddress ? OPTIONS : SHARED_OPTIONS).once("session", (session) => {
       this.#session = session;
     });
     server.on("stream", (stream, pseudo, flags, raw?: string[]) => {

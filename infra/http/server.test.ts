@@ -1,5 +1,7 @@
 import { once } from "node:events";
+import { connect as connectHttp2, constants } from "node:http2";
 import { connect } from "node:net";
+import { tmpdir } from "node:os";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { Body } from "./body.ts";
@@ -63,4 +65,20 @@ test("a client that reads nothing loses its connection", async () => {
   for (let minutes = 0; minutes < 4; minutes++) server.sweep(60_000);
   await received.catch(() => undefined);
   await expect.poll(() => incoming.aborted).toBe(true);
+});
+
+test("cancelled calls do not close the connection that Caddy shares among visitors", async () => {
+  const path = `${tmpdir()}/mpreg-${process.pid}.sock`;
+  const server = new HttpServer((incoming) => incoming.respond({ ...ownAnswer(200, [], "x"), body: new Body(null) }));
+  await server.listen({ path });
+  const session = connectHttp2("http://localhost", { createConnection: () => connect(path) });
+  onTestFinished(() => server.close(0));
+  const cancel = async (): Promise<void> => {
+    const call = session.request();
+    await once(call, "response");
+    call.close(constants.NGHTTP2_CANCEL);
+  };
+  for (let round = 0; round < 13; round++) await Promise.all(Array.from({ length: 100 }, cancel));
+  expect([session.closed, session.destroyed]).toEqual([false, false]);
+  session.destroy();
 });
