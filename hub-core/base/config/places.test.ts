@@ -94,6 +94,8 @@ test.each([
   ["se-sto", "Stockholm"],
   ["tor1", "Toronto"],
   ["mon01", "Montreal"],
+  ["hetzner us-west", "Hillsboro"],
+  ["hetzner ap-southeast", "Singapore"],
   ["Hetzner hel1-dc2", "Helsinki"],
   ["ash-dc1", "Ashburn"],
   ["eu-west-gra", "Gravelines"],

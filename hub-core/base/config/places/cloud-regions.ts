@@ -226,7 +226,16 @@ export const CLOUD_REGIONS = {
     "ap-southeast": "Sydney",
   },
   /** docs.hetzner.com/cloud/general/locations */
-  hetzner: { fsn: "Falkenstein", nbg: "Nuremberg", ash: "Ashburn, US", hil: "Hillsboro, OR" },
+  hetzner: {
+    fsn: "Falkenstein",
+    nbg: "Nuremberg",
+    ash: "Ashburn, US",
+    hil: "Hillsboro, OR",
+    "eu-central": "Falkenstein",
+    "us-east": "Ashburn, US",
+    "us-west": "Hillsboro, OR",
+    "ap-southeast": "Singapore",
+  },
   /** ovhcloud.com/en/public-cloud/regions-availability */
   ovh: {
     gra: "Gravelines",
