@@ -2,7 +2,7 @@
 
 import { UNDER_WAY_EVERY_MS } from "../../hub-core/base/time/edge-pace.ts";
 import type { Millis } from "../../hub-core/base/types.ts";
-import { longestPrefix } from "../../hub-core/sites/declaration/hosts.ts";
+import { longestPrefix, withoutPrefix } from "../../hub-core/sites/declaration/hosts.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { hasFiniteBody } from "../../lib/proxy/ending.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
@@ -54,7 +54,7 @@ export function serve<A extends Answer>(
   const outbound: Outbound = {
     site: site.name,
     service,
-    path: { rest: visit.path.slice(1 + (stripped?.length ?? 0)), search: visit.search },
+    path: { rest: (stripped ? withoutPrefix(visit.path, stripped) : visit.path).slice(1), search: visit.search },
     isWholeSite: site.paths.length === 0,
     rewrite: (headers) => clusterHeaders(headers, visit, { secrets: rules.request_headers, stripped, hops }),
   };

@@ -28,6 +28,9 @@ test("a response that begins a session gets the affinity cookie, even if it has 
 test.each([
   ["GET", "http://shop.example/wiki/", "https://shop.example/wiki/"],
   ["GET", "http://shop.example", "https://shop.example"],
+  ["GET", "https://shop.example:80/a", "https://shop.example/a"],
+  ["GET", "http://shop.example:80/a", "https://shop.example/a"],
+  ["GET", "https://shop.example:8080/a", "https://shop.example:8080/a"],
   ["POST", "http://shop.example/wiki", "https://shop.example/wiki"],
   ["GET", "http://shop.example/wiki", "http://shop.example/wiki"],
   ["GET", "http://shop.example.test/", "http://shop.example.test/"],

@@ -67,7 +67,7 @@ export function visitorAnswer<A extends Answer>(
   const { visit } = visitor;
   const { status } = answer;
   const location = status === 201 || (status >= 300 && status < 400) ? answer.headers.get("location") : null;
-  const moved = location && (atSite(location, endpoint, visit, stripped ?? "") ?? keptSecure(location, visit));
+  const moved = location && corrected(location, endpoint, visit, stripped ?? "");
   if (!moved && cookie === null) return answer;
   const ours = visitor.editable(answer);
   if (moved) ours.headers.set("location", moved);
@@ -75,6 +75,16 @@ export function visitorAnswer<A extends Answer>(
   if (cookie !== null && (ours.headers.get("set-cookie") || !isShared(ours.headers.get("cache-control"))))
     ours.headers.append("set-cookie", cookie);
   return ours;
+}
+
+/** An application may combine the scheme in `x-forwarded-proto` with the default port of its own plain connection. */
+function corrected(given: string, endpoint: string, visit: Visit, prefix: string): string | null {
+  const location = given.replace(/^(https?:\/\/([^/?#]+)):80(?=$|[/?#])/, (whole, origin, name) =>
+    (name === visit.authority || name === endpointOf(endpoint).host) && !hasLostBytes(given) ? origin : whole,
+  );
+  return (
+    atSite(location, endpoint, visit, prefix) ?? keptSecure(location, visit) ?? (location === given ? null : location)
+  );
 }
 
 /**

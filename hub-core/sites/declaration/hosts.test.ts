@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { HostTable, hostName, longestPrefix } from "./hosts.ts";
+import { HostTable, hostName, longestPrefix, withoutPrefix } from "./hosts.ts";
 
 const HOSTS = ["www.shop.example", "*.shop.example", "*.eu.shop.example", "[::1]"];
 const table = new HostTable(HOSTS.map((host) => [host, host]));
@@ -28,6 +28,9 @@ test.each([
   ["/api/v2/x", "/api/v2"],
   ["/api/v22", "/api"],
   ["/caf%c3%a9/x", "/caf%C3%A9"],
+  ["//api", "/api"],
+  ["/%61pi//v2/x", "/api/v2"],
+  ["/api%2Fv2", undefined],
   ["/apis", undefined],
   ["/API", undefined],
   ["/", undefined],
@@ -36,3 +39,8 @@ test.each([
   expect(longestPrefix(paths, path)?.prefix).toBe(prefix);
   expect(longestPrefix(paths.toReversed(), path)?.prefix).toBe(prefix);
 });
+
+test.each([
+  ["/api/v2", ""],
+  ["//%61pi//v2//%61/", "//%61/"],
+])("without /api/v2, the path %s is %j", (path, rest) => expect(withoutPrefix(path, "/api/v2")).toBe(rest));

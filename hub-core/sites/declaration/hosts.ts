@@ -32,17 +32,27 @@ export function longestPrefix<T extends Pick<Site["paths"][number], "prefix">>(
   path: string,
 ): T | undefined {
   let found: T | undefined;
+  let longest = 0;
+  const asked = paths.length > 0 ? normalized(`${path}/`) : "";
   for (const entry of paths) {
-    const { prefix } = entry;
-    const matches =
-      upperEscapes(path.slice(0, prefix.length)) === upperEscapes(prefix) &&
-      (path.length === prefix.length || path[prefix.length] === "/");
-    if (matches && prefix.length > (found?.prefix.length ?? -1)) found = entry;
+    const prefix = normalized(`${entry.prefix}/`);
+    if (prefix.length <= longest || !asked.startsWith(prefix)) continue;
+    found = entry;
+    longest = prefix.length;
   }
   return found;
 }
 
-/** Browsers write `%C3%A9`, and curl and WordPress write `%c3%a9` (RFC 3986 §6.2.2.1). */
-function upperEscapes(path: string): string {
-  return path.includes("%") ? path.replace(/%[\da-f]{2}/gi, (byte) => byte.toUpperCase()) : path;
+/** The rest of a path that has the prefix, however it spells that. */
+export function withoutPrefix(path: string, prefix: string): string {
+  return prefix.split("/").reduce((rest, segment) => (segment ? rest.replace(/^\/+[^/]+/, "") : rest), path);
+}
+
+/** `%c3` is `%C3`, and `%61` is `a` (RFC 3986 §6.2.2). As in nginx, repeated slashes count as one. */
+function normalized(path: string): string {
+  if (!path.includes("%") && !path.includes("//")) return path;
+  return path.replace(/\/+/g, "/").replace(/%[\da-f]{2}/gi, (byte) => {
+    const letter = String.fromCharCode(Number(byte.replace("%", "0x")));
+    return /[\w.~-]/.test(letter) ? letter : byte.toUpperCase();
+  });
 }
