@@ -7,7 +7,7 @@ import { type DeployableSites, deployableSites } from "./deployable-sites.ts";
 import { type Answers, federationText, sitesText } from "./first-files.ts";
 import { planOf } from "./plan.ts";
 import type { SiteScript } from "./site-script.ts";
-import { siteStep } from "./site-step.ts";
+import { type SiteStep, servesUnrouted, siteStep } from "./site-step.ts";
 
 const WWW = "www.shop.test";
 const copies = ["https://93.184.215.1", "http://93.184.215.2"].map((url) => ({
@@ -65,3 +65,10 @@ test.each([
     expect(siteStep({} as SiteScript, before, [], false, [WWW])).toMatchObject({ handedOver, released: [] });
   },
 );
+
+test("a deployment changes Host only for a host that the script has served without an override", () => {
+  const hosts = ["plain.test", "routed.test"];
+  const before = { build: "", hosts, overrides: { ...NO_OVERRIDES, zones: { "routed.test": "test" } }, secrets: [] };
+  const step = siteStep({} as SiteScript, before, [...hosts, "new.test"], false, [WWW]) as SiteStep;
+  expect([...step.hosts, WWW].filter((host) => servesUnrouted(step, host))).toEqual(["plain.test"]);
+});

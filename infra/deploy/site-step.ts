@@ -66,6 +66,11 @@ export function siteStep(
   };
 }
 
+/** Whether the deployed script serves the host as without `host_header`, so that the step changes its `Host`. */
+export function servesUnrouted({ hosts, takenOver, overrides }: SiteStep, host: string): boolean {
+  return hosts.includes(host) && !takenOver.includes(host) && !(host in overrides.zones);
+}
+
 /** Whether the step needs the peer key in the environment, to upload it or to ask a region for its sites. */
 export function needsPeerKey({ setsKey, takenOver }: SiteStep): boolean {
   return setsKey || takenOver.length > 0;

@@ -19,9 +19,17 @@ export async function zoneWarnings({ api }: Account, claims: readonly Claim[]): 
       warnings.push(
         `the SSL mode of ${name} is ${mode}, so Cloudflare calls proxied copies over http. One that redirects to https then loops. Choose Full (strict)`,
       );
-    if ((await setting("always_use_https")) === "off")
+    const redirects = await setting("always_use_https");
+    const direct = claims.filter(({ zone, isDirect }) => isDirect && zone?.id === id);
+    // A host without records gets a proxied one.
+    const behind = direct.filter(({ records }) => !records?.length || records.some(({ proxied }) => proxied));
+    if (redirects === "on" && mode !== "flexible" && behind.length > 0)
       warnings.push(
-        `Always Use HTTPS is off in ${name}, so a visitor who asks for http may be served unencrypted. Turn it on`,
+        `Always Use HTTPS is on in ${name}, so a server of ${behind.map(({ host }) => host).join(", ")} may not get its first certificate by an HTTP challenge. Give it one from Cloudflare's Origin CA, or turn that off meanwhile`,
+      );
+    if (redirects === "off")
+      warnings.push(
+        `Always Use HTTPS is off in ${name}, so a visitor who asks for http may be served unencrypted. Turn it on${behind.length > 0 ? " once your servers have their certificates" : ""}`,
       );
   }
   return warnings;

@@ -1,10 +1,12 @@
 /** Applies declarations on the real runtime, where an edge tries new clusters and forwards to other regions. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { createServer } from "node:http";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
 import { call, eventually, type Region } from "../hubs/region.ts";
 import { crashAll, Service } from "../hubs/service.ts";
 import { ALL_HUBS, startTwoRegions, type TwoRegions } from "../hubs/two-regions.ts";
+import { listen } from "./site-lab.ts";
 
 let running: TwoRegions;
 
@@ -77,4 +79,26 @@ test("SITE-1: 1,000 sites with a service each reach every hub", async () => {
       const { body } = await call(running.us, `/hubs/${hub}/api/sites?namespace=large`, { role: "viewer" });
       return (body as { sites: unknown[] }).sites.length === 1_000 || undefined;
     });
+});
+
+test("SITE-6: an apply is refused if working copies refuse the Host that visitors or checks would send", async () => {
+  const server = createServer(({ url, headers }, response) => {
+    response.writeHead(url === "/any" || /^(known|127)\./.test(headers.host ?? "") ? 200 : 400).end();
+  });
+  onTestFinished(() => server.close().closeAllConnections());
+  const copies = [cluster("strict-1", "eu-west", { endpoints: [{ url: await listen(server) }] })];
+  const [applied, refused] = [{ changed: true }, { detail: expect.stringContaining("refuses the host alien.test") }];
+  for (const [hosts, host_header, path, expected] of [
+    [["known.test", "alien.test"], "endpoint", "/any", applied],
+    [["known.test", "alien.test"], "site", "/any", refused],
+    [["known.test"], "site", "/health", applied],
+    [["alien.test"], "site", "/any", refused],
+    [["alien.test", "known.test"], "site", "/health", refused],
+    [["known.test", "other.test"], "site", "/health", applied],
+    [["alien.test", "known.test"], "site", "/any", applied],
+  ] as const) {
+    const file = declaration([service("strict", copies, { host_header, check: { path } })], "strict");
+    const sites = [{ hosts: [...hosts], service: "strict", paths: [] }];
+    expect(await apply(running.eu, { ...file, sites }), `${hosts} ${host_header} ${path}`).toMatchObject(expected);
+  }
 });

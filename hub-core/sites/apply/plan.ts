@@ -27,6 +27,7 @@ import type { Change, Maintenance, Unserved } from "./answers.ts";
 import { excess, hostConflict, idConflict, needsUpdate, shortage, tooNew } from "./conflicts.ts";
 import { differenceOf } from "./difference.ts";
 import { type HomePage, homePagesOf } from "./home-pages.ts";
+import { type HostChange, hostChangesOf } from "./host-changes.ts";
 import { carriedOver, missingClosures, type Switch, switched } from "./maintenance.ts";
 import { isUntried } from "./outlook.ts";
 import { type Judgement, judge, type Risk } from "./risks.ts";
@@ -69,7 +70,7 @@ export interface SitesWrite {
   readonly writes: readonly TransactionWrite[];
 }
 
-/** `risks`, `newChecks`, `homePages`, `takeOver` and `write` contain secrets, and must not leave the edge. */
+/** `risks`, `newChecks`, `homePages`, `hostChanges`, `takeOver` and `write` contain secrets, and must not leave the edge. */
 export interface Plan {
   readonly version: number;
   readonly changes: readonly Change[];
@@ -83,6 +84,7 @@ export interface Plan {
   readonly newChecks: readonly ClusterRecord[];
   readonly hosts?: readonly ServiceHost[];
   readonly homePages?: readonly HomePage[];
+  readonly hostChanges?: readonly HostChange[];
   readonly takeOver?: TakeOver | undefined;
   readonly supposition: Supposition;
   /** Null if nothing changes. */
@@ -156,8 +158,9 @@ export function planOf(
   const recordsOf = (declaration: Declaration): ClusterRecord[] =>
     clustersOf(declaration).map((cluster) => registry.declared.recordFor(cluster, 0, now));
   const records = recordsOf(wanted);
+  const before = { declaration: present, records: recordsOf(present) };
   const judgement = judge({
-    present: { declaration: present, records: recordsOf(present) },
+    present: before,
     wanted: { declaration: wanted, records },
     catalog,
     splits: hub.canaries.splits,
@@ -168,6 +171,8 @@ export function planOf(
     decisionOf: (service) => hub.active.decisionOf({ namespace, service }, now),
   });
   const { risks, revived, droppedHosts, typos, remembered } = judgement;
+  const homePages = homePagesOf(wanted, catalog, (service) => judgement.actives.get(service), changed);
+  const takeOver = hub.dns.takeOver(present, wanted);
   const marks = saved && !head ? (saved.marks ?? []) : remembered;
   const next = {
     ...nextHead(hub, asked, { wanted, packed, head }, caller, now),
@@ -184,8 +189,13 @@ export function planOf(
     typos,
     newChecks: records.filter((record) => record.healthCheck && isUntried(record, catalog)),
     hosts: [...serviceHostsOf(wanted).values()],
-    homePages: homePagesOf(wanted, catalog, (service) => judgement.actives.get(service), changed),
-    takeOver: hub.dns.takeOver(present, wanted),
+    homePages,
+    hostChanges: hostChangesOf(
+      { ...before, pages: homePagesOf(present, catalog, activeNow, changed) },
+      { declaration: wanted, records, pages: homePages },
+    ),
+    // A restore cannot be forced, and its site may be down already.
+    takeOver: takeOver && saved ? { ...takeOver, uncertified: [] } : takeOver,
     supposition: {
       ...suppositionOf(changes, underFormerNames(records, judgement), hub),
       singleActive: { namespace, services: activesOf(hub, wanted, judgement) },

@@ -197,8 +197,8 @@ function isAskedFor({ cluster_id, service, hold }: Revival, { allow, isRollback 
 }
 
 /**
- * A passed check says nothing about another `Host` or authority. A change to the site's own `Host` is left out, because
- * Cloudflare can send that only after the deployment that follows the apply.
+ * A passed check says nothing about another `Host` or authority. A change to the site's own `Host` is left to
+ * `hostChangesOf`, because Cloudflare can send that only after the deployment that follows the apply.
  */
 function changesHost({ present, wanted }: Edit, service: string): boolean {
   const [old, next] = [present, wanted].map(({ declaration }) =>

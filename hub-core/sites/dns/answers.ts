@@ -79,6 +79,8 @@ export interface TakeOver {
   readonly settings: DnsSettings;
   /** `records` are all that the hubs may publish. */
   readonly hosts: readonly { readonly host: string; readonly records: readonly ShownRecord[] }[];
+  /** The hosts that would move to nodes without their certificate. */
+  readonly uncertified?: readonly string[];
 }
 
 /** A host of a take-over, after the edge has read its records. */

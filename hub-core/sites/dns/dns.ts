@@ -248,7 +248,10 @@ export class Dns {
       return valuesOf(before).every(isPublicHost) && !valuesOf(kept).every(isPublicHost);
     });
     const hosts = added.map((kept) => ({ host: kept.host, records: valuesOf(kept).map(shown) }));
-    return added[0] && { settings: added[0].settings, hosts };
+    const uncertified = added.flatMap((kept) =>
+      !kept.clusters && lacksCertificate(kept, this.#entrances) ? kept.host : [],
+    );
+    return added[0] && { settings: added[0].settings, hosts, uncertified };
   }
 
   #readDeclarations(ctx: Context): void {

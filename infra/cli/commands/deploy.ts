@@ -29,7 +29,7 @@ import { openPathWarnings } from "../../deploy/open-paths.ts";
 import { hubsOf } from "../../deploy/plan.ts";
 import { type RollOut, rollOut } from "../../deploy/roll-out.ts";
 import { secretStates } from "../../deploy/secrets.ts";
-import { type SiteStep, SitesNotReady } from "../../deploy/site-step.ts";
+import { type SiteStep, SitesNotReady, servesUnrouted } from "../../deploy/site-step.ts";
 import { isFounded, type RegionStep, type SurveyOptions, survey } from "../../deploy/survey.ts";
 import { takeOverHosts } from "../../deploy/take-over.ts";
 import { uploadSize } from "../../deploy/upload-size.ts";
@@ -189,7 +189,8 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const beforeMove = async (): Promise<void> => {
     const mayStop =
       options.verify === true &&
-      claims.some((claim) => claim.isRouted && !claim.isDirect && claim.worker === null && mayBeInUse(claim));
+      (claims.some((claim) => claim.isRouted && !claim.isDirect && claim.worker === null && mayBeInUse(claim)) ||
+        routing.routed.some(({ hosts }) => hosts.some((host) => site && servesUnrouted(site, host))));
     if (declaration && edges) return applyFirst(edges[0], declaration, mayStop);
     // Without an admin's token the copies cannot be asked, and a deployment needs none.
     const [edge] = sites ? (edges ?? (await edgesOf(deployable, options).catch(() => []))) : [];

@@ -115,7 +115,11 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
     const { version, changes, risks, typos, newChecks, write } = planned.value;
     trials.hosts = new Map(planned.value.hosts?.map((host) => [host.service, host]));
     const broken = wanted.kind === "restore" ? [] : await trials.unserved(risks);
-    const unserved = wanted.kind === "restore" ? [] : [...broken, ...(await withVisitors(c, namespace, typos))];
+    const refusing = wanted.kind === "restore" ? [] : await trials.refusing(planned.value.hostChanges ?? [], tunnels);
+    const lost = [...Map.groupBy([...broken, ...refusing], ({ service }) => service).values()].flatMap(
+      ([first]) => first ?? [],
+    );
+    const unserved = wanted.kind === "restore" ? [] : [...lost, ...(await withVisitors(c, namespace, typos))];
     const failing = wanted.kind === "restore" ? [] : await trials.failing(newChecks);
     const failed = risks.filter((risk) => broken.some(({ service }) => service === risk.service));
     const revived = [...planned.value.revived, ...failed.flatMap(({ fallback }) => fallback)];

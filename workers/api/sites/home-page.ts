@@ -7,6 +7,7 @@ import { sentHost } from "../../../hub-core/base/network/host-header.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { HomePageFault } from "../../../hub-core/sites/apply/answers.ts";
 import type { HomePage } from "../../../hub-core/sites/apply/home-pages.ts";
+import type { HostChange } from "../../../hub-core/sites/apply/host-changes.ts";
 import { exampleOf } from "../../../hub-core/sites/declaration/service-hosts.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import { upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
@@ -24,6 +25,8 @@ interface Seen {
 
 const TIMEOUT_MS: DurationMs = 3_000;
 const MAX_REDIRECTS = 5;
+/** A copy's response to a `Host`, from worst to best. It may withhold a page for another reason. */
+const GRADE = { unknown: 0, refused: 1, withheld: 2, served: 3 };
 /** No server has an address that is reserved for documentation (RFC 2606, 3849 and 5737). */
 const EXAMPLE =
   /(^|\.)(example(\.(com|net|org))?|invalid)\.?$|^(192\.0\.2|198\.51\.100|203\.0\.113)\.\d+$|^\[2001:db8:/;
@@ -31,9 +34,9 @@ const EXAMPLE =
 /** A copy that is merely down or slow is left to its check. */
 export async function homePageFault(page: HomePage, ask: Ask): Promise<Finding | null> {
   const { host: own } = endpointOf(page.endpoint);
-  if (EXAMPLE.test(own) && !isTunnel(page.endpoint)) return null;
+  if (isExample(page)) return null;
   const site = exampleOf(page.site);
-  let at = new URL(`${site.endsWith(".localhost") ? "http" : "https"}://${site}${page.path}`);
+  let at = urlOf(page);
   let seen = await request(page, at, ask);
   if (!seen.location) return refusalOf(page, at, seen, ask);
   const getsSite = hostSentBy(page) === site;
@@ -65,6 +68,47 @@ export async function homePageFault(page: HomePage, ask: Ask): Promise<Finding |
   return leak;
 }
 
+/** Returns the reasons if the copies answer the request now, and none would under the new `Host`. */
+export async function lostTo(
+  { before, after, isCheck }: HostChange,
+  askAt: (page: HomePage) => Ask,
+): Promise<string[]> {
+  const visit = (pages: readonly HomePage[]): Promise<(Seen & { page: HomePage })[]> =>
+    Promise.all(
+      pages
+        .filter((page) => !isExample(page))
+        .map(async (page) => ({ ...(await request(page, urlOf(page), askAt(page))), page })),
+    );
+  const seen = (await visit(after)).filter((each) => gradeOf(each) !== GRADE.unknown);
+  const best = Math.max(...seen.map(gradeOf));
+  if (seen.length === 0 || best === GRADE.served || !(await visit(before)).some((each) => gradeOf(each) > best))
+    return [];
+  const remedy = `Let it accept that host, or set ${isCheck ? "the check's host" : "another host_header"}`;
+  return seen.map(
+    ({ page, outcome }) =>
+      `${page.cluster_id} refuses the host ${hostSentBy(page)}: ${problemOf(page, outcome)}. ${remedy}`,
+  );
+}
+
+function gradeOf({ outcome, status }: Seen): number {
+  const fault = outcome.kind === "refused" ? (outcome.fault ?? "") : "";
+  if (/^(tls_|certificate_|no_answer)/.test(fault) || [400, 421, 520, 525, 526].includes(status)) return GRADE.refused;
+  if (status === 403 || status === 404) return GRADE.withheld;
+  return status > 0 && status < 500 ? GRADE.served : GRADE.unknown;
+}
+
+function isExample({ endpoint }: HomePage): boolean {
+  return EXAMPLE.test(endpointOf(endpoint).host) && !isTunnel(endpoint);
+}
+
+function urlOf({ site, path }: HomePage): URL {
+  return new URL(`${site.endsWith(".localhost") ? "http" : "https"}://${exampleOf(site)}${path}`);
+}
+
+function problemOf({ endpoint }: HomePage, outcome: CheckOutcome): string {
+  return checkProblem(outcome, isTunnel(endpoint) ? endpoint : endpointOf(endpoint).origin, TIMEOUT_MS) ?? "";
+}
+
 function loopRemedy({ endpoint }: HomePage, getsSite: boolean, namesItself: boolean): string {
   const host = getsSite === namesItself ? `Set host_header: ${getsSite ? "endpoint" : "site"}. ` : "";
   const scheme = endpoint.startsWith("https:")
@@ -73,14 +117,14 @@ function loopRemedy({ endpoint }: HomePage, getsSite: boolean, namesItself: bool
   return host + scheme;
 }
 
-async function refusalOf(page: HomePage, at: URL, { outcome, status }: Seen, ask: Ask): Promise<Finding | null> {
+async function refusalOf(page: HomePage, at: URL, seen: Seen, ask: Ask): Promise<Finding | null> {
+  const { outcome, status } = seen;
   const fault = outcome.kind === "refused" ? (outcome.fault ?? "") : "";
-  const address = isTunnel(page.endpoint) ? page.endpoint : endpointOf(page.endpoint).origin;
-  const problem = checkProblem(outcome, address, TIMEOUT_MS) ?? "";
+  const problem = problemOf(page, outcome);
   if (["unrecorded", "unrelayed", "tls_missing", "tls_expected"].includes(fault))
     return { is_certain: true, reason: problem };
   const isTls = /^(tls|certificate)_/.test(fault) || status === 525 || status === 526;
-  if (!isTls && fault !== "no_answer" && ![400, 403, 404, 421, 520].includes(status)) return null;
+  if ([GRADE.unknown, GRADE.served].includes(gradeOf(seen))) return null;
   const host = hostSentBy(page);
   const other = host === at.host ? "endpoint" : "site";
   // On shared hosting, the site's host may belong to another tenant.

@@ -9,11 +9,12 @@ import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import type { Risk } from "../../../hub-core/hub/index.ts";
 import type { Failing, HomePageFault, Unserved } from "../../../hub-core/sites/apply/answers.ts";
 import type { HomePage } from "../../../hub-core/sites/apply/home-pages.ts";
+import type { HostChange } from "../../../hub-core/sites/apply/host-changes.ts";
 import { asVisitor, type ServiceHosts } from "../../../hub-core/sites/declaration/service-hosts.ts";
 import { Turns } from "../../base/turns.ts";
 import type { Tunnels } from "../../tunnel/send.ts";
 import { askThroughTunnel } from "./ask-through-tunnel.ts";
-import { type Ask, homePageFault } from "./home-page.ts";
+import { type Ask, homePageFault, lostTo } from "./home-page.ts";
 
 /** A Worker may wait for six responses at a time, and make only so many requests in all. */
 const AT_ONCE = 5;
@@ -26,7 +27,7 @@ const MAX_WARNINGS = 2 * AT_ONCE;
 const HOME_PAGES_WITHIN_MS: DurationMs = 5_000;
 const NOT_TRIED = "not tried, because too many clusters change at once";
 
-/** The trials of one call. It repeats none when it has to plan again. */
+/** The trials of one call. It repeats no check when it has to plan again. */
 export class Trials {
   readonly #turns = new Turns(AT_ONCE);
   readonly #outcomes = new Map<string, ReturnType<typeof httpCheck>>();
@@ -70,17 +71,37 @@ export class Trials {
   }
 
   homePages(pages: readonly HomePage[], tunnels: Tunnels | null): Promise<HomePageFault[]> {
-    const deadline = Date.now() + HOME_PAGES_WITHIN_MS;
-    const direct: Ask = (probe, onHeaders) => check(probe, this.#env, onHeaders);
+    const askAt = this.#asker(tunnels);
     const visit = async (page: HomePage): Promise<HomePageFault[]> => {
-      const send = isTunnel(page.endpoint) ? askThroughTunnel(tunnels, page) : direct;
-      const ask: Ask = async (probe, onHeaders) =>
-        Date.now() > deadline ? { kind: "timeout" } : send(probe, onHeaders);
-      const fault = await this.#turns.run(() => homePageFault(page, ask));
+      const fault = await this.#turns.run(() => homePageFault(page, askAt(page)));
       return fault ? [{ cluster_id: page.cluster_id, ...fault }] : [];
     };
     this.#homePages ??= Promise.all(pages.map(visit)).then((found) => found.flat());
     return this.#homePages;
+  }
+
+  /** Returns the services whose copies work, and refuse their new `Host`. */
+  async refusing(changes: readonly HostChange[], tunnels: Tunnels | null): Promise<Unserved[]> {
+    const askAt = this.#asker(tunnels);
+    const inTurn =
+      (page: HomePage): Ask =>
+      (probe, onHeaders) =>
+        this.#turns.run(() => askAt(page)(probe, onHeaders));
+    const found = changes.map(async (change) => {
+      const reasons = await lostTo(change, inTurn);
+      return reasons.length > 0 ? [{ service: change.service, hosts: change.hosts, reasons }] : [];
+    });
+    return (await Promise.all(found)).flat();
+  }
+
+  #asker(tunnels: Tunnels | null): (page: HomePage) => Ask {
+    const deadline = Date.now() + HOME_PAGES_WITHIN_MS;
+    return (page) => async (probe, onHeaders) => {
+      if (Date.now() > deadline) return { kind: "timeout" };
+      return isTunnel(page.endpoint)
+        ? askThroughTunnel(tunnels, page)(probe, onHeaders)
+        : check(probe, this.#env, onHeaders);
+    };
   }
 
   /** A check at another address says nothing about the endpoints, so one of them must answer too. */
