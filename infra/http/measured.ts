@@ -1,74 +1,100 @@
-/**
- * Finds the length of a chunked upload by waiting for its end, as nginx does. Django, uWSGI and PHP read only as many bytes
- * as `Content-Length` states, so without it they would store an empty form or file, and report success.
- */
-import type { DurationMs } from "../../hub-core/base/types.ts";
-import { Body } from "./body.ts";
+/** Finds the length of a chunked upload by waiting for its end, in memory and then on disk. */
+import { watchForLive } from "../../lib/proxy/live-upload.ts";
+import type { BodyFault } from "../../lib/proxy/payload.ts";
+import { Body, NO_BYTES } from "./body.ts";
 import type { Incoming } from "./incoming.ts";
+import { Spool } from "./spool.ts";
 
-export const MAX_MEASURED_BYTES = 16 * 2 ** 20;
+export const MAX_BUFFER_BYTES = 16 * 2 ** 20;
 /** For all uploads of the process. */
-const MAX_HELD_BYTES = 4 * MAX_MEASURED_BYTES;
-/** An upload that has brought fewer bytes in one period may be a live stream, or wait for the response. */
-const LEAST_BYTES = 65_536;
-const PERIOD_MS: DurationMs = 1_000;
-const DOCUMENT_PERIOD_MS: DurationMs = 10_000;
-/** Types that are rarely of use before their end. */
-const DOCUMENT = /^(multipart\/form-data|application\/x-www-form-urlencoded|\w+\/(json|([\w.-]+\+)?xml))\s*(;|$)/i;
+const MAX_HELD_BYTES = 4 * MAX_BUFFER_BYTES;
+/** A stream would buffer this much too. */
+const LEAST_BUFFER_BYTES = 131_072;
 
 let heldBytes = 0;
 
-/** Resolves to a body with the same content, which is `whole` unless the upload is too large or too slow. */
-export function measured(incoming: Incoming, maxBytes: number): Promise<Body> {
+export interface Measured {
+  /** It has the content of the upload. */
+  readonly body: Body;
+  /** Null for a live stream, and with trailers. */
+  readonly length: number | null;
+}
+
+export function measured(incoming: Incoming, maxBytes: number): Promise<Measured | BodyFault> {
   const source = incoming.body as Body;
-  const body = new Body(source);
+  const spool = new Spool();
+  /** All that is not in the spool. */
+  const rest = new Body(source);
+  // One growing buffer, because many small pieces would take far more memory than their bytes.
+  let buffer = NO_BYTES;
+  let size = 0;
+  let first: Buffer | undefined;
+  let isHeld = true;
+  let written: Promise<void> | undefined;
+  const resize = (length: number): void => {
+    heldBytes += length - buffer.length;
+    buffer = Buffer.concat([buffer], length);
+  };
   return new Promise((resolve) => {
-    // One growing buffer, because many small pieces would take far more memory than their bytes.
-    let held: Buffer | null = Buffer.alloc(0);
-    let size = 0;
-    let sizeBefore = 0;
-    const release = (): void => {
-      if (!held) return;
-      const { length } = held;
-      clearInterval(timer);
-      body.push(held.subarray(0, size));
-      held = null;
-      incoming.whenDone(() => {
-        heldBytes -= length;
-      });
-      resolve(body);
+    const release = (length: number | null): void => {
+      if (!isHeld) return;
+      isHeld = false;
+      stopWatching();
+      rest.push(buffer.subarray(0, size));
+      if (written) written.then(async () => resolve({ body: await spool.before(rest), length })).catch(lacksRoom);
+      else resolve({ body: rest, length });
     };
-    const timer = setInterval(
-      () => {
-        if (size - sizeBefore < LEAST_BYTES) release();
-        sizeBefore = size;
-      },
-      DOCUMENT.test(incoming.headers.get("content-type") ?? "") ? DOCUMENT_PERIOD_MS : PERIOD_MS,
+    const refuse = (fault: BodyFault): void => {
+      isHeld = false;
+      stopWatching();
+      source.discard();
+      resolve(fault);
+    };
+    const lacksRoom = ({ message }: Error): void => {
+      if (!incoming.aborted) console.error(`cannot hold an upload without a length: ${message}`);
+      refuse("too-large");
+    };
+    const hold = (bytes: Buffer): void => {
+      const needed = size + bytes.length;
+      const room = Math.min(MAX_BUFFER_BYTES, written ? 0 : MAX_HELD_BYTES - heldBytes + buffer.length);
+      const length = Math.min(2 * needed, Math.max(room, LEAST_BUFFER_BYTES));
+      if (needed > buffer.length && needed <= length) resize(length);
+      if (needed > buffer.length) return spill(Buffer.concat([buffer.subarray(0, size), bytes]));
+      size += bytes.copy(buffer, size);
+    };
+    const spill = (bytes: Buffer): void => {
+      size = 0;
+      if (!written) resize(LEAST_BUFFER_BYTES);
+      const done = written ? written.then(() => spool.append(bytes)) : spool.append(bytes);
+      written = done;
+      source.pause();
+      done.then(() => written === done && !rest.isPaused && source.resume(), lacksRoom);
+    };
+    const stopWatching = watchForLive(
+      incoming,
+      () => ({ bytes: source.bytes, first }),
+      () => release(null),
+      () => refuse("incomplete"),
     );
-    const makeRoom = (needed: number): void => {
-      if (!held || needed <= held.length) return;
-      const length = Math.min(2 * needed, maxBytes, MAX_MEASURED_BYTES);
-      // Large uploads must leave room for forms, which a stream would buffer too.
-      const isFull = needed > LEAST_BYTES && heldBytes + length - held.length > MAX_HELD_BYTES;
-      if (needed > length || isFull) return release();
-      heldBytes += length - held.length;
-      held = Buffer.concat([held], length);
-    };
+    incoming.whenDone(() => {
+      if (isHeld) refuse("incomplete");
+      resize(0);
+      spool.close();
+    });
+    if (!isHeld) return;
     source.pipe({
       write(bytes) {
-        makeRoom(size + bytes.length);
-        if (held) size += bytes.copy(held, size);
-        else body.push(bytes);
-        return !body.isPaused;
+        first ??= bytes;
+        if (!isHeld) rest.push(bytes);
+        else if (source.bytes > maxBytes) refuse("too-large");
+        else hold(bytes);
+        return !rest.isPaused;
       },
       end(trailers) {
-        release();
-        body.end(trailers);
+        release(trailers ? null : source.bytes);
+        rest.end(trailers);
       },
-      fail(error) {
-        release();
-        body.fail(error);
-      },
+      fail: (error) => (isHeld ? refuse("incomplete") : rest.fail(error)),
     });
   });
 }

@@ -13,7 +13,7 @@ const MOST_KEPT_BYTES = 65_536;
 const CONTINUE_AFTER_MS: DurationMs = 250;
 const CONTINUE = { status: 100, reason: "Continue", headers: new HeaderList() };
 
-/** With `measures`, a chunked upload gets a length if possible. */
+/** With `measures`, a chunked upload gets a length unless it is a live stream. */
 export function uploadOf(incoming: Incoming, measures = false): Upload {
   return { body: incoming.body, payload: (maxBytes, now) => payloadOf(incoming, measures, maxBytes, now) };
 }
@@ -30,9 +30,9 @@ async function payloadOf(
   let length = stated === null ? null : Number(stated);
   if (measures && length === null && !isGrpc(headers) && !headers.has("trailer")) {
     if (incoming.awaitsContinue) incoming.interim(CONTINUE);
-    body = await measured(incoming, maxBytes);
-    if (body.error) return "incomplete";
-    length = body.whole?.length ?? null;
+    const found = await measured(incoming, maxBytes);
+    if (typeof found === "string") return found;
+    ({ body, length } = found);
   }
   if ((length ?? body.bytes) > maxBytes) return "too-large";
   if (incoming.awaitsContinue) setTimeout(() => incoming.interim(CONTINUE), CONTINUE_AFTER_MS);

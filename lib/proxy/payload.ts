@@ -10,7 +10,7 @@ export type Payload =
 /** `unexpected` is a body on a GET or HEAD, and `incomplete` is an upload that the client has aborted. */
 export type BodyFault = "too-large" | "unexpected" | "incomplete";
 
-/** The client's request. A runtime without web streams makes the payload itself. */
+/** The client's request. It makes the payload itself if it has no web stream, or if it finds a missing length. */
 export type Upload =
   | WebUpload
   | { readonly body: object | null; payload(maxBytes: number, now: () => Millis): Promise<Payload | BodyFault> };
@@ -33,6 +33,8 @@ interface Streamed {
   readonly length: number | null;
   /** Arrival time of the latest chunk. Tracked only for bodies of unknown length. */
   readonly movedAt: () => Millis;
+  /** True while the cluster has not taken even the beginning of a file that was too large to get a length. */
+  readonly isUnread?: () => boolean;
 }
 
 export const NO_BODY: Payload = { kind: "none" };
@@ -46,7 +48,7 @@ export async function payloadOf(request: Upload, maxBytes: number, now = Date.no
   if (["GET", "HEAD"].includes(request.method)) return emptiness(request.body);
   const said = request.headers.get("content-length");
   const length = said === null || request.headers.get("transfer-encoding") !== null ? null : Number(said);
-  if (length === null) return counted(request.body, maxBytes, now);
+  if (length === null) return counted(request.body.getReader(), maxBytes, now);
   if (length > maxBytes) return "too-large";
   if (length > MOST_KEPT_BYTES) return { kind: "stream", stream: request.body, broken: null, length, movedAt: () => 0 };
   try {
@@ -82,8 +84,11 @@ export function uploadMs(payload: Payload): DurationMs {
  * Streams a body and enforces its size limit. On failure it stalls the stream and aborts the request, because the
  * runtime would end an errored stream cleanly and the cluster would accept a truncated body.
  */
-function counted(body: ReadableStream<Uint8Array>, maxBytes: number, now: () => Millis): Streamed {
-  const reader = body.getReader();
+export function counted(
+  reader: Pick<ReadableStreamDefaultReader<Uint8Array>, "read" | "cancel">,
+  maxBytes: number,
+  now: () => Millis,
+): Streamed {
   const broken = new AbortController();
   let left = maxBytes;
   let movedAt = now();

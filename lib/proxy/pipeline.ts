@@ -117,9 +117,18 @@ function failureOf(passage: Passage<Answer>, payload: Payload, { answer, ending 
   const { method, gone, isSite, isUpgrade } = passage;
   if (gone?.aborted) return "gone";
   if (payload.kind === "stream" && payload.broken?.aborted) return payload.broken.reason as BodyFault;
+  // An application that needs a length has seen an empty body, and the visitor must not take that for success.
+  if (payload.kind === "stream" && payload.isUnread?.() && answer && isSuccess(answer)) return "broken";
   // A site shows its own page instead of the one with which Cloudflare reports that it cannot reach an origin.
   if (answer && !(isSite && isOfCloudflare(answer)))
-    return isFinalStatus(answer.status) || (answer.status === 101 && isUpgrade) ? null : "invalid";
+    return isFinalStatus(answer.status) || (isSite && answer.isOwn) || (answer.status === 101 && isUpgrade)
+      ? null
+      : "invalid";
   if (ending === "timeout" || answer?.status === ORIGIN_TIMEOUT) return "timeout";
   return mayRepeat(method, ending) ? "unreachable" : "broken";
+}
+
+/** A response without a length may still grow with the upload. */
+function isSuccess({ status, headers }: Answer): boolean {
+  return status <= 303 && (status > 200 || headers.get("content-length") !== null);
 }

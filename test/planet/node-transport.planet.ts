@@ -147,10 +147,10 @@ test.each([0, 5, 300_000])("a chunked upload of %i bytes arrives with its length
   await origin.gets(`\r\nContent-Length: ${length}\r\n\r\n${content}`);
 });
 
-test("an application's own 530 reaches the visitor", async () => {
+test.each([530, 999])("an application's own %i reaches the visitor", async (status) => {
   const { visitor, origin } = await exchange("POST / HTTP/1.1\r\nHost: raw.test\r\nContent-Length: 1\r\n\r\nx");
-  origin.send("HTTP/1.1 530 Own\r\nConnection: close\r\nContent-Length: 0\r\n\r\n");
-  await visitor.gets("HTTP/1.1 530 Own");
+  origin.send(`HTTP/1.1 ${status} Own\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
+  await visitor.gets(`HTTP/1.1 ${status} Own`);
 });
 
 test("an upload that expects 100 Continue goes on, also if the origin sends none", async () => {

@@ -57,7 +57,8 @@ describe.each(["workerd", "node"] as const)("on %s", (runtime) => {
   test("open connections renew the lease by themselves, and are closed at both ends when it ends", async () => {
     const socket = await openSocket();
     const events = await ask(site.url, { path: "/events", headers });
-    const upload = request(site.url, { method: "POST", path: "/upload", headers, agent: false });
+    const unfinished = { ...headers, "content-length": 2 ** 24 };
+    const upload = request(site.url, { method: "POST", path: "/upload", headers: unfinished, agent: false });
     upload.on("error", () => undefined).write(CHUNK);
     await sleep(1.5 * region.leaseMs);
     expect([...application.open].sort()).toEqual(["GET /events", "POST /upload"]);

@@ -52,7 +52,12 @@ beforeAll(async () => {
   const rules = { request_headers: SECRET, max_request_bytes: 32 * MIB };
   region.apply(
     sites,
-    names.map((name) => ({ name, ...rules, affinity: name === "sticky" ? "cookie" : "none" })),
+    names.map((name) => ({
+      name,
+      ...rules,
+      ...(name === "based" && { max_request_bytes: 99 * MIB }),
+      affinity: name === "sticky" ? "cookie" : "none",
+    })),
   );
   region.put("first", first, ["plain", "sticky"]);
   region.put("other", other, ["node"]);
@@ -187,10 +192,33 @@ describe.each(["plain", "sticky", "node"])("the site %s", (name) => {
     expect(received.headers["content-length"]).toBe(String(length));
   });
 
-  test("passes a compressed upload without a length, as git sends it", async () => {
+  test.each([0, 10, 100_000])("gives a length to a chunked upload of %i bytes", async (length) => {
+    respond = digestOfBody;
+    const body = Buffer.alloc(length, "upload");
+    const answer = await ask(name, { method: "PUT", headers: { "transfer-encoding": "chunked" }, body: [body] });
+    expect([String(answer.body), received.headers["content-length"]]).toEqual([sha(body), String(length)]);
+  });
+
+  test("passes a live upload before its end", async () => {
+    const begun = Promise.withResolvers();
+    respond = (incoming, response) => {
+      incoming.once("readable", () => begun.resolve(null));
+      digestOfBody(incoming, response);
+    };
+    const headers = { host: `${name}.localhost` };
+    const sent = request((name === "node" ? onNode : site).url, { method: "POST", headers, agent: false });
+    sent.write("first");
+    await begun.promise;
+    const [response] = await once(sent.end("last"), "response");
+    expect(String(await buffer(response))).toBe(sha(Buffer.from("firstlast")));
+  });
+
+  test("gives a length to a large compressed upload, as git sends it", async () => {
     respond = digestOfBody;
     const body = Array.from({ length: 20 }, (_, i) => Buffer.alloc(MIB, i));
-    const answer = await ask(name, { method: "POST", headers: { "content-encoding": "gzip" }, body });
+    const headers = { "content-encoding": "gzip", "content-type": "application/x-git-receive-pack-request" };
+    const answer = await ask(name, { method: "POST", headers, body });
+    expect(received.headers["content-length"]).toBe(String(20 * MIB));
     expect([String(answer.body), received.headers["content-encoding"]]).toEqual([sha(Buffer.concat(body)), "gzip"]);
   });
 
@@ -266,6 +294,21 @@ test("an upload above the service's limit gets 413, with or without a length", a
   const announced = await ask("plain", { method: "POST", headers: { "content-length": `${33 * MIB}` } });
   for (const { status, headers } of [chunked, announced])
     expect([status, headers["content-type"]]).toEqual([413, "text/html; charset=utf-8"]);
+});
+
+test("an upload that a Worker cannot hold is streamed, and is no success unless the application reads it", async () => {
+  const body = Array.from({ length: 34 }, (_, i) => Buffer.alloc(MIB, i));
+  respond = digestOfBody;
+  expect(String((await ask("based", { method: "PUT", body })).body)).toBe(sha(Buffer.concat(body)));
+  respond = ({ socket }) => socket.write("HTTP/1.1 201 Created\r\nContent-Length: 0\r\n\r\n");
+  const sent = open("based", { method: "PUT", body }).on("error", () => undefined);
+  expect(
+    await once(sent, "response").then(
+      ([{ statusCode }]) => statusCode,
+      () => "reset",
+    ),
+  ).toBeOneOf([502, "reset"]);
+  sent.destroy();
 });
 
 test("a large upload goes to the next cluster if the first is dead, and gets when_down if all are", async () => {

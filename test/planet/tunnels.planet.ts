@@ -28,6 +28,7 @@ import type { Echo } from "./visitors.ts";
 /** Each has a site at `NAME.localhost`. The last three have a backup without a tunnel. */
 const SERVICES = ["web", "idle", "narrow", "stolen", "renewed", "cut", "silent", "stopped"];
 const ALL_CONNECTIONS = OBJECTS * CONNECTIONS_PER_OBJECT;
+const LIVE = { "content-type": "application/x-ndjson" };
 const eventually = { timeout: PATIENCE_MS };
 
 let planet: LocalPlanet;
@@ -168,8 +169,12 @@ test("a visitor who leaves ends the application's request, before the response a
 test("a body that breaks off never looks complete, in either direction", async () => {
   for (const framing of ["counted", "chunked"])
     await expect(buffer(await visit("web", `/half/${framing}`))).rejects.toThrow("aborted");
-  const upload = request(planet.state.url, { method: "PUT", path: "/part", headers: { host: "web.localhost" } });
-  upload.on("error", () => undefined).write(CHUNK);
+  const upload = request(planet.state.url, {
+    method: "PUT",
+    path: "/part",
+    headers: { ...LIVE, host: "web.localhost" },
+  });
+  upload.on("error", () => undefined).write("{}\n");
   await expect.poll(() => [...web.open], eventually).toEqual(["PUT /part"]);
   upload.destroy();
   await expect.poll(() => [...web.open], eventually).toEqual([]);
@@ -177,11 +182,21 @@ test("a body that breaks off never looks complete, in either direction", async (
 });
 
 test("a response that comes before the end of the upload reaches the visitor, and frees the stream", async () => {
-  const upload = request(planet.state.url, { method: "PUT", path: "/early", headers: { host: "idle.localhost" } });
-  upload.on("error", () => undefined).write(CHUNK);
+  const upload = request(planet.state.url, {
+    method: "PUT",
+    path: "/early",
+    headers: { ...LIVE, host: "idle.localhost" },
+  });
+  upload.on("error", () => undefined).write("{}\n");
   const [answer] = (await once(upload, "response")) as [IncomingMessage];
   expect([answer.statusCode, await text(answer), idle.inFlight]).toEqual([413, "too large", 0]);
   upload.destroy();
+});
+
+test.each([5, 100_000])("a chunked upload of %i bytes arrives with its length", async (length) => {
+  const options = { method: "PUT", headers: { "transfer-encoding": "chunked" } };
+  const { headers } = await echoOf(visit("web", "/", options, "x".repeat(length)));
+  expect(headers["content-length"]).toBe(String(length));
 });
 
 test("the refusal of a large upload always reaches the visitor", async () => {

@@ -67,6 +67,9 @@ export class FetchTransport implements Transport<Response> {
     fence?.stamp(headers);
     const body =
       payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : (payload.stream as ReadableStream);
+    // A binding passes the headers as they are, without the length that a site has found.
+    const length = payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes.byteLength : payload.length;
+    if (length !== null && isTunnel(address)) headers.set("content-length", String(length));
     const plain = { method, headers, body, signal, redirect: "manual" } as const;
     const init = fence || isFollowed ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
     try {

@@ -1,13 +1,16 @@
 /** A visitor of the site Worker, whose request is sent with `fetch`. */
 import { sentHost } from "../../hub-core/base/network/host-header.ts";
+import { isSafe } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { overridden, overridesOf } from "../../lib/proxy/overrides.ts";
+import type { Upload } from "../../lib/proxy/payload.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { relayed } from "../../lib/proxy/relays.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";
 import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
 import { FetchTransport, UNCACHED } from "../proxy/transport.ts";
 import type { Scope } from "./follower.ts";
+import { measured } from "./measured.ts";
 import type { Visit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
@@ -15,20 +18,24 @@ import type { Outbound, Visitor } from "./visitor.ts";
 const CACHE: RequestInitCfProperties = { vary: { default: { action: "passthrough" } } };
 
 export class FetchVisitor implements Visitor<Response> {
-  readonly request: Request;
+  readonly request: Upload;
   readonly visit: Visit;
   readonly isUpgrade: boolean;
   /** Listening to the request's signal would cost about a tenth of the throughput. */
   readonly gone = null;
+  readonly #request: Request;
 
   constructor(request: Request, visit: Visit) {
-    this.request = request;
+    const body = !isSafe(visit.method) && visit.headers.get("content-length") === null && request.body;
+    this.request = body ? { body, payload: (maxBytes, now) => measured(request, maxBytes, now) } : request;
+    this.#request = request;
     this.visit = visit;
     this.isUpgrade = isWebSocket(visit.headers);
   }
 
   transport({ site, service, path, rewrite }: Outbound, { env, log }: Scope): FetchTransport {
-    const { request, visit } = this;
+    const { visit } = this;
+    const request = this.#request;
     const { method, scheme, authority } = visit;
     const headers = new Headers(request.headers);
     rewrite(headers);
