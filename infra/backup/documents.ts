@@ -126,6 +126,10 @@ export interface Summary {
   readonly missing: readonly string[];
 }
 
+export function isEmpty({ groups, sites, declared_clusters, clusters, eventual_keys }: Summary): boolean {
+  return !(sites || declared_clusters || clusters || eventual_keys || groups.some(({ keys }) => keys > 0));
+}
+
 /** Accumulates a summary of a backup's documents without retaining their keys. */
 export class Contents {
   #first: Pick<BackupDocument, "version" | "federation" | "federation_groups" | "created_at"> | null = null;

@@ -1,8 +1,13 @@
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { checksumOf } from "../../backup/documents.ts";
 import { programFor } from "../program.ts";
 import { secretOf } from "./backup.ts";
+import { testEdge } from "./edge.test-helper.ts";
 
+const edge = testEdge();
 const run = async (...args: readonly string[]) =>
   (await programFor(args)).parseAsync([...args, "--url", "http://127.0.0.1:1"], { from: "user" });
 
@@ -17,6 +22,30 @@ test("an unusable backup path is reported before any request", async () => {
   await expect(run("backup", import.meta.dirname, "--inspect")).rejects.toThrow("is a directory, not a file");
   await expect(run("restore", "/nowhere/file", "--token", "t")).rejects.toThrow("there is no file /nowhere/file");
   await expect(secretOf({ keyFile: "/nowhere/key" })).rejects.toThrow("there is no file /nowhere/key");
+});
+
+test("a backup replaces only a backup, and an empty one only an empty one", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "mpreg-backup-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const [file, keyFile] = [join(folder, "nightly"), join(folder, "key")];
+  await writeFile(keyFile, "1".repeat(64));
+  const backUp = async (path: string, ...names: string[]): Promise<string | undefined> => {
+    const at = "2026-05-01T10:00:00.000Z";
+    const keys = names.map((key) => ({ key, value: 1 }));
+    const groups = [{ group: "global", revision: 1, taken_at: at, keys, leased_keys: 0 }];
+    const about = { format: "mpreg-backup", version: 1, federation: "f", federation_groups: ["global"] };
+    edge.says = ({ text }) =>
+      text.includes("sections")
+        ? [400, { status: 400, code: "invalid_request" }]
+        : [200, { ...about, created_at: at, groups, checksum: checksumOf(groups) }];
+    return (await edge.run("backup", path, "--key-file", keyFile)).error?.message;
+  };
+  expect(await backUp(keyFile, "a")).toContain("is not a backup");
+  await writeFile(file, "");
+  for (const names of [[], [], ["a", "b"], ["a"]]) expect(await backUp(file, ...names)).toBeUndefined();
+  const before = await readFile(file, "utf8");
+  expect(await backUp(file)).toContain("the federation is empty");
+  expect(await readFile(file, "utf8")).toBe(before);
 });
 
 test("an invalid key, a short passphrase and conflicting flags are rejected", async () => {

@@ -2,10 +2,12 @@
 import { type Command, Option } from "commander";
 import type { Restored } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
-import { BackupWriter, BadBackup, inspect, readBackup } from "../../backup/backup-file.ts";
+import { BackupWriter, BadBackup, inspect, isOtherFile, readBackup } from "../../backup/backup-file.ts";
 import {
   type BackupDocument,
+  Contents,
   hasSections,
+  isEmpty,
   SECTION_NAMES,
   type Summary,
   withoutRegions,
@@ -104,6 +106,9 @@ async function run(file: string, options: BackupOptions): Promise<void> {
  */
 export async function backupTo(file: string, secret: Secret | null, target: Target): Promise<void> {
   await refuseUnwritable(file);
+  if (await isOtherFile(file))
+    throw usageError(`${file} is not a backup, and would be overwritten. Name a new file for the backup`);
+  const contents = new Contents();
   const unreachable = new Map<string, string>();
   const partial = `${file}.partial`;
   const documents = documentsOf(target, unreachable);
@@ -113,9 +118,12 @@ export async function backupTo(file: string, secret: Secret | null, target: Targ
     while (!document.done) {
       const next = await documents.next();
       await writer.add(document.value, next.done === true);
+      contents.add(document.value);
       document = next;
     }
-    await writer.finish(unreachable.size > 0 ? partial : file);
+    const path = unreachable.size > 0 ? partial : file;
+    if (isEmpty(contents.summary() as Summary)) await refuseErasing(path, secret);
+    await writer.finish(path);
   } catch (error) {
     await writer.abandon();
     throw error;
@@ -123,6 +131,15 @@ export async function backupTo(file: string, secret: Secret | null, target: Targ
   if (unreachable.size === 0) return;
   const saved = `${file} was not written. ${partial} has everything except the strong keys and proposals of ${[...unreachable.keys()].join(", ")}, and mpreg restore accepts it`;
   throw new CommandError([...unreachable.values(), saved].join("\n"));
+}
+
+/** After the loss of all disks, the nightly backup may run before the restore does. */
+async function refuseErasing(file: string, secret: Secret | null): Promise<void> {
+  const earlier = await inspect(file, secret).catch(() => null);
+  if (earlier && !isEmpty(earlier))
+    throw new CommandError(
+      `the federation is empty, and ${file} has data of ${earlier.created_at}, so the file stays. Run mpreg restore, or name another file`,
+    );
 }
 
 /** Adds each region that it skips to `unreachable`, with the reason. */
