@@ -1,10 +1,19 @@
 /** Finds a server of this folder that answers, and signs a token for it. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Target } from "../base/api.ts";
+import { CommandError } from "../base/errors.ts";
 import { issueToken, type Role } from "../runtime/tokens.ts";
-import { apiUrlOf, type Roster, type Server } from "../servers/join-file.ts";
-import { acceptsWrites, bestServer, trustServers } from "../servers/reach.ts";
+import { apiUrlOf, PORTS, type Roster, type Server } from "../servers/join-file.ts";
+import {
+  acceptsWrites,
+  bestServer,
+  closedPortText,
+  hasClosedMesh,
+  type Probe,
+  trustServers,
+} from "../servers/reach.ts";
 import { readRoster, signingOf } from "../servers/roster.ts";
+import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
 import type { TargetOptions } from "./target.ts";
 
@@ -29,6 +38,30 @@ export async function targetAmong(roster: Roster, chosen: readonly Server[], rol
   const servers = chosen.map(apiUrlOf);
   for (const until = performance.now() + ELECTION_MS; ; await sleep(POLL_MS)) {
     const best = await bestServer(servers);
+    if (role === "viewer") warnIfBehind(best);
     if (role === "viewer" || acceptsWrites(best) || performance.now() > until) return { url: best.url, token, servers };
   }
+}
+
+/** Such a hub lists a working site as down, or lists no site. */
+function warnIfBehind({ health }: Probe): void {
+  if (
+    health &&
+    (!health.synced || /global: (this hub has no log|not formed)/.test(health.checks.consensus_manager.details))
+  )
+    progress(
+      `warning: ${health.node_id} still waits for the data of other servers, so sites and clusters may be missing`,
+    );
+}
+
+/** During a drain, the server in `region` passes its visitors to the others. */
+export async function refuseClosedMesh(region: string): Promise<void> {
+  const { servers } = await readRoster();
+  const isClosed = await Promise.all(servers.map(hasClosedMesh));
+  const closed = servers.find(({ name }, i) => isClosed[i] && name !== region);
+  if (!closed) return;
+  const text = `${closed.name} ${closedPortText(PORTS.mesh)}`;
+  // If all are closed, the firewalls may admit only the servers.
+  if (isClosed.every(Boolean)) return progress(`warning: ${text}`);
+  throw new CommandError(`${text}, also to this machine. Nothing was changed`);
 }

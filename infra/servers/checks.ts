@@ -4,16 +4,15 @@ import { once } from "node:events";
 import { createServer, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { promisify } from "node:util";
-import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
+import type { NodeFile } from "../../hub-core/base/config/index.ts";
 import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { caddyHome } from "../caddy/caddy.ts";
 import { isHandedOver, isKept, refuseUsedPorts } from "../caddy/keeper.ts";
 import { caddyVersion } from "../caddy/program.ts";
-import { connectorOf } from "../http/connect.ts";
-import { missedOrder } from "../mesh/key-orders.ts";
+import { missedOrder, sendOrder } from "../mesh/key-orders.ts";
 import { bindAddress } from "../node/metrics-port.ts";
 import { homeOf } from "../node/node-access.ts";
-import { type Probe, probe } from "./reach.ts";
+import { closedPortText, listens, type Probe, probe } from "./reach.ts";
 
 export interface Finding {
   /** Only an error prevents the start. */
@@ -53,6 +52,7 @@ export async function checkServer(
     peers.then(async (all) => clockFinding(all, await isSynchronized())),
     peers.then((all) => Promise.all(all.map((peer) => peerFinding(peer, node)))),
     Promise.all((node.mesh?.applicationPorts ?? []).map(applicationFinding)),
+    running ? droppedPortFindings(node, running) : [],
   ]);
   return findings.flat();
 }
@@ -76,6 +76,26 @@ export function addressFindings({ hub, seeds }: NodeFile, running: NodeFile | nu
       `no interface has the address ${address}. Unless your provider forwards it, run mpreg servers replace ${hub.hubId}=ADDRESS`,
     ),
   ];
+}
+
+/** Whether a node with this file's key runs at its address. The key stays the same when the secret changes. */
+export async function runsAlready({ hub, mesh }: NodeFile): Promise<boolean> {
+  if (!mesh) return false;
+  const own = { address: addressOf(hub.address).host, port: mesh.port, key: mesh.serverKey };
+  return (await sendOrder(own, null).catch(() => null)) !== null;
+}
+
+/** A file from before `mpreg servers ports` would cut the sites off from a later application. */
+export async function droppedPortFindings(node: NodeFile, running: NodeFile): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  for (const port of running.mesh?.applicationPorts ?? [])
+    if (!node.mesh?.applicationPorts.includes(port) && (await hasApplication(port)))
+      findings.push(
+        error(
+          `the sites would lose the application on port ${port}, which this file lacks. Use the current join file. If no site needs that port, add --no-checks`,
+        ),
+      );
+  return findings;
 }
 
 /** The node would keep its hub stopped. */
@@ -152,18 +172,15 @@ async function peerFinding(peer: Probe, { mesh }: NodeFile): Promise<Finding> {
   const { hostname } = new URL(peer.url);
   if (peer.health === null) return warning(`${hostname} ${peer.fault}`);
   if (!mesh || (await listens(hostname, mesh.port))) return ok(`${peer.health.node_id} answers at ${hostname}`);
-  return warning(`${hostname} does not answer on TCP port ${mesh.port}. Open that port in its firewall`);
+  return warning(`${hostname} ${closedPortText(mesh.port)}`);
 }
 
 async function applicationFinding(port: number): Promise<Finding> {
-  return (await listens("127.0.0.1", port)) || (await listens("::1", port))
+  return (await hasApplication(port))
     ? ok(`the application listens on port ${port}`)
     : warning(`nothing listens on 127.0.0.1:${port}. Start your application there`);
 }
 
-function listens(host: string, port: number): Promise<boolean> {
-  return connectorOf({ url: `http://${hostAndPort(host, port)}` })("http/1.1").then(
-    (socket) => socket.destroy().destroyed,
-    () => false,
-  );
+async function hasApplication(port: number): Promise<boolean> {
+  return (await listens("127.0.0.1", port)) || listens("::1", port);
 }

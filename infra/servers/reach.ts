@@ -10,10 +10,12 @@ import tls from "node:tls";
 import type { Health } from "../../client/answers.ts";
 import { proxyFor, viaProxy } from "../../client/forward-proxy.ts";
 import { USER_AGENT } from "../../client/user-agent.ts";
+import { hostAndPort } from "../../hub-core/base/config/index.ts";
 import { CommandError } from "../base/errors.ts";
 import { connectorOf, usualAuthorities } from "../http/connect.ts";
 import { authorityOf } from "../mesh/authority.ts";
 import { listen } from "../runtime/listen.ts";
+import { apiUrlOf, PORTS, type Server } from "./join-file.ts";
 
 export type Probe =
   | { readonly url: string; readonly health: Health; readonly aheadMs: number }
@@ -65,6 +67,24 @@ function faultOf({ name, code = "", message }: NodeJS.ErrnoException, url: strin
     return `does not answer. Check that it runs, and that its firewall opens TCP port ${new URL(url).port}`;
   if (/CERT|SIGNATURE/.test(code)) return "has another secret or address. Use the current join files";
   return `cannot be reached (${message || code})`;
+}
+
+export function listens(host: string, port: number): Promise<boolean> {
+  return connectorOf({ url: `http://${hostAndPort(host, port)}` })("http/1.1").then(
+    (socket) => socket.destroy().destroyed,
+    () => false,
+  );
+}
+
+export function closedPortText(port: number): string {
+  return `does not answer on TCP port ${port}, so other servers may not reach its application. Open that port in its firewall`;
+}
+
+/** Hubs link over another port, and each checks its own application, so they notice nothing. A proxy hides the answer. */
+export async function hasClosedMesh(server: Server): Promise<boolean> {
+  if (proxyFor(apiUrlOf(server))) return false;
+  const [api, mesh] = await Promise.all([PORTS.api, PORTS.mesh].map((port) => listens(server.address, port)));
+  return api === true && !mesh;
 }
 
 export function acceptsWrites({ health }: Probe): boolean {

@@ -6,7 +6,7 @@ import type { Health } from "../../client/answers.ts";
 import { type NodeFile, parseNodeFile } from "../../hub-core/base/config/index.ts";
 import { requiredVotes } from "../../hub-core/base/voting/required-votes.ts";
 import { listen } from "../runtime/listen.ts";
-import { addressFindings, clockFinding, flawOfCaddy, portFindings } from "./checks.ts";
+import { addressFindings, clockFinding, droppedPortFindings, flawOfCaddy, portFindings } from "./checks.ts";
 import { joinText, type Roster, type Server } from "./join-file.ts";
 import { rosterIn, rosterOf, survivalOf } from "./roster.ts";
 import { firstSitesText, withAddress, withoutServer, withServer } from "./sites-text.ts";
@@ -66,6 +66,28 @@ test("an edited sites file equals the one that init would write", () => {
   expect(withoutServer(three, london)).toBe(sitesOf(paris, oslo));
   const moved = { ...london, address: "a.shop.example" };
   expect(withAddress(three, london, moved)).toBe(sitesOf(moved, paris, oslo));
+});
+
+test("an endpoint with a weight, and a cluster's own check, follow their server", () => {
+  const longOf = (...servers: Server[]): string =>
+    sitesOf(...servers).replaceAll(/\[ (http\S+) \]/g, "[ { url: $1, weight: 2 } ], check: $1/health");
+  const two = longOf(london, paris);
+  const moved = { ...london, address: "192.0.2.7" };
+  expect(two).toContain("weight");
+  expect(withServer(two, oslo, roster.servers)).toBe(longOf(london, paris, oslo));
+  expect(withAddress(two, london, moved)).toBe(longOf(moved, paris));
+  expect(withoutServer(two, london)).toBe(longOf(paris));
+});
+
+test("a running server refuses a file that lacks the port of a running application", async () => {
+  const application = createServer();
+  const port = await listen(application, 0);
+  const offering = (...ports: number[]): NodeFile => nodeOf(joinText({ ...roster, ports }, london));
+  const [one, both] = [offering(3_000), offering(3_000, port)];
+  expect(await droppedPortFindings(one, both)).toMatchObject([{ level: "error" }]);
+  expect(await droppedPortFindings(both, both)).toEqual([]);
+  await once(application.close(), "close");
+  expect(await droppedPortFindings(one, both)).toEqual([]);
 });
 
 test("a service that runs on only some servers does not spread, and other endpoints stay", () => {

@@ -21,6 +21,7 @@ import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";
 import { changedFields, failoverWarnings } from "./changed-fields.ts";
 import { movesTable } from "./consequences-text.ts";
+import { refuseFormerServers, refuseSecondFile } from "./folder-guards.ts";
 import { namespaceOption } from "./sites.ts";
 
 interface ChangeOptions extends TargetOptions {
@@ -70,6 +71,11 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   if (file === undefined) throw usageError("name a sites file, or write one with npx --no-install mpreg init");
   const declaration = await declarationIn(file);
   const target = await resolveTarget(options, OWN_ROLE);
+  if (!options.force) {
+    const preview = (): Promise<Applied> => applyDeclaration(target, declaration, { dryRun: true });
+    await refuseSecondFile(file, preview);
+    await refuseFormerServers(target, preview, declaration);
+  }
   report(await applyDeclaration(target, declaration, options), options);
   const hostsWith = (delivery: string): string[] =>
     declaration.sites?.flatMap((site) => ((site.delivery ?? "proxy") === delivery ? publicHosts(site.hosts) : [])) ??
@@ -129,10 +135,10 @@ async function rollBack(options: RollbackOptions): Promise<void> {
   const { namespace, to: version, dryRun, force, allow } = options;
   const json = { namespace, version, dry_run: dryRun, force, allow };
   const target = await resolveTarget(options, OWN_ROLE);
-  const applied = await confirmingTakeOver(options.takeOver, (take_over) =>
-    callOk(target, ({ api }) => api.sites.rollback.$post({ header: {}, json: { ...json, take_over } }), SLOW),
-  );
-  report(applied, options);
+  const send = (more: { dry_run: true } | { take_over: true | undefined }): Promise<Applied> =>
+    callOk(target, ({ api }) => api.sites.rollback.$post({ header: {}, json: { ...json, ...more } }), SLOW);
+  if (!force) await refuseFormerServers(target, () => send({ dry_run: true }));
+  report(await confirmingTakeOver(options.takeOver, (take_over) => send({ take_over })), options);
 }
 
 function report(applied: Applied, { json, force = false, takeOver }: ChangeOptions): void {

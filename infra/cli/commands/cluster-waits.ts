@@ -22,6 +22,7 @@ export async function drainAndWait(target: Target, cluster: Cluster, timeoutMs: 
   const sites = (): Promise<SiteList> => callOk(target, ({ api }) => api.sites.$get({ query: { namespace } }));
   const need = needFor(id, await sites());
   if (need) throw new CommandError(`${need}. Nothing was changed. Without --wait, it is drained in any case`);
+  if (target.servers) await (await import("../project-servers.ts")).refuseClosedMesh(cluster.region);
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(inputOf(id)));
   const [known, unused] = [new Spell(), new Spell()];
   await waitFor(timeoutMs, `${id} stays drained, but may still be in use`, async () => {

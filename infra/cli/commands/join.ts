@@ -1,5 +1,6 @@
 /** `mpreg join`: checks a server, and then runs its node or installs it as a service. */
 import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import type { NodeFile } from "../../../hub-core/base/config/index.ts";
@@ -10,7 +11,7 @@ import { homeOf, readAccess, runningNodes } from "../../node/node-access.ts";
 import { storedOrder } from "../../node/node-mesh.ts";
 import { pause } from "../../runtime/pause.ts";
 import { ownToken } from "../../runtime/tokens.ts";
-import { checkServer } from "../../servers/checks.ts";
+import { checkServer, runsAlready } from "../../servers/checks.ts";
 import { trustServers } from "../../servers/reach.ts";
 import { installService, isServiceActive, refuseUninstallable, SERVICE_STATE } from "../../servers/service.ts";
 import { print, progress } from "../output.ts";
@@ -26,6 +27,7 @@ interface JoinOptions {
   readonly json?: boolean;
 }
 
+const ERASE = `delete ${INSTALLED_FILE} and ${SERVICE_STATE}`;
 const STARTS_WITHIN_MS = 90_000;
 const POLL_MS = 250;
 const REPAIR_EVERY_MS = 2_000;
@@ -52,7 +54,7 @@ async function join(file: string, options: JoinOptions): Promise<void> {
     const installed = existsSync(INSTALLED_FILE) ? await load(INSTALLED_FILE, start).catch(() => node) : node;
     if (installed.hub.hubId !== node.hub.hubId)
       throw usageError(
-        `this machine is the server ${installed.hub.hubId}, and ${file} is for ${node.hub.hubId}. To reuse a removed server, stop its service, and delete ${INSTALLED_FILE} and ${SERVICE_STATE}`,
+        `this machine is the server ${installed.hub.hubId}, and ${file} is for ${node.hub.hubId}. To reuse a removed server or a copied disk, stop its service, and ${ERASE}`,
       );
     if (await isServiceActive()) running = installed;
   }
@@ -60,10 +62,34 @@ async function join(file: string, options: JoinOptions): Promise<void> {
   const changed = (await storedOrder(home, node.mesh.serverKey))?.secrets ?? [];
   await trustServers([...changed, secretKey]);
   if (options.checks) await check(node, running, options);
+  if (options.checks && running) await refuseForeignKeys(node, running, home);
   if (options.install) return install(file, node, options);
+  await refuseSecondNode(node, options.stateDir);
   const ended = new AbortController();
   void repairAfterLostDisk(node, changed[0] ?? secretKey, options.stateDir, ended.signal);
   await startNode(start).finally(() => ended.abort());
+}
+
+/** A replacement changes the server's key, and a rotation the secret. Only another `init` changes both unannounced. */
+async function refuseForeignKeys(node: NodeFile, { mesh, settings }: NodeFile, home: string): Promise<void> {
+  if (!mesh || mesh.serverKey === node.mesh?.serverKey) return;
+  const order = await storedOrder(home, mesh.serverKey);
+  const secrets = [settings.security.secretKey, ...(order?.secrets ?? [])];
+  if (order?.isReplaced || secrets.includes(node.settings.security.secretKey)) return;
+  throw usageError(
+    `this file is from another mpreg init, and would cut ${node.hub.hubId} off from its servers. See "Share or lose the folder" in docs/operation/OWN-SITES.md. To start over, stop the service, and ${ERASE}`,
+  );
+}
+
+/** Two disks must not vote under one name. After a usage error, systemd does not start the service again. */
+async function refuseSecondNode(node: NodeFile, stateDir: string): Promise<void> {
+  const { hubId, address } = node.hub;
+  if (await runsAlready(node))
+    throw usageError(
+      `${hubId} already runs at ${new URL(address).hostname}. If this machine has a copy of that disk, ${ERASE} here, and run mpreg join with its own file`,
+    );
+  if (resolve(stateDir) !== SERVICE_STATE && existsSync(homeOf(SERVICE_STATE, hubId)))
+    throw usageError(`${hubId} would start without its data, which the service has in ${SERVICE_STATE}. Add --install`);
 }
 
 async function check(node: NodeFile, running: NodeFile | null, { install, stateDir }: JoinOptions): Promise<void> {

@@ -41,7 +41,8 @@ export async function refuseOutdatedKeys(roster: Roster, replacing?: Server): Pr
   if (former) throw new CommandError(outdated(`${former.name} was replaced`));
 }
 
-function viewerTarget(roster: Roster): Promise<Target | null> {
+/** Null if no server answers. */
+export function viewerTarget(roster: Roster): Promise<Target | null> {
   return targetAmong(roster, roster.servers, "viewer").catch(() => null);
 }
 

@@ -1,7 +1,7 @@
 /** What the hubs must do when a server leaves or returns. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { requiredVotes } from "../../../hub-core/base/voting/required-votes.ts";
-import { callOk, type Target } from "../../base/api.ts";
+import { call, callOk, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
 import { DEFAULT_STATE_DIR } from "../../local/federation-state.ts";
 import { keptFor, REPLACED, sendOrder } from "../../mesh/key-orders.ts";
@@ -36,12 +36,45 @@ async function stateOf(target: Target, { name }: Server): Promise<string | undef
   return hubs.find(({ hub_id }) => hub_id === name)?.state;
 }
 
+/** Without its key, the folder could no longer replace a server whose vote the others need. */
+export async function refuseVoter(target: Target, { name }: Server): Promise<void> {
+  const { consensus } = await callOk(target, ({ api }) => api.status.$get());
+  if (consensus.global?.voters.includes(name))
+    throw new CommandError(
+      `${name} has a vote, which --files-only cannot end. Leave out that flag. If the others accept no changes, first start or replace ${name}`,
+    );
+}
+
+/** An active cluster stays active at a new address, where its database may be empty. A dead server may only have moved. */
+export async function refuseMovingActive(target: Target, moved: readonly string[], isRunning: boolean): Promise<void> {
+  const listed = await call(target, ({ api }) => api.sites.$get({ query: {} }));
+  for (const { name, active, clusters } of listed.ok ? listed.body.services : []) {
+    if (!active?.cluster_id || !moved.includes(active.cluster_id)) continue;
+    const risk = `${active.cluster_id} is the active cluster of ${name}, so the new machine would get its writes without a promotion`;
+    const standby = clusters.find(({ cluster_id, healthy }) => healthy && !moved.includes(cluster_id));
+    if (isRunning && standby)
+      throw new CommandError(`${risk}. First run mpreg services promote ${name} ${standby.cluster_id}`);
+    progress(`warning: ${risk}. Start the application there only when it has the current data`);
+  }
+}
+
+/** Says why the hubs cannot take the server's address out of DNS. */
+async function stayingRecords(target: Target, { name }: Server): Promise<string[]> {
+  const { hosts } = await callOk(target, ({ api }) => api["dns-records"].$get({ query: {} }));
+  return hosts.flatMap(({ host, addresses }) =>
+    addresses.flatMap(({ hub_id, value, stays }) =>
+      hub_id === name && stays ? `warning: ${host} still leads to ${value} (${stays}). Read mpreg dns` : [],
+    ),
+  );
+}
+
 /** Ends the server's part in DNS, and its vote. */
 export async function retire(target: Target, server: Server): Promise<void> {
   const { name } = server;
   const state = await stateOf(target, server);
   if (state === undefined || state === "left") return;
   if (state === "failed") {
+    for (const warning of await stayingRecords(target, server)) progress(warning);
     await callOk(target, ({ admin }) => admin.hubs[":id"].$delete({ param: { id: name }, header: {} }));
     return;
   }

@@ -9,10 +9,10 @@ import { label } from "../../deploy/first-files.ts";
 import { authorityOf } from "../../mesh/authority.ts";
 import { readText } from "../../runtime/files.ts";
 import { freshKey } from "../../runtime/secrets.ts";
-import { apiUrlOf, joinFileOf, type Roster, type Server } from "../../servers/join-file.ts";
-import { acceptsWrites, type Probe, probe, trustServers } from "../../servers/reach.ts";
+import { apiUrlOf, joinFileOf, PORTS, type Roster, type Server } from "../../servers/join-file.ts";
+import { acceptsWrites, closedPortText, hasClosedMesh, type Probe, probe, trustServers } from "../../servers/reach.ts";
 import { readRoster, survivalOf, writeRoster } from "../../servers/roster.ts";
-import { withAddress, withoutServer, withServer } from "../../servers/sites-text.ts";
+import { clustersOn, withAddress, withoutServer, withServer } from "../../servers/sites-text.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { applicationPort, freeAddress, withTypedServers } from "../parse-server.ts";
@@ -22,8 +22,22 @@ import { table } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { applyDeclaration, declarationIn } from "./apply.ts";
 import { joinSteps, wroteLine } from "./init-servers.ts";
-import { missingServersText, rebuildRoster, refuseOutdatedKeys, removedServers } from "./roster-copies.ts";
-import { admit, announceReplacement, exclude, refuseWithoutQuorum, retire } from "./server-steps.ts";
+import {
+  missingServersText,
+  rebuildRoster,
+  refuseOutdatedKeys,
+  removedServers,
+  viewerTarget,
+} from "./roster-copies.ts";
+import {
+  admit,
+  announceReplacement,
+  exclude,
+  refuseMovingActive,
+  refuseVoter,
+  refuseWithoutQuorum,
+  retire,
+} from "./server-steps.ts";
 
 interface Options {
   readonly json?: boolean;
@@ -31,6 +45,7 @@ interface Options {
 }
 
 const APPLY = "Then run mpreg apply in this folder.";
+const FORMER_KEY = "The former join file is an admin's key until you run mpreg rotate-key.";
 const STALE_SEEDS = "If the servers have never all run together, run mpreg join on each with its new file.";
 
 export function serversCommand(servers: Command): Command {
@@ -72,10 +87,12 @@ async function list({ json }: Options): Promise<void> {
   const asked = roster.servers.filter((_, i) => probes[i]?.health);
   const target = asked[0] && (await targetAmong(roster, asked, "viewer"));
   const status = target && (await callOk(target, ({ api }) => api.status.$get()));
+  const isClosed = await Promise.all(roster.servers.map((server) => asked.includes(server) && hasClosedMesh(server)));
   const servers = roster.servers.map(({ name, place, address }, i) => {
     const found = probes[i] as Probe;
     // A lost quorum says more than the silent gossip that comes with it.
     const checks = found.health ? [found.health.checks.consensus_manager, ...Object.values(found.health.checks)] : [];
+    const closed = isClosed[i] ? closedPortText(PORTS.mesh) : null;
     return {
       name,
       place,
@@ -83,7 +100,7 @@ async function list({ json }: Options): Promise<void> {
       state: found.health?.draining ? "draining" : (found.health?.status ?? "unreachable"),
       votes: status?.consensus.global?.voters.includes(name) ?? false,
       version: found.health?.version ?? null,
-      problem: found.health ? (checks.find((each) => each.status !== "healthy")?.details ?? null) : found.fault,
+      problem: found.health ? (checks.find((each) => each.status !== "healthy")?.details ?? closed) : found.fault,
     };
   });
   if (!probes.some(acceptsWrites)) process.exitCode = EXIT.failed;
@@ -167,7 +184,10 @@ async function replace(typed: string, separate: string | undefined, { json }: Op
   const text = withAddress(sites, former, server);
   await refuseOutdatedKeys(roster, former);
   await trustServers(roster.secrets);
-  if ((await probe(apiUrlOf(former))).health) {
+  const isRunning = (await probe(apiUrlOf(former))).health !== null;
+  const viewer = text === sites ? null : await viewerTarget(roster);
+  if (viewer) await refuseMovingActive(viewer, clustersOn(await declarationIn(SITES_FILE, sites), former), isRunning);
+  if (isRunning) {
     if (others.length === 0)
       throw new CommandError(`only ${former.name} has the data. Add the new server first, and then remove this one`);
     await refuseWithoutQuorum(former, others);
@@ -177,9 +197,11 @@ async function replace(typed: string, separate: string | undefined, { json }: Op
   await writeFile(SITES_FILE, text);
   await writeRoster({ ...roster, servers: roster.servers.map((each) => (each === former ? server : each)) });
   const rest = await applyIfPossible(roster, others, sites, text);
-  const lines = [wroteLine(server), ...farewell(former), "", ...joinSteps([server]), ...rest];
+  const lines = [wroteLine(server), "", ...joinSteps([server]), ...rest];
   if (!hasDns(text) && server.address !== former.address)
     lines.push(`In the site's DNS records, replace ${former.address} with ${server.address}.`);
+  // Until the steps above are done, visitors may still need the old machine.
+  lines.push("", ...(server.address === former.address ? [FORMER_KEY] : farewell(former)));
   print(json, { files: [joinFileOf(server)], applied: rest.length === 0 }, () => lines.join("\n"));
 }
 
@@ -192,6 +214,8 @@ async function remove(typed: string, { json, filesOnly }: Options): Promise<void
   if (filesOnly) {
     if (server.name === roster.first)
       throw usageError(`${server.name} founds the federation. Replace it, or run mpreg init in an empty folder`);
+    const viewer = await viewerTarget(roster);
+    if (viewer) await refuseVoter(viewer, server);
     await writeFile(SITES_FILE, text);
     await writeRoster({ ...roster, servers });
   } else {
@@ -253,10 +277,7 @@ function hasDns(sites: string): boolean {
 }
 
 function farewell({ address }: Server): string[] {
-  return [
-    `If the old machine at ${address} still runs, stop its node: systemctl disable --now mpreg`,
-    "Its join file is an admin's key until you run mpreg rotate-key.",
-  ];
+  return [`If the old machine at ${address} still runs, stop its node: systemctl disable --now mpreg`, FORMER_KEY];
 }
 
 /** The user's unfinished edits must not go live as a side effect, and a rollback must not be undone. */

@@ -64,10 +64,15 @@ try {
   await job("remove the first server", async () => {
     await follow("Remove a server");
     assert.doesNotMatch(await shell(london, "ss -Hltn"), /:(80|443|744\d) /);
+    await assert.rejects(shell(london, "timeout 60 mpreg join london.join"), /would start without its data/);
+    // The service runs this when a machine boots from the image of another.
+    const twin = `timeout 60 mpreg join ${quoted(join(sydney.folder, "sydney.join"))} --no-checks`;
+    await assert.rejects(shell(london, twin), /sydney already runs/);
     await london.powerOff();
     await settled([singapore, sydney, spare]);
   });
   await shareFolder();
+  await refuseMistakes();
   await consoleSurvives(spare);
   assert.deepEqual([...untyped], []);
 } catch (error) {
@@ -103,6 +108,15 @@ async function shareFolder(): Promise<void> {
   for (const [name, { address }] of Object.entries({ singapore, sydney, ashburn: spare }))
     await type(`ssh root@${address} cat /etc/mpreg/server.join > clone/${name}.join`);
   assert.match(await type("cd clone; mpreg servers; mpreg apply"), /nothing changed/);
+}
+
+async function refuseMistakes(): Promise<void> {
+  await assert.rejects(type("mpreg servers remove sydney --files-only"), /sydney has a vote/);
+  await assert.rejects(type("mpreg rollback"), /not among the servers/);
+  await assert.rejects(type("echo 'services: []' | mpreg apply -"), /would replace all of sites.yaml/);
+  await type(`mkdir again; cd again; mpreg init --host ${HOST} --port 3000 --server Sydney=${sydney.address}`);
+  const foreign = `ssh root@${sydney.address} mpreg join "$PWD/again/sydney.join" --install`;
+  await assert.rejects(type(foreign), /from another mpreg init/);
 }
 
 async function faults(): Promise<void> {
