@@ -1,6 +1,6 @@
 /** The output of `mpreg backup` and `mpreg restore`. */
 import type { Restored } from "../../../client/answers.ts";
-import type { BackupDocument, Summary } from "../../backup/documents.ts";
+import type { Summary } from "../../backup/documents.ts";
 import { counted } from "../../base/plural.ts";
 import { terminalWidth } from "../output.ts";
 import { table } from "../table.ts";
@@ -51,18 +51,6 @@ export function gapsOf({ groups, clusters, sites, canaries, failed_hubs, unreach
       `${failed_hubs.join(", ")} had failed, so the latest clusters and eventual keys from there may be missing`,
     );
   return gaps;
-}
-
-/** A backup is often taken during such work, and restored long after it. */
-export function holdsIn({ groups }: BackupDocument): string[] {
-  return groups
-    .flatMap(({ declarations = [] }) => declarations)
-    .flatMap(({ closures = [], pauses = [] }) => [
-      ...pauses.map(({ host }) => `the backup has ${host} paused. To let it fail over, run mpreg dns resume ${host}`),
-      ...closures.map(
-        ({ host }) => `the backup has ${host} in maintenance. To open it, run mpreg maintenance off ${host}`,
-      ),
-    ]);
 }
 
 export function restoredText({ groups, clusters, eventual_keys }: Restored): string {

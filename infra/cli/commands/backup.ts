@@ -19,7 +19,8 @@ import { readText, refuseUnwritable, unreadable } from "../../runtime/files.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { confirmingTakeOver } from "./apply.ts";
-import { deviationsOf, gapsOf, holdsIn, restoredText, summaryText } from "./backup-text.ts";
+import { deviationsOf, gapsOf, restoredText, summaryText } from "./backup-text.ts";
+import { holdsIn } from "./restored-holds.ts";
 
 export interface SecretOptions {
   readonly keyFile?: string;
@@ -195,7 +196,7 @@ export async function restoreFrom(
       const sections = SECTION_NAMES.filter((name) => document[name]).map((name) => name.replace("_", " "));
       step(`${doing} ${[...document.groups.map(({ group }) => group), ...sections].join(", ")}`);
       restored = sumOf(restored, await restoreOne(target, { replace, ...query }, adapt(document)));
-      if (!query.check) warn(holdsIn(document));
+      if (!query.check) warn(await holdsIn(document, target));
     }
     return restored;
   };

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { testEdge } from "./edge.test-helper.ts";
 
 const GROUPS = ["global", "us-east", "eu-west"];
@@ -55,6 +55,21 @@ test("--without also works on a document that contains all groups", async () => 
   expect((await edge.run("restore", whole, "--without", "eu-west")).error).toBeNull();
   expect(written()).toEqual(["global,us-east"]);
   expect(edge.asked[0]?.body).toEqual(documentOf("global", "us-east"));
+});
+
+test("a restore warns only of the maintenance that goes on", async () => {
+  const document = documentOf("global");
+  const closures = [{ host: "closed.example" }, { host: "opened.example" }];
+  const declarations = [{ version: 1, declaration: { namespace: "default", sites: [], services: [] }, closures }];
+  const groups = document.groups.map((group) => ({ ...group, declarations }));
+  const checksum = createHash("sha256").update(JSON.stringify(groups)).digest("hex");
+  const held = join(folder, "held");
+  await writeFile(held, JSON.stringify({ ...document, federation_groups: ["global"], groups, checksum }));
+  const sites = [{ hosts: ["closed.example"], maintenance_since: document.created_at }, { hosts: ["opened.example"] }];
+  edge.says = () => [200, { groups: [], hosts: [], sites }];
+  const printed = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  expect((await edge.run("restore", held)).error).toBeNull();
+  expect(printed.mock.calls.join().match(/maintenance off \w+/g)).toEqual(["maintenance off closed"]);
 });
 
 async function withSections(): Promise<string> {
