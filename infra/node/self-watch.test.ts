@@ -1,10 +1,11 @@
-import { execFile } from "node:child_process";
+import { execFile, type PromiseWithChild } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 
-function watched(everyMs: number, work: string): Promise<unknown> {
+function watched(everyMs: number, work: string): PromiseWithChild<unknown> {
   const module = JSON.stringify(new URL("./self-watch.ts", import.meta.url));
-  const script = `import(${module}).then(({ killSelfIfFrozen }) => { killSelfIfFrozen(${everyMs}); ${work} })`;
+  // Like a node, the script opens its log first.
+  const script = `import(${module}).then(({ killSelfIfFrozen }) => { process.stderr; killSelfIfFrozen(${everyMs}); ${work} })`;
   return promisify(execFile)(process.execPath, ["-e", script]);
 }
 
@@ -17,8 +18,10 @@ test("a frozen supervisor is killed, and the log says why", async () => {
   });
 });
 
-test("a running supervisor is left alone, and the watch ends with it", async () => {
-  await expect(watched(60, "setTimeout(() => console.log('done'), 1_500)")).resolves.toMatchObject({
-    stdout: "done\n",
-  });
+test("a running supervisor is left alone, also while nothing reads its log, and the watch ends with it", async () => {
+  const ended = watched(60, "console.error('x'.repeat(1e6)); setTimeout(() => console.log('done'), 1_500)");
+  const { stdout, stderr } = ended.child;
+  stderr?.pause();
+  stdout?.once("data", () => stderr?.resume());
+  expect(await ended.catch(({ signal }) => signal)).toMatchObject({ stdout: "done\n" });
 });

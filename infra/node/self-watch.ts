@@ -10,12 +10,13 @@ const BEAT_EVERY_MS = 3_000;
  */
 const SCRIPT = `missed=0; trap missed=0 WINCH
 while [ $missed -lt 20 ]; do sleep "$2" 2>/dev/null || exit; missed=$((missed + 1)); done
-echo "$3" >&2 & kill -9 "$1"`;
+echo "$3" >&3 & kill -9 "$1"`;
 
 /** Call only if something starts this process again, because Caddy and the site processes end with it. */
 export function killSelfIfFrozen(everyMs = BEAT_EVERY_MS): void {
   const args = ["mpreg-watchdog", String(process.pid), String(everyMs / 1_000), `mpreg ${FROZEN}`];
-  const shell = spawn("/bin/sh", ["-c", SCRIPT, ...args], { stdio: ["ignore", "ignore", "inherit"], detached: true });
+  // As a child's standard stream, the log would become blocking, and a stalled journal would freeze this process.
+  const shell = spawn("/bin/sh", ["-c", SCRIPT, ...args], { stdio: ["ignore", "ignore", "ignore", 2], detached: true });
   shell.on("error", console.error).unref();
   if (shell.pid === undefined) return;
   const reaper = startReaper(shell.pid);
