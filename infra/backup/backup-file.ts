@@ -1,7 +1,6 @@
 /** The backup file format: one JSON document per line, so that only one group or page is in memory at a time. */
 import { createReadStream } from "node:fs";
-import { type FileHandle, open, rename, rm, stat } from "node:fs/promises";
-import { text as textOf } from "node:stream/consumers";
+import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { z } from "zod";
 import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import { splitLines } from "../runtime/lines.ts";
@@ -10,7 +9,6 @@ import { Seal, type Secret, sealSchema, sealWith } from "./seal.ts";
 
 export class BadBackup extends Error {}
 
-const HEAD_BYTES = 256;
 const sealedHeader = z.object({ format: z.literal("mpreg-backup-sealed"), version: z.literal(1), seal: sealSchema });
 
 /** Writes to a temporary file and renames it when complete, so that an interrupted run leaves no partial backup. */
@@ -54,13 +52,6 @@ export class BackupWriter {
 }
 
 const unfinished = (path: string): string => `${path}.unfinished`;
-
-/** True for a file with other content than a backup. A damaged backup counts as a backup. */
-export async function isOtherFile(path: string): Promise<boolean> {
-  if (!(await stat(path).catch(() => null))?.size) return false;
-  const head = await textOf(createReadStream(path, { end: HEAD_BYTES })).catch(() => "");
-  return !/"format":\s*"mpreg-backup/.test(head);
-}
 
 /** Yields the documents in order. Throws `BadBackup` if the file is corrupt or was modified. */
 export async function* readBackup(path: string, secret: Secret | null): AsyncGenerator<BackupDocument> {

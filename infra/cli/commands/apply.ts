@@ -71,10 +71,10 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   if (file === undefined) throw usageError("name a sites file, or write one with npx --no-install mpreg init");
   const declaration = await declarationIn(file);
   const target = await resolveTarget(options, OWN_ROLE);
-  if (!options.force) {
+  if (target.servers && !options.force) {
     const preview = (): Promise<Applied> => applyDeclaration(target, declaration, { dryRun: true });
     await refuseSecondFile(file, preview);
-    await refuseFormerServers(target, preview, declaration);
+    await refuseFormerServers(preview, declaration);
   }
   report(await applyDeclaration(target, declaration, options), options);
   const hostsWith = (delivery: string): string[] =>
@@ -137,7 +137,7 @@ async function rollBack(options: RollbackOptions): Promise<void> {
   const target = await resolveTarget(options, OWN_ROLE);
   const send = (more: { dry_run: true } | { take_over: true | undefined }): Promise<Applied> =>
     callOk(target, ({ api }) => api.sites.rollback.$post({ header: {}, json: { ...json, ...more } }), SLOW);
-  if (!force) await refuseFormerServers(target, () => send({ dry_run: true }));
+  if (target.servers && !force) await refuseFormerServers(() => send({ dry_run: true }));
   report(await confirmingTakeOver(options.takeOver, (take_over) => send({ take_over })), options);
 }
 

@@ -24,7 +24,7 @@ test("an unusable backup path is reported before any request", async () => {
   await expect(secretOf({ keyFile: "/nowhere/key" })).rejects.toThrow("there is no file /nowhere/key");
 });
 
-test("a backup replaces only a backup, and an empty one only an empty one", async () => {
+test("a backup replaces neither its key nor a join file, and an empty one no data", async () => {
   const folder = await mkdtemp(join(tmpdir(), "mpreg-backup-"));
   onTestFinished(() => rm(folder, { recursive: true }));
   const [file, keyFile] = [join(folder, "nightly"), join(folder, "key")];
@@ -41,7 +41,8 @@ test("a backup replaces only a backup, and an empty one only an empty one", asyn
     return (await edge.run("backup", path, "--key-file", keyFile)).error?.message;
   };
   expect(await backUp(keyFile, "a")).toContain("is not a backup");
-  await writeFile(file, "");
+  expect(await backUp(join(folder, "london.join"), "a")).toContain("is not a backup");
+  await writeFile(file, "compressed by a script");
   for (const names of [[], [], ["a", "b"], ["a"]]) expect(await backUp(file, ...names)).toBeUndefined();
   const before = await readFile(file, "utf8");
   expect(await backUp(file)).toContain("the federation is empty");

@@ -1,8 +1,9 @@
 /** `mpreg backup` and `mpreg restore`: save a federation's data to a file and load it again. */
+import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import type { Restored } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
-import { BackupWriter, BadBackup, inspect, isOtherFile, readBackup } from "../../backup/backup-file.ts";
+import { BackupWriter, BadBackup, inspect, readBackup } from "../../backup/backup-file.ts";
 import {
   type BackupDocument,
   Contents,
@@ -17,6 +18,7 @@ import { callOk, type InputOf, nullOn, problemIn, type Target } from "../../base
 import { CommandError, usageError } from "../../base/errors.ts";
 import { readText, refuseUnwritable, unreadable } from "../../runtime/files.ts";
 import { endSteps, print, progress, step } from "../output.ts";
+import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { confirmingTakeOver } from "./apply.ts";
 import { deviationsOf, gapsOf, restoredText, summaryText } from "./backup-text.ts";
@@ -93,6 +95,9 @@ async function run(file: string, options: BackupOptions): Promise<void> {
       throw usageError(
         "a backup contains every value: encrypt it with --key-file or --passphrase-env, or pass --plain",
       );
+    const precious = [options.keyFile ?? [], FEDERATION_FILE, SITES_FILE, SECRETS_FILE].flat();
+    if (precious.some((each) => resolve(each) === resolve(file)) || file.endsWith(".join"))
+      throw usageError(`${file} is not a backup, and would be overwritten. Name a new file for the backup`);
     await backupTo(file, secret, await resolveTarget(options, "admin"));
   }
   const summary = await checked(file, secret);
@@ -107,8 +112,6 @@ async function run(file: string, options: BackupOptions): Promise<void> {
  */
 export async function backupTo(file: string, secret: Secret | null, target: Target): Promise<void> {
   await refuseUnwritable(file);
-  if (await isOtherFile(file))
-    throw usageError(`${file} is not a backup, and would be overwritten. Name a new file for the backup`);
   const contents = new Contents();
   const unreachable = new Map<string, string>();
   const partial = `${file}.partial`;

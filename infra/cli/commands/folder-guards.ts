@@ -1,9 +1,8 @@
-/** Refuses changes that contradict the folder of `mpreg init`, which the hubs cannot see. */
+/** Refuses changes that contradict the folder of `mpreg init --server`, which the hubs cannot see. */
 import { resolve } from "node:path";
 import type { Declaration } from "../../../client/sites.ts";
 import { nodeAddressOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Applied } from "../../../hub-core/sites/apply/answers.ts";
-import type { Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
 import { readText } from "../../runtime/files.ts";
 import { readRoster } from "../../servers/roster.ts";
@@ -26,8 +25,7 @@ export async function refuseSecondFile(file: string, preview: Preview): Promise<
 }
 
 /** An earlier version names machines that were replaced or removed since. They may still run, with outdated data. */
-export async function refuseFormerServers(target: Target, preview: Preview, wanted?: Declaration): Promise<void> {
-  if (!target.servers) return;
+export async function refuseFormerServers(preview: Preview, wanted?: Declaration): Promise<void> {
   const own = (await readRoster()).servers.map(({ address }) => address);
   const othersIn = (text: string | null): string[] =>
     (text?.split(/[\s",]+/) ?? []).flatMap((word) => nodeAddressOf(word) ?? []).filter((each) => !own.includes(each));
