@@ -564,6 +564,18 @@ test("INC-17: certificates and a disk are warnings of their own, which end with 
   ]);
 });
 
+test("INC-5: a region that has just returned announces the loss of the one that recorded its absence", () => {
+  const lab = new Lab();
+  lab.world.kill("west");
+  for (let i = 0; i < 100 && lab.texts.length === 0; i++) lab.world.run(100);
+  lab.world.restart("west");
+  lab.world.run(1_500);
+  expect(lab.list()).toMatchObject([{ state: "open" }]);
+  lab.world.kill("east");
+  lab.world.run(40_000);
+  expect(lab.texts).toContainEqual(expect.stringMatching(/^Region east became unreachable/));
+});
+
 test("without sites, the heartbeats during an incident cause reviews only at the recorder", () => {
   const lab = new Lab();
   lab.api.apply("east", { ...declaration([service("web", [])]), sites: [] }, ADMIN);

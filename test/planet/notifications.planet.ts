@@ -101,6 +101,11 @@ test("NOTIFY-2: the loss of either region is reported once by the other, also wi
     const ended = await oneForEach(other);
     const { dedup_key } = JSON.parse(opened.pagerduty?.body ?? "");
     expect(JSON.parse(ended.pagerduty?.body ?? "")).toMatchObject({ event_action: "resolve", dedup_key });
+    // A region that misses the news of a delivery repeats it.
+    await until(`${lost} knows of the end`, PATIENCE_MS, async () => {
+      const { state } = await client(lost).incident(data.id);
+      return state !== "open" && (await client(lost).notifications()).receivers.every(({ waiting }) => waiting === 0);
+    });
   }
 });
 

@@ -141,6 +141,7 @@ export class Recorder {
     const isWide = ({ faults }: Draft): number => Number(faults.some(({ namespace }) => namespace === null));
     for (const draft of drafts.toSorted((a, b) => isWide(b) - isWide(a)))
       for (const fault of draft.faults) if (!fault.end) listing.set(subjectOf(fault), draft);
+    const isOwnRegion = ({ kind, name }: Fault): boolean => kind === "region" && name === scene.self.region;
     let isGathering = false;
     for (const fault of found) {
       if (fault.kind === "errors") this.#wakeAt(now + RECHECK_MS);
@@ -151,8 +152,11 @@ export class Recorder {
       }
       // A consequence waits for its cause, so that it does not join an older incident first.
       if (!draft && isGathering) continue;
+      // The hub that recorded this region's absence may have announced its end just before it was lost itself.
+      const candidates = fault.kind === "region" ? drafts.filter(({ faults }) => !faults.some(isOwnRegion)) : drafts;
       draft ??=
-        drafts.find((each) => belongsTo(fault, each, windowMs)) ?? (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
+        candidates.find((each) => belongsTo(fault, each, windowMs)) ??
+        (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
       if (!draft) {
         isGathering = !this.#isGathered(fault, scene);
         if (isGathering) continue;
