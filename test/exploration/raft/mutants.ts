@@ -139,7 +139,7 @@ export const MUTANTS: readonly RaftMutant[] = [
     replace: "if (index <= s.log.snapshotIndex) continue;",
     scenario: { ...ONE_TERM, proposals: 1, duplicates: 1, perLink: 2 },
     breaks: "consensus_committed_contradicted",
-    actions: 7,
+    actions: 5,
   },
   {
     name: "counts a vote of an earlier term",
