@@ -62,6 +62,24 @@ test("LOAD-6: a lasting excess is refused without being sent", async () => {
   expect(answered / AT_ONCE).toBeLessThanOrEqual(25);
 });
 
+test("LOAD-6: the waits of a request that the hub sends back add up, so that it is refused in time", async () => {
+  const queue = new SessionQueue();
+  const ages: number[] = [];
+  for (let ms = 0; ms < 3_000; ms += 10) {
+    for (let n = 0; n < 40; n++) {
+      const askedAt = Date.now();
+      const send = async () => {
+        ages.push(Date.now() - askedAt);
+        await new Promise((resolve) => setTimeout(resolve, 10));
+        return "busy";
+      };
+      void queue.run("write", send, () => true, new AbortController().signal);
+    }
+    await vi.advanceTimersByTimeAsync(10);
+  }
+  expect(ages.reduce((a, b) => Math.max(a, b))).toBeLessThan(700);
+});
+
 test.each([
   [200, ["answered"]],
   [0, ["busy"]],

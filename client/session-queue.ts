@@ -42,9 +42,10 @@ export class SessionQueue {
     isBusy: (answer: T) => boolean,
     signal: AbortSignal,
   ): Promise<T | "refused"> {
-    for (;;) {
+    // A request that the hub had no room for keeps its age, so that its waits do not add up.
+    for (const since = steadyNow(); ; ) {
       if (this.#hasRoom(priority)) this.#open += 1;
-      else if (!(await this.#wait(priority, signal))) return "refused";
+      else if (!(await this.#wait(priority, since, signal))) return "refused";
       try {
         const answer = await send();
         // If few requests are open here, it is other clients that fill the hub, and waiting would not help.
@@ -64,8 +65,7 @@ export class SessionQueue {
   }
 
   /** It needs no deadline, because `signal` includes the request's timeout. */
-  #wait(priority: Ticket["priority"], signal: AbortSignal): Promise<boolean> {
-    const since = steadyNow();
+  #wait(priority: Ticket["priority"], since: number, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       const abort = (): void => void (this.#admission.cancel(waiting) && reject(signal.reason));
@@ -75,7 +75,7 @@ export class SessionQueue {
       };
       const waiting: Waiting = { priority, flow: [], since, deadline: Infinity, decide };
       signal.addEventListener("abort", abort);
-      this.#admission.submit(waiting, since);
+      this.#admission.submit(waiting, steadyNow());
     });
   }
 }

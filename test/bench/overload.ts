@@ -98,8 +98,7 @@ async function measureKind(
     perCpuSecond: (1_000 * perSecond * CAPACITY_SECONDS) / (cpuMs - before.cpuMs),
   };
   const rows = [];
-  // Our own client decides about its retries itself.
-  for (const clients of kind === "sessions" ? ["open"] : values.clients.split(","))
+  for (const clients of values.clients.split(","))
     for (const times of values.times.split(",").map(Number)) {
       const measure = (): ReturnType<typeof overload> =>
         overload(target, generator, kind, capacity, times, clients === "retrying");
@@ -124,7 +123,7 @@ async function overload(
   times: number,
   retries: boolean,
 ): Promise<{ readonly load: (string | number)[]; readonly restarts: number }> {
-  await generator.run("prepare", kind, times * capacity.perSecond);
+  await generator.run("prepare", kind, times * capacity.perSecond, retries);
   const before = processUse(target.pids);
   let peakMiB = 0;
   const sampling = setInterval(() => {

@@ -7,8 +7,10 @@ import { GATE_REPORT_PATH } from "../../hub-core/base/load/gate-note.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
+import { priorityOfUrl } from "../../lib/http/priority.ts";
 import { sessionApi } from "../api/sessions/api.ts";
 import { type Awaitable, andThen } from "../base/awaitable.ts";
+import { shed } from "../base/shed.ts";
 import { continued, telemetryOf } from "../base/telemetry/index.ts";
 import { addressOf, askedOf, FROM_CLIENT, type Handover } from "../hub-client/index.ts";
 import { anyone } from "../pipeline/auth/index.ts";
@@ -108,9 +110,9 @@ function selectHub(incoming: Incoming, scope: HttpScope): Outcome {
 
 /** Phase 3, admit: refuses what an overloaded hub would refuse, and applies the client's rate limit. */
 function admit(incoming: Incoming, address: Address, handover: Handover, scope: HttpScope): Outcome {
-  const throttled = scope.isolate.throttles.refusal(incoming.head, scope.startedAt);
-  scope.wasShed = throttled !== null;
-  const tooMany = throttled ?? tooManyRequests(incoming.head, address.path, scope, handover, incoming.edge.feature);
+  scope.wasShed = !scope.isolate.throttles.admits(incoming.head, scope.startedAt);
+  if (scope.wasShed) return counted(shed(priorityOfUrl(incoming.head).priority).problem, incoming, scope);
+  const tooMany = tooManyRequests(incoming.head, address.path, scope, handover, incoming.edge.feature);
   return andThen(tooMany, (problem) =>
     problem ? counted(problem, incoming, scope) : dispatch(incoming, address, handover, scope),
   );

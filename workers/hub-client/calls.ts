@@ -118,6 +118,7 @@ function laneOf(question: Question): string | null {
       return "heartbeat";
     case "state-get":
       return question.consistency === "linearizable" ? `read ${question.group}` : "at once";
+    case "locate":
     case "route":
     case "state-eventual-put":
     case "state-eventual-delete":

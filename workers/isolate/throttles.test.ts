@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { HeaderCopy } from "../../lib/http/request-head.ts";
-import { Throttles } from "./throttles.ts";
+import { edgeThrottles } from "./throttles.ts";
 
 const put = (token: string, path = "/api/state/k") => ({
   method: "PUT",
@@ -9,13 +9,13 @@ const put = (token: string, path = "/api/state/k") => ({
 });
 
 test("LOAD-6: a hub that serves a fifth of a flood gets little more than that, and all again a second after it", () => {
-  const throttles = new Throttles();
+  const throttles = edgeThrottles();
   const head = put("flood");
   const [got, queued] = [[0, 0, 0, 0], [] as number[]];
   for (let now = 0; now < 4_000; now++) {
     if (queued.shift() !== undefined) throttles.answered(head, false, now);
     for (let i = 0; i < (now < 3_000 ? 5 : now % 2); i++) {
-      const passes = throttles.refusal(head, now) === null;
+      const passes = throttles.admits(head, now);
       const second = Math.floor(now / 1_000);
       if (passes) got[second] = (got[second] ?? 0) + 1;
       if (passes && queued.length < 100) queued.push(now);
@@ -28,11 +28,11 @@ test("LOAD-6: a hub that serves a fifth of a flood gets little more than that, a
 });
 
 test("LOAD-2: a throttle holds back neither another token, nor another class, nor another cluster", () => {
-  const throttles = new Throttles();
+  const throttles = edgeThrottles();
   const beat = (id: string) => put("a", `/api/clusters/${id}/heartbeat`);
   for (const head of [put("a"), beat("busy")]) throttles.answered(head, true, 0);
   const passes = [put("a"), beat("busy"), put("b"), { ...put("a"), method: "GET" }, beat("quiet")].map(
-    (head) => [1, 2, 3].filter(() => throttles.refusal(head, 0) === null).length,
+    (head) => [1, 2, 3].filter(() => throttles.admits(head, 0)).length,
   );
   expect(passes).toEqual([1, 1, 3, 3, 3]);
 });

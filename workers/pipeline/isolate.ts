@@ -10,7 +10,7 @@ import { HubSync } from "../hub-client/sync/index.ts";
 import { Doubts } from "../isolate/doubts/doubts.ts";
 import { EdgeRouter } from "../isolate/edge-router.ts";
 import type { FeatureState, StateOf } from "../isolate/feature-state.ts";
-import { Throttles } from "../isolate/throttles.ts";
+import { edgeThrottles } from "../isolate/throttles.ts";
 import { CatalogFeeds } from "../isolate/watch/feeds.ts";
 import { SharedPolls } from "../isolate/watch/shared-polls.ts";
 import { type TokenKeys, tokenKeysOf } from "./auth/index.ts";
@@ -28,7 +28,7 @@ export interface Isolate {
   readonly calls: Calls;
   readonly arrivals: Arrivals;
   readonly load: HubLoad;
-  readonly throttles: Throttles;
+  readonly throttles: ReturnType<typeof edgeThrottles>;
   readonly sync: HubSync;
   readonly router: EdgeRouter;
   readonly catalogFeeds: CatalogFeeds;
@@ -63,7 +63,7 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
     calls: new Calls(),
     arrivals: new Arrivals(),
     load: new HubLoad(),
-    throttles: new Throttles(),
+    throttles: edgeThrottles(),
     sync,
     router: new EdgeRouter(sync, feature),
     catalogFeeds: new CatalogFeeds(sync.catalog),

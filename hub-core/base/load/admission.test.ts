@@ -39,6 +39,7 @@ function serve(sources: readonly Source[], forMs = 5_000) {
     lastRefusedAt: refusedAt.at(-1) ?? 0,
     worstMs: Math.max(...waits),
     lastMs: waits.at(-1),
+    worstOfLastHalfMs: Math.max(...waits.slice(waits.length / 2)),
   }));
 }
 
@@ -46,6 +47,7 @@ test.each([2, 5, 50])("LOAD-3: at %i times the capacity, the server stays busy a
   const [flood] = serve([{ perSecond: times * CAPACITY }]);
   expect(flood?.served).toBe(5 * CAPACITY);
   expect(flood?.worstMs).toBeLessThan(1_000);
+  expect(flood?.worstOfLastHalfMs).toBeLessThanOrEqual(200);
 });
 
 test("LOAD-3: a burst is served completely, however long it takes", () => {
@@ -85,6 +87,24 @@ test("LOAD-2: a modest caller gets through although its class has few turns, and
   expect(modest?.refused).toBe(0);
   expect(flood?.refused).toBeGreaterThan(700);
   expect(flood?.worstMs).toBeLessThan(1_000);
+});
+
+test("LOAD-2: a modest caller outwaits a stall while the flood is refused before it reaches the queue", () => {
+  const refused: string[] = [];
+  const admission = new Admission<Ticket>({
+    hasRoom: () => false,
+    start: () => undefined,
+    refuse: ({ flow }) => void refused.push(...flow),
+  });
+  const work = (name: string, since: number): Ticket => ({ priority: "write", flow: [name], since, deadline: 5_000 });
+  let now = 0;
+  for (; refused.length === 0; now++) admission.submit(work("flood", now), now);
+  admission.submit(work("modest", now), now);
+  for (const end = now + 900; now < end; now++) {
+    admission.passedBy(work("flood", now));
+    admission.resume(now);
+  }
+  expect([admission.waiting, refused.includes("modest")]).toEqual([1, false]);
 });
 
 test("LOAD-7: the only heartbeat of a cluster outwaits an overload by other clusters", () => {

@@ -99,9 +99,11 @@ class Lane<T extends Ticket> {
   /** Whether the work has waited too long. */
   isOverdue(work: T, now: Millis): boolean {
     if (now >= work.deadline) return true;
-    if (now >= this.#shedsUntil || now - work.since <= this.rule.patienceMs) return false;
+    if (now >= this.#shedsUntil) return false;
     const own = this.waiting.get(work);
     const isLast = (own?.items.size ?? 1) === 1;
+    // A long queue serves no more than a short one, and a request may have to pass several.
+    if (now - work.since <= this.rule.patienceMs / (isLast ? 1 : 2)) return false;
     return !(isLast && this.rule.sparesLast) && !this.#isModest(own) && this.#keepShedding(now);
   }
 
@@ -114,6 +116,12 @@ class Lane<T extends Ticket> {
     if (!flow || !offer) return false;
     const share = Math.min(flow.items.size / this.waiting.size, offer.own / (this.#arrivals - offer.before));
     return 4 * share * this.#offers.size <= 1;
+  }
+
+  passedBy(path: FlowPath): void {
+    const flow = this.flows.find(path);
+    if (flow) this.#arrived(flow);
+    else this.#arrivals += 1;
   }
 
   #arrived(flow: Flow<T>): void {
@@ -162,6 +170,11 @@ export class Admission<T extends Ticket> {
   /** Whether `submit` would refuse work of this flow at once. It saves the cost of preparing that work. */
   isClosedTo({ priority, flow }: Pick<Ticket, "priority" | "flow">, now: Millis): boolean {
     return this.#laneOf({ priority }).isClosedTo(flow, now);
+  }
+
+  /** Counts work that was refused before it got here. Otherwise the flows that remain would look like the flood. */
+  passedBy({ priority, flow }: Pick<Ticket, "priority" | "flow">): void {
+    this.#laneOf({ priority }).passedBy(flow);
   }
 
   /** Starts, queues or refuses the work. */

@@ -23,7 +23,9 @@ export function overloaded(stage: Stage, priority: Priority): Refusal {
   return refused(503, OVERLOADED, detail, { refused_by: stage, priority });
 }
 
-/** True for every refusal that overload causes. Nothing was applied. */
+/** The codes of all refusals that overload causes. Nothing was applied. */
+export const SHED_CODES: readonly string[] = [OVERLOADED, "too_many_writes", "too_many_reads"];
+
 export function isShed(reply: Reply): boolean {
-  return !reply.ok && [OVERLOADED, "too_many_writes", "too_many_reads"].includes(reply.problem.code);
+  return !reply.ok && SHED_CODES.includes(reply.problem.code);
 }

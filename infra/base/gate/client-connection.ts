@@ -151,7 +151,9 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     const { priority, subject } = sites ? VISIT : priorityOfCall(request.method, request.target);
     // A peer's token is used only once.
     const caller = this.#callerWith(priority === "peer" ? "" : tokenOf(request));
-    const call = { request, priority, flow: callers.flowOf(caller.token, this.address, subject) };
+    // Another edge has already worked on a forwarded request, which a flood of direct ones would crowd out.
+    const via = request.target.startsWith("/hubs/") ? "forwarded " : "";
+    const call = { request, priority, flow: callers.flowOf(caller.token, this.address, via + subject) };
     this.#isHead = request.method === "HEAD";
     this.#isVisitor = sites !== null;
     if (upstreams[0]?.sheds(call, performance.now())) {

@@ -1,6 +1,7 @@
 /** Queues one request for a runtime, relays it, and relays the response back to the client. */
 import type { Socket } from "node:net";
 import type { Ticket } from "../../../hub-core/base/load/admission.ts";
+import { type Priority, SHED_CODES } from "../../../hub-core/base/load/priorities.ts";
 import { breakOff } from "../http/break-off.ts";
 import type { Head, MessageReceiver } from "../http/message-reader.ts";
 import type { Connection, ConnectionUser } from "../http/pool.ts";
@@ -18,6 +19,9 @@ export const WAITS_AT_MOST_MS = 5_000;
 const NOTED_WAIT_MS = 100;
 /** The gate reads no more of a waiting request's body. */
 const MAX_HELD_BYTES = 16_384;
+/** A read can be a visit or a proxied request, whose refusal comes from an application and concerns only that one. */
+const THROTTLED: ReadonlySet<Priority> = new Set(["urgent", "write"]);
+const SHED = new RegExp(`"code":"(?:${SHED_CODES.join("|")})"`);
 
 export interface Call extends Pick<Ticket, "priority" | "flow"> {
   readonly request: Head;
@@ -67,6 +71,8 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   #heldBytes = 0;
   #repeats = 0;
   #isOver = false;
+  /** True from the head of a response that may be a refusal for overload until its body, which has the code. */
+  #mayBeShed = false;
   readonly #partOfHead: Buffer[] = [];
 
   constructor(call: Call, upstreams: readonly Upstream[], client: Socket, listener: ExchangeListener) {
@@ -188,6 +194,8 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     this.isTunnel = status === SWITCHING_PROTOCOLS;
     this.isAnswering = this.isTunnel || status >= 200;
     if (this.isAnswering) callers.answered(this.#call.request, response);
+    this.#mayBeShed = (status === 429 || status === 503) && THROTTLED.has(this.#call.priority);
+    if (this.isAnswering && !this.#mayBeShed) this.#upstream?.throttles.answered(this.#call, false, performance.now());
     this.#releaseTicket();
     if (this.isTunnel || headers.get("content-type")?.startsWith("text/event-stream")) {
       this.isEndless = true;
@@ -195,8 +203,12 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     }
   }
 
-  /** `received` passes the bytes on as they came. */
-  body(): void {}
+  /** This only looks for a refusal. `received` passes the bytes on as they came. */
+  body(bytes: Buffer): void {
+    if (!this.#mayBeShed) return;
+    this.#mayBeShed = false;
+    this.#upstream?.throttles.answered(this.#call, SHED.test(bytes.toString("latin1")), performance.now());
+  }
 
   #answered(connection: Connection, isExact: boolean): void {
     const { keepAlive } = connection.reader;

@@ -85,6 +85,36 @@ test("LOAD-3: a refusal says that nothing was applied, keeps the connection, and
   await expect.poll(() => open().at(-1)?.text).toMatch("/api/route");
 });
 
+test.each([
+  ["PUT /api/state/a", "overloaded", 1],
+  ["PUT /api/clusters/a/heartbeat", "overloaded", 1],
+  ["PUT /api/state/a", "no_quorum", 3],
+  ["PUT /proxy/shop/", "overloaded", 3],
+])("LOAD-6: after the runtime has answered %s with %s, it gets %i of three more", async (line, code, passed) => {
+  vi.mocked(performance.now).mockReturnValue(performance.now());
+  const like = (token: string): End[] => open().filter(({ text }) => text.startsWith(call(line, token).slice(0, -2)));
+  for (const end of open()) await answer(end);
+  const first = await door.client(call(line));
+  await expect.poll(() => like("a").length).toBe(1);
+  const [refused, body] = [like("a")[0], JSON.stringify({ code })];
+  await refused?.take(refused.received.length);
+  refused?.send(`HTTP/1.1 503 Service Unavailable\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  await first.until(({ text }) => text.endsWith(body));
+  for (const token of ["a", "a", "a", "other", "other"]) await door.client(call(line, token));
+  await expect.poll(() => like("other").length).toBe(2);
+  expect(like("a").length).toBe(passed);
+});
+
+test("LOAD-2: a forwarded request takes turns with the direct ones of its caller", async () => {
+  const direct = "PUT /api/state/a";
+  for (const line of [direct, direct, direct, "PUT /hubs/h/api/state/a"]) await door.client(call(line));
+  await settled();
+  for (const end of open().slice(0, 2)) await answer(end);
+  const writes = (): End[] => open().filter(({ text }) => text.startsWith("PUT"));
+  await expect.poll(() => writes().length).toBe(2);
+  expect(writes().filter(({ text }) => text.startsWith("PUT /hubs/")).length).toBe(1);
+});
+
 test("a large body waits with its request, and then arrives whole", async () => {
   const body = "x".repeat(3_000_000);
   await door.client(`${call("PUT /api/state/a").slice(0, -2)}Content-Length: ${body.length}\r\n\r\n${body}`);

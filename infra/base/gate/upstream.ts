@@ -8,6 +8,7 @@
 import { Admission, type Ticket } from "../../../hub-core/base/load/admission.ts";
 import { GATE_REPORT_PATH, type GateNote } from "../../../hub-core/base/load/gate-note.ts";
 import type { Priority } from "../../../hub-core/base/load/priorities.ts";
+import { Throttles } from "../../../hub-core/base/load/throttles.ts";
 import { CF_HEADER } from "../../../hub-core/sites/edges/site-hosts.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 
@@ -62,6 +63,8 @@ export class Upstream {
   seen: "well" | "ill" | "silent" = "ill";
   /** Requests from the front door in flight, excluding event streams and WebSockets, which never finish on their own. */
   inFlight = 0;
+  /** The edge would refuse the same requests, at a much higher cost. */
+  readonly throttles = new Throttles<Pick<Ticket, "priority" | "flow">>(({ priority, flow }) => `${priority} ${flow}`);
   readonly #admission = new Admission<Waiting>({
     hasRoom: () => this.#unread.beforeProbe + this.#unread.sinceProbe < this.#window,
     start: (request) => {
@@ -94,7 +97,12 @@ export class Upstream {
 
   /** Returns true if the request must be refused without being queued. */
   sheds(request: Pick<Ticket, "priority" | "flow">, now: number): boolean {
-    const isShed = this.#admission.isClosedTo(request, now);
+    const isThrottled = !this.throttles.admits(request, now);
+    if (isThrottled) {
+      this.throttles.answered(request, true, now);
+      this.#admission.passedBy(request);
+    }
+    const isShed = isThrottled || this.#admission.isClosedTo(request, now);
     if (isShed) this.#count(request.priority);
     return isShed;
   }

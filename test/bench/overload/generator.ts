@@ -7,17 +7,18 @@ import { type Kind, type Load, loadOf, type Target } from "./targets.ts";
 const SAMPLES = 9;
 
 let load: Load | null = null;
-const loadFor = (kind: Kind): Load => {
-  load ??= loadOf(workerData, kind);
+const loadFor = (kind: Kind, retries = false): Load => {
+  load ??= loadOf(workerData, kind, retries);
   return load;
 };
 
 const TASKS = {
   capacity: (kind: Kind, seconds: number) => capacityOf(loadFor(kind).attempt, seconds),
   /** Opens as many connections as one second of the load has requests. */
-  prepare: async (kind: Kind, perSecond: number) => void (await loadFor(kind).prepare(Math.min(perSecond, MOST_OPEN))),
+  prepare: async (kind: Kind, perSecond: number, retries: boolean) =>
+    void (await loadFor(kind, retries).prepare(Math.min(perSecond, MOST_OPEN))),
   offer: (kind: Kind, perSecond: number, seconds: number, retries: boolean) =>
-    offer(loadFor(kind).attempt, perSecond, seconds, retries),
+    offer(loadFor(kind).attempt, perSecond, seconds, retries && !loadFor(kind).ownsRetries),
   /** Returns the latencies of a few requests in a row. */
   sample: async (kind: Kind): Promise<number[]> => {
     const latencies: number[] = [];

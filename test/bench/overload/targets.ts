@@ -51,13 +51,15 @@ export async function etcdTarget(): Promise<Target> {
 
 export interface Load {
   readonly attempt: Attempt;
+  /** True for our own client, whose call covers all of its attempts. */
+  readonly ownsRetries?: boolean;
   prepare(connections: number): Promise<unknown>;
   close(): void;
 }
 
 /** Spreads the requests over all of the target's addresses. */
-export function loadOf({ urls, tokens }: Pick<Target, "urls" | "tokens">, kind: Kind): Load {
-  if (kind === "sessions") return overSessions(urls, tokens?.load ?? "");
+export function loadOf({ urls, tokens }: Pick<Target, "urls" | "tokens">, kind: Kind, retries: boolean): Load {
+  if (kind === "sessions") return overSessions(urls, tokens?.load ?? "", retries);
   const senders = urls.map((url) => new Sender(url));
   const callOf = (n: number): Call => (tokens ? { ...mpregCall(kind, n), token: tokens.load } : etcdWrite(n));
   return {
@@ -79,9 +81,11 @@ function etcdWrite(n: number): Call {
   return { method: "POST", path: "/v3/kv/put", body: JSON.stringify({ key: btoa(`k${n % 500}`), value: btoa("1") }) };
 }
 
-/** Writes through our own client, with its sessions and its retries. */
-function overSessions(urls: readonly string[], token: string): Load {
-  const clients = [...urls, ...urls, ...urls].map((url) => connect({ edges: [url], token }));
+/** Writes through our own client, with its sessions. */
+function overSessions(urls: readonly string[], token: string, retries: boolean): Load {
+  const clients = [...urls, ...urls, ...urls].map((url) =>
+    connect({ edges: [url], token, ...(!retries && { attempts: 1 }) }),
+  );
   const attempt: Attempt = async (n) => {
     const write = { param: { key: `k${n % 500}` }, query: {}, header: {}, json: 1 };
     try {
@@ -93,5 +97,5 @@ function overSessions(urls: readonly string[], token: string): Load {
   };
   // A client opens its session after its first request.
   const prepare = (): Promise<unknown> => capacityOf(attempt, 1);
-  return { attempt, prepare, close: () => undefined };
+  return { attempt, ownsRetries: true, prepare, close: () => undefined };
 }

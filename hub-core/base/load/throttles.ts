@@ -1,0 +1,51 @@
+/**
+ * Refuses a flow's work while a later stage refuses it (LOAD-6). Each stage that work passes has a cost, so a refusal is
+ * cheapest at the first.
+ */
+import type { DurationMs, Millis } from "../types.ts";
+import { Budget, type BudgetOptions } from "./budget.ts";
+
+/** Each answer lets slightly more than one request through, so the rate grows until the later stage refuses again. */
+const SENT_PER_ANSWER = 1.1;
+/**
+ * The steady rate keeps every cluster and lease alive, because each of them has its own throttle (LOAD-7). All that it
+ * adds beyond that is refused later, at a higher cost.
+ */
+const THROTTLE: BudgetOptions = { max: 1_024, perSecond: 4 };
+const ENDS_AFTER_MS: DurationMs = 1_000;
+const MAX_THROTTLES = 1_024;
+
+interface Throttle {
+  readonly budget: Budget;
+  readonly refusedAt: Millis;
+}
+
+export class Throttles<Work> {
+  readonly #flowOf: (work: Work) => string;
+  /** In the order of their last refusal. It is empty unless something is overloaded. */
+  readonly #throttles = new Map<string, Throttle>();
+
+  constructor(flowOf: (work: Work) => string) {
+    this.#flowOf = flowOf;
+  }
+
+  /** Returns false if the work must be refused. */
+  admits(work: Work, now: Millis): boolean {
+    for (const [flow, { refusedAt }] of this.#throttles) {
+      if (Math.abs(now - refusedAt) <= ENDS_AFTER_MS) break;
+      this.#throttles.delete(flow);
+    }
+    return this.#throttles.size === 0 || this.#throttles.get(this.#flowOf(work))?.budget.take(now) !== false;
+  }
+
+  /** `wasShed` is true if a later stage has refused the work for overload. */
+  answered(work: Work, wasShed: boolean, now: Millis): void {
+    if (!wasShed && this.#throttles.size === 0) return;
+    const flow = this.#flowOf(work);
+    const budget = this.#throttles.get(flow)?.budget;
+    if (!wasShed) return budget?.earn(SENT_PER_ANSWER);
+    this.#throttles.delete(flow);
+    if (this.#throttles.size < MAX_THROTTLES)
+      this.#throttles.set(flow, { budget: budget ?? new Budget(THROTTLE, 1), refusedAt: now });
+  }
+}
