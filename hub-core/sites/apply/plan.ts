@@ -153,7 +153,7 @@ export function planOf(
   );
   if (changes.length + missing.length + pauses.length === 0)
     return answered({ ...unchanged, homePages: homePagesOf(wanted, catalog, activeNow, changed) });
-  const unseen = isApply && head && unseenAmong(changes, seen, head, present, keyValues.secrets());
+  const unseen = isApply && head && unseenAmong({ present, wanted, changes }, seen, head, keyValues.secrets());
   if (unseen) return unseen;
   const packed = pack(wanted);
   const refusal = refusalOf(hub, asked, { wanted, present, packed }, caller, now);

@@ -181,6 +181,43 @@ describe("storing", () => {
     expect(codeOf(api.plan("g", old))).toBe("ok");
   });
 
+  const at = (...hosts: string[]) => ({
+    ...east,
+    endpoints: hosts.map((host) => ({ url: `https://${host}.example` })),
+  });
+  const weighing = (weight: number) => ({ ...east, weight });
+
+  test.each([
+    ["edits a field of a change that it has pulled", "ok", [web(weighing(2), second)], web(weighing(3), second)],
+    ["adds to a list that it has pulled", "ok", [web(at("x", "y"))], web(at("x", "y", "z"))],
+    ["has its own edit of that list", "changes_unseen", [web(at("x", "y"))], web(at("x", "z"))],
+    ["has its own edit of that field", "changes_unseen", [web(weighing(2), second)], web(weighing(3))],
+    ["has copied only a part", "changes_unseen", [web(weighing(2), second)], web(east, second)],
+    ["lacks the last pull", "changes_unseen", [web(east, second), web(weighing(2), second)], web(weighing(3), second)],
+    ["has its own new secret", "changes_unseen", [keyed("theirs")], keyed("ours")],
+  ])("SITE-33: a file that %s gets %s", (_, code, theirs, ours) => {
+    start(SINGLE);
+    const { receipt = "" } = api.apply("g", web(east));
+    for (const each of theirs) api.apply("g", each);
+    api.seen = [receipt];
+    expect(codeOf(api.plan("g", ours))).toBe(code);
+  });
+
+  test("SITE-33: after a restore into a new federation, only a folder that is older than the backup is refused", () => {
+    start(SINGLE);
+    const receipts = [1, 2].map((weight) => api.apply("g", web(weighing(weight))).receipt);
+    const { declarations } = answerOf(api.ask("g", { kind: "sites-backup" }));
+    receipts.push(api.apply("g", web(weighing(3))).receipt);
+    start(SINGLE);
+    world.run(60_000);
+    for (const saved of declarations) api.apply("g", { kind: "restore", ...saved });
+    const outcomes = receipts.map((receipt = "") => {
+      api.seen = [receipt];
+      return codeOf(api.plan("g", web(weighing(4))));
+    });
+    expect(outcomes).toEqual(["changes_unseen", "ok", "ok"]);
+  });
+
   test("SITE-33: a receipt counts only in its federation, also when its version is gone, and a rollback renews only a current one", () => {
     start(SINGLE);
     const receipts = Array.from({ length: 12 }, (_, i) => api.apply("g", web({ ...east, weight: i + 1 })).receipt);
