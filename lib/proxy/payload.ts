@@ -29,8 +29,8 @@ interface Streamed {
   readonly stream: { readonly locked: boolean };
   /** Aborts with a `BodyFault` if the client leaves or exceeds the limit. Null if the runtime enforces Content-Length. */
   readonly broken: AbortSignal | null;
-  /** Whether the client has sent its last message. Only gRPC has this, because it streams even the smallest request. */
-  readonly isWhole?: (() => boolean) | undefined;
+  /** gRPC streams even the smallest request. `isWhole` says whether the client has sent its last message. */
+  readonly grpc?: { readonly method: string; isWhole(): boolean } | undefined;
   /** Content-Length in bytes, or null if unknown. */
   readonly length: number | null;
   /** Arrival time of the latest chunk. Tracked only for bodies of unknown length. */
@@ -110,5 +110,5 @@ export function counted(
 
 /** Whether a delay or a broken connection may be the fault of the client's upload. */
 export function mayAwaitClient(payload: Payload): boolean {
-  return payload.kind === "stream" && !payload.isWhole?.();
+  return payload.kind === "stream" && !payload.grpc?.isWhole();
 }

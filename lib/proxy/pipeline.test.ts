@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Outliers } from "./outliers.ts";
+import type { Upload } from "./payload.ts";
 import { forward } from "./pipeline.ts";
 import { type Answer, type Transport, Unsent } from "./transport.ts";
 
@@ -58,14 +59,13 @@ test("an upload that exceeds its limit before the connection is open is not held
 });
 
 /** Lists the cluster and the counted status of ten writes in a row. `b` works, and each takes `ms`. */
-async function writes(atA: Answer | "hangs", ms: number): Promise<string> {
-  const outliers = new Outliers();
+async function writes(atA: Answer | "hangs", ms: number, outliers = new Outliers(), request?: Upload): Promise<string> {
   const counted: string[] = [];
   let now = 1;
   for (let n = 0; n < 10; n++) {
     const client = new AbortController();
     await forward<Answer, void>({
-      request: new Request("https://shop.example"),
+      request: request ?? new Request("https://shop.example"),
       method: "POST",
       isSite: true,
       isUpgrade: false,
@@ -113,4 +113,21 @@ test.each([
   ["long polls count as nothing", 25_000, "a a a a a a a a a a"],
 ])("clients who leave after %s", async (_, ms, expected) => {
   expect(await writes("hangs", ms)).toBe(expected);
+});
+
+test("a gRPC call that its caller leaves counts only if calls of its method usually end", async () => {
+  const call = (method: string): Upload => {
+    const grpc = { method, isWhole: () => true };
+    const rest = { stream: { locked: false }, broken: null, length: null, movedAt: () => 0 };
+    return { body: {}, payload: async () => ({ kind: "stream", grpc, ...rest }) };
+  };
+  const ending = (code: string): Answer => {
+    const trailers = new Headers({ "grpc-status": code });
+    return { status: 200, headers: new Headers(), endsWithStatus: true, trailers };
+  };
+  const outliers = new Outliers();
+  await writes(ending("0"), 0, outliers, call("/Cart/Get"));
+  await writes(ending("16"), 0, outliers, call("/Cart/Watch"));
+  expect(await writes("hangs", 5_000, outliers, call("/Cart/Watch"))).toBe("a a a a a a a a a a");
+  expect(await writes("hangs", 5_000, outliers, call("/Cart/Get"))).toMatch(/^a a (a504 ){3}b200/);
 });

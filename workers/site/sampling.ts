@@ -53,7 +53,7 @@ export class Sampling implements Observer {
     const { namespace, rules, sampler } = this.#o.service;
     this.#attempts += 1;
     // The duration and the failure of a large upload may be the visitor's.
-    if (payload.kind === "stream" && !payload.isWhole) return false;
+    if (payload.kind === "stream" && !payload.grpc) return false;
     if (!this.#o.follower.traffic.hasRoomForSample(namespace, rules.name)) return false;
     if (!sampler.takes(target.cluster_id, now)) return false;
     if (rules.passive_health === false && !this.#catalog.hasCanary(this.#o.service)) return false;
@@ -152,12 +152,13 @@ export class Sampling implements Observer {
     return isTurnedAway || statusOf(answer, end) >= 400 ? "refused" : "served";
   }
 
-  #report({ base, target }: Followed, result: Sample["result"], ms: DurationMs): void {
+  #report({ base, target, payload }: Followed, result: Sample["result"], ms: DurationMs): void {
+    const { sampler, outliers } = this.#o.service;
+    if ((result === "waiting" || result === "unanswered") && outliers.mayBeIdle(payload)) return;
     const now = Date.now();
     const sample = { ...base, result, ms };
     const endpoints = this.#catalog.endpointsOf(this.#o.service);
     const state = endpoints.cautionOf(target, now)?.state;
-    const { sampler } = this.#o.service;
     const isTrial = state === "ejected" || (state === "suspect" && this.trial !== null);
     if (result === "served" && ms < WAITING_MARKS_MS[0]) {
       if (isTrial && endpoints.isTelling(sample.kind)) sampler.notePassedTrial(target);

@@ -63,6 +63,6 @@ async function payloadOf(
     end: (trailers) => stream.end(trailers),
     fail: () => fail("incomplete"),
   });
-  const isWhole = isGrpc(headers) ? () => stream.isOver && !stream.error : undefined;
-  return { kind: "stream", stream, isWhole, broken: broken.signal, length, movedAt: () => movedAt };
+  const grpc = isGrpc(headers) ? { method: incoming.target, isWhole: () => stream.isOver && !stream.error } : undefined;
+  return { kind: "stream", stream, grpc, broken: broken.signal, length, movedAt: () => movedAt };
 }
