@@ -64,7 +64,10 @@ export class LocalRouter {
   }
 
   /** The proxy settings with the limits of this service. Waits for a slice that includes the service. */
-  async proxyFor(namespace: string, service: string): Promise<Slice["proxy"] | null> {
+  async proxyFor(
+    namespace: string,
+    service: string,
+  ): Promise<(Slice["proxy"] & { retry_with_credentials?: boolean | undefined }) | null> {
     const question = readQuestion({ service });
     for (let round = 0; round < 2 && question && this.#needsUpdate(question); round++) await this.update();
     const own = this.#proxy?.services?.find((one) => one.namespace === namespace && one.service === service);

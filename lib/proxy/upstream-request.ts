@@ -94,6 +94,11 @@ export function rewriteRequest(
   headers.append("via", PSEUDONYM);
 }
 
+/** Whether a cluster can tell who the client is. `cookies` are the ones that the cluster gets. */
+export function hasCredentials(headers: HeaderReader, cookies = headers.get("cookie")): boolean {
+  return Boolean(cookies || headers.get("authorization") || headers.get("x-api-key"));
+}
+
 export function isWebSocket(headers: HeaderReader): boolean {
   return headers.get("upgrade")?.toLowerCase() === "websocket";
 }

@@ -2,6 +2,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import { HeldSites } from "../../workers/edge-sites/held-sites.ts";
+import { siteStateOf } from "../../workers/edge-sites/state.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 type Behaviour = (request: IncomingMessage, response: ServerResponse) => void;
@@ -93,6 +96,21 @@ test("a 503 fails over for a read, but is returned for a write", async () => {
   expect([read.status, read.headers.get("x-mpreg-cluster")]).toEqual([200, "calm"]);
   const write = await edge.send("/proxy/shop/", written("{}"));
   expect([write.status, write.headers.get("x-mpreg-cluster")]).toEqual([503, "busy"]);
+});
+
+test.each([
+  [{ cookie: "session=1" }, {}, 503],
+  [{ "x-api-key": "theirs" }, {}, 503],
+  [{ cookie: "session=1" }, { retry_with_credentials: true }, 200],
+  [{}, { public: true, request_headers: { "x-api-key": "ours" } }, 200],
+])("a read with %o that got 503 from a service with %o ends with %i", async (headers, own, status) => {
+  // Ejections are remembered per process, so each case needs its own ids.
+  await cluster(crypto.randomUUID(), says("busy", 503));
+  await cluster(crypto.randomUUID(), says("calm"));
+  const rules = { namespace: "default", version: 1, cookie_key: "key", sites: [], pages: {} };
+  const services = [{ ...service("shop", []), ...own }];
+  siteStateOf(edge.bindings).rules = new HeldSites({ digest: "1", rules: [{ ...rules, services }] });
+  expect((await edge.send("/proxy/shop/", { headers })).status).toBe(status);
 });
 
 test("if no cluster responds, the error names the last one tried", async () => {

@@ -9,7 +9,7 @@ import { servicesOf } from "../../hub-core/sites/declaration/service-hosts.ts";
 import type { AllRules } from "../../hub-core/sites/store/declarations.ts";
 import { isSingleActive, singleActiveNames } from "../../hub-core/sites/store/single-active.ts";
 import { ACTIVE_SINCE } from "../../hub-core/sites/versions.ts";
-import type { RulesOfServices } from "../isolate/feature-state.ts";
+import type { RulesOfServices, ServiceProxySettings } from "../isolate/feature-state.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
 
@@ -57,12 +57,13 @@ export class HeldSites implements AllRules, RulesOfServices {
     return rules?.public ? rules.request_headers : undefined;
   }
 
-  proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): Settings["proxy"] | undefined {
+  proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): ServiceProxySettings | undefined {
     const rules = this.#declared.get(`${namespace}/${service}`);
     if (!rules) return undefined;
     const { timeout_ms: ms, max_request_bytes: bytes } = rules;
     return {
       ...proxy,
+      retriesWithCredentials: rules.retry_with_credentials === true,
       timeoutMs: proxy.isSet.timeout && ms === defaultOf(SERVICE.timeout_ms) ? proxy.timeoutMs : ms,
       maxRequestBytes:
         proxy.isSet.size && bytes === defaultOf(SERVICE.max_request_bytes) ? proxy.maxRequestBytes : bytes,

@@ -34,8 +34,10 @@ export interface RulesOfServices {
   /** Undefined unless the proxy may add headers to the service's requests and use its tunnels. */
   proxyHeaders(namespace: string, service: string): Readonly<Record<string, string>> | undefined;
   /** The proxy's settings with the service's own limits, if it has any. */
-  proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): Settings["proxy"] | undefined;
+  proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): ServiceProxySettings | undefined;
 }
+
+export type ServiceProxySettings = Settings["proxy"] & { readonly retriesWithCredentials: boolean };
 
 export interface ServiceLeases {
   readonly keeper: LeaseKeeper;

@@ -15,7 +15,7 @@ import { problemOf } from "../../lib/proxy/problems.ts";
 import { statsOf } from "../../lib/proxy/service-stats.ts";
 import { Trail } from "../../lib/proxy/trail.ts";
 import { provenanceOf, rewriteAnswer } from "../../lib/proxy/upstream-answer.ts";
-import { isWebSocket, upstreamHeaders } from "../../lib/proxy/upstream-request.ts";
+import { hasCredentials, isWebSocket, upstreamHeaders } from "../../lib/proxy/upstream-request.ts";
 import { decisionOf, questionOf } from "../api/routing/route/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
 import { headOf, sendProblem } from "../pipeline/http/index.ts";
@@ -44,13 +44,16 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   const namespace = query.namespace ?? DEFAULT_NAMESPACE;
   // The first requests of an isolate arrive before the rules of services.
   if (feature?.rules === null) await c.env.mirrored(service);
-  const limits = feature?.rules?.proxySettings(namespace, service, proxy) ?? proxy;
+  const declared = feature?.rules?.proxySettings(namespace, service, proxy);
+  const limits = declared ?? proxy;
   const added = feature?.rules?.proxyHeaders(namespace, service);
   if (method === "TRACE" && Object.keys(added ?? {}).length > 0) return sendProblem(c, SHOWS_SECRETS);
   const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
   const direct = questionOf({ ...query, limit: CANDIDATES }, network, given);
   const question = tunnels ? { ...direct, tunnels: true } : direct;
   const headers = upstreamHeaders(request, url, { requestId: caller.requestId, tokens: security }, given);
+  // The federation's token is gone by now, and the service's own headers are not the client's.
+  const isAnsweredOnce = !declared?.retriesWithCredentials && hasCredentials(headers);
   for (const name in added) headers.set(name, added[name] as string);
   let destinations: Destinations;
   let refusal: Problem | undefined;
@@ -66,6 +69,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
     limits,
     isSite: false,
     isUpgrade: isWebSocket(given),
+    isAnsweredOnce,
     gone: request.signal,
     now: Date.now,
     transport: new FetchTransport({ request, method, path, headers, clusters, tunnels, networks, cf: UNCACHED, log }),

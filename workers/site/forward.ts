@@ -8,15 +8,15 @@ import { endingOf, hasFiniteBody, isFailure } from "../../lib/proxy/ending.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
 import { bare, Trail } from "../../lib/proxy/trail.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
-import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
+import { hasCredentials, MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
 import { challengeAnswer, isChallenge } from "./acme.ts";
-import { serversIn } from "./affinity.ts";
+import { serversIn, withoutAffinity } from "./affinity.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
 import { choiceFor, RECONSIDER_MS, type SiteChoice } from "./choice.ts";
 import { turnedAway } from "./entrance.ts";
 import type { Follower, Scope } from "./follower.ts";
 import { leaseSourceOf } from "./leases.ts";
-import { clusterHeaders, HOPS_HEADER, hasCredentials, visitorAnswer } from "./messages.ts";
+import { clusterHeaders, HOPS_HEADER, visitorAnswer } from "./messages.ts";
 import { Page, plainPage } from "./pages.ts";
 import { Sampling } from "./sampling.ts";
 import type { Visit } from "./visit.ts";
@@ -76,7 +76,9 @@ export function serve<A extends Answer>(
     method,
     isSite: true,
     isUpgrade,
-    isAnsweredOnce: !rules.retry_with_credentials && hasCredentials(visit),
+    isAnsweredOnce:
+      !rules.retry_with_credentials &&
+      hasCredentials(visit.headers, withoutAffinity(visit.headers.get("cookie") ?? "")),
     gone,
     now: Date.now,
     limits: {

@@ -135,9 +135,3 @@ function isShared(cacheControl: string | null): boolean {
   if (cacheControl === null || /\b(private|no-store|no-cache)\b/i.test(cacheControl)) return false;
   return /\b(s-maxage|max-age)="?0*[1-9]/i.test(cacheControl);
 }
-
-/** Whether the cluster can tell who the visitor is. It never gets MPREG's own cookies. */
-export function hasCredentials({ headers }: Visit): boolean {
-  const cookies = headers.get("cookie");
-  return Boolean(headers.get("authorization") || headers.get("x-api-key") || (cookies && withoutAffinity(cookies)));
-}

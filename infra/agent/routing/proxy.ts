@@ -19,7 +19,7 @@ import { problemOf } from "../../../lib/proxy/problems.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
 import { statsOf } from "../../../lib/proxy/service-stats.ts";
 import { provenanceOf, rewriteAnswer } from "../../../lib/proxy/upstream-answer.ts";
-import { rewriteRequest, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
+import { hasCredentials, rewriteRequest, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import { LeaseKeeper, type LeaseSource } from "../../../lib/single-active/lease-keeper.ts";
 import { escapedBytes, type HeaderList } from "../../base/http/header-list.ts";
 import type { Incoming } from "../../base/http/incoming.ts";
@@ -72,6 +72,7 @@ export class LocalProxy {
       method,
       isSite: false,
       isUpgrade: incoming.upgrade !== null,
+      isAnsweredOnce: !settings.retry_with_credentials && hasCredentials(headers),
       gone: incoming,
       now: steadyNow,
       limits: {

@@ -163,6 +163,22 @@ test.each([
   expect((await send("/proxy/api/", { method: "POST" }, randomBytes(2_000))).json.code).toBe("cluster_timeout");
 });
 
+test.each([
+  [{ cookie: "session=1" }, {}, 503],
+  [{ authorization: "Bearer theirs" }, {}, 503],
+  [{ cookie: "session=1" }, { retry_with_credentials: true }, 200],
+  [{}, {}, 200],
+])("a read with %o that got 503 from a service with %o ends with %i", async (sent, own, status) => {
+  const { edge, send, token } = await start([(_, response) => void response.writeHead(503).end(), echo]);
+  const services = [{ ...service("api", []), ...own }];
+  edge.rules = {
+    digest: "1",
+    rules: [{ namespace: "shop", version: 1, cookie_key: "key", sites: [], pages: {}, services }],
+  };
+  const headers = { authorization: `Bearer ${token}`, ...sent };
+  expect((await send("/proxy/api/", { headers })).status).toBe(status);
+});
+
 test("an invalid status is refused as at an edge", async () => {
   const { send } = await start([({ socket }) => void socket.end("HTTP/1.1 700 Odd\r\n\r\n")]);
   expect((await send("/proxy/api/")).json.code).toBe("cluster_answer_invalid");

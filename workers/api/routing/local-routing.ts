@@ -97,6 +97,7 @@ export const sliceSchema = z
               service: z.string(),
               timeout_ms: z.number(),
               max_request_bytes: z.int(),
+              retry_with_credentials: z.boolean().optional(),
             }),
           )
           .optional()
@@ -162,7 +163,9 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   const limits = (rules?.namespaces ?? []).flatMap((namespace) =>
     services.flatMap((service) => {
       const own = covers(namespaces, namespace) && rules?.proxySettings(namespace, service, settings.proxy);
-      return own ? { namespace, service, timeout_ms: own.timeoutMs, max_request_bytes: own.maxRequestBytes } : [];
+      if (!own) return [];
+      const asked = own.retriesWithCredentials && { retry_with_credentials: true };
+      return { namespace, service, timeout_ms: own.timeoutMs, max_request_bytes: own.maxRequestBytes, ...asked };
     }),
   );
   const now = Date.now();
