@@ -15,6 +15,7 @@ import {
   Router,
   tierOf,
 } from "../../hub-core/catalog/routing/index.ts";
+import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
 import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { HostTable } from "../../hub-core/sites/declaration/hosts.ts";
 import type { SiteRules } from "../../hub-core/sites/store/feed.ts";
@@ -242,7 +243,7 @@ export class SiteCatalog {
   }
 
   #clustersOf({ namespace, rules }: Service): ClusterView[] {
-    return [...this.#copy.mirror.clustersOffering(rules.name)].filter(({ record }) => record.namespace === namespace);
+    return clustersServing(this.#copy.mirror, namespace, rules.name);
   }
 
   /** The cluster's usable endpoints, starting with the highest weight. */

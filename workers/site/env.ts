@@ -1,5 +1,6 @@
 /** Bindings, variables and secrets of a site Worker. */
 import type { Env } from "../../durable-objects/deployment/env.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
 import type { TextFetch } from "../../lib/http/text-fetch.ts";
 
@@ -44,4 +45,14 @@ export function regionsOf({ MPREG_SITE_REGIONS: text }: SiteEnv): Regions {
   if (!regions[0]?.coordinates) throw new Error("MPREG_SITE_REGIONS must list at least one {id, url, coordinates}");
   parsed = { text, regions };
   return regions;
+}
+
+export function nearestRegions(env: SiteEnv, from: Coordinates): Region[] {
+  const km = ({ coordinates }: Region): number => greatCircleKm(from, coordinates);
+  return regionsOf(env).toSorted((a, b) => km(a) - km(b));
+}
+
+/** The order in which a Worker calls the regions. A site process is in the first one, wherever its visitor is. */
+export function regionsToCall(env: SiteEnv, visitor: Coordinates | null): Region[] {
+  return nearestRegions(env, env.MPREG_SELF_HOSTED || !visitor ? regionsOf(env)[0].coordinates : visitor);
 }

@@ -2,11 +2,11 @@
  * Keeps an isolate's catalog current, and delivers its traffic with the same call. A Worker has no timer of its own, so
  * requests plan the updates. They wait for one if the catalog has expired, unless no region answers (SITE-30).
  */
+import { withDeadline } from "../../durable-objects/deadline.ts";
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
 import { USER_AGENT } from "../../durable-objects/version.ts";
 import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/config/proxy-limits.ts";
-import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
 import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
@@ -20,7 +20,7 @@ import type { Target } from "../../lib/proxy/candidates.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
 import { sleep, within } from "../../lib/waits.ts";
 import { type ServedSite, SiteCatalog } from "./catalog.ts";
-import { type Region, regionsOf, type SiteEnv } from "./env.ts";
+import { type Region, regionsToCall, type SiteEnv } from "./env.ts";
 import { maxAgeOf, Pace, type Reason } from "./pace.ts";
 import { completed, isBehind, type Snapshot } from "./snapshot.ts";
 import { SharedCopy, StoredCopy } from "./stored-copy.ts";
@@ -299,16 +299,13 @@ export class Follower {
       traffic: withTraffic ? this.traffic.next() : undefined,
     };
     const authorization = `Bearer ${await feedToken(peerKeysOf(env))}`;
-    // `AbortSignal.timeout` would keep the request that runs the update open until it fires.
-    const call = new AbortController();
-    const timer = setTimeout(() => call.abort(new Error(`no answer within ${CALL_TIMEOUT_MS} ms`)), CALL_TIMEOUT_MS);
-    try {
+    return withDeadline(CALL_TIMEOUT_MS, async (signal) => {
       const response = await (env.FETCH_REGION ?? fetch)(`${edgeUrl(url)}${FEED_PATH}`, {
         method: "POST",
         headers: { authorization, "content-type": "application/json", "user-agent": USER_AGENT },
         body: JSON.stringify(request),
         redirect: "manual",
-        signal: call.signal,
+        signal,
       });
       const text = await response.text();
       if (response.status !== 200) throw new Error(`the region answered with status ${response.status}`);
@@ -316,9 +313,7 @@ export class Follower {
       const answer = JSON.parse(text) as FeedAnswer;
       this.traffic.acknowledge(request.traffic);
       return answer;
-    } finally {
-      clearTimeout(timer);
-    }
+    });
   }
 
   /** Throws if the snapshot is malformed or behind, and then keeps the catalog. */
@@ -332,12 +327,11 @@ export class Follower {
 
   /** The nearest regions first, and then those that have failed, starting with the one that failed longest ago. */
   #inOrder(env: SiteEnv, from: Coordinates | null, now: Millis): Region[] {
-    const regions = regionsOf(env);
-    const here = env.MPREG_SELF_HOSTED || !from ? regions[0].coordinates : from;
     this.#failedAt = new Map([...this.#failedAt].filter(([, at]) => now - at < AVOID_MS));
     const failedAt = ({ url }: Region): Millis => this.#failedAt.get(url) ?? 0;
-    const km = ({ coordinates }: Region): number => greatCircleKm(here, coordinates);
-    return regions.toSorted((a, b) => failedAt(a) - failedAt(b) || km(a) - km(b)).slice(0, REGIONS_PER_UPDATE);
+    return regionsToCall(env, from)
+      .sort((a, b) => failedAt(a) - failedAt(b))
+      .slice(0, REGIONS_PER_UPDATE);
   }
 
   #watchClock(now: Millis): void {

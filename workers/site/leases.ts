@@ -2,12 +2,11 @@
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
 import { USER_AGENT } from "../../durable-objects/version.ts";
-import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
 import { fetchLeases } from "../../lib/single-active/lease-call.ts";
 import type { LeaseSource } from "../../lib/single-active/lease-keeper.ts";
 import type { Service } from "./catalog.ts";
-import { type Region, regionsOf } from "./env.ts";
+import { type Region, regionsToCall } from "./env.ts";
 import type { Scope } from "./follower.ts";
 
 export function leaseSourceOf({ namespace, rules }: Service, from: Coordinates, { env, ctx }: Scope): LeaseSource {
@@ -15,10 +14,8 @@ export function leaseSourceOf({ namespace, rules }: Service, from: Coordinates, 
   return {
     ...name,
     ask: (turn) => {
-      const regions = regionsOf(env);
-      const here = env.MPREG_SELF_HOSTED ? regions[0].coordinates : from;
-      const km = ({ coordinates }: Region): number => greatCircleKm(here, coordinates);
-      const { url } = regions.toSorted((a, b) => km(a) - km(b))[turn % regions.length] as Region;
+      const regions = regionsToCall(env, from);
+      const { url } = regions[turn % regions.length] as Region;
       return fetchLeases(
         edgeUrl(url) ?? url,
         name,

@@ -1,12 +1,13 @@
 /** Limits how many of one service's requests an isolate samples or uses as a trial. */
 
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
+import { RateLimit } from "../../hub-core/base/time/rate-limit.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { keyOf } from "../../lib/proxy/outliers.ts";
 
-const SAMPLES = { everyMs: 250, burstMs: 5_000 };
+const SAMPLES = { perSecond: () => 4, burstMs: 5_000 };
 /** How long and how often an endpoint is avoided before a visitor tries it. */
 const SUSPECT = { trialAfterMs: 2_000, avoided: 3 };
 const SICK = { trialAfterMs: 40_000, avoided: 5 };
@@ -22,16 +23,12 @@ interface Avoided {
 }
 
 export class Sampler {
-  /** When each cluster's bucket of samples is full again. */
-  readonly #fullAt = new BoundedMap<ClusterId, Millis>(MAX_ENTRIES);
+  readonly #samples = new RateLimit(SAMPLES);
   readonly #avoided = new BoundedMap<string, Avoided>(MAX_ENTRIES);
   readonly #slow = new BoundedMap<number, { readonly since: Millis; readonly lastAt: Millis }>(MAX_ENTRIES);
 
   takes(cluster: ClusterId, now: Millis): boolean {
-    const fullAt = Math.max(now, this.#fullAt.get(cluster) ?? 0) + SAMPLES.everyMs;
-    if (fullAt > now + SAMPLES.burstMs) return false;
-    this.#fullAt.set(cluster, fullAt);
-    return true;
+    return this.#samples.take(cluster, now) === null;
   }
 
   /** Whether a request goes to an endpoint that it would avoid. No request is sent twice, so only this shows a recovery. */

@@ -1,6 +1,5 @@
 /** The facts about a request that need no catalog. No header of the visitor is trusted. */
 
-import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Millis } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
@@ -9,7 +8,7 @@ import { HeaderCopy, type NamedHeaders } from "../../lib/http/request-head.ts";
 import { requestIdOf } from "../../lib/http/request-id.ts";
 import { peerOf } from "../../lib/proxy/upstream-request.ts";
 import { coordinatesOf } from "../base/position/network-position.ts";
-import { type Region, regionsOf, type SiteEnv } from "./env.ts";
+import { nearestRegions, type Region, regionsOf, type SiteEnv } from "./env.ts";
 
 export interface Visit {
   readonly id: string;
@@ -64,7 +63,7 @@ export function visitFrom(
     // Only Cloudflare keeps visitors from setting `cf-connecting-ip`.
     address: env.MPREG_SELF_HOSTED ? peerOf(cf) : headers.get("cf-connecting-ip"),
     position,
-    origin: countryOf(cf?.country) ?? position.place ?? nearestRegion(position, env),
+    origin: countryOf(cf?.country) ?? position.place ?? (nearestRegions(env, position)[0] as Region).id,
   };
 }
 
@@ -73,9 +72,4 @@ function positionOf(cf: Request["cf"], env: SiteEnv): Position {
   if (latitude !== undefined && longitude !== undefined) return { latitude, longitude, source: "request" };
   const [{ id, coordinates }] = regionsOf(env);
   return { latitude: coordinates.latitude, longitude: coordinates.longitude, source: "region", place: id };
-}
-
-function nearestRegion(position: Position, env: SiteEnv): string {
-  const km = ({ coordinates }: Region): number => greatCircleKm(position, coordinates);
-  return regionsOf(env).reduce((best, region) => (km(region) < km(best) ? region : best)).id;
 }

@@ -1,6 +1,6 @@
 /** The order in which hubs take a duty that needs no quorum. Hubs with equal catalogs get the same order. */
 import type { HubView } from "../../base/machine/catalog-view.ts";
-import type { Millis } from "../../base/types.ts";
+import { type Millis, TIERS } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 
 /**
@@ -13,4 +13,9 @@ export function bySeniority(hubs: Iterable<HubView>, protocol: number): HubView[
   return [...hubs]
     .filter(({ state, record }) => !isGone(state) && record && !record.leaving && record.protocol >= protocol)
     .sort((a, b) => isLocal(a) - isLocal(b) || startOf(a) - startOf(b) || (a.hubId < b.hubId ? -1 : 1));
+}
+
+/** Puts global hubs first and local ones last. A restart does not change this order. */
+export function byTier(a: HubView, b: HubView): number {
+  return TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1);
 }

@@ -24,6 +24,8 @@ test.each([
 ])("a service is %s by the checks and the visitors of each endpoint (%#)", (state, failingEndpoints, sick, reasons) => {
   const catalog = new MemoryCatalog();
   catalog.putCluster(clusterView("a", { service: { name: "web" }, record: { endpoints, failingEndpoints } }));
-  const [web] = listSites([declaration([service("web", [])])], catalog, {}, () => undefined, sick).services;
+  const visits = { hasErrors: () => false, isAnswering: () => false };
+  const health = { catalog, splits: {}, activeOf: () => undefined, sick, visits };
+  const [web] = listSites([declaration([service("web", [])])], health).services;
   expect([web?.state, web?.clusters[0]?.failing_endpoints?.map(({ reason }) => reason)]).toEqual([state, reasons]);
 });

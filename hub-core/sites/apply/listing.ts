@@ -1,6 +1,6 @@
 /** Lists sites and their services, with the health that the catalog shows. */
 
-import { checkFaults, shownFaults, usableEndpoints } from "../../base/checks/endpoints.ts";
+import { checkFaults, shownFaults } from "../../base/checks/endpoints.ts";
 import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ActiveService } from "../active/answers.ts";
@@ -8,30 +8,23 @@ import type { Declaration, DeclaredService } from "../declaration/declaration.ts
 import { urlsOf } from "../declaration/observed.ts";
 import { servicesOf } from "../declaration/service-hosts.ts";
 import type { AddressVerdict } from "../outside/verdict.ts";
-import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import { isEjected, isSick, type SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { isServed, serversOf } from "../serving/serving.ts";
 import type { ListedAddress, ListedService, SiteList, SiteState } from "./answers.ts";
 
-type ActiveOf = (namespace: string, service: string) => ActiveService | undefined;
+/** All that decides about the state of a service. */
+interface Health {
+  readonly catalog: CatalogView;
+  readonly splits: Splits;
+  activeOf(namespace: string, service: string): ActiveService | undefined;
+  readonly sick: readonly SickEndpoint[];
+  /** The results of visitors' requests, which may contradict the checks. */
+  readonly visits: Record<"hasErrors" | "isAnswering", (namespace: string, service: string) => boolean>;
+}
 
-/** The results of visitors' requests, which may contradict the checks. */
-type Visits = Record<"hasErrors" | "isAnswering", (namespace: string, service: string) => boolean>;
-
-export function listSites(
-  declarations: readonly Declaration[],
-  catalog: CatalogView,
-  splits: Splits,
-  activeOf: ActiveOf,
-  sick: readonly SickEndpoint[],
-  visits: Visits = { hasErrors: () => false, isAnswering: () => false },
-): SiteList {
+export function listSites(declarations: readonly Declaration[], health: Health): SiteList {
   const lists = declarations.map(({ namespace, sites, services }) => {
-    const listed = new Map(
-      services.map((service) => [
-        service.name,
-        listService(service, namespace, catalog, splits, activeOf, sick, visits),
-      ]),
-    );
+    const listed = new Map(services.map((service) => [service.name, listService(service, namespace, health)]));
     const withStates = sites.map(({ hosts, service = "", paths, redirect_to }) => {
       const states = servicesOf({ hosts, service, paths }).map((name) => listed.get(name)?.state);
       const state: SiteState =
@@ -62,15 +55,8 @@ function listAddress({ target, address, verdict, seen }: AddressVerdict): Listed
   return { url: target.url, address: address || null, state: verdict, seen: regions };
 }
 
-function listService(
-  service: DeclaredService,
-  namespace: string,
-  catalog: CatalogView,
-  splits: Splits,
-  activeOf: ActiveOf,
-  sick: readonly SickEndpoint[],
-  visits: Visits,
-): ListedService {
+function listService(service: DeclaredService, namespace: string, health: Health): ListedService {
+  const { catalog, splits, activeOf, sick, visits } = health;
   const { name, affinity } = service;
   const active = activeOf(namespace, name);
   const leased = active?.lacks_quorum ? null : active?.cluster_id;
@@ -79,8 +65,6 @@ function listService(
     .map(({ id, cluster, isHealthy, serves, hold }) => {
       const { region, state, reason, declaredIn } = cluster.record;
       const own = sick.filter((one) => one.clusterId === id && one.service === name);
-      const usable = usableEndpoints(cluster.record);
-      const isSick = own.length > 0 && usable.every(({ url }) => own.some((one) => one.url === url));
       const failing = [
         ...(shownFaults({ ...cluster.record, failingEndpoints: checkFaults(cluster.record) }).failing_endpoints ?? []),
         ...own.map(({ url, detail }) => ({ url, reason: detail })),
@@ -90,8 +74,8 @@ function listService(
         region,
         state,
         reason,
-        healthy: isHealthy && !isSick,
-        serving: serves && !(isSick && own.every(({ isEjected }) => isEjected)),
+        healthy: isHealthy && !isSick(cluster, name, sick),
+        serving: serves && !isEjected(cluster, name, sick),
         ...(hold && hold !== "standby" && { withheld: hold }),
         declared: declaredIn > 0,
         ...(isHealthy && failing.length > 0 && { failing_endpoints: failing }),

@@ -137,14 +137,13 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   }
   if (request.kind === "sites-list") {
     const asked = visible.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
-    const list = listSites(
-      asked,
-      registry.catalog,
-      hub.canaries.splits,
-      (namespace, service) => hub.active.of(namespace, service),
-      hub.passiveHealth.sick,
-      hub.incidents,
-    );
+    const list = listSites(asked, {
+      catalog: registry.catalog,
+      splits: hub.canaries.splits,
+      activeOf: (namespace, service) => hub.active.of(namespace, service),
+      sick: hub.passiveHealth.sick,
+      visits: hub.incidents,
+    });
     const sites = list.sites.map((site) => {
       const closure = closureOf(declarations.of(site.namespace)?.head, site);
       return closure ? { ...site, maintenance_since: closure.since } : site;

@@ -1,6 +1,7 @@
 /** The record in which a hub keeps its copy of a service's canary, and reports what its edges have counted. */
 import { bool, type Decoded, f64, list, nullable, oneOf, since, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
+import { USUAL_RULES } from "../record-rules.ts";
 import { CANARIES_SINCE, REPLACED_SINCE } from "../versions.ts";
 
 /** Number of canary records in one hub's log. */
@@ -64,16 +65,11 @@ export type Report = Decoded<typeof report>;
 
 /** A hub reuses the slots of cleared canaries, which bounds its records without withdrawals. */
 export const canaryRecord = recordKind({
+  ...USUAL_RULES,
   name: "canary",
   tag: 21,
   since: CANARIES_SINCE,
   key: { prefix: "canary/", slots: CANARY_SLOTS },
-  lifetime: "lasting",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "urgent",
   recovery: {
     // The hub may since have stored a later state of the canary, such as its stop, in another slot.

@@ -1,7 +1,8 @@
 /** Says which hubs check addresses and write records, and what this hub's side of a partition may do (DNS-4, DNS-5). */
 import type { HubView } from "../../base/machine/catalog-view.ts";
-import { type HubId, type HubIdentity, TIERS } from "../../base/types.ts";
+import type { HubId, HubIdentity } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
+import { byTier } from "../../catalog/view/seniority.ts";
 import { MAX_OBSERVERS } from "../declaration/observed.ts";
 import { DNS_SINCE } from "../versions.ts";
 
@@ -24,9 +25,7 @@ export function observersAmong(known: readonly HubView[], isSilent: boolean): Ob
   // In a single region, each hub counts as one. Otherwise a local hub cannot see whether other regions are in reach.
   const isSingle = known.every(({ region }) => region === known[0]?.region);
   // A region that was shut down counts until it is removed, because it may be back on the other side of a partition.
-  const members = known
-    .filter(({ state }) => !isSingle || state !== "left")
-    .sort((a, b) => TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1));
+  const members = known.filter(({ state }) => !isSingle || state !== "left").sort(byTier);
   const regionOf = ({ hubId, region }: HubIdentity): string => (isSingle ? hubId : region);
   const regions = Map.groupBy(
     members.filter(({ tier }) => isSingle || tier !== "local"),

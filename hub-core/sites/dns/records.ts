@@ -1,6 +1,7 @@
 /** The records with which hubs keep public DNS records without a quorum. They contain no secret. */
 import { bool, type Decoded, list, nullable, oneOf, type StructOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
+import { USUAL_RULES } from "../record-rules.ts";
 import { DNS_SINCE } from "../versions.ts";
 
 /** The number of hosts in the whole federation, because a failover must stay far below the provider's rate limit. */
@@ -60,18 +61,12 @@ export type HostReport = StructOf<typeof report>;
 
 /** A hub reuses its slots. A free one has no report. */
 export const dnsRecord = recordKind({
+  ...USUAL_RULES,
   name: "dns",
   tag: 30,
   since: DNS_SINCE,
   key: { prefix: "dns/", slots: DNS_SLOTS },
-  lifetime: "lasting",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "urgent",
-  recovery: "republish",
   fields: { slot: uint, report: nullable(struct(report)) },
 });
 
@@ -84,18 +79,12 @@ const entrance = {
 export type Entrance = StructOf<typeof entrance>;
 
 export const entranceRecord = recordKind({
+  ...USUAL_RULES,
   name: "entrance",
   tag: 31,
   since: DNS_SINCE,
   key: "entrance",
-  lifetime: "lasting",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "urgent",
-  recovery: "republish",
   fields: entrance,
 });
 

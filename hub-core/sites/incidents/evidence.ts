@@ -12,8 +12,8 @@ import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { ActiveService } from "../active/answers.ts";
 import { type Declaration, singleActiveIn } from "../declaration/declaration.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import { isSick } from "../passive-health/sick-endpoint.ts";
 import { type ServingState, serversOf } from "../serving/serving.ts";
-import { isSick } from "./faults.ts";
 import { type AffectedService, DETAIL_BYTES, FALLBACK_OF, type Fault, type PriorChange } from "./records.ts";
 import type { Serving } from "./scene.ts";
 
@@ -97,7 +97,9 @@ export function withRemaining(
   const serving = servingIn(sources);
   const lasting = faults.filter(({ kind, end }) => kind !== "endpoint" && !end);
   const remaining = serversOf(serving, namespace, name)
-    .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving))
+    .filter(
+      ({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick),
+    )
     .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
     .map(({ id }) => id);
   const servers = remaining.length > 0 ? remaining : fallbacksOf({ namespace, name }, sources.declarations());

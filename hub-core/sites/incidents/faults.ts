@@ -1,13 +1,15 @@
 /** Derives the current faults from the catalog and the hubs' alarms. Hubs with equal records find equal faults. */
 
-import { checkFaults, usableEndpoints } from "../../base/checks/endpoints.ts";
+import { checkFaults } from "../../base/checks/endpoints.ts";
 import { isTimeoutProblem } from "../../base/checks/outcome.ts";
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { addressOf, isHttp, nodeAddressOf } from "../../base/network/endpoint-address.ts";
 import { NO_HEARTBEAT } from "../../base/time/agent-silence.ts";
-import { type DurationMs, type HubId, type Millis, TIERS } from "../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
+import { byTier } from "../../catalog/view/seniority.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
+import { isEjected } from "../passive-health/sick-endpoint.ts";
 import { isServed, serversOf } from "../serving/serving.ts";
 import { outsideFaults, outsideOutcome } from "./outside-faults.ts";
 import { type ErrorAlarm, FAULT_KINDS, type Fault, type QuorumAlarm } from "./records.ts";
@@ -59,21 +61,12 @@ export function isUnexplained(
   if (clusterId !== null) {
     const cluster = catalog.cluster(clusterId);
     if (servers.some(({ id, hold, serves }) => id === clusterId && hold !== null && !serves)) return false;
-    return cluster !== undefined && isHealthy(cluster, service) && !isEjected(cluster, service, serving);
+    return cluster !== undefined && isHealthy(cluster, service) && !isEjected(cluster, service, serving.sick);
   }
   if (servers.length === 0) return true;
   // Without a troubled cluster, the service gets no fault of its own, and only its errors show the outage.
   const hasFault = !isServed(servers) && servers.some(({ cluster }) => isTroubled(cluster.record));
   return !hasFault && servers.some((server) => server.isHealthy);
-}
-
-function isEjected(cluster: ClusterView, service: string, { sick }: Serving): boolean {
-  return isSick(cluster, service, { sick: sick.filter((each) => each.isEjected) });
-}
-
-export function isSick({ record }: ClusterView, service: string, { sick }: Pick<Serving, "sick">): boolean {
-  const own = sick.filter((each) => each.clusterId === record.clusterId && each.service === service);
-  return own.length > 0 && usableEndpoints(record).every(({ url }) => own.some((each) => each.url === url));
 }
 
 /** Returns one fault for each subject, with causes first. `recorded` are the faults of the open incidents. */
@@ -155,7 +148,7 @@ function outcomeInCatalog(fault: Fault, { catalog, serving }: Scene): Outcome | 
   // The cluster's state says nothing about a service that was renamed or removed.
   const isOffered = clusters.some(({ record }) => record.services.some(({ name }) => fault.services.includes(name)));
   if (fault.kind !== "cluster" && fault.services.length > 0 && !isOffered) return "removed";
-  if (clusters.every((cluster) => isEjected(cluster, fault.name, serving))) return "failed_over";
+  if (clusters.every((cluster) => isEjected(cluster, fault.name, serving.sick))) return "failed_over";
   const states = clusters.map(({ record }) => record.state);
   if (states.some((state) => state === "passing" || state === "warning")) return "recovered";
   return states.includes("critical") ? "failed_over" : "drained";
@@ -165,7 +158,7 @@ function* lostRegions(scene: Scene): Iterable<Found> {
   const { catalog, self } = scene;
   for (const region of catalog.regions()) {
     const hubs = [...catalog.hubs()].filter((hub) => hub.region === region);
-    const failed = hubs.filter(hasFailed).sort(byRank);
+    const failed = hubs.filter(hasFailed).sort(byTier);
     if (!failed[0] || !hubs.every(({ state }) => isGone(state))) continue;
     yield {
       ...NOWHERE,
@@ -364,8 +357,4 @@ function mayStillAnswer({ reason, endpoints }: ClusterRecord): boolean {
   // Visitors wait much longer than a check does.
   if (STILL_ANSWERS.test(reason) || isTimeoutProblem(reason)) return true;
   return reason.startsWith(NO_HEARTBEAT) && endpoints.some(({ url }) => isHttp(url));
-}
-
-function byRank(a: HubView, b: HubView): number {
-  return TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1);
 }

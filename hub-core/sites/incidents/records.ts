@@ -16,6 +16,7 @@ import {
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { MAX_OUTSIDE_URLS } from "../declaration/observed.ts";
 import { outsideView } from "../outside/views.ts";
+import { USUAL_RULES } from "../record-rules.ts";
 import { INCIDENTS_SINCE, OUTSIDE_SINCE } from "../versions.ts";
 
 /** Number of incidents in one hub's log. */
@@ -127,18 +128,14 @@ export type TallyRow = Decoded<typeof tallyRow>;
 
 /** One hub's part of an incident. A hub that only counted requests has no report. */
 export const incidentRecord = recordKind({
+  ...USUAL_RULES,
   name: "incident",
   tag: 14,
   since: INCIDENTS_SINCE,
   key: { prefix: "incident/", slots: INCIDENT_SLOTS },
   lifetime: "history",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
   quota: { name: "incidents", records: 30_000, bytes: 12_582_912 },
-  reach: "everywhere",
   priority: "normal",
-  recovery: "republish",
   fields: {
     slot: uint,
     incidentId: id,
@@ -171,18 +168,12 @@ export type MachineWarning = Decoded<typeof machineWarning>;
 
 /** The faults that a hub sees now, and that the catalog does not show. A hub is in two groups at most. */
 export const alarmsRecord = recordKind({
+  ...USUAL_RULES,
   name: "alarms",
   tag: 15,
   since: INCIDENTS_SINCE,
   key: "alarms",
-  lifetime: "lasting",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "normal",
-  recovery: "republish",
   fields: {
     errors: list(errorAlarm, MAX_ERROR_ALARMS),
     quorums: list(quorumAlarm, 2),

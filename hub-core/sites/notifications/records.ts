@@ -1,6 +1,7 @@
 /** The record of one notification for one receiver. It names the receiver, but contains neither its URL nor its secret. */
 import { type Decoded, nullable, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
+import { USUAL_RULES } from "../record-rules.ts";
 import { NOTIFICATIONS_SINCE } from "../versions.ts";
 
 /** Number of notification records in one hub's log. */
@@ -48,6 +49,7 @@ export type Notification = Decoded<typeof notification>;
 
 /** A hub reuses the slots of its log, which bounds its records without withdrawals. */
 export const notificationRecord = recordKind({
+  ...USUAL_RULES,
   name: "notification",
   tag: 20,
   since: NOTIFICATIONS_SINCE,
@@ -55,12 +57,7 @@ export const notificationRecord = recordKind({
   lifetime: "withdrawable",
   // All copies expire together, so that no pending one outlives the record of its delivery.
   expiry: { timeOf: ({ notification }) => notification.at + KEPT_FOR_MS },
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "urgent",
-  recovery: "republish",
   fields: { slot: uint, notification },
 });
 

@@ -1,8 +1,7 @@
 /** Says which URLs are checked from outside, and by which hubs. */
 
 import type { HubView } from "../../base/machine/catalog-view.ts";
-import { TIERS } from "../../base/types.ts";
-import { bySeniority } from "../../catalog/view/seniority.ts";
+import { bySeniority, byTier } from "../../catalog/view/seniority.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { sentHost } from "../declaration/host-header.ts";
 import { MAX_OBSERVERS, MAX_OUTSIDE_URLS, RESERVED, urlsOf } from "../declaration/observed.ts";
@@ -19,9 +18,7 @@ export interface Target extends OutsideCheck {
 
 /** Returns one hub for each observing region. The choice ignores start times, so that a restart does not move the duty. */
 export function observersOf(hubs: Iterable<HubView>): HubView[] {
-  const able = bySeniority(hubs, OUTSIDE_SINCE).sort(
-    (a, b) => TIERS.indexOf(a.tier) - TIERS.indexOf(b.tier) || (a.hubId < b.hubId ? -1 : 1),
-  );
+  const able = bySeniority(hubs, OUTSIDE_SINCE).sort(byTier);
   return [...Map.groupBy(able, ({ region }) => region).values()]
     .flatMap(([first]) => first ?? [])
     .slice(0, MAX_OBSERVERS);

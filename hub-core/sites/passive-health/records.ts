@@ -1,6 +1,7 @@
 /** The record with which hubs share which endpoints fail their visitors. */
 import { type Decoded, list, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { recordKind } from "../../base/wire/record-kind.ts";
+import { USUAL_RULES } from "../record-rules.ts";
 import { VERDICTS_SINCE } from "../versions.ts";
 
 export const MAX_VERDICTS = 32;
@@ -28,18 +29,12 @@ const verdict = struct({
 export type Verdict = Decoded<typeof verdict>;
 
 export const verdictsRecord = recordKind({
+  ...USUAL_RULES,
   name: "verdicts",
   tag: 29,
   since: VERDICTS_SINCE,
   key: "verdicts",
-  lifetime: "lasting",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "urgent",
-  recovery: "republish",
   fields: { verdicts: list(verdict, MAX_VERDICTS) },
 });
 

@@ -1,3 +1,5 @@
+import { usableEndpoints } from "../../base/checks/endpoints.ts";
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId, Millis } from "../../base/types.ts";
 
 /** An endpoint that fails the requests of several visitors, whatever its checks say. */
@@ -13,4 +15,15 @@ export interface SickEndpoint {
   readonly hubId: HubId;
   /** Such as "7 of 7 sampled requests were slow or got no response". */
   readonly detail: string;
+}
+
+/** Whether every endpoint of the cluster that passes its checks is sick. */
+export function isSick({ record }: ClusterView, service: string, sick: readonly SickEndpoint[]): boolean {
+  const own = sick.filter((each) => each.clusterId === record.clusterId && each.service === service);
+  return own.length > 0 && usableEndpoints(record).every(({ url }) => own.some((each) => each.url === url));
+}
+
+export function isEjected(cluster: ClusterView, service: string, sick: readonly SickEndpoint[]): boolean {
+  const ejected = sick.filter((each) => each.isEjected);
+  return isSick(cluster, service, ejected);
 }

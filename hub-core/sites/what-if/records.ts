@@ -1,6 +1,7 @@
 /** The records with which hubs keep asking what a loss would do. Names are hashed, so that a record fits into a frame. */
 import { bool, type Decoded, list, scaled, struct, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
+import { USUAL_RULES } from "../record-rules.ts";
 import { WEAK_SPOTS_SINCE } from "../versions.ts";
 
 export const MAX_USAGES = 1_000;
@@ -10,16 +11,12 @@ export const MAX_STANDINGS = 2_000;
 const usage = struct({ key: uint, inFlight: scaled(100) });
 export type Usage = Decoded<typeof usage>;
 export const usageRecord = recordKind({
+  ...USUAL_RULES,
   name: "usage",
   tag: 24,
   since: WEAK_SPOTS_SINCE,
   key: "usage",
   lifetime: "withdrawable",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "normal",
   recovery: "withdraw",
   fields: { usages: list(usage, MAX_USAGES) },
@@ -29,18 +26,12 @@ export const usageRecord = recordKind({
 const standing = struct({ key: uint, revision: uint, spare: uint, isOverloadable: bool });
 export type Standing = Decoded<typeof standing>;
 export const standingsRecord = recordKind({
+  ...USUAL_RULES,
   name: "standings",
   tag: 25,
   since: WEAK_SPOTS_SINCE,
   key: "standings",
-  lifetime: "lasting",
-  expiry: "never",
-  isCompacted: false,
-  storage: "whole",
-  quota: "catalog",
-  reach: "everywhere",
   priority: "normal",
-  recovery: "republish",
   fields: { standings: list(standing, MAX_STANDINGS) },
 });
 

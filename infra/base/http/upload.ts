@@ -1,14 +1,13 @@
 /** Gives the body of a client's request to the pipeline. */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { isSafe } from "../../../lib/proxy/decisions.ts";
-import { type BodyFault, NO_BODY, type Payload, type Upload } from "../../../lib/proxy/payload.ts";
+import { type BodyFault, MOST_KEPT_BYTES, NO_BODY, type Payload, type Upload } from "../../../lib/proxy/payload.ts";
 import { Body } from "./body.ts";
 import { HeaderList } from "./header-list.ts";
 import type { Incoming } from "./incoming.ts";
 import { measured } from "./measured.ts";
 import { isGrpc } from "./messages.ts";
 
-const MOST_KEPT_BYTES = 65_536;
 /** The origin gets this long to refuse an upload before it begins. Many origins never send `100 Continue`. */
 const CONTINUE_AFTER_MS: DurationMs = 250;
 const CONTINUE = { status: 100, reason: "Continue", headers: new HeaderList() };
