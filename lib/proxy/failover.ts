@@ -8,9 +8,9 @@ import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts
 import { Attempt, type Ended, type Send } from "./attempt.ts";
 import { Candidates, type Ranking, type Target } from "./candidates.ts";
 import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
-import { endingOf, isCausedByCluster, isFromCache, isOfCloudflare, statusOf } from "./ending.ts";
+import { endingOf, isCausedByCluster, isFromCache, isOfCloudflare } from "./ending.ts";
 import type { Circumstances } from "./outliers.ts";
-import { isSpent, mayAwaitClient, type Payload, uploadMs } from "./payload.ts";
+import { isSpent, mayAwaitClient, mayBeIdle, type Payload, uploadMs } from "./payload.ts";
 import { budgetOf, type RetryBudget } from "./retry-budget.ts";
 import type { Trail } from "./trail.ts";
 import type { Answer, BodyEnd, Restarting, Signal, Transport } from "./transport.ts";
@@ -122,7 +122,7 @@ export async function firstAnswer<A extends Answer>(
   const isExhausted = (): boolean => isAnswered || asked.length - unsent >= maxAttempts || leftMs() <= 0;
   const abandon = (): void => {
     for (const attempt of running) {
-      const hangs = !outliers.mayBeIdle(payload) && outliers.noteLeft(attempt.key, attempt.askedAt, now(), choice.page);
+      const hangs = !mayBeIdle(payload) && outliers.noteLeft(attempt.key, attempt.askedAt, now(), choice.page);
       attempt.cancel(hangs ? "failed" : "abandoned");
     }
   };
@@ -146,11 +146,7 @@ export async function firstAnswer<A extends Answer>(
       const { attempt, ended } = first;
       const { answer } = ended;
       const judgeEnd = answer?.endsWithStatus
-        ? (end: BodyEnd) => {
-            if (end === "complete" && statusOf(answer, end) === 200)
-              outliers.noteCompleted(payload, now() - attempt.askedAt);
-            judge(attempt, { ending: endingOf(answer, end), answer }, payload, choice, now());
-          }
+        ? (end: BodyEnd) => judge(attempt, { ending: endingOf(answer, end), answer }, payload, choice, now())
         : undefined;
       // The usual case needs no decision.
       if (ended.ending === "answered" && asked.length === 1)

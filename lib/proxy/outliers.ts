@@ -7,11 +7,9 @@
  */
 
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
-import { hash32 } from "../../hub-core/base/random.ts";
 import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { ClusterEnding } from "./ending.ts";
-import type { Payload } from "./payload.ts";
 
 const EJECTION: Backoff = { firstMs: 2_000, longestMs: 60_000 };
 /**
@@ -42,7 +40,6 @@ const LEAST_POLL_MS: DurationMs = 8_000;
 /** Failure rates are compared from this many requests on, and must differ by both margins. */
 const RATES = { halfLifeMs: 10_000, leastRequests: 20, leastDifference: 0.1, standardErrors: 3 };
 const MAX_ENDPOINTS = 128;
-const MAX_METHODS = 256;
 
 interface EndpointStats {
   requests: number;
@@ -95,8 +92,6 @@ export class Outliers {
   #hasEjected = false;
   #agedAt: Millis = 0;
   readonly #of = new BoundedMap<string, EndpointStats>(MAX_ENDPOINTS);
-  /** The hashes of the gRPC methods of which a call has soon ended with OK, at any endpoint. */
-  readonly #briefMethods = new BoundedMap<number, true>(MAX_METHODS);
 
   /** Moves ejected endpoints to the end, sorted by the end of their ejection. */
   order<T extends Named>(candidates: readonly T[], mayTry: boolean, now: Millis): readonly T[] {
@@ -155,17 +150,6 @@ export class Outliers {
   isSilent(endpoint: string, since: Millis): boolean {
     const heard = [...this.#of].filter(([, { answeredAt }]) => answeredAt >= since);
     return heard.length > 0 && heard.every(([id]) => id !== endpoint);
-  }
-
-  noteCompleted(payload: Payload, tookMs: DurationMs): void {
-    if (payload.kind === "stream" && payload.grpc && tookMs < HANGS_AFTER_MS)
-      this.#briefMethods.set(hash32(payload.grpc.method), true);
-  }
-
-  /** Whether waiting says nothing about the endpoint. Nothing in a gRPC request tells a call from a stream that is quiet. */
-  mayBeIdle(payload: Payload): boolean {
-    if (payload.kind !== "stream") return false;
-    return !payload.grpc?.isWhole() || !this.#briefMethods.has(hash32(payload.grpc.method));
   }
 
   /** Records that a client has left without a response. Returns whether the endpoint hangs, so that this is a failure. */

@@ -29,14 +29,21 @@ interface Streamed {
   readonly stream: { readonly locked: boolean };
   /** Aborts with a `BodyFault` if the client leaves or exceeds the limit. Null if the runtime enforces Content-Length. */
   readonly broken: AbortSignal | null;
-  /** gRPC streams even the smallest request. `isWhole` says whether the client has sent its last message. */
-  readonly grpc?: { readonly method: string; isWhole(): boolean } | undefined;
+  /** gRPC streams even the smallest request. */
+  readonly grpc?: GrpcCall | undefined;
   /** Content-Length in bytes, or null if unknown. */
   readonly length: number | null;
   /** Arrival time of the latest chunk. Tracked only for bodies of unknown length. */
   readonly movedAt: () => Millis;
   /** True while the cluster has not taken even the beginning of a file that was too large to get a length. */
   readonly isUnread?: () => boolean;
+}
+
+export interface GrpcCall {
+  /** Whether the client has sent its last message. */
+  isWhole(): boolean;
+  /** True if the method is known to answer soon. Otherwise it may be a stream that is quiet. */
+  readonly isBrief: boolean;
 }
 
 export const NO_BODY: Payload = { kind: "none" };
@@ -111,4 +118,9 @@ export function counted(
 /** Whether a delay or a broken connection may be the fault of the client's upload. */
 export function mayAwaitClient(payload: Payload): boolean {
   return payload.kind === "stream" && !payload.grpc?.isWhole();
+}
+
+/** Whether it says nothing about the endpoint that the client is kept waiting. */
+export function mayBeIdle(payload: Payload): boolean {
+  return payload.kind === "stream" && !(payload.grpc?.isBrief && payload.grpc.isWhole());
 }

@@ -59,7 +59,8 @@ test("an upload that exceeds its limit before the connection is open is not held
 });
 
 /** Lists the cluster and the counted status of ten writes in a row. `b` works, and each takes `ms`. */
-async function writes(atA: Answer | "hangs", ms: number, outliers = new Outliers(), request?: Upload): Promise<string> {
+async function writes(atA: Answer | "hangs", ms: number, request?: Upload): Promise<string> {
+  const outliers = new Outliers();
   const counted: string[] = [];
   let now = 1;
   for (let n = 0; n < 10; n++) {
@@ -115,19 +116,12 @@ test.each([
   expect(await writes("hangs", ms)).toBe(expected);
 });
 
-test("a gRPC call that its caller leaves counts only if calls of its method usually end", async () => {
-  const call = (method: string): Upload => {
-    const grpc = { method, isWhole: () => true };
-    const rest = { stream: { locked: false }, broken: null, length: null, movedAt: () => 0 };
-    return { body: {}, payload: async () => ({ kind: "stream", grpc, ...rest }) };
-  };
-  const ending = (code: string): Answer => {
-    const trailers = new Headers({ "grpc-status": code });
-    return { status: 200, headers: new Headers(), endsWithStatus: true, trailers };
-  };
-  const outliers = new Outliers();
-  await writes(ending("0"), 0, outliers, call("/Cart/Get"));
-  await writes(ending("16"), 0, outliers, call("/Cart/Watch"));
-  expect(await writes("hangs", 5_000, outliers, call("/Cart/Watch"))).toBe("a a a a a a a a a a");
-  expect(await writes("hangs", 5_000, outliers, call("/Cart/Get"))).toMatch(/^a a (a504 ){3}b200/);
+test.each([
+  [false, /^a( a){9}$/],
+  [true, /^a a (a504 ){3}b200/],
+])("a gRPC call that is left after 5 s counts only if its method is brief (%s)", async (isBrief, expected) => {
+  const rest = { stream: { locked: false }, broken: null, length: null, movedAt: () => 0 };
+  const grpc = { isBrief, isWhole: () => true };
+  const request: Upload = { body: {}, payload: async () => ({ kind: "stream", grpc, ...rest }) };
+  expect(await writes("hangs", 5_000, request)).toMatch(expected);
 });

@@ -7,7 +7,7 @@ import type { Ended } from "../../lib/proxy/attempt.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { endingOf, hasFiniteBody, isFailure, isFromCache, statusOf } from "../../lib/proxy/ending.ts";
 import type { Observer } from "../../lib/proxy/failover.ts";
-import { mayAwaitClient, type Payload } from "../../lib/proxy/payload.ts";
+import { mayAwaitClient, mayBeIdle, type Payload } from "../../lib/proxy/payload.ts";
 import { type Answer, type BodyEnd, STALL_MS } from "../../lib/proxy/transport.ts";
 import type { Service, SiteCatalog } from "./catalog.ts";
 import type { Follower, Scope } from "./follower.ts";
@@ -153,12 +153,12 @@ export class Sampling implements Observer {
   }
 
   #report({ base, target, payload }: Followed, result: Sample["result"], ms: DurationMs): void {
-    const { sampler, outliers } = this.#o.service;
-    if ((result === "waiting" || result === "unanswered") && outliers.mayBeIdle(payload)) return;
+    if ((result === "waiting" || result === "unanswered") && mayBeIdle(payload)) return;
     const now = Date.now();
     const sample = { ...base, result, ms };
     const endpoints = this.#catalog.endpointsOf(this.#o.service);
     const state = endpoints.cautionOf(target, now)?.state;
+    const { sampler } = this.#o.service;
     const isTrial = state === "ejected" || (state === "suspect" && this.trial !== null);
     if (result === "served" && ms < WAITING_MARKS_MS[0]) {
       if (isTrial && endpoints.isTelling(sample.kind)) sampler.notePassedTrial(target);

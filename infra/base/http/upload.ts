@@ -3,6 +3,7 @@ import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { isSafe } from "../../../lib/proxy/decisions.ts";
 import { type BodyFault, MOST_KEPT_BYTES, NO_BODY, type Payload, type Upload } from "../../../lib/proxy/payload.ts";
 import { Body } from "./body.ts";
+import { grpcCallOf } from "./grpc-call.ts";
 import { HeaderList } from "./header-list.ts";
 import type { Incoming } from "./incoming.ts";
 import { measured } from "./measured.ts";
@@ -62,6 +63,6 @@ async function payloadOf(
     end: (trailers) => stream.end(trailers),
     fail: () => fail("incomplete"),
   });
-  const grpc = isGrpc(headers) ? { method: incoming.target, isWhole: () => stream.isOver && !stream.error } : undefined;
+  const grpc = isGrpc(headers) ? grpcCallOf(incoming, stream, now) : undefined;
   return { kind: "stream", stream, grpc, broken: broken.signal, length, movedAt: () => movedAt };
 }
