@@ -82,7 +82,8 @@ export class OwnedCluster {
   #heldUntil: Millis = Number.POSITIVE_INFINITY;
   #publishedAt: Millis;
   #rttPublishedAt: Millis = Number.NEGATIVE_INFINITY;
-  #storedAt: Millis;
+  /** True if the stored record has a load. A restart reads nothing else from it, so one such write is enough. */
+  #isLoadStored = false;
   /**
    * True from a restart of the hub until the next heartbeat. The stored load may be outdated and is ignored. Other hubs
    * keep the last published load.
@@ -127,7 +128,6 @@ export class OwnedCluster {
     this.#downtime = new Downtime(record.downMs);
     this.#settledAt = now;
     this.#publishedAt = now;
-    this.#storedAt = now;
     this.#heartbeat = new HeartbeatWait(record.ttlMs, now);
     const isSilent = isStatic(record) && record.state === "critical";
     for (const checker of this.checkers)
@@ -144,6 +144,7 @@ export class OwnedCluster {
   ): OwnedCluster {
     const cluster = new OwnedCluster(record, ...rest);
     cluster.#isLoadUnknown = hadLoad;
+    cluster.#isLoadStored = hadLoad;
     if (hadLoad) cluster.#loadRefreshAt = cluster.#publishedAt + LOAD_REFRESH_MS;
     // The cluster may have recovered while its hub was down, so it first gets time to show that.
     const now = rest[2];
@@ -414,11 +415,7 @@ export class OwnedCluster {
     const rttMoved = checkRttMs !== this.record.checkRttMs;
     if (rttMoved) this.#rttPublishedAt = now;
     // Store a changed round-trip time too, because the first measurements after a restart are too high.
-    const durable =
-      priority !== "bulk" ||
-      rttMoved ||
-      now - this.#storedAt >= LOAD_REFRESH_MS ||
-      (isLoaded(loaded) && !isLoaded(this.record));
+    const durable = priority !== "bulk" || rttMoved || (isLoaded(loaded) ? !this.#isLoadStored : this.#isLoadUnknown);
     this.record = {
       ...loaded,
       checkRttMs,
@@ -435,7 +432,7 @@ export class OwnedCluster {
     this.#isFirstLoad = false;
     this.#loadDueAt = null;
     this.#loadRefreshAt = Number.POSITIVE_INFINITY;
-    if (durable) this.#storedAt = now;
+    if (durable) this.#isLoadStored = isLoaded(loaded);
     return { record: this.record, priority, durable };
   }
 
