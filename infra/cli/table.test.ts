@@ -1,6 +1,7 @@
 import fc from "fast-check";
+import stringWidth from "string-width";
 import { expect, test } from "vitest";
-import { firstOf, fitted, table, wrapped } from "./table.ts";
+import { firstOf, fitted, table, widthOf, wrapped } from "./table.ts";
 
 const columns = [
   { title: "id", value: (row: { id: string; n: number | null }) => row.id },
@@ -75,4 +76,9 @@ test("a shortened list counts the items that it leaves out", () => {
   expect(firstOf(["a", "b"], 2)).toEqual(["a", "b"]);
   expect(firstOf(["a", "b", "c"], 1)).toEqual(["a", "and 2 more, which --json lists"]);
   expect(firstOf(["a", "b", "c"], 2, "")).toEqual(["a", "b", "and 1 more"]);
+});
+
+test("the short cut for narrow characters agrees with the library", () => {
+  const characters = Array.from({ length: 0x2600 }, (_, code) => String.fromCharCode(code));
+  expect(characters.filter((character) => widthOf(character) !== stringWidth(character))).toEqual([]);
 });

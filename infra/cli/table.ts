@@ -1,5 +1,5 @@
 /** Formats tables to fit the terminal, first by dropping optional columns and then by narrowing the widest. */
-import stringWidth from "string-width";
+import { stringWidth } from "./string-width.cjs";
 import { visibleLine } from "./visible.ts";
 
 export interface Column<Row> {
@@ -46,8 +46,15 @@ export function percent(share: number): string {
   return `${Math.round(share * 100)}%`;
 }
 
+/** Latin letters, the ellipsis and the lines of a tree take one column each. */
+const NARROW = /^[\u0020-\u007e\u00c0-\u024f\u2026\u2500-\u257f]*$/;
+
+export function widthOf(text: string): number {
+  return NARROW.test(text) ? text.length : stringWidth(text);
+}
+
 function neededBy<Row>(column: Column<Row>, rows: readonly Row[]): number {
-  return rows.reduce((most, row) => Math.max(most, stringWidth(printable(column.value(row)))), column.title.length);
+  return rows.reduce((most, row) => Math.max(most, widthOf(printable(column.value(row)))), column.title.length);
 }
 
 /** Drops optional columns until the table fits. */
@@ -79,11 +86,11 @@ function printable(value: string | number | null | undefined): string {
 }
 
 function cut(text: string, width: number): string {
-  if (stringWidth(text) <= width) return text;
+  if (widthOf(text) <= width) return text;
   let kept = "";
   let used = 0;
   for (const { segment } of new Intl.Segmenter().segment(text)) {
-    used += stringWidth(segment);
+    used += widthOf(segment);
     if (used >= width) break;
     kept += segment;
   }
@@ -91,7 +98,7 @@ function cut(text: string, width: number): string {
 }
 
 function padded(text: string, width: number, align: "left" | "right"): string {
-  const space = " ".repeat(Math.max(0, width - stringWidth(text)));
+  const space = " ".repeat(Math.max(0, width - widthOf(text)));
   return align === "right" ? space + text : text + space;
 }
 
@@ -101,7 +108,7 @@ export function wrapped(text: string, width: number, indent: string): string {
   let line = "";
   for (const word of text.split(/(?<=\S) /)) {
     const longer = line === "" ? word : `${line} ${word}`;
-    if (line === "" || stringWidth(longer) <= width) line = longer;
+    if (line === "" || widthOf(longer) <= width) line = longer;
     else {
       lines.push(line);
       line = indent + word;

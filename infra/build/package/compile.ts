@@ -42,6 +42,8 @@ const FOR_NODE = {
   format: "esm",
   platform: "node",
   target: "node20",
+  // V8 compiles a literal with Unicode sets when it parses the file, but `new RegExp` only when that line runs.
+  supported: { "regexp-set-notation": false },
   plugins: [programEntries, englishOnly],
 } satisfies BuildOptions;
 
