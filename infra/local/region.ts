@@ -22,6 +22,7 @@ import type { BackendConfig, BackendReady } from "./backend.ts";
 import type { RegionState } from "./federation-state.ts";
 import { recoverGroups } from "./group-recovery.ts";
 import { type Deferred, type Deployed, type Enforced, enforceLimits } from "./platform/enforce.ts";
+import { HEAP_FLAG } from "./platform/heap.ts";
 import type { LimitMode } from "./platform/limits.ts";
 import { forWorker } from "./topology.ts";
 import { wakeHubs } from "./wake.ts";
@@ -207,7 +208,7 @@ export class Region {
       sites: sites.link,
       tunnels,
       privateNetworks: federation.privateNetworks,
-      v8Flags: process.env.MPREG_V8_FLAGS?.match(/\S+/g) ?? [],
+      v8Flags: [HEAP_FLAG, ...(process.env.MPREG_V8_FLAGS?.match(/\S+/g) ?? [])],
       vars,
       secrets,
     });

@@ -9,6 +9,14 @@ interface Env {
 
 const HEADERS = { "user-agent": "test" };
 
+const held: unknown[] = [];
+
+/** Keeps this many MiB alive, half of them in buffers. */
+function hold(mib: number): string {
+  for (let i = 0; i < mib / 2; i++) held.push(new Uint8Array(2 ** 20), new Array(2 ** 17).fill(0.5));
+  return "done";
+}
+
 const objectOf = ({ HUB }: Env, name: string): DurableObjectStub<HubObject> => HUB.get(HUB.idFromName(name));
 const ownUrl = (env: Env): string => Object.values<string>(JSON.parse(env.MPREG_REGION_URLS)).join();
 
@@ -84,6 +92,8 @@ async function act(request: Request, env: Env, ctx: ExecutionContext): Promise<R
     case "background":
       ctx.waitUntil(fetch(`http://127.0.0.1:${n}`));
       return "done";
+    case "hold":
+      return hold(n);
     case "row":
       return object.store(n);
     default:

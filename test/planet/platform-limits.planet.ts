@@ -4,7 +4,8 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { HEAP_FLAG } from "../../infra/local/platform/heap.ts";
 import type { LimitMode } from "../../infra/local/platform/limits.ts";
 import { call, Planet, type Region } from "../hubs/region.ts";
 
@@ -29,6 +30,7 @@ async function start(platformLimits: LimitMode): Promise<Region> {
 }
 
 beforeAll(async () => {
+  vi.stubEnv("MINIFLARE_WORKERD_V8_FLAGS", HEAP_FLAG);
   [on, strict, network, off] = await Promise.all([start("on"), start("strict"), start("network"), start("off")]);
 });
 
@@ -118,11 +120,18 @@ test("only the mode network has conditions", async () => {
   expect(await retried).toBe("old");
 });
 
-test("background work that does not end is cancelled", async () => {
+test("background work that does not end is cancelled, and meanwhile a heap of more than 128 MiB is noticed", async () => {
+  // The heap is checked every 20 s, so the two share one wait.
+  await Promise.all([call(strict, "/hold/130"), call(network, "/hold/110")]);
   const { port, waiting } = await silentServer();
   await call(on, `/background/${port}`);
   await expectLogged("wait_until_ms", /\/background\//);
   await expect.poll(() => waiting[0]?.closed, PATIENCE).toBe(true);
+  for (const region of [network, strict]) await call(region, "/greet");
+  const heapsOf = ({ lines }: Region): number[] =>
+    lines.filter(({ limit }) => limit === "memory_bytes").map(({ bytes }) => Number(bytes) / 2 ** 20);
+  await expect.poll(() => heapsOf(strict), PATIENCE).toEqual([expect.closeTo(134, -1)]);
+  expect(heapsOf(network)).toEqual([]);
 });
 
 test("after a deployment an object keeps its variables until it hibernates or the delay ends", async () => {

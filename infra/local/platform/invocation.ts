@@ -1,5 +1,6 @@
 /** One invocation of a Worker or an object, with the limits that apply to the calls that it makes. */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { HeapWatch } from "./heap.ts";
 import { LIMITS } from "./limits.ts";
 
 /**
@@ -23,6 +24,7 @@ const loggedAt = new Map<string, number>();
  * logged.
  */
 let deepest = 2;
+const heap = new HeapWatch(Reflect.get(globalThis, "getV8Statistics"));
 
 /** A request is turned into text only when it is logged. */
 export type Call = string | Pick<Request, "method" | "url">;
@@ -39,6 +41,9 @@ export class Invocation {
     this.#node = node;
     this.#cause = cause;
     this.depth = depth;
+    // A timer would keep objects from hibernating, so events trigger the check.
+    const bytes = heap.excess(Date.now());
+    if (bytes !== null) this.#log("warn", "platform_limit_exceeded", { limit: "memory_bytes", bytes });
     if (depth <= deepest) return;
     deepest = depth;
     this.#log("info", "platform_deepest_call", {});
@@ -90,7 +95,7 @@ export class Invocation {
     });
   }
 
-  #log(level: "info" | "warn", event: string, fields: Readonly<Record<string, string>>): void {
+  #log(level: "info" | "warn", event: string, fields: Readonly<Record<string, string | number>>): void {
     const context = { node_id: this.#node, invoked_by: describe(this.#cause), depth: this.depth };
     console[level](JSON.stringify({ time: new Date().toISOString(), level, event, ...context, ...fields }));
   }

@@ -6,6 +6,7 @@ export const LIMITS = {
   wait_until_ms: 30_000,
   object_requests_per_second: 1_000,
   code_update_delay_ms: 300_000,
+  memory_bytes: 128 * 2 ** 20,
 } as const;
 
 /**
