@@ -31,6 +31,7 @@ import { count, identifyResponse } from "../pipeline/respond.ts";
 import { hasTicket, redeem, ticketOf } from "../pipeline/tickets/redeem.ts";
 import { gateReport, tooManyRequests } from "./admission.ts";
 import { Apps } from "./apps.ts";
+import { directKey } from "./direct/key.ts";
 import { directLookUp } from "./direct/look-up.ts";
 import { directRoute } from "./direct/route.ts";
 import type { EdgeFeature } from "./feature.ts";
@@ -129,7 +130,10 @@ function dispatch(incoming: Incoming, { hub, path }: Address, handover: Handover
   if (hasTicket(target.search)) return dispatchTicket(apps, addressed, bindings, scope);
   if (hub === null)
     return (
-      directRoute(head, target, bindings) ?? directLookUp(head, path, bindings) ?? apps.fetch(request, bindings, ctx)
+      directRoute(head, target, bindings) ??
+      directLookUp(head, path, bindings) ??
+      directKey(request, head, path, bindings) ??
+      apps.fetch(request, bindings, ctx)
     );
   const isHosted = isolate.deployment.hosted.includes(hub);
   return isHosted ? apps.fetch(addressed, bindings, ctx) : forwardTo(hub, addressed, bindings, scope);

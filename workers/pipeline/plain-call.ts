@@ -5,13 +5,16 @@ import type { Call, EdgeBindings } from "./edge-env.ts";
 
 const UTF8 = new TextEncoder();
 
+/** The body of a `Request` is read only when an operation needs it, which is after the permission check. */
+type Body = string | Pick<Request, "bytes">;
+
 export class PlainCall implements Call {
   readonly req: ApiRequest;
   readonly env: EdgeBindings;
   readonly responseHeaders: Record<string, string> = {};
 
   /** `path` is the decoded path of the URL in `head`. */
-  constructor(env: EdgeBindings, head: RequestHead, path: string, body = "") {
+  constructor(env: EdgeBindings, head: RequestHead, path: string, body: Body = "") {
     this.env = env;
     this.req = new PlainRequest(head, path, body);
   }
@@ -26,10 +29,10 @@ class PlainRequest implements ApiRequest {
   readonly url: string;
   readonly path: string;
   readonly #headers: RequestHead["headers"];
-  readonly #body: string;
-  #bytes: Uint8Array | undefined;
+  readonly #body: Body;
+  #bytes: Promise<Uint8Array> | undefined;
 
-  constructor({ method, url, headers }: RequestHead, path: string, body: string) {
+  constructor({ method, url, headers }: RequestHead, path: string, body: Body) {
     this.method = method;
     this.url = url;
     this.path = path;
@@ -45,11 +48,11 @@ class PlainRequest implements ApiRequest {
   }
 
   async text(): Promise<string> {
-    return this.#body;
+    return typeof this.#body === "string" ? this.#body : new TextDecoder().decode(await this.bytes());
   }
 
-  async bytes(): Promise<Uint8Array> {
-    this.#bytes ??= UTF8.encode(this.#body);
+  bytes(): Promise<Uint8Array> {
+    this.#bytes ??= typeof this.#body === "string" ? Promise.resolve(UTF8.encode(this.#body)) : this.#body.bytes();
     return this.#bytes;
   }
 }

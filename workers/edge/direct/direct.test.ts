@@ -10,6 +10,7 @@ import type { Request as HubRequest } from "../../../hub-core/hub/index.ts";
 import { apps, handle } from "../../app.test-helper.ts";
 import { isolateMetrics } from "../../base/telemetry/index.ts";
 import { EdgeRouter } from "../../isolate/edge-router.ts";
+import * as key from "./key.ts";
 import * as lookUp from "./look-up.ts";
 import * as direct from "./route.ts";
 
@@ -108,8 +109,8 @@ async function loaded(env: Env): Promise<Env> {
 
 async function seenOnBothPaths(env: Env, path: string, sent: Sent = {}): ReturnType<typeof seen> {
   const usual = await seen(env, path, sent);
-  const off = [vi.spyOn(direct, "directRoute"), vi.spyOn(lookUp, "directLookUp")].map((spy) =>
-    spy.mockReturnValue(null),
+  const off = [vi.spyOn(direct, "directRoute"), vi.spyOn(lookUp, "directLookUp"), vi.spyOn(key, "directKey")].map(
+    (spy) => spy.mockReturnValue(null),
   );
   const full = await seen(env, path, sent);
   for (const spy of off) spy.mockRestore();
@@ -223,6 +224,40 @@ test("a route has the same response, metrics and effects on both paths", async (
   expect(directSuccesses).toBeGreaterThan(5);
 });
 
+const keys = fc.record({
+  path: mostly("k", "shop/a.b", "a//b/", "conflicts", "a%2Fb", "%", "mpreg/sites", "k".repeat(2_000)),
+  query: mostly("", "?consistency=stale", "?consistency=eventual", "?scope=region:mars", "?x=1&x=2"),
+  conditions: mostly<Record<string, string>>(
+    {},
+    { "if-match": '"3"' },
+    { "if-match": "3 4" },
+    { "content-type": "a/b" },
+  ),
+  sent: fc.oneof(
+    fc.record({ method: mostly("GET", "HEAD", "DELETE") }),
+    fc.record({
+      method: mostly("PUT", "POST"),
+      body: mostly('{"a":1}', "", "{", '\uFEFF"ü"', "1.00000000000000000001"),
+    }),
+  ),
+});
+
+test("a key has the same response, metrics and effects on both paths", async () => {
+  const env = await loaded(edge());
+  const directSuccesses = new Set<string>();
+  await fc.assert(
+    fc.asyncProperty(keys, clients, async ({ path, query, conditions, sent }, client) => {
+      const headers = { ...client.headers, ...conditions };
+      const usual = await seenOnBothPaths(env, `/api/state/${path}${query}`, { ...client, ...sent, headers });
+      if (usual.isDirect && usual.status < 300) directSuccesses.add(sent.method);
+    }),
+    { numRuns: 300 },
+  );
+  expect([...directSuccesses].sort()).toEqual(["GET", "PUT"]);
+  const large = { method: "PUT", headers: { authorization: OPERATOR }, body: "1".repeat(800_000) };
+  expect(await seen(env, "/api/state/k", large)).toMatchObject({ status: 413, isDirect: false });
+});
+
 test.each<[string, Sent, string]>([
   ["/api/route?service=api", {}, '"latitude":10.5'],
   ["/proxy/api/x", {}, '"x-forwarded-for":"203.0.113.9"'],
@@ -237,7 +272,7 @@ test.each<[string, Sent, string]>([
       headers: { ...CLOUDFLARE.headers, authorization, "content-type": "application/json" },
     });
   const allowed = await send(OPERATOR);
-  expect(allowed).toMatchObject({ isDirect: path.startsWith("/api/route"), status: sent.body ? 201 : 200 });
+  expect(allowed).toMatchObject({ isDirect: path.startsWith("/api/"), status: sent.body ? 201 : 200 });
   expect(JSON.stringify(allowed.received)).toContain(passedOn);
   expect(await send("")).toMatchObject({ status: 401, received: [] });
   limit.mockResolvedValue({ success: false });

@@ -1,10 +1,4 @@
-/**
- * The direct path: it answers a usual `GET /api/route` without Hono, with the functions of the full path.
- *
- * A direct path pays only where the edge answers from memory, because Hono then takes nearly half of the time. Keys,
- * heartbeats and proxied requests spend most of theirs in a call to a hub or a cluster. Clients that send many keys or
- * heartbeats have sessions and the agent's socket.
- */
+/** The direct path: it answers a usual `GET /api/route` without Hono, with the functions of the full path. */
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import { type Decision, getRoute } from "../../api/routing/route/index.ts";
 import { offerSession } from "../../api/sessions/upgrade.ts";
@@ -57,5 +51,9 @@ export function directRoute(
 
 /** Whether the phase "screen" would refuse the request or change its response. */
 export function needsScreening(head: RequestHead): boolean {
-  return head.headers.has("origin") || head.headers.has("upgrade") || hasBody(head) || exceededLimit(head) !== null;
+  return hasBody(head) || headNeedsScreening(head);
+}
+
+export function headNeedsScreening(head: RequestHead): boolean {
+  return head.headers.has("origin") || head.headers.has("upgrade") || exceededLimit(head) !== null;
 }
