@@ -5,6 +5,7 @@ import { breakOff } from "../http/break-off.ts";
 import type { Slot } from "../http/connection-limit.ts";
 import { type Head, MalformedMessage, MessageReader, type MessageReceiver } from "../http/message-reader.ts";
 import { UnreadOutput } from "../http/sweep.ts";
+import { accepts } from "./accepts.ts";
 import { callers, tokenOf } from "./callers.ts";
 import { Exchange, type ExchangeListener } from "./exchange.ts";
 import { OVERLOAD, Refusal, refusalHoldMs } from "./refusal.ts";
@@ -215,9 +216,11 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
   shed(refusal: Refusal): void {
     const holdMs = refusalHoldMs(performance.now());
     this.#endExchange();
-    if (holdMs === 0 || !this.#early) return this.#sendOverload(refusal);
+    if (!this.#early) return this.#sendOverload(refusal);
     this.#enter("shedding", SILENT_MS);
-    setTimeout(() => this.#stage === "shedding" && this.#sendOverload(refusal), Math.ceil(holdMs / 10) * 10);
+    const send = (): void => void (this.#stage === "shedding" && this.#sendOverload(refusal));
+    if (holdMs === 0) accepts.refuse(send);
+    else setTimeout(() => accepts.refuse(send), Math.ceil(holdMs / 10) * 10);
   }
 
   /** The connection stays open if the whole request has arrived, because a new one would cost more than the refusal. */

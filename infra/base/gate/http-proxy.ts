@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type SecureContext, TLSSocket } from "node:tls";
 import { TCP_KEEP_ALIVE_MS } from "../http/connect.ts";
 import { forEachConnection } from "../http/sweep.ts";
+import { accepts } from "./accepts.ts";
 import { ClientConnection, type Destinations } from "./client-connection.ts";
 import type { Shares } from "./shares.ts";
 
@@ -54,6 +55,7 @@ export class HttpProxy {
 
   /** TLS begins here, so that the limit and the deadlines also cover a handshake. */
   #accept(plain: Socket, secureContext: SecureContext | undefined): void {
+    accepts.accepted();
     const address = plain.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, "") ?? "unknown";
     const socket = secureContext ? new TLSSocket(plain, { isServer: true, secureContext }) : plain;
     const slot = this.#shares.limit.admit(socket);

@@ -10,6 +10,7 @@ import { GATE_REPORT_PATH, type GateNote } from "../../../hub-core/base/load/gat
 import type { Priority } from "../../../hub-core/base/load/priorities.ts";
 import { Throttles } from "../../../hub-core/base/load/throttles.ts";
 import { CF_HEADER } from "../../../hub-core/sites/edges/site-hosts.ts";
+import { accepts } from "./accepts.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 
 /** In a busy runtime, frames of links wait behind at most this many requests. */
@@ -66,8 +67,9 @@ export class Upstream {
   /** The edge would refuse the same requests, at a much higher cost. */
   readonly throttles = new Throttles<Pick<Ticket, "priority" | "flow">>(({ priority, flow }) => `${priority} ${flow}`);
   readonly #admission = new Admission<Waiting>({
-    hasRoom: () => this.#unread.beforeProbe + this.#unread.sinceProbe < this.#window,
+    hasRoom: () => this.#unread.beforeProbe + this.#unread.sinceProbe < this.#window && accepts.mayStart(this.#resume),
     start: (request) => {
+      accepts.started();
       request.round = this.#round;
       this.#unread.sinceProbe += costOf(request);
       request.start();
@@ -151,10 +153,10 @@ export class Upstream {
     this.#refused[refused] = (this.#refused[refused] ?? 0) + 1;
   }
 
-  #resume(): void {
+  readonly #resume = (): void => {
     this.#admission.resume(performance.now());
     this.#probe();
-  }
+  };
 
   /** The runtime reads its sockets in the order in which they got data, so it has read all that was sent before a probe. */
   #probe(): void {
