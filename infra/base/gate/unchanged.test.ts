@@ -1,6 +1,6 @@
 /** Whatever a message contains, each of its bytes arrives as it was sent, and the next message finds its place. */
 import fc from "fast-check";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type End, type Lab, lab, passed, upstream } from "./lab.test-helper.ts";
 
 interface Exchange {
@@ -17,6 +17,8 @@ let arrived: Buffer[] = [];
 const arriving = ({ request }: Exchange): Buffer => Buffer.from(passed(request.toString("latin1")), "latin1");
 
 beforeAll(async () => {
+  // On a slow machine, the gate would add to a request how long it has waited.
+  vi.spyOn(performance, "now").mockReturnValue(performance.now());
   const edge = await upstream("here", async (end) => {
     while ((await end.until(({ received, ending }) => received.length > 0 || ending !== "open")).received.length > 0) {
       const next = script.shift();
@@ -27,7 +29,10 @@ beforeAll(async () => {
   });
   door = await lab([edge]);
 });
-afterAll(() => door.close());
+afterAll(() => {
+  vi.restoreAllMocks();
+  return door.close();
+});
 
 async function sendInPieces(end: End, whole: Buffer, cuts: readonly number[]): Promise<void> {
   let from = 0;
