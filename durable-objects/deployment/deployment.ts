@@ -2,6 +2,7 @@
  * Reads the federation, the locally hosted hubs and the regions' URLs from the environment. Used by the edge and the
  * hubs.
  */
+
 import {
   type Federation,
   type FederationRegion,
@@ -11,6 +12,7 @@ import {
   isLoopback,
   parseFederationFile,
 } from "../../hub-core/base/config/index.ts";
+import { leanHubsOf } from "../../hub-core/base/config/lean-hubs.ts";
 import type { HubId, RegionId } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { type Env, variables } from "./env.ts";
@@ -25,6 +27,8 @@ export interface Deployment {
   readonly region: FederationRegion;
   /** Ids of the hubs that this deployment hosts, in the order of the federation file. */
   readonly hosted: readonly HubId[];
+  /** The hosted hubs that hold only their region's clusters while all hubs run. */
+  readonly lean: ReadonlySet<HubId>;
   /** Base URL of each region's edge. For a region without an entry, its hubs' advertised addresses are used. */
   readonly regionUrls: ReadonlyMap<RegionId, string>;
   /** Highest wire protocol version that the hubs of this deployment use. */
@@ -53,6 +57,7 @@ export function readDeployment(env: Env): Deployment {
     federation,
     region,
     hosted,
+    lean: new Set(only === null ? hosted.flatMap((id) => leanHubsOf(federation, id)) : []),
     regionUrls,
     protocolVersion: protocolVersionOf(env),
     hubConfig: (id) => {
@@ -60,6 +65,8 @@ export function readDeployment(env: Env): Deployment {
       return (
         config && {
           ...config,
+          // Each edge needs a full hub of its own.
+          ...(only !== null && { hasLeanHubs: false }),
           ...(env.MPREG_SEED_URLS && { seedUrls: env.MPREG_SEED_URLS.split(" ") }),
           ...(env.MPREG_DISK_SINCE && { diskSince: Number(env.MPREG_DISK_SINCE) }),
         }

@@ -15,20 +15,42 @@ import { holds, type KnownRules } from "./requests/table.ts";
 
 /** Consensus requests and long polls reply in a later step. Everything else replies immediately. */
 export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void {
-  const isSynced = hub.catchUp.done(ctx.now);
   for (const asked of all) {
-    const { id, request, caller } = asked;
+    const { request, caller } = asked;
     ctx.actFor(caller ?? null);
     if (isSampled(caller?.trace)) ctx.log("info", "question_asked", aboutQuestion(request));
     hub.metrics.count("federation_requests_total");
-    const rules = hub.requests.of(request);
-    const reply = rules
-      ? (refusalOf(hub, rules, asked, isSynced) ?? accept(hub, rules, asked, isSynced, ctx))
-      : unknownTo(hub);
-    if (reply) ctx.reply(id, reply);
+    if (!hub.registry.outlines.lacksDetails || !leavesToFullHub(hub, asked, ctx)) answerNow(hub, asked, ctx);
   }
   ctx.actFor(null);
   hub.agreement.requested(ctx);
+}
+
+/** Answers a request for which a lean hub has borrowed the claims of other regions. */
+export function answerWithClaims(hub: Hub, asked: Asked, ctx: StepContext): void {
+  ctx.actFor(asked.caller ?? null);
+  answerNow(hub, asked, ctx);
+  ctx.actFor(null);
+}
+
+function answerNow(hub: Hub, asked: Asked, ctx: StepContext): void {
+  const isSynced = hub.catchUp.done(ctx.now);
+  const rules = hub.requests.of(asked.request);
+  const reply = rules
+    ? (refusalOf(hub, rules, asked, isSynced) ?? accept(hub, rules, asked, isSynced, ctx))
+    : unknownTo(hub);
+  if (reply) ctx.reply(asked.id, reply);
+}
+
+/** Returns false if a lean hub knows enough to answer the request now. */
+function leavesToFullHub(hub: Hub, asked: Asked, ctx: StepContext): boolean {
+  const { id, request } = asked;
+  const rules = hub.requests.of(request);
+  const subject = rules?.subject?.(request);
+  if (subject) return hub.claims.defers(asked, subject, ctx);
+  const referral = rules && holds(rules.needsCatalog, rules.viewOf(hub), request) ? hub.lean.referral() : null;
+  if (referral) ctx.reply(id, referral);
+  return referral !== null;
 }
 
 export function answerAfterLeaving(hub: Hub, all: readonly Asked[], ctx: StepContext): void {

@@ -12,11 +12,13 @@ import type { LinkEvent } from "../protocols/links/index.ts";
 import type { StepContext } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Hub } from "./hub.ts";
+import type { ClaimMessage } from "./lean/claims.ts";
 
 type DeliverParts = Pick<
   Hub,
   | "actingCoordinator"
   | "agreement"
+  | "claims"
   | "decisions"
   | "find"
   | "groupFor"
@@ -31,7 +33,7 @@ interface Delivery {
   readonly from: HubId;
   /** The group that this hub shares with the sender. */
   readonly group: Group;
-  readonly hub: Pick<Hub, "agreement" | "registry" | "tests">;
+  readonly hub: Pick<Hub, "agreement" | "claims" | "registry" | "tests">;
 }
 
 type Receiver<M extends Message> = (message: M, delivery: Delivery, ctx: StepContext) => void;
@@ -59,9 +61,14 @@ const toConsensus: Receiver<ConsensusMessage> = (message, { from, hub }, ctx) =>
   hub.agreement.receive(from, message, ctx);
 };
 
+const toClaims: Receiver<ClaimMessage> = (message, { from, hub }, ctx) => hub.claims.receive(from, message, ctx);
+
 const toRelay: Receiver<MessageOf<"group-relay">> = (message, { from, hub }, ctx) => {
   const inner = hub.agreement.relay.receive(from, message, ctx);
-  if (inner) hub.agreement.receive(inner.from, inner.message, ctx);
+  if (!inner) return;
+  const { message: relayed } = inner;
+  if (relayed.kind === "claims" || relayed.kind === "claims-wanted") hub.claims.receive(inner.from, relayed, ctx);
+  else hub.agreement.receive(inner.from, relayed, ctx);
 };
 
 /** `Links` consumes these messages before they get here. */
@@ -96,6 +103,8 @@ const RECEIVERS: { readonly [Kind in Message["kind"]]: Receiver<MessageOf<Kind>>
   assigned: toRegistry,
   "opinion-request": toRegistry,
   opinion: toRegistry,
+  "claims-wanted": toClaims,
+  claims: toClaims,
   "raft-vote": toConsensus,
   "raft-voted": toConsensus,
   "raft-append": toConsensus,

@@ -4,7 +4,7 @@ import type { Random } from "../base/random.ts";
 import type { Metrics } from "../base/telemetry/metrics.ts";
 import { Beat } from "../base/time/beat.ts";
 import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../base/types.ts";
-import type { Leadership, RumorStore } from "../base/wire/catalog.ts";
+import type { Leadership, Outlines, RumorStore } from "../base/wire/catalog.ts";
 import { Gossip } from "../protocols/gossip/index.ts";
 import { Membership } from "../protocols/membership/index.ts";
 
@@ -27,6 +27,7 @@ export interface GroupParts {
   readonly instance: number;
   /** Returns the view of the replicated store for gossip in `group`. */
   readonly storeFor: (group: GroupId) => RumorStore;
+  readonly outlines: Outlines;
   readonly raiseIncarnation: (atLeast: number) => number;
   readonly random: Random;
   readonly metrics: Metrics;
@@ -84,6 +85,7 @@ export function openGroup(
       beat,
       maxQueued: config.limits.maxGossipMessages,
       store: parts.storeFor(id),
+      outlines: id === "global" ? undefined : parts.outlines,
       random,
       metrics,
     }),
@@ -121,12 +123,16 @@ export function shareLinks(maxConnections: number, sizes: readonly number[]): nu
   );
 }
 
-/** Returns the overlay neighbours of all groups, each limited to its share of the links. */
-export function wantedLinks(groups: readonly Group[], maxConnections: number): HubId[] {
+/**
+ * Returns the overlay neighbours of all groups, each limited to its share of the links, and the hubs in `besides`. One of
+ * those takes a spare link, and a second one reduces the shares.
+ */
+export function wantedLinks(groups: readonly Group[], maxConnections: number, besides: readonly HubId[] = []): HubId[] {
   const sizes = groups.map(({ membership }) => membership.present() - 1);
-  const shares = shareLinks(maxConnections, sizes);
-  return groups.flatMap(({ membership }, index) => {
+  const shares = shareLinks(maxConnections - Math.max(0, besides.length - 1), sizes);
+  const neighbours = groups.flatMap(({ membership }, index) => {
     membership.setMaxNeighbours(shares[index] ?? 0);
     return membership.neighbours();
   });
+  return [...neighbours, ...besides.filter((hub) => !neighbours.includes(hub))];
 }

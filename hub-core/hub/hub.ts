@@ -24,6 +24,7 @@ import type { Links } from "../protocols/links/index.ts";
 import type { EventualState } from "../protocols/state/index.ts";
 import { ActingCoordinator } from "./acting-coordinator.ts";
 import type { Agreement } from "./agreement.ts";
+import { answerWithClaims } from "./answer.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { Crash, Effect, HubEvent, HubOptions } from "./contract.ts";
 import { Departure } from "./departure.ts";
@@ -33,6 +34,8 @@ import { type Group, openGroups } from "./group.ts";
 import { GroupLookup } from "./group-lookup.ts";
 import { Identity } from "./identity.ts";
 import { KeptCounts } from "./kept-counts.ts";
+import { Claims } from "./lean/claims.ts";
+import { LeanRole } from "./lean/role.ts";
 import type { Request } from "./requests/requests.ts";
 import { RequestTable } from "./requests/table.ts";
 import { WriteRate } from "./requests/write-rate.ts";
@@ -72,6 +75,8 @@ export class Hub {
 
   // The catalog, and routing from it.
   readonly registry: Registry;
+  readonly lean: LeanRole;
+  readonly claims: Claims;
   readonly router: Router;
   readonly latencyProber: LatencyProber;
   readonly mirror: MirrorSource;
@@ -136,6 +141,8 @@ export class Hub {
     this.groupLookup.groups = openGroups(parts);
     this.actingCoordinator = new ActingCoordinator(this, parts);
 
+    this.lean = new LeanRole(this);
+    this.claims = new Claims(this, setup.instance, (asked, ctx) => answerWithClaims(this, asked, ctx));
     const { catalog } = this.registry;
     this.mirror = new MirrorSource(self.hubId, catalog);
     this.waits = new MirrorWaits(catalog, this.mirror, this.pacer);

@@ -134,6 +134,7 @@ export class Steps {
     const hub = this.#hub;
     hub.identity.persist();
     if (hub.crashed) hub.keptCounts.keep(ctx);
+    hub.lean.start();
     hub.registry.start(ctx);
     hub.features.start(ctx);
     const known = hub.directory.all();
@@ -165,6 +166,8 @@ export class Steps {
     if (hub.catchUp.nextDeadline() <= now) hub.catchUp.tick(ctx);
     this.#cleanup.tick(ctx);
     hub.actingCoordinator.tick(ctx);
+    if (hub.lean.review(ctx)) this.#overlayStale = true;
+    hub.claims.review(ctx);
     followDecisions(hub, ctx);
     hub.features.run("readLogs", ctx);
     if (hub.catchUp.done(now)) hub.registry.synced(ctx);
@@ -242,7 +245,7 @@ export class Steps {
   #updateWantedLinks(ctx: StepContext): void {
     const hub = this.#hub;
     if (hub.departure.state === "leaving") return;
-    hub.links.want(wantedLinks(hub.groups, hub.config.network.maxConnections), ctx.now);
+    hub.links.want(wantedLinks(hub.groups, hub.config.network.maxConnections, hub.lean.neighbours()), ctx.now);
     hub.links.tick(this.#linkEvents, ctx);
   }
 
@@ -253,6 +256,8 @@ export class Steps {
       hub.actingCoordinator.nextDeadline(ctx.now),
       this.#linkMonitor.nextDeadline(),
       hub.catchUp.nextDeadline(),
+      hub.lean.nextDeadline(),
+      hub.claims.nextDeadline(),
       hub.departure.nextDeadline(),
       hub.waits.nextDeadline(),
       hub.features.nextDeadline(),

@@ -1,22 +1,23 @@
 /**
  * Runs the largest federation in the simulator, and one of its regions on workerd. Needs Linux and 4 GB of memory.
- *   npm run bench -- scale [--only=heap,simulated,workerd] [--regions=10] [--locals=20] [--each=100] [--seed=1] [--quick] [--json]
+ *   npm run bench -- scale [--only=heap,simulated,workerd,growth] [--regions=10] [--locals=20] [--each=100] [--seed=1] [--quick] [--json]
  * `--locals` is the number of local hubs in a region, and `--each` the number of clusters at one of them.
  */
 import { parseArgs } from "node:util";
+import { measureGrowth } from "./scale/growth.ts";
 import { measureHeap } from "./scale/heap.ts";
 import { simulatePlanet } from "./scale/simulated.ts";
 import { runRegion } from "./scale/workerd.ts";
 import { printReport, thisMachine } from "./table.ts";
 
-const PARTS = { heap: measureHeap, simulated: simulatePlanet, workerd: runRegion };
+const PARTS = { heap: measureHeap, simulated: simulatePlanet, workerd: runRegion, growth: measureGrowth };
 const quick = process.argv.includes("--quick");
 const { values } = parseArgs({
   options: {
     only: { type: "string", default: Object.keys(PARTS).join() },
-    regions: { type: "string", default: quick ? "4" : "10" },
-    locals: { type: "string", default: quick ? "2" : "20" },
-    each: { type: "string", default: quick ? "25" : "100" },
+    regions: { type: "string", default: quick ? "2" : "10" },
+    locals: { type: "string", default: quick ? "9" : "20" },
+    each: { type: "string", default: quick ? "10" : "100" },
     seed: { type: "string", default: "1" },
     quick: { type: "boolean" },
     json: { type: "boolean", default: false },

@@ -38,6 +38,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       leads: [{ group: "f", parent: "g", above: "h", term: 12, since: 13 }],
       leaving: false,
       declaredStamp: 14,
+      isLean: true,
     },
     bytes: {
       1: "01020161c08db701c096b1020101620163030405940a01016407",
@@ -45,6 +46,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       3: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d",
       7: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d00",
       8: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e",
+      12: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e01",
     },
   },
   cluster: {
@@ -115,8 +117,9 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       healthy: 3,
       services: [{ name: "b", clusters: 4, healthy: 5, capacity: 6, load: 7.5 }],
       updatedAt: 8,
+      catalog: { clusters: 9, services: 10, spilling: [11] },
     },
-    bytes: { 1: "070161010203010162040506dc0b08" },
+    bytes: { 1: "070161010203010162040506dc0b08", 12: "070161010203010162040506dc0b0801090a010b" },
   },
   test: { sample: { messageId: "a", payload: [1], startedAt: 1 }, bytes: { 1: "080161035b315d01" } },
   withdrawn: { sample: { incarnation: 1 }, bytes: { 1: "09", 2: "0901" } },
@@ -133,7 +136,10 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     },
     bytes: { 1: "09", 2: "0a010101610101010002010003040162035b315d010001630405060708" },
   },
-  "state-graves": { sample: { graves: [1], census: 2 }, bytes: { 1: "09", 2: "0b010102" } },
+  "state-graves": {
+    sample: { graves: [1], census: 2, echoed: [3] },
+    bytes: { 1: "09", 2: "0b010102", 12: "0b0101020103" },
+  },
   audit: {
     sample: {
       number: 1,
@@ -438,10 +444,15 @@ export const MESSAGES: Samples<Message> = {
           },
           hops: 8,
           gap: 9,
+          isOutline: true,
         },
       ],
     },
-    bytes: { 1: "1e01020301016104016202010503016306070809", 11: "1e010203010161040162020105030163060701640809" },
+    bytes: {
+      1: "1e01020301016104016202010503016306070809",
+      11: "1e010203010161040162020105030163060701640809",
+      12: "1e01020301016104016202010503016306070164080901",
+    },
   },
   "gossip-have": {
     sample: { number: 1, ack: { upTo: 2, mask: 3 }, origins: [{ origin: "a", seqs: [4] }] },
@@ -451,7 +462,7 @@ export const MESSAGES: Samples<Message> = {
   "gossip-prune": { sample: { origins: ["a"] }, bytes: { 1: "21010161" } },
   "gossip-ack": { sample: { ack: { upTo: 1, mask: 2 } }, bytes: { 1: "220102" } },
   "gossip-sent": { sample: { number: 1 }, bytes: { 1: "2301" } },
-  "gossip-digest": { sample: { first: 1, second: 2 }, bytes: { 1: "240102" } },
+  "gossip-digest": { sample: { first: 1, second: 2, isLean: true }, bytes: { 1: "240102", 12: "24010201" } },
   "gossip-vector": {
     sample: { after: "a", through: "b", entries: [{ origin: "c", upTo: 1 }] },
     bytes: { 1: "2501016101016201016301" },
@@ -479,10 +490,12 @@ export const MESSAGES: Samples<Message> = {
           hops: 10,
         },
       ],
+      isOutline: true,
     },
     bytes: {
       1: "290102030161040501016206016302010703016408090a",
       11: "2901020301610405010162060163020107030164080901650a",
+      12: "2901020301610405010162060163020107030164080901650a01",
     },
   },
   "test-receipts": {
@@ -739,5 +752,13 @@ export const MESSAGES: Samples<Message> = {
   opinion: {
     sample: { from: "a", to: "b", hops: 1, clusterId: "c", request: 2, passes: true, detail: "d" },
     bytes: { 8: "350161016201016302010164" },
+  },
+  "claims-wanted": {
+    sample: { group: "a", lookup: 1, clusterId: "b", withServices: true },
+    bytes: { 12: "36016101016201" },
+  },
+  claims: {
+    sample: { group: "a", lookup: 1, claims: [{ origin: "b", key: "c", body: { kind: "withdrawn", incarnation: 2 } }] },
+    bytes: { 12: "3701610101016201630902" },
   },
 };

@@ -5,7 +5,7 @@ import { parseFaults } from "./faults/plan.ts";
 import { PROFILES, type Profile } from "./hub-settings.ts";
 import { ALL_ACTIONS } from "./operator/operator.ts";
 import { EPISODES, type Episode } from "./outages/outages.ts";
-import { federation, flatGroup, type Topology } from "./topology.ts";
+import { federation, flatGroup, type Topology, withLeanHubs } from "./topology.ts";
 
 export interface CliOptions {
   readonly seed: number;
@@ -57,6 +57,7 @@ export const USAGE = `npm run simulate -- [options]
   --outages       sites fail or are deployed, and their incidents must match what visitors get
   --canaries      an operator starts and stops canaries of good and broken versions
   --kernel        hubs run without any feature
+  --lean          regions have lean hubs, however small they are
   --nodes         hubs find each other through seeds, and their disks are replaced during the other faults
   --snapshots     instead of other faults, disks go back to snapshots and a backup is restored repeatedly; implies --nodes
   --programs      programs use locks and watches through the real client and edges, instead of all other workloads
@@ -90,6 +91,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       outages: { type: "boolean", default: false },
       canaries: { type: "boolean", default: false },
       kernel: { type: "boolean", default: false },
+      lean: { type: "boolean", default: false },
       nodes: { type: "boolean", default: false },
       snapshots: { type: "boolean", default: false },
       programs: { type: "boolean", default: false },
@@ -108,6 +110,8 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     return "--outages needs a federation and its own sites file, so leave out --group, --operator and --single-active";
   if (values.kernel && (values.canaries || values.dns || values.outages || values.operator || values["single-active"]))
     return "--kernel has no sites, so leave out --canaries, --dns, --operator, --outages and --single-active";
+  if (values.lean && (values.nodes || values.operator || values.snapshots || values.group))
+    return "--lean needs regions of Durable Objects, so leave out --group, --nodes, --operator and --snapshots";
   if (values.programs && values.group) return "--programs needs a federation, so leave out --group";
   const actions = values.actions?.split(",").map((name) => name.trim()) ?? ALL_ACTIONS;
   if (actions.some((name) => !ALL_ACTIONS.includes(name)))
@@ -137,7 +141,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   return {
     seed,
     seeds,
-    topology,
+    topology: values.lean ? withLeanHubs(topology) : topology,
     minutes,
     faults: faults.names,
     exactly,

@@ -1,8 +1,9 @@
 /** Checks whether all hubs agree on membership and on every record. */
 import { type DurationMs, downGroupOf, type HubId, type Millis, upGroupOf } from "../../hub-core/base/types.ts";
-import type { Rumor } from "../../hub-core/base/wire/catalog.ts";
+import { isDetailKey, type Rumor } from "../../hub-core/base/wire/catalog.ts";
 import { Kinds } from "../../hub-core/catalog/registry/records/kinds.ts";
 import { RECORD_KINDS } from "../../hub-core/features.ts";
+import type { Insight } from "./machine.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
 
@@ -30,7 +31,7 @@ export class Agreement {
    * written.
    */
   open(): string | null {
-    return this.openInRecords() ?? officesDiffer(this.#world);
+    return this.openInRecords() ?? officesDiffer(this.#world) ?? rolesDiffer(this.#world);
   }
 
   /** Like `open`, but a hub may still act for its coordinator. */
@@ -59,8 +60,7 @@ export class Agreement {
 export function leftovers(world: World): string | null {
   // A hub that lost its storage cannot void the records from before.
   for (const origin of world.hubs.filter(({ storage }) => storage.epoch === 0)) {
-    const logAt = (hub: SimHub): readonly Rumor[] =>
-      world.inspect(hub)?.store.changesSince(origin.id, 0, Number.MAX_SAFE_INTEGER).rumors ?? [];
+    const logAt = (hub: SimHub): readonly Rumor[] => world.inspect(hub)?.logOf(origin.id) ?? [];
     const own = logAt(origin);
     // The tombstones of a clock that was ahead wait for their time.
     const unconfirmed = own.find(
@@ -95,6 +95,26 @@ function officesDiffer(world: World): string | null {
   return null;
 }
 
+/** In a large region, only the parent and its first two children hold the whole catalog again. */
+function rolesDiffer(world: World): string | null {
+  const hasOldHub = world.hubs.some(({ protocolVersion }) => protocolVersion !== null);
+  for (const hub of world.hubs) {
+    const { tier, parent } = hub.identity;
+    const before = world.hubs.filter(({ id, identity }) => identity.parent === parent && id < hub.id);
+    const isToBeLean = hub.config.hasLeanHubs === true && tier === "local" && before.length >= 2 && !hasOldHub;
+    if (world.inspect(hub)?.isLean !== isToBeLean) return `${hub.id} should be ${isToBeLean ? "lean" : "full"}`;
+  }
+  return null;
+}
+
+/** Returns how far a hub must have a log that was written up to `upTo`. For an outline, that is its last record. */
+export function dueAt(insight: Insight | null | undefined, world: World, origin: HubId, upTo: number): number {
+  const writer = world.hub(origin);
+  if (!writer || !insight?.hasOutlineOf(origin)) return upTo;
+  const log = world.inspect(writer)?.logOf(origin) ?? [];
+  return log.findLast(({ key, seq }) => seq <= upTo && !isDetailKey(key))?.seq ?? 0;
+}
+
 /** Everyone that lives is alive for all members of its groups. */
 export function membersDiffer(world: World): string | null {
   const insights = new Map(world.hubs.map((hub) => [hub.id, world.inspect(hub)]));
@@ -120,8 +140,10 @@ export function membersDiffer(world: World): string | null {
 /** Checks that every hub has each origin's log up to the position in `due`. */
 function logsLag(world: World, due: Written): string | null {
   for (const hub of world.hubs) {
-    const vector = world.inspect(hub)?.store.vector();
-    for (const [origin, upTo] of due.logs) {
+    const insight = world.inspect(hub);
+    const vector = insight?.store.vector();
+    for (const [origin, written] of due.logs) {
+      const upTo = dueAt(insight, world, origin, written);
       const here = vector?.get(origin) ?? 0;
       if (here < upTo) return `${hub.id} has ${origin} up to ${here}, written up to ${upTo}`;
     }
@@ -129,25 +151,28 @@ function logsLag(world: World, due: Written): string | null {
   return null;
 }
 
-/** Everyone sees the same clusters with the same owners, in the same state. */
+/** Everyone sees the same clusters with the same owners, in the same state. A lean hub sees those of its region. */
 function clustersDiffer(world: World): string | null {
   const [reference, ...others] = world.hubs;
   if (!reference) return null;
   const clusters = clusterSummary(world, reference);
   for (const hub of others) {
-    const difference = firstDifference(clusters, clusterSummary(world, hub));
+    const insight = world.inspect(hub);
+    const due = insight?.isLean ? clusterSummary(world, reference, insight.hasOutlineOf) : clusters;
+    const difference = firstDifference(due, clusterSummary(world, hub));
     if (difference) return `${reference.id} and ${hub.id} differ in ${difference}`;
   }
   return null;
 }
 
-function clusterSummary(world: World, hub: SimHub): Map<string, string> {
+function clusterSummary(world: World, hub: SimHub, isLeftOut?: (owner: HubId) => boolean): Map<string, string> {
   const summary = new Map<string, string>();
   for (const { owner, record, vouched } of world.inspect(hub)?.catalog.clusters() ?? [])
-    summary.set(
-      record.clusterId,
-      `${owner} ${record.incarnation} ${record.state} ${vouched ? "vouched" : "unvouched"}`,
-    );
+    if (!isLeftOut?.(owner))
+      summary.set(
+        record.clusterId,
+        `${owner} ${record.incarnation} ${record.state} ${vouched ? "vouched" : "unvouched"}`,
+      );
   return summary;
 }
 

@@ -45,7 +45,11 @@ export const realHubs: MachineKind<Hub> = {
 };
 
 /** Hubs without any feature. */
-export const kernelHubs: MachineKind<Hub> = { ...realHubs, create: creating([]) };
+export const kernelHubs: MachineKind<Hub> = hubsWith([]);
+
+export function hubsWith(features: HubOptions["features"]): MachineKind<Hub> {
+  return { ...realHubs, create: creating(features) };
+}
 
 function creating(features: HubOptions["features"]): MachineKind<Hub>["create"] {
   return ({ protocolVersion, ...options }, now) =>
@@ -77,7 +81,7 @@ const slices = new WeakMap<Hub, SliceSource>();
 
 function siteFeedOf(hub: Hub): FeedAnswer | null {
   const { catalog, declared } = hub.registry;
-  if (!hub.catchUp.done(hub.now) || !declared.isComplete(hub.now)) return null;
+  if (!hub.catchUp.done(hub.now) || hub.lean.referral() || !declared.isComplete(hub.now)) return null;
   const source = slices.get(hub) ?? new SliceSource(catalog);
   slices.set(hub, source);
   const { digest, rules } = hub.features.view.declarations.rules;
@@ -106,11 +110,17 @@ function lookInside(hub: Hub): Insight {
       others: others.map(({ identity, state, incarnation }) => ({ hubId: identity.hubId, state, incarnation })),
     });
   }
+  const { outlines } = hub.registry;
+  const store = hub.registry.storeFor(null);
   return {
     groups,
     catalog: hub.registry.catalog,
     coordinates: hub.coordination.held(hub.now).map(({ group, term, since }) => ({ group, term, since })),
-    store: hub.registry.storeFor(null),
+    store,
+    isLean: outlines.lacksDetails,
+    hasOutlineOf: (origin) => outlines.skipsDetailsOf(origin),
+    logOf: (origin) =>
+      (outlines.skipsDetailsOf(origin) ? outlines : store).changesSince(origin, 0, Number.MAX_SAFE_INTEGER).rumors,
     logsChangedSince: (version) => hub.registry.logsChangedSince(version),
     queues: () =>
       hub.groups.map(({ id, gossip }) => ({

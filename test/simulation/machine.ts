@@ -2,7 +2,7 @@
 import type { HubConfig, Splits } from "../../hub-core/base/config/hub-config.ts";
 import type { CatalogView } from "../../hub-core/base/machine/catalog-view.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../hub-core/base/types.ts";
-import type { MemberState, RumorStore } from "../../hub-core/base/wire/catalog.ts";
+import type { MemberState, Rumor, RumorStore } from "../../hub-core/base/wire/catalog.ts";
 import type { Configuration, Replica } from "../../hub-core/base/wire/log.ts";
 import type { Effect, HubEvent, StoredState } from "../../hub-core/hub/contract.ts";
 import type { EventualValue } from "../../hub-core/protocols/state/index.ts";
@@ -80,6 +80,12 @@ export interface Insight {
   readonly catalog: CatalogView;
   readonly coordinates: readonly Office[];
   readonly store: RumorStore;
+  /** True while the hub lacks the details of other regions. */
+  readonly isLean: boolean;
+  /** True if the hub keeps only the outline of this origin's log. */
+  hasOutlineOf(origin: HubId): boolean;
+  /** Returns the hub's copy of a log, or of its outline. */
+  logOf(origin: HubId): readonly Rumor[];
   /** Returns the origins whose logs changed after `version`, or null if that history is no longer kept. */
   logsChangedSince(version: number): readonly HubId[] | null;
   queues(): readonly Usage[];

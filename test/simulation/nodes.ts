@@ -12,7 +12,7 @@ const RETRY_MS: DurationMs = 500;
 export function asNodes({ name, hubs }: Topology): Topology {
   const nodes = hubs.map((config) => {
     const seedUrls = config.seeds.map(({ address }) => address);
-    return { ...config, seeds: [], above: [], named: [config.hub.hubId], seedUrls };
+    return { ...config, seeds: [], above: [], named: [config.hub.hubId], seedUrls, hasLeanHubs: false };
   });
   return { name, hubs: nodes };
 }

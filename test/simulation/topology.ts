@@ -66,6 +66,11 @@ export function flatGroup(members: number, profile: Profile): Topology {
   return { name: `group of ${members}`, hubs };
 }
 
+/** Makes all but two local hubs of each region lean, as in a large one. */
+export function withLeanHubs({ name, hubs }: Topology): Topology {
+  return { name, hubs: hubs.map((config) => ({ ...config, hasLeanHubs: config.hub.tier !== "global" })) };
+}
+
 function regionsFor(hubs: number): number {
   if (hubs <= 1) return 0;
   const enough = Math.ceil((hubs - 1) / (1 + MAX_CHILDREN));

@@ -316,10 +316,17 @@ export class World<M extends Machine = Machine> implements Surroundings {
   }
 
   /** Sends a request to a hub. `answered` gets the reply unless the hub dies first. */
-  ask(hub: SimHub, request: Request, answered: (reply: Reply) => void, { caller, withinMs }: Asking = {}): void {
+  ask(hub: SimHub, request: Request, answered: (reply: Reply) => void, asking: Asking = {}): void {
     this.#questions += 1;
     const id = `q${this.#questions}`;
-    this.#asked.set(id, answered);
+    this.#asked.set(id, (reply) => {
+      // An edge repeats a request that a lean hub has referred to a full one.
+      const named = (reply.ok ? undefined : (reply.problem.extra?.full_hubs as HubId[] | undefined)) ?? [];
+      const full = named.map((each) => this.hub(each)).find((each) => each?.alive && !this.inspect(each)?.isLean);
+      if (full) this.ask(full, request, answered, asking);
+      else answered(reply);
+    });
+    const { caller, withinMs } = asking;
     const asked = { id, request, ...(caller && { caller }) };
     if (withinMs === undefined) this.deliver(hub, hub.run, { kind: "requests", asked: [asked] });
     else hub.calls?.send(asked, withinMs);

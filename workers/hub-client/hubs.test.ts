@@ -4,7 +4,15 @@ import { quiet } from "../base/telemetry/quiet.test-helper.ts";
 import type { HubStub } from "./hub-stub.ts";
 import { Hubs } from "./hubs.ts";
 
-type Behaviour = "is restarted" | "answers" | "throws" | "hangs" | "has left" | "is behind" | "does not know yet";
+type Behaviour =
+  | "is lean"
+  | "is restarted"
+  | "answers"
+  | "throws"
+  | "hangs"
+  | "has left"
+  | "is behind"
+  | "does not know yet";
 
 function fixture(behaviours: Record<string, Behaviour>) {
   const asked: string[] = [];
@@ -15,6 +23,8 @@ function fixture(behaviours: Record<string, Behaviour>) {
         case "is restarted":
           behaviours[hub] = "answers";
           return Promise.reject(Object.assign(new Error("code was updated"), { retryable: true }));
+        case "is lean":
+          return Promise.resolve(refused(503, "hub_starting", "lean", { synced: false, full_hubs: ["a", "b"] }));
         case "throws":
           return Promise.reject(new Error("the object was reset"));
         case "hangs":
@@ -63,6 +73,12 @@ test("a hub that is still catching up is passed over for one that has, and answe
   expect((await fixture({ a: "does not know yet", b: "answers" }).hubs.ask({ kind: "health" })).hubId).toBe("b");
   const { hubId, reply } = await fixture({ a: "has left", b: "is behind", c: "throws" }).hubs.ask({ kind: "health" });
   expect([hubId, reply.ok]).toEqual(["b", true]);
+});
+
+test("LEAN-4: a request for a lean hub is answered by the first full hub that is synced", async () => {
+  const { hubs, asked } = fixture({ a: "is behind", b: "answers", c: "is lean" });
+  expect(await hubs.askAt("c", { kind: "registry-status" })).toEqual({ hubId: "c", reply: answered({ from: "b" }) });
+  expect(asked).toEqual(["c", "a", "b"]);
 });
 
 test("when none answers the refusal names them", async () => {

@@ -118,11 +118,27 @@ export class Hubs {
     return this.#o.answerWithinMs ?? ANSWER_WITHIN_MS;
   }
 
+  /** Sends a request to one hub. If that is a lean hub and names full ones, the reply is that of the first synced one. */
+  async #ask<K extends RequestKind>(
+    hubId: HubId,
+    request: RequestOf<K>,
+    withinMs?: DurationMs,
+  ): Promise<ReplyTo<K> | null> {
+    const reply = await this.#askOnly<K>(hubId, request, withinMs);
+    const full = reply && !reply.ok ? (reply.problem.extra?.full_hubs as readonly HubId[] | undefined) : undefined;
+    for (const other of full ?? []) {
+      if (this.#late.has(other)) continue;
+      const theirs = await this.#askOnly<K>(other, request, withinMs);
+      if (!theirs || (!isIncomplete(theirs) && !hasLeft(theirs))) return theirs;
+    }
+    return reply;
+  }
+
   /**
-   * Sends a request to one hub. RPC loses the reply's type, but the cast is safe because the core is compiled against
+   * RPC loses the reply's type, but the cast is safe because the core is compiled against
    * the same `AnswerTo` map.
    */
-  #ask<K extends RequestKind>(
+  #askOnly<K extends RequestKind>(
     hubId: HubId,
     request: RequestOf<K>,
     withinMs = this.#withinMs,

@@ -10,11 +10,15 @@ export interface Placed {
 
 const RANK: Readonly<Record<Tier, number>> = { local: 0, regional: 1, global: 2 };
 
-/** Sorts by tier (local first), then by distance to the client, then by id. */
-export function nearestFirst(hubs: readonly Placed[], client: Coordinates): HubId[] {
+/** Sorts by tier (local first), then full before lean, then by distance to the client, then by id. */
+export function nearestFirst(hubs: readonly Placed[], client: Coordinates, lean?: ReadonlySet<HubId>): HubId[] {
   return hubs
-    .map((hub) => ({ hub, km: greatCircleKm(hub.coordinates, client) }))
-    .sort((a, b) => RANK[a.hub.tier] - RANK[b.hub.tier] || a.km - b.km || (a.hub.id < b.hub.id ? -1 : 1))
+    .map((hub) => ({
+      hub,
+      rank: 2 * RANK[hub.tier] + (lean?.has(hub.id) ? 1 : 0),
+      km: greatCircleKm(hub.coordinates, client),
+    }))
+    .sort((a, b) => a.rank - b.rank || a.km - b.km || (a.hub.id < b.hub.id ? -1 : 1))
     .map(({ hub }) => hub.id);
 }
 

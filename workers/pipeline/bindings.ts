@@ -148,7 +148,8 @@ class Bindings implements EdgeBindings {
     if (this.addressed !== null) return [this.addressed];
     const query = this.#search === "" ? {} : positionIn(new URLSearchParams(this.#search));
     const near = clientPosition(query, () => this.network, this.findPlace);
-    return nearestFirst(this.#scope.isolate.here, near.ok ? near.position : this.network);
+    const { here, deployment } = this.#scope.isolate;
+    return nearestFirst(here, near.ok ? near.position : this.network, deployment.lean);
   }
 }
 

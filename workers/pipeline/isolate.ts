@@ -50,7 +50,8 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
   const peerKeys = peerKeysOf(env);
   const widest = widestFirst(here);
   const feature = stateOf?.(env, deployment) ?? null;
-  const sync = new HubSync(widest, federation.settings, isolateMetrics, feature);
+  const full = widest.filter((id) => !deployment.lean.has(id));
+  const sync = new HubSync(full, federation.settings, isolateMetrics, feature);
   const isolate: Isolate = {
     deployment,
     here,

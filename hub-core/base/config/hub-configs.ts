@@ -2,6 +2,7 @@
 import type { HubId, HubIdentity, RegionId } from "../types.ts";
 import type { Federation, FederationHub } from "./federation-file.ts";
 import type { HubConfig } from "./hub-config.ts";
+import { leanHubsOf } from "./lean-hubs.ts";
 import { failureDomains } from "./placement.ts";
 
 /** Returns the base URL of a region's edge, which can depend on the caller's location. */
@@ -45,6 +46,7 @@ function configOf(federation: Federation, hub: FederationHub, addressOf: Address
     seeds,
     above,
     named,
+    ...(leanHubsOf(federation, hub.tier === "local" ? hub.parent : hub.id).length > 0 && { hasLeanHubs: true }),
     failureDomains: failureDomains(federation.regions),
     ...sections,
   };

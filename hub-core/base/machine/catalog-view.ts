@@ -17,6 +17,11 @@ export interface HubView extends HubIdentity {
   readonly record: HubRecord | null;
 }
 
+/** True if the hub lacks the clusters and audit records of other regions. */
+export function isLean(hub: HubView | undefined): boolean {
+  return hub?.record?.isLean === true;
+}
+
 /** The hub that coordinates a group: its configured parent, or a child that acts for the parent. */
 export interface Coordinator {
   readonly hubId: HubId;

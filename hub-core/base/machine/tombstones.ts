@@ -30,7 +30,10 @@ export interface Awaited {
 export interface Confirmer {
   /** Schedules a round, because the holder's tombstones have changed. */
   changed(now: Millis): void;
-  isConfirmed(fingerprint: number): boolean;
+  /** `isDetail` marks a tombstone that the lean hubs of other regions do not get. */
+  isConfirmed(fingerprint: number, isDetail?: boolean): boolean;
+  /** True once this hub has every record that its region's lean hubs had when they were asked about the tombstone. */
+  speaksForRegion(fingerprint: number): boolean;
   awaited(): Awaited;
 }
 

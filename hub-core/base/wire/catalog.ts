@@ -38,6 +38,7 @@ import {
   COMPACTION_SINCE,
   DECLARATIONS_SINCE,
   ENDPOINT_HEALTH_SINCE,
+  LEAN_SINCE,
   LEAVING_SINCE,
   READINESS_SINCE,
   REGIONS_SINCE,
@@ -211,6 +212,8 @@ const hubRecord = coreKind({
     leaving: since(LEAVING_SINCE, bool, false),
     /** The stamp of the newest declaration that the hub knows, or 0. */
     declaredStamp: since(DECLARATIONS_SINCE, uint, 0),
+    /** True while the hub lacks the details of other regions. */
+    isLean: since(LEAN_SINCE, bool, false),
   },
 });
 
@@ -362,6 +365,8 @@ const latencyRecord = coreKind({
   },
 });
 
+export const MAX_SPILLING = 512;
+
 const summaryRecord = coreKind({
   tag: 7,
   since: 1,
@@ -379,6 +384,15 @@ const summaryRecord = coreKind({
     healthy: uint,
     services: list(struct({ name: id, clusters: uint, healthy: uint, capacity: uint, load }), 1_024),
     updatedAt: uint,
+    /**
+     * The whole catalog in figures, for the region's lean hubs. `spilling` has a hash of each service that spills
+     * traffic. Null in a small region.
+     */
+    catalog: since(
+      LEAN_SINCE,
+      nullable(struct({ clusters: uint, services: uint, spilling: list(uint, MAX_SPILLING) })),
+      null,
+    ),
   },
 });
 
@@ -448,12 +462,14 @@ const stateGraves = coreKind({
   isCompacted: false,
   storage: "none",
   quota: "state",
-  reach: "everywhere",
+  reach: { abroad: (body) => (body.echoed.length === 0 ? body : { ...body, echoed: [] }) },
   recovery: "ignore",
   fields: {
     graves: list(uint, MAX_TOMBSTONES_PUBLISHED),
     /** Hash of the ids of all hubs that the origin knows, except those that have left. */
     census: uint,
+    /** The fingerprints that a lean hub was asked about and cannot confirm (LEAN-7). */
+    echoed: since(LEAN_SINCE, list(uint, MAX_TOMBSTONES_PUBLISHED), []),
   },
 });
 
@@ -583,6 +599,11 @@ export function isAuditKey(key: string): boolean {
   return key.startsWith("audit/");
 }
 
+/** True for the records that grow with the number of clusters. The other records of a log are its outline. */
+export function isDetailKey(key: string): boolean {
+  return isClusterKey(key) || isAuditKey(key);
+}
+
 /** Parses a key built by `recordKeys.state`. Returns undefined for any other key. */
 export function readStateKey(recordKey: string): { readonly replica: string; readonly key: string } | undefined {
   const [kind, replica, ...key] = recordKey.split("/");
@@ -620,6 +641,17 @@ export interface RumorStore {
    */
   apply(rumor: Rumor, from: HubId, now: Millis): "applied" | "stale" | "rejected";
   /** Advances the version vector after a peer has sent every change of `origin` up to `upTo`. */
+  completeUpTo(origin: HubId, upTo: number): void;
+}
+
+/** The store as gossip sees it on a link with a lean hub, which gets only the outlines of other regions' logs. */
+export interface Outlines extends Pick<RumorStore, "changesSince"> {
+  /** True if this hub takes no details from other regions. */
+  readonly isLean: boolean;
+  isAbroad(origin: HubId): boolean;
+  /** Returns the highest sequence number of the origin's outline that is at most `bound`, or 0. */
+  lastUpTo(origin: HubId, bound: number): number;
+  /** Has an effect only if this hub holds no more than the outline of that log. */
   completeUpTo(origin: HubId, upTo: number): void;
 }
 

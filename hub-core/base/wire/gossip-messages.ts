@@ -1,5 +1,6 @@
 import { id, load, MAX_SERVICES, rtt, rumor } from "./catalog.ts";
-import { type Decoded, list, nullable, struct, text, uint, variant } from "./codec.ts";
+import { bool, type Decoded, list, nullable, since, struct, text, uint, variant } from "./codec.ts";
+import { LEAN_SINCE } from "./versions.ts";
 
 export const MAX_RUMORS = 1_024;
 const MAX_IDS = 1_024;
@@ -12,11 +13,14 @@ const MAX_RECEIPTS = 256;
  */
 const ack = struct({ upTo: uint, mask: uint });
 
+/** True if the sender has left out the details of this log, so that only its outline can become complete. */
+const isOutline = since(LEAN_SINCE, bool, false);
+
 /**
  * A pushed rumor. `hops` is its hop count on arrival. `seq` − `gap` is the origin's preceding relevant update, so a
  * receiver that has everything up to there can advance its version vector to `seq`. A `gap` of 0 means unknown.
  */
-const spread = struct({ rumor, hops: uint, gap: uint });
+const spread = struct({ rumor, hops: uint, gap: uint, isOutline });
 
 const idsOfOrigin = struct({ origin: id, seqs: list(uint, MAX_IDS) });
 
@@ -39,7 +43,7 @@ export const gossipMessages = {
   /** Requests an acknowledgement of all messages up to `number`. Those that it does not cover are lost. */
   "gossip-sent": variant(35, { number: uint }),
   /** Hash of the sender's version vector. The receiver responds only if its own hash differs. */
-  "gossip-digest": variant(36, { first: uint, second: uint }),
+  "gossip-digest": variant(36, { first: uint, second: uint, isLean: since(LEAN_SINCE, bool, false) }),
   /** One page of the sender's version vector, for the origin ids in (after, through]. Null means unbounded. */
   "gossip-vector": variant(37, { after: nullable(id), through: nullable(id), entries: vectorEntries }),
   /** Requests the page of the version vector that follows origin `after`. */
@@ -55,6 +59,7 @@ export const gossipMessages = {
     after: uint,
     upTo: uint,
     rumors: list(struct({ rumor, hops: uint }), MAX_RUMORS),
+    isOutline,
   }),
 } as const;
 

@@ -3,7 +3,7 @@ import { consensusMessages, relayMessages, traceMessages } from "./consensus-mes
 import { gossipMessages, loadMessages, receiptMessages } from "./gossip-messages.ts";
 import { linkMessages, partMessages, standInMessages } from "./link-messages.ts";
 import { membershipMessages } from "./membership-messages.ts";
-import { opinionMessages, registryMessages } from "./registry-messages.ts";
+import { claimMessages, opinionMessages, registryMessages } from "./registry-messages.ts";
 
 /**
  * All messages, by the protocol version that introduced them. An older peer rejects any frame that contains a newer
@@ -16,6 +16,7 @@ const BY_VERSION = {
   3: { ...traceMessages },
   6: { ...loadMessages },
   8: { ...opinionMessages },
+  12: { ...claimMessages },
 } as const;
 
 export const message = union({
@@ -24,6 +25,7 @@ export const message = union({
   ...BY_VERSION[3],
   ...BY_VERSION[6],
   ...BY_VERSION[8],
+  ...BY_VERSION[12],
 });
 
 export type Message = Decoded<typeof message>;

@@ -1,6 +1,6 @@
 import { id, recordBody, URL_BYTES } from "./catalog.ts";
 import { checkOptions } from "./check-options.ts";
-import { bool, list, nullable, oneOf, text, uint, variant } from "./codec.ts";
+import { bool, list, nullable, oneOf, struct, text, uint, variant } from "./codec.ts";
 
 /** Maximum number of clusters in one `assign` message. */
 export const MAX_ASSIGNED = 20;
@@ -15,7 +15,7 @@ export const registryMessages = {
     from: id,
     to: id,
     hops: uint,
-    purpose: oneOf(["adoption", "hand-back"]),
+    purpose: oneOf(["adoption", "hand-back", "declaration"]),
     clusters: list(recordBody, MAX_ASSIGNED),
   }),
   assigned: variant(51, {
@@ -41,4 +41,18 @@ export const opinionMessages = {
     options: nullable(checkOptions),
   }),
   opinion: variant(53, { ...aboutCheck, passes: bool, detail: text(256) }),
+} as const;
+
+export const MAX_CLAIMS = 4_096;
+
+/** Messages with which a lean hub learns what hubs of other regions claim. They are relayed within `group`. */
+export const claimMessages = {
+  /** With `withServices`, it also asks for the clusters that offer one of this cluster's services. */
+  "claims-wanted": variant(54, { group: id, lookup: uint, clusterId: id, withServices: bool }),
+  /** `lookup` is 0 if nobody has asked, but a record of the receiver has lost. */
+  claims: variant(55, {
+    group: id,
+    lookup: uint,
+    claims: list(struct({ origin: id, key: text(300), body: recordBody }), MAX_CLAIMS),
+  }),
 } as const;

@@ -4,6 +4,7 @@ import type { ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { type HubId, type Json, TIERS } from "../../base/types.ts";
 import {
   type ClusterRecord,
+  CORE_KINDS,
   coordinates,
   type HubRecord,
   id,
@@ -43,6 +44,12 @@ function record<K extends RecordBody["kind"]>(kind: K): Codec<Extract<RecordBody
 
 export const clusterBody = record("cluster");
 
+const { isLean: _, ...routedFields } = CORE_KINDS.hub.fields;
+const routedHub = union({ hub: variant(CORE_KINDS.hub.tag, routedFields) });
+
+/** Leaves out `isLean`, so that the previous build reads the slices that this one has stored. */
+const hubBody: Codec<HubRecord> = { write: routedHub.write, read: (r) => ({ ...routedHub.read(r), isLean: false }) };
+
 const KINDS = ["hub", "cluster", "links", "latency", "coordinator"] as const;
 
 const item = union({
@@ -57,7 +64,7 @@ const item = union({
     incarnation: uint,
     /** Time at which the hub entered its current state. */
     since: uint,
-    record: nullable(record("hub")),
+    record: nullable(hubBody),
   }),
   cluster: variant(2, { owner: id, vouched: bool, record: clusterBody }),
   links: variant(3, { origin: id, record: record("links") }),
@@ -103,7 +110,7 @@ export function hubItem(hub: HubView, since: number): Item {
 
 /** Clears the fields that change often and do not affect routing. */
 function withoutVolatileFields(record: HubRecord): HubRecord {
-  return { ...record, clusters: 0, load: 0, logs: [], leads: [], declaredStamp: 0 };
+  return { ...record, clusters: 0, load: 0, logs: [], leads: [], declaredStamp: 0, isLean: false };
 }
 
 export function clusterItem({ owner, vouched, record }: ClusterView): Extract<Item, { kind: "cluster" }> {

@@ -36,6 +36,8 @@ export const MAX_RECORD_BYTES = 24_576;
  * configure.
  */
 export const MAX_ASSIGNMENT_BYTES = LEAST_MESSAGE_BYTES - 1_024;
+/** Maximum size of the claims that a lean hub gets in one message. A relayed message may have twice as much. */
+export const MAX_LENT_BYTES = 524_288;
 /**
  * Maximum unanswered requests of a hub for second opinions. Others wait for their turn. Half are reserved for clusters
  * that have just begun to fail.

@@ -4,7 +4,7 @@
 
 import type { Ejection } from "../../base/checks/endpoints.ts";
 import { type HubConfig, isNode } from "../../base/config/hub-config.ts";
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
 import type { CheckOutcome, Context, Notice, StoredOutcome, StoredRecord } from "../../base/machine/outbox.ts";
 import { adviceOn } from "../../base/machine/tombstones.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
@@ -29,6 +29,7 @@ import {
   type Rumor,
   type RumorStore,
   recordKeys,
+  type SummaryRecord,
 } from "../../base/wire/catalog.ts";
 import type { FeatureRecord, Priority, RecordChange, RecordKind } from "../../base/wire/record-kind.ts";
 import { Adoption } from "./handover/adoption.ts";
@@ -39,6 +40,8 @@ import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
 import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
 import { maxRecordsPerOrigin, maxTombstones, maxWithdrawals } from "./limits.ts";
 import { Catalog } from "./merged/catalog.ts";
+import { claimsAbroad, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
+import { RegionOutlines } from "./merged/outlines.ts";
 import { isChangingOwner } from "./merged/owner-change.ts";
 import { formAt, storeFor } from "./merged/store-view.ts";
 import { Upkeep } from "./merged/upkeep.ts";
@@ -85,6 +88,8 @@ export interface RegistryOptions {
   /** The hubs that shared a group with this one before its start, and had not left. */
   readonly formerPeers: readonly HubIdentity[];
   readonly softwareVersion: string;
+  /** Set if the hub's links use an older version than its build has. */
+  readonly protocolVersion?: number | undefined;
   readonly random: Random;
   readonly metrics: Metrics;
   /** Receives the records of eventual keys. */
@@ -110,6 +115,7 @@ export class Registry {
   readonly #o: RegistryOptions;
   readonly #catalog: Catalog;
   readonly #store: RecordStore;
+  readonly outlines: RegionOutlines;
   readonly #log: OwnLog;
   readonly #owned: OwnedClusters;
   /** The records that this hub publishes about itself. */
@@ -147,6 +153,7 @@ export class Registry {
       maxRecordsPerOrigin: maxRecordsPerOrigin(config, options.records),
       records: options.records,
       metrics,
+      skipsDetailsOf: (origin) => outlines.skipsDetailsOf(origin),
       listener: {
         changed: (...change) => this.#changed(...change),
         echoed: (rumor, now) => this.#recovery.echoed(rumor, now),
@@ -155,6 +162,9 @@ export class Registry {
       },
     });
     this.#store = store;
+    const outlines: RegionOutlines = new RegionOutlines(self, config.seeds, store, catalog);
+    this.outlines = outlines;
+    const lacksDetails = (): boolean => outlines.lacksDetails;
     const log = new OwnLog({
       self: self.hubId,
       store,
@@ -175,6 +185,8 @@ export class Registry {
       self: self.hubId,
       census: () => this.census(),
       holders: () => [tombstones, options.states.tombstones],
+      leanness: (hub) => (!isLean(catalog.hub(hub)) ? "full" : outlines.isAbroad(hub) ? "lean-abroad" : "lean-here"),
+      hasLogToReport: (hub) => this.hasLogOf(hub, recordKeys.stateGraves),
       publish: (report, ctx) => this.publish(recordKeys.stateGraves, report, "bulk", null, ctx),
     });
     const tombstones: ClusterTombstones = new ClusterTombstones({
@@ -187,6 +199,7 @@ export class Registry {
       past: this.pastDeletions,
       release: (id, ctx) => owned.has(id) && owned.release(id, ctx),
       offerOf: (record) => this.declared.offerOf(record),
+      isAbroad: (hub) => outlines.isAbroad(hub),
     });
     this.#tombstones = tombstones;
     this.#opinions = new OpinionExchange({ self, catalog, metrics, nextHop: (to) => this.#assignments.nextHop(to) });
@@ -199,9 +212,10 @@ export class Registry {
       random,
       metrics,
       counted: (now) => this.selfRecords.counted(now),
+      spilling: () => this.#summarized()?.spilling ?? [],
     });
     this.#owned = owned;
-    this.selfRecords = new SelfRecords({ ...options, catalog, log, owned });
+    this.selfRecords = new SelfRecords({ ...options, catalog, log, owned, lacksDetails });
     this.#compaction = new Compaction({ log, owned, firstStartedAt: options.firstStartedAt });
     const assignments = new Assignments(self, catalog.directory, metrics);
     this.#assignments = assignments;
@@ -241,7 +255,17 @@ export class Registry {
       compaction: this.#compaction,
     });
     const { wasDrained } = this.#o;
-    const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining, wasDrained });
+    const declared = new DeclaredClusters({
+      self,
+      config,
+      catalog,
+      owned,
+      tombstones,
+      assignments,
+      draining,
+      lacksDetails,
+      wasDrained,
+    });
     this.declared = declared;
     this.#spares = new SpareRecords({
       ...options,
@@ -269,7 +293,7 @@ export class Registry {
     [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId, store.kinds);
   }
 
-  get catalog(): CatalogView {
+  get catalog(): CatalogView & Pick<Catalog, "hubsVersion" | "presenceVersion"> {
     return this.#catalog;
   }
 
@@ -278,9 +302,9 @@ export class Registry {
     return storeFor(group, this.#o.self, this.#store, this.#catalog);
   }
 
-  /** True if we have the log of `hub` at least up to its latest hub record. */
-  hasLogOf(hub: HubId): boolean {
-    const record = this.#store.newest(hub, recordKeys.hub);
+  /** True if we have the log of `hub` at least up to its latest record under `key`. */
+  hasLogOf(hub: HubId, key: string = recordKeys.hub): boolean {
+    const record = this.#store.newest(hub, key);
     return record !== undefined && this.#store.completeTo(hub) >= record.seq;
   }
 
@@ -290,6 +314,53 @@ export class Registry {
 
   get clustersOwned(): number {
     return this.#owned.size;
+  }
+
+  owns(id: ClusterId): boolean {
+    return this.#owned.has(id);
+  }
+
+  /** Returns what a lean hub of this region lacks about the cluster, and with `withServices` about its services. */
+  lend(id: ClusterId, withServices: boolean): LentClaims {
+    const ids = withServices ? withSameServices(this.#catalog, id) : [id];
+    return claimsAbroad(this.#catalog, ids, (hub) => this.outlines.isAbroad(hub));
+  }
+
+  /** Returns the claims of other regions that beat records of this region's lean hubs, by the hub that cannot see them. */
+  unseenDefeats(): Map<HubId, LentClaims> {
+    const catalog = this.#catalog;
+    const isAbroad = (hub: HubId): boolean => this.outlines.isAbroad(hub);
+    const defeats = [...catalog.contested].flatMap((id) =>
+      catalog.claims
+        .losers(id)
+        .filter((hub) => !isAbroad(hub) && isLean(catalog.hub(hub)) && !catalog.directory.isGone(hub))
+        .map((hub) => ({ hub, id })),
+    );
+    const byHub = [...Map.groupBy(defeats, ({ hub }) => hub)].map(([hub, lost]) => {
+      const ids = lost.map(({ id }) => id);
+      return [hub, claimsAbroad(catalog, ids, isAbroad)] as const;
+    });
+    return new Map(byHub.filter(([, claims]) => claims.length > 0));
+  }
+
+  get hasContests(): boolean {
+    return this.#catalog.contested.size > 0;
+  }
+
+  /** Increases whenever `unseenDefeats` may have grown. */
+  get defeatsVersion(): number {
+    const catalog = this.#catalog;
+    return catalog.contestsVersion + catalog.hubsVersion;
+  }
+
+  /** Runs `act` with a catalog that has these claims too. The hub first yields or reclaims the clusters that it has lost. */
+  borrow(claims: LentClaims, ctx: Context, act?: () => void): void {
+    const lacking = claims.filter(({ origin, key }) => isClusterKey(key) && !this.#store.newest(origin, key));
+    for (const { origin, key, body } of lacking) this.#catalog.changed(origin, key, body, ctx.now);
+    this.#yieldLost(ctx);
+    act?.();
+    for (const { origin, key } of lacking) this.#catalog.changed(origin, key, null, ctx.now);
+    this.#settle(ctx);
   }
 
   /** Undefined unless this hub owns the cluster. */
@@ -372,6 +443,7 @@ export class Registry {
 
   /** A hub with a new disk has the other hubs' clusters before its own and the declared ones. */
   mayLackClusters(now: Millis): boolean {
+    if (this.outlines.lacksDetails) return true;
     return this.#recovery.isPending || now < this.#recovery.expectedUntil || this.declared.isOutdated;
   }
 
@@ -542,6 +614,7 @@ export class Registry {
     return Math.min(
       this.#catalog.hasLost || this.#store.hasVoid ? 0 : Number.POSITIVE_INFINITY,
       this.#recovery.nextDeadline(),
+      this.outlines.nextDeadline(),
       this.#owned.nextDeadline(),
       this.selfRecords.nextDeadline(),
       this.#assignments.nextDeadline(),
@@ -580,11 +653,13 @@ export class Registry {
   /** Returns the registry's part of `/api/status`. */
   status() {
     const catalog = this.#catalog;
+    const summarized = this.#summarized();
     return {
       catalog: {
         hubs: [...catalog.hubs()].length,
-        clusters: catalog.clusterCount,
-        services: catalog.serviceCount,
+        clusters: summarized?.clusters ?? catalog.clusterCount,
+        services: summarized?.services ?? catalog.serviceCount,
+        lean: this.outlines.lacksDetails,
         version: catalog.version,
         clusters_waiting_for_room: this.#adoption.waiting,
       },
@@ -597,12 +672,21 @@ export class Registry {
     };
   }
 
+  /** Returns the coordinator's figures of the whole catalog, if this hub cannot count for itself. */
+  #summarized(): SummaryRecord["catalog"] {
+    if (!this.outlines.lacksDetails) return null;
+    const coordinator = this.#catalog.coordinatorOf(this.#o.self.parent ?? "");
+    const summary = coordinator && this.#store.newest(coordinator.hubId, recordKeys.summary)?.body;
+    return summary?.kind === "summary" ? summary.catalog : null;
+  }
+
   #changed(origin: HubId, key: string, body: RecordBody | null, now: Millis): void {
     const of = this.#store.kinds.at(key);
     if ("codec" in of)
       return this.#o.recordChanged?.({ of, origin, key, body: body?.kind === "carried" ? body.record : null });
     if (key === recordKeys.stateGraves) this.confirmations.receive(origin, body, now);
     else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
+    if (key === recordKeys.hub && body) this.outlines.hubChanged(origin, now);
     if (key === recordKeys.regions) this.regions.received(body);
     if (isClusterKey(key) || isStateKey(key)) this.#spares.changed(origin, key);
     if (isClusterKey(key)) this.#tombstones.changed(origin, key, this.#store.newest(origin, key), now);
@@ -611,6 +695,7 @@ export class Registry {
   /** Lets all components react after a change. Each skips its work if its inputs are unchanged. */
   #settle(ctx: Context): void {
     const { now } = ctx;
+    this.outlines.review(now);
     this.#yieldLost(ctx);
     this.#tombstones.review(ctx);
     this.#spares.review(ctx);
@@ -628,7 +713,7 @@ export class Registry {
     this.declared.review(now);
     this.#handBack.review(now);
     this.#evacuation.review(now);
-    this.selfRecords.review(now);
+    this.selfRecords.review(ctx);
   }
 
   #yieldLost(ctx: Context): void {

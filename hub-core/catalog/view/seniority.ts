@@ -4,14 +4,17 @@ import { type Millis, TIERS } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 
 /**
- * Returns the live hubs that support `protocol`. The one that has run longest comes first, so a hub that has just
+ * Returns the live, full hubs that support `protocol`. The one that has run longest comes first, so a hub that has just
  * started, and may lack records, does not take over. Local hubs come last, because they learn of other regions late.
  */
 export function bySeniority(hubs: Iterable<HubView>, protocol: number): HubView[] {
   const isLocal = ({ tier }: HubView): number => Number(tier === "local");
   const startOf = ({ record }: HubView): Millis => record?.startedAt ?? 0;
   return [...hubs]
-    .filter(({ state, record }) => !isGone(state) && record && !record.leaving && record.protocol >= protocol)
+    .filter(
+      ({ state, record }) =>
+        !isGone(state) && record && !record.leaving && !record.isLean && record.protocol >= protocol,
+    )
     .sort((a, b) => isLocal(a) - isLocal(b) || startOf(a) - startOf(b) || (a.hubId < b.hubId ? -1 : 1));
 }
 

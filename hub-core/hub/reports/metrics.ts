@@ -55,14 +55,17 @@ function gaugesOfHub(hub: MetricsParts, now: Millis): Sample[] {
   ];
 }
 
-function gaugesOfCatalog({ registry: { catalog } }: Pick<Hub, "registry">): Sample[] {
+function gaugesOfCatalog({ registry }: Pick<Hub, "registry">): Sample[] {
+  const { catalog } = registry;
   const hubs = [...catalog.hubs()].filter(({ state }) => state !== "left");
   const clusters = new Map<string, number>();
-  for (const { record } of catalog.clusters()) clusters.set(record.state, (clusters.get(record.state) ?? 0) + 1);
+  // A lean hub's counts would contradict those of the full hubs.
+  for (const { record } of registry.outlines.lacksDetails ? [] : catalog.clusters())
+    clusters.set(record.state, (clusters.get(record.state) ?? 0) + 1);
   return [
     gauge("federation_nodes_total", hubs.length),
     gauge("federation_nodes_healthy", hubs.filter(({ state }) => state === "alive").length),
-    gauge("federation_services", [...catalog.services()].length),
+    gauge("federation_services", registry.status().catalog.services),
     gauge("federation_catalog_version", catalog.version),
     ...[...clusters].map(([state, count]) => gauge("federation_clusters", count, { state })),
   ];

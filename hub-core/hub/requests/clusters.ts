@@ -9,8 +9,10 @@ import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
 import { inMinoritySince } from "../../catalog/mirror/index.ts";
 import type { RegistryRequest } from "../../catalog/registry/index.ts";
 import type { Hub } from "../hub.ts";
+import type { Subject } from "../lean/claims.ts";
 import {
   beyondToken,
+  CATALOG_LISTING,
   forCaller,
   inClustersNamespace,
   LINE_BYTES,
@@ -45,6 +47,10 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
     // As the latest request, the registration would override an undrain that this hub has missed (REG-104).
     needsSync: ({ registry, now }, { cluster, onlyIfSynced = false }) =>
       registry.isHoldInDoubt(cluster.clusterId, now) || onlyIfSynced,
+    subject: ({ cluster: { clusterId }, restored }) => ({
+      clusterId,
+      withServices: restored !== undefined && (restored.draining || restored.maintenance !== null),
+    }),
     keepsAlive: ({ cluster }) => cluster.clusterId,
     answer: ({ registry }, request, ctx, { caller }) => {
       const reply = registry.request(request, ctx);
@@ -68,6 +74,7 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
   // The cluster's owner limits how often it checks, and the request carries nothing that could be lost.
   "cluster-check": {
     ...URGENT,
+    subject,
     access: inClustersNamespace,
     agents: ownCluster,
     answer: ({ registry }, request, ctx, { caller }) => {
@@ -83,22 +90,22 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
   "cluster-undrain": { ...change("cluster.undrain"), agents: ownCluster },
   "cluster-maintenance": change("cluster.maintenance"),
   "cluster-maintenance-end": change("cluster.maintenance_end"),
-  "cluster-get": { ...LISTING, access: inClustersNamespace, agents: true, answer },
+  "cluster-get": { ...LISTING, subject, access: inClustersNamespace, agents: true, answer },
   "cluster-list": {
-    ...LISTING,
+    ...CATALOG_LISTING,
     access: "filtered",
     agents: true,
     answerBytes: (hub, { limit = MAX_PAGE, service }) => Math.min(limit, countClusters(hub, service)) * CLUSTER_BYTES,
     answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
   },
   "service-get": {
-    ...LISTING,
+    ...CATALOG_LISTING,
     access: "shared",
     answerBytes: (hub, { name }) => countClusters(hub, name) * LINE_BYTES,
     answer,
   },
-  "service-list": { ...LISTING, access: "shared", answerBytes: pageOfLines, answer },
-  "registry-status": { ...LISTING, access: "shared", agents: true, answer },
+  "service-list": { ...CATALOG_LISTING, access: "shared", answerBytes: pageOfLines, answer },
+  "registry-status": { ...CATALOG_LISTING, access: "shared", agents: true, answer },
   "hub-remove": {
     ...URGENT_WRITE,
     audit: ({ hubId }) => ({ action: "hub.remove", target: hubId }),
@@ -111,11 +118,19 @@ function change(action: string | null): Rules<Hub, OfCluster> {
   return {
     ...URGENT_WRITE,
     audit: action === null ? null : ({ clusterId }) => ({ action, target: clusterId }),
+    subject,
     access: inClustersNamespace,
     // Another hub may own the cluster by now.
     needsSync: (_, { onlyIfSynced = false }) => onlyIfSynced,
     answer,
   };
+}
+
+/** A window must leave enough capacity, and a restore must not remove the only cluster that may serve. */
+function subject(request: Extract<RegistryRequest, { clusterId: ClusterId }>): Subject {
+  const withServices =
+    request.kind === "cluster-maintenance" || (request.kind === "cluster-remove" && request.isRestored);
+  return { clusterId: request.clusterId, withServices: withServices === true };
 }
 
 function answer({ registry }: Pick<Hub, "registry">, request: RegistryRequest, ctx: Context): Reply {

@@ -130,7 +130,13 @@ export const OPERATION_RULES: RulesByKind<Hub, OperationRequest, StepContext> = 
   },
   "group-log-repair": { ...LOG_REPAIR, audit: ({ group, step }) => ({ action: `log.${step}`, target: group }) },
 
-  "audit-list": { ...LISTING, access: "unlimited-token", answerBytes: pageOfLines, answer: listAudited },
+  "audit-list": {
+    ...LISTING,
+    needsCatalog: ({ self }, { hub }) => hub !== self.hubId,
+    access: "unlimited-token",
+    answerBytes: pageOfLines,
+    answer: listAudited,
+  },
   "audit-note": {
     ...WRITE,
     audit: ({ action, target }) => ({ action, target }),

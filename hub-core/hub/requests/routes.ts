@@ -22,7 +22,7 @@ import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 import { countClusters } from "./clusters.ts";
 import type { ReplyTo, RequestOf } from "./requests.ts";
-import { forCaller, LINE_BYTES, LISTING, READ, type RulesByKind, URGENT, WRITE } from "./rules.ts";
+import { CATALOG_LISTING, forCaller, LINE_BYTES, READ, type RulesByKind, URGENT, WRITE } from "./rules.ts";
 
 export type RouteRequest =
   | RoutingRequest
@@ -68,43 +68,54 @@ export interface CatalogUpdate extends MirrorAnswer {
   readonly revocations?: number;
 }
 
+const CATALOG_READ = { ...READ, needsCatalog: true } as const;
+
 export const ROUTE_RULES: RulesByKind<Hub, RouteRequest, StepContext> = {
   route: {
-    ...READ,
+    ...CATALOG_READ,
     access: "at-edge",
     agents: true,
     answerBytes: (hub, { question }) => (question.explain ? countClusters(hub, question.service) * LINE_BYTES : 0),
     answer: route,
   },
-  paths: { ...LISTING, access: "shared", answer: ({ router, now }, request) => askRouter(router, request, now) },
+  paths: {
+    ...CATALOG_LISTING,
+    access: "shared",
+    answer: ({ router, now }, request) => askRouter(router, request, now),
+  },
   topology: {
-    ...LISTING,
+    ...CATALOG_LISTING,
     access: "shared",
     answer: ({ router, now }, request, _, asked) => askRouter(router, forCaller(request, asked), now),
   },
   mirror: {
-    ...READ,
+    ...CATALOG_READ,
     access: "at-edge",
     agents: true,
     answer: (hub, request, ctx, { id }) =>
       request.waitMs === undefined
         ? answered(catalogUpdate(hub, hub.mirror.since(request)))
         : void hub.waits.submit(request, request.waitMs, ctx, (changes, later) =>
-            later.reply(id, answered(catalogUpdate(hub, changes))),
+            // A hub that has become lean in the meantime would report the other regions' clusters as removed.
+            later.reply(id, hub.lean.referral() ?? answered(catalogUpdate(hub, changes))),
           ),
   },
   // It spares the hub many other requests.
-  "edge-sync": { ...URGENT, access: "shared", answer: syncEdge },
+  "edge-sync": { ...URGENT, needsCatalog: true, access: "shared", answer: syncEdge },
   "decisions-made": {
-    ...READ,
+    ...CATALOG_READ,
     access: "shared",
     answer: ({ decided }, { decisions }) => {
       decided.add(decisions);
       return answered(null);
     },
   },
-  "decision-get": { ...READ, access: "at-edge", answer: (hub, { decisionId }) => hub.decided.get(decisionId) },
-  "decision-replay": { ...READ, access: "at-edge", answer: (hub, { decisionId }) => hub.decided.replay(decisionId) },
+  "decision-get": { ...CATALOG_READ, access: "at-edge", answer: (hub, { decisionId }) => hub.decided.get(decisionId) },
+  "decision-replay": {
+    ...CATALOG_READ,
+    access: "at-edge",
+    answer: (hub, { decisionId }) => hub.decided.replay(decisionId),
+  },
   "latency-report": {
     ...WRITE,
     audit: ({ observations: [first] }) => ({
@@ -113,11 +124,12 @@ export const ROUTE_RULES: RulesByKind<Hub, RouteRequest, StepContext> = {
     }),
     access: "unlimited-token",
     needsRoom: true,
+    needsCatalog: true,
     answer: (hub, request, ctx) => hub.registry.once(request, () => reportLatency(hub, request.observations, ctx), ctx),
   },
   // Only observations that improve a prediction cause a write.
   "latency-bounds": {
-    ...READ,
+    ...CATALOG_READ,
     priority: "write",
     access: "shared",
     answer: (hub, { observations }, ctx) => {

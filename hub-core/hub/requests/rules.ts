@@ -11,6 +11,7 @@ import type { ClusterId } from "../../base/types.ts";
 import type { Registry } from "../../catalog/registry/index.ts";
 import { MAX_PAGE_BYTES } from "../../protocols/state/strong/index.ts";
 import type { Asked } from "../contract.ts";
+import type { Subject } from "../lean/claims.ts";
 import type { KernelAnswers, KernelRequest } from "./requests.ts";
 
 export interface Rules<View, R, Ctx = ReplyContext> {
@@ -48,6 +49,10 @@ export interface Rules<View, R, Ctx = ReplyContext> {
    * 404 from `this-hub` is passed on.
    */
   readonly reads?: "all-hubs" | "this-hub";
+  /** Whether a lean hub refers it to a full one. The default is true for a feature's request, and false for the kernel's. */
+  readonly needsCatalog?: true | ((hub: View, request: R) => boolean);
+  /** A lean hub borrows the claims of other regions on this cluster, and then answers like a full one. */
+  readonly subject?: (request: R) => Subject;
   /** Whether a hub that shuts down refuses it, so that it goes to another hub. */
   readonly isWork?: true | ((hub: View, request: R) => boolean);
   readonly isAnsweredAfterLeaving?: true;
@@ -91,6 +96,8 @@ export type Amendments<View> = {
 export const READ = { priority: "read", isWrite: false, audit: null } as const;
 /** A read of the records of all hubs. */
 export const LISTING = { ...READ, reads: "all-hubs" } as const;
+/** A read of the clusters of all regions. */
+export const CATALOG_LISTING = { ...LISTING, needsCatalog: true } as const;
 export const WRITE = { priority: "write", isWrite: true } as const;
 /** An operator needs these two to see an overload, and to end it. */
 export const URGENT = { ...READ, priority: "urgent" } as const;

@@ -33,7 +33,7 @@ export class RequestTable {
     };
     this.#add(kernel, (hub) => hub);
     for (const { requests, amends = {} } of features) {
-      this.#add(requests, (hub) => hub.features.view);
+      this.#add(requests, (hub) => hub.features.view, { needsCatalog: true });
       for (const [kind, amendment] of Object.entries(amends))
         this.#rules.set(kind, amended(this.#rules.get(kind) as KnownRules, amendment as AnyAmendment));
     }
@@ -55,10 +55,10 @@ export class RequestTable {
     return this.of(request)?.keepsAlive?.(request) ?? null;
   }
 
-  #add(byKind: object, viewOf: KnownRules["viewOf"]): void {
+  #add(byKind: object, viewOf: KnownRules["viewOf"], defaults: Partial<KnownRules> = {}): void {
     for (const [kind, rules] of Object.entries(byKind)) {
       invariant(!this.#rules.has(kind), `the request ${kind} is declared once`);
-      this.#rules.set(kind, { ...rules, viewOf });
+      this.#rules.set(kind, { ...defaults, ...rules, viewOf });
     }
   }
 }

@@ -26,7 +26,7 @@ function completeTo(after: number, upTo: number, seqs: readonly number[]): numbe
   const hub = group.hub(0);
   hub.gossip.receive(
     "hub-01",
-    { kind: "gossip-range", number: 1, ack, origin: "far", after, upTo, rumors: told(seqs) },
+    { kind: "gossip-range", number: 1, ack, origin: "far", after, upTo, rumors: told(seqs), isOutline: false },
     contextAt(group.now, hub),
   );
   expect(seqs.every((seq) => hub.store.covers("far", seq, `key/${seq}`))).toBe(true);

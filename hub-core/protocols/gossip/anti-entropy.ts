@@ -6,6 +6,7 @@
 import type { Context, Outbox } from "../../base/machine/outbox.ts";
 import type { HubId, Millis } from "../../base/types.ts";
 import type { GroupState } from "./group-state.ts";
+import type { Sent } from "./lean-links.ts";
 import type { GossipMessageOf } from "./messages.ts";
 import { IDS_PER_MESSAGE, pages } from "./pages.ts";
 import type { Peer } from "./peer.ts";
@@ -14,6 +15,7 @@ import type { Transmitter } from "./transmitter.ts";
 import { compare, compareToPage, type Difference, pageOf } from "./version-vectors.ts";
 
 const JITTER = 0.1;
+const CORRECTION_SPACING_MS = 1_000;
 
 export class AntiEntropy {
   readonly #state: GroupState;
@@ -42,8 +44,8 @@ export class AntiEntropy {
       const { random, config, beat } = this.#state;
       this.#nextAt = beat.from(ctx.now + random.float() * config.antiEntropyIntervalMs);
     }
-    // Only the hub with the lower id starts, because the exchange repairs both sides.
-    if (this.#state.self.hubId < peer.hubId) this.#begin(peer, ctx);
+    // Only the hub with the lower id starts, because the exchange repairs both sides. A lean hub must say that it is one.
+    if (this.#state.self.hubId < peer.hubId || this.#state.lean.isLean) this.#begin(peer, ctx);
   }
 
   peerLeft(): void {
@@ -64,21 +66,34 @@ export class AntiEntropy {
     if (peer) this.#begin(peer, out);
   }
 
-  #begin(peer: Peer, out: Outbox): void {
-    const [first, second] = this.#state.store.digest();
-    this.#state.counters.add("anti_entropy_runs");
-    this.#transmitter.send(peer, { kind: "gossip-digest", first, second }, out);
+  compareWithAll(out: Outbox): void {
+    for (const peer of this.#state.peers.values()) this.#begin(peer, out);
   }
 
-  receiveDigest(peer: Peer, { first, second }: GossipMessageOf<"gossip-digest">, ctx: Context): void {
+  /** Sends a digest if the peer's rumors show that it has missed the one in which this hub became lean or full. */
+  correct(peer: Peer, rumors: readonly Sent[], ctx: Context): void {
+    if (ctx.now < peer.correctedAt + CORRECTION_SPACING_MS || !this.#state.lean.isMistaken(peer, rumors)) return;
+    peer.correctedAt = ctx.now;
+    this.#begin(peer, ctx);
+  }
+
+  #begin(peer: Peer, out: Outbox): void {
+    const { lean } = this.#state;
+    const [first, second] = lean.digestFor(peer);
+    this.#state.counters.add("anti_entropy_runs");
+    this.#transmitter.send(peer, { kind: "gossip-digest", first, second, isLean: lean.isLean }, out);
+  }
+
+  receiveDigest(peer: Peer, { first, second, isLean }: GossipMessageOf<"gossip-digest">, ctx: Context): void {
     this.#lastAt = ctx.now;
-    const ours = this.#state.store.digest();
+    peer.isLean = isLean;
+    const ours = this.#state.lean.digestFor(peer);
     if (ours[0] !== first || ours[1] !== second) this.#sendPage(peer, null, ctx);
   }
 
   receiveVector(peer: Peer, page: GossipMessageOf<"gossip-vector">, ctx: Context): void {
     this.#lastAt = ctx.now;
-    this.#settle(peer, compareToPage(this.#state.store.vector(), page), ctx);
+    this.#settle(peer, compareToPage(this.#state.lean.vectorFor(peer), page), ctx);
     if (page.through !== null) this.#transmitter.send(peer, { kind: "gossip-vector-next", after: page.through }, ctx);
   }
 
@@ -87,7 +102,7 @@ export class AntiEntropy {
   }
 
   receiveAdvance(peer: Peer, { entries }: GossipMessageOf<"gossip-advance">, ctx: Context): void {
-    this.#settle(peer, compare(this.#state.store.vector(), entries), ctx);
+    this.#settle(peer, compare(this.#state.lean.vectorFor(peer), entries), ctx);
   }
 
   receiveWant(peer: Peer, { entries }: GossipMessageOf<"gossip-want">, ctx: Context): void {
@@ -96,23 +111,32 @@ export class AntiEntropy {
   }
 
   receiveRange(peer: Peer, range: GossipMessageOf<"gossip-range">, ctx: Context): void {
-    const { origin, after, upTo } = range;
+    const { origin, after, upTo, isOutline } = range;
     let previous = after;
     let rejected = false;
     for (const { rumor, hops } of range.rumors) {
       if (rumor.origin !== origin || rumor.seq <= previous) continue;
-      const arrival = { rumor, hops, previous: rumor.seq <= upTo ? previous : null, by: "anti-entropy" } as const;
+      const arrival = {
+        rumor,
+        hops,
+        previous: rumor.seq <= upTo ? previous : null,
+        by: "anti-entropy",
+        isOutline,
+      } as const;
       if (this.#plumtree.accept(peer, arrival, ctx) === "rejected") rejected = true;
       else this.#state.counters.add("anti_entropy_rumors");
       previous = rumor.seq;
     }
-    const { store } = this.#state;
-    const completeTo = store.completeTo(origin);
-    if (!rejected && completeTo >= after && completeTo < upTo) store.completeUpTo(origin, upTo);
+    if (!rejected) this.#state.lean.advance(origin, after, upTo, isOutline);
+    this.correct(
+      peer,
+      range.rumors.map(({ rumor }) => ({ rumor, isOutline })),
+      ctx,
+    );
   }
 
   #sendPage(peer: Peer, after: HubId | null, out: Outbox): void {
-    const page = pageOf(this.#state.store.vector(), after, IDS_PER_MESSAGE);
+    const page = pageOf(this.#state.lean.vectorFor(peer), after, IDS_PER_MESSAGE);
     this.#transmitter.send(peer, { kind: "gossip-vector", ...page }, out);
   }
 

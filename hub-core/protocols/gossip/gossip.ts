@@ -77,6 +77,7 @@ export class Gossip {
     switch (message.kind) {
       case "gossip-push":
         this.#plumtree.receivePush(peer, message.rumors, ctx);
+        this.#antiEntropy.correct(peer, message.rumors, ctx);
         return this.#transmitter.arrived(peer, message, ctx);
       case "gossip-loads":
         this.#plumtree.receiveLoads(peer, message, ctx);
@@ -127,6 +128,11 @@ export class Gossip {
   /** Runs anti-entropy with one peer ahead of schedule, so that a hub syncs quickly after it starts. */
   compare(out: Outbox, preferred: HubId | null = null): void {
     this.#antiEntropy.compare(out, preferred);
+  }
+
+  /** Call when this hub has become lean or full. */
+  compareWithAll(out: Outbox): void {
+    this.#antiEntropy.compareWithAll(out);
   }
 
   nextDeadline(): Millis {

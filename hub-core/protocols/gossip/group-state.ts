@@ -5,8 +5,9 @@ import type { Random } from "../../base/random.ts";
 import type { Metrics } from "../../base/telemetry/metrics.ts";
 import type { Beat } from "../../base/time/beat.ts";
 import type { GroupId, HubId, HubIdentity } from "../../base/types.ts";
-import type { RumorStore } from "../../base/wire/catalog.ts";
+import type { Outlines, RumorStore } from "../../base/wire/catalog.ts";
 import { GossipCounters } from "./counters.ts";
+import { LeanLinks } from "./lean-links.ts";
 import { LogOrder } from "./log-order.ts";
 import { MissingRumors } from "./missing-rumors.ts";
 import { Pacing } from "./pacing.ts";
@@ -23,6 +24,8 @@ export interface GossipOptions {
   readonly maxQueued: number;
   /** This group's view of the hub's records. */
   readonly store: RumorStore;
+  /** Absent in a group that never has lean hubs. */
+  readonly outlines?: Outlines | undefined;
   readonly random: Random;
   readonly metrics: Metrics;
 }
@@ -34,6 +37,7 @@ export interface GroupState extends GossipOptions {
   readonly recent: RecentRumors;
   readonly missing: MissingRumors;
   readonly order: LogOrder;
+  readonly lean: LeanLinks;
   readonly counters: GossipCounters;
   /** Maximum number of rumors in one peer's send queue. */
   readonly queueLimit: number;
@@ -52,6 +56,7 @@ export function createGroupState(options: GossipOptions): GroupState {
     recent: new RecentRumors(quarter),
     missing: new MissingRumors(quarter),
     order: new LogOrder(),
+    lean: new LeanLinks(options.store, options.outlines),
     counters: new GossipCounters(options.group, options.metrics),
     queueLimit: Math.max(16, Math.floor(options.maxQueued / 2 / TYPICAL_PEERS)),
   };

@@ -26,7 +26,7 @@ const message: fc.Arbitrary<GossipMessage> = fc.oneof(
     kind: fc.constant("gossip-push" as const),
     number,
     ack,
-    rumors: fc.array(fc.record({ rumor, hops: number, gap: number }), { maxLength: 4 }),
+    rumors: fc.array(fc.record({ rumor, hops: number, gap: number, isOutline: fc.boolean() }), { maxLength: 4 }),
   }),
   fc.record({
     kind: fc.constant("gossip-have" as const),
@@ -41,7 +41,7 @@ const message: fc.Arbitrary<GossipMessage> = fc.oneof(
   fc.record({ kind: fc.constant("gossip-prune" as const), origins: fc.array(origin, { maxLength: 4 }) }),
   fc.record({ kind: fc.constant("gossip-ack" as const), ack }),
   fc.record({ kind: fc.constant("gossip-sent" as const), number }),
-  fc.record({ kind: fc.constant("gossip-digest" as const), first: number, second: number }),
+  fc.record({ kind: fc.constant("gossip-digest" as const), first: number, second: number, isLean: fc.boolean() }),
   fc.record({ kind: fc.constant("gossip-vector" as const), after: bound, through: bound, entries }),
   fc.record({ kind: fc.constant("gossip-vector-next" as const), after: origin }),
   fc.record({ kind: fc.constant("gossip-advance" as const), entries }),
@@ -54,6 +54,7 @@ const message: fc.Arbitrary<GossipMessage> = fc.oneof(
     after: number,
     upTo: number,
     rumors: fc.array(fc.record({ rumor, hops: number }), { maxLength: 4 }),
+    isOutline: fc.boolean(),
   }),
 );
 

@@ -56,7 +56,10 @@ test("GOSSIP-15: announcements, grafts, prunes and repair messages fit the small
   });
   for (const other of [1, 2, 3]) group.link(0, other);
   const hub = group.hub(0);
-  const told = { ack: { upTo: 0, mask: 0 }, rumors: rumors.map((rumor) => ({ rumor, hops: 1, gap: 0 })) };
+  const told = {
+    ack: { upTo: 0, mask: 0 },
+    rumors: rumors.map((rumor) => ({ rumor, hops: 1, gap: 0, isOutline: false })),
+  };
   for (const [index, from] of ["hub-01", "hub-02", "hub-01"].entries()) {
     hub.gossip.receive(from, { kind: "gossip-push", number: index + 1, ...told }, contextAt(group.now, hub));
     group.settle(hub);

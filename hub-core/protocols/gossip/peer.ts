@@ -28,6 +28,10 @@ export class Peer implements GossipPeer {
   region: RegionId;
   rttMs: number | null;
   protocol = OLDEST_VERSION;
+  /** As the peer's latest digest says. */
+  isLean = false;
+  /** When we last sent a digest because the peer was wrong about our being lean. */
+  correctedAt: Millis = Number.NEGATIVE_INFINITY;
   readonly queue: SendQueue;
   readonly sending: SendWindow;
   readonly receiving = new ReceiveWindow();

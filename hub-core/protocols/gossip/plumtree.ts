@@ -23,6 +23,8 @@ export type Acceptance = "applied" | "duplicate" | "stale" | "rejected";
 
 export interface Arrival extends Pick<Queued, "rumor" | "hops" | "previous"> {
   readonly by: "push" | "anti-entropy";
+  /** True if `previous` is the predecessor in the log's outline. */
+  readonly isOutline: boolean;
 }
 
 const MIN_GRAFT_WAIT_MS: DurationMs = 20;
@@ -57,13 +59,14 @@ export class Plumtree {
   }
 
   /** Applies a rumor from a peer and forwards it if it is new. */
-  accept(peer: Peer, { rumor, hops, previous, by }: Arrival, ctx: Context): Acceptance {
+  accept(peer: Peer, { rumor, hops, previous, by, isOutline }: Arrival, ctx: Context): Acceptance {
     const { now } = ctx;
     const { store, recent, missing, order, counters } = this.#state;
     counters.add("rumors_received");
     const announcers = missing.arrived(rumor);
     const known = recent.get(rumor);
-    if (known) {
+    // A hub that has been lean in between has dropped details that it still remembers.
+    if (known && (!known.isDetail || store.covers(rumor.origin, rumor.seq, rumor.key))) {
       recent.heldBy(known.key, peer.hubId);
       counters.add("duplicates");
       return "duplicate";
@@ -77,8 +80,8 @@ export class Plumtree {
     }
     order.passed(rumor.origin, rumor.seq);
     const spreads = outcome === "applied" && hops < this.#state.config.hopLimit;
-    const entry = recent.add(rumor, hops, peer.hubId, [peer.hubId].concat(announcers), now, spreads);
-    this.#complete(rumor, previous);
+    const entry = known ?? recent.add(rumor, hops, peer.hubId, [peer.hubId].concat(announcers), now, spreads);
+    if (previous !== null) this.#state.lean.advance(rumor.origin, previous, rumor.seq, isOutline);
     if (outcome === "stale") {
       counters.add("duplicates");
       return held ? "duplicate" : "stale";
@@ -86,14 +89,14 @@ export class Plumtree {
     if (by === "push") this.#state.trees.delivered(rumor.origin, peer.hubId);
     this.#observe(rumor, now);
     ctx.notify({ kind: "rumor-applied", rumor, from: peer.hubId, hops });
-    this.#forward(rumor, entry, previous, ctx);
+    this.#forward(rumor, entry, isOutline ? null : previous, ctx);
     return "applied";
   }
 
   #forward(rumor: Rumor, entry: RecentRumor, previous: number | null, ctx: Context): void {
     const { now } = ctx;
     const { hops, holders } = entry;
-    const { config, counters, peers, trees } = this.#state;
+    const { config, counters, lean, peers, trees } = this.#state;
     if (expired(rumor, now)) return;
     if (hops >= config.hopLimit) return counters.add("hop_limited");
     const bytes = encodedBytes(rumor);
@@ -103,7 +106,7 @@ export class Plumtree {
     }
     this.#state.pacing.countRumor(now);
     for (const peer of peers.values()) {
-      if (holders.includes(peer.hubId)) continue;
+      if (holders.includes(peer.hubId) || !lean.spreads(entry, peer)) continue;
       if (trees.isChild(rumor.origin, peer.hubId)) this.#queue(peer, { rumor, hops: hops + 1, previous, bytes }, now);
       else this.#announceLater(peer, entry, now);
     }
@@ -133,13 +136,6 @@ export class Plumtree {
     return next === undefined || next.seq >= seq ? previous : null;
   }
 
-  /** Advances the version vector to this rumor if we have everything up to its predecessor. See `LogOrder`. */
-  #complete({ origin, seq }: RumorId, previous: number | null): void {
-    if (previous === null) return;
-    const completeTo = this.#state.store.completeTo(origin);
-    if (completeTo >= previous && completeTo < seq) this.#state.store.completeUpTo(origin, seq);
-  }
-
   #observe({ body }: Rumor, now: Millis): void {
     const { counters } = this.#state;
     if (body.kind === "test") counters.arrived(body.startedAt, now);
@@ -152,8 +148,9 @@ export class Plumtree {
   receivePush(peer: Peer, rumors: GossipMessageOf<"gossip-push">["rumors"], ctx: Context): void {
     const { trees } = this.#state;
     const redundant = new Set<HubId>();
-    for (const { rumor, hops, gap } of rumors) {
-      const outcome = this.accept(peer, { rumor, hops, previous: gap > 0 ? rumor.seq - gap : null, by: "push" }, ctx);
+    for (const { rumor, hops, gap, isOutline } of rumors) {
+      const previous = gap > 0 ? rumor.seq - gap : null;
+      const outcome = this.accept(peer, { rumor, hops, previous, by: "push", isOutline }, ctx);
       if (outcome === "duplicate" && trees.redundant(rumor.origin, peer.hubId)) redundant.add(rumor.origin);
     }
     if (redundant.size > 0) this.#prune(peer, [...redundant], ctx);
@@ -164,7 +161,7 @@ export class Plumtree {
     const { store, missing } = this.#state;
     const rumors = message.updates.flatMap(({ update, hops, gap }) => {
       const rumor = fromLoadUpdate(update, store);
-      if (rumor) return [{ rumor, hops, gap }];
+      if (rumor) return [{ rumor, hops, gap, isOutline: false }];
       missing.announced(update, peer.hubId, ctx.now);
       return [];
     });

@@ -3,13 +3,14 @@
  * evicted, and only anti-entropy can repair its loss.
  */
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
-import type { Rumor } from "../../base/wire/catalog.ts";
+import { isDetailKey, type Rumor } from "../../base/wire/catalog.ts";
 import type { Priority } from "../../base/wire/record-kind.ts";
 import { keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 
 export interface RecentRumor extends RumorId {
   readonly key: RumorKey;
   readonly priority: Priority;
+  readonly isDetail: boolean;
   readonly hops: number;
   /** The sender, or null if the rumor is our own or was relayed from this hub's other group. */
   readonly from: HubId | null;
@@ -59,6 +60,7 @@ export class RecentRumors {
       origin: rumor.origin,
       seq: rumor.seq,
       priority: rumor.priority,
+      isDetail: isDetailKey(rumor.key),
       hops,
       from,
       at: now,

@@ -70,7 +70,7 @@ export class Repair {
       if (rumor.priority === "bulk" && dueAt > now) continue;
       let pending = false;
       for (const peer of this.#state.peers.values()) {
-        if (rumor.holders.includes(peer.hubId)) continue;
+        if (rumor.holders.includes(peer.hubId) || !this.#state.lean.spreads(rumor, peer)) continue;
         pending = true;
         if (dueAt + 2 * peer.roundTripMs > now) continue;
         const rumors = lacking.get(peer);
@@ -83,7 +83,7 @@ export class Repair {
   }
 
   #advance(peer: Peer, rumors: readonly RecentRumor[], out: Outbox): void {
-    const vector = this.#state.store.vector();
+    const vector = this.#state.lean.vectorFor(peer);
     const origins = new Set<HubId>(rumors.map(({ origin }) => origin));
     const all = [...origins].map((origin) => ({ origin, upTo: vector.get(origin) ?? 0 }));
     for (const entries of pages(all)) this.#transmitter.send(peer, { kind: "gossip-advance", entries }, out);

@@ -171,11 +171,19 @@ export class Transmitter {
       this.send(peer, { kind: "gossip-loads", ...header, updates }, ctx);
     } else {
       const bytes = batch.reduce((sum, each) => sum + each.bytes, 0);
-      const rumors = batch.map((each) => ({ rumor: each.rumor, hops: each.hops, gap: gapOf(each) }));
+      const rumors = batch.map((each) => this.#spreadOf(each, peer));
       this.send(peer, { kind: "gossip-push", ...this.#number(peer, bytes, keys, ctx.now), rumors }, ctx);
     }
     this.#state.counters.add("rumors_sent", batch.length);
     return true;
+  }
+
+  #spreadOf(queued: Queued, peer: Peer): GossipMessageOf<"gossip-push">["rumors"][number] {
+    const { lean } = this.#state;
+    const { rumor, hops } = queued;
+    const isOutline = lean.isOutline(rumor.origin, peer);
+    const previous = isOutline ? lean.previousInOutline(rumor) : queued.previous;
+    return { rumor, hops, gap: gapOf({ rumor, previous }), isOutline };
   }
 
   /**
@@ -214,8 +222,15 @@ export class Transmitter {
     const request = peer.ranges.next();
     if (!request) return false;
     const { origin, after } = request;
+    const { lean, outlines, store } = this.#state;
+    const isOutline = lean.isOutline(origin, peer);
     // One rumor beyond the batch shows whether the log continues.
-    const changes = this.#state.store.changesSince(origin, after, this.maxRumorBytes, this.batchSize + 1);
+    const changes = ((isOutline && outlines) || store).changesSince(
+      origin,
+      after,
+      this.maxRumorBytes,
+      this.batchSize + 1,
+    );
     const { rumors, upTo, next, more } = cut(changes, after, this.batchSize, this.maxRumorBytes);
     if (next <= after) {
       if (changes.more || changes.rumors.length > 0) this.#oversized(origin, ctx);
@@ -225,7 +240,7 @@ export class Transmitter {
     const bytes = rumors.reduce((sum, rumor) => sum + encodedBytes(rumor), 0);
     const header = this.#number(peer, bytes, rumors.map(keyOf), ctx.now);
     const spread = rumors.map((rumor) => ({ rumor, hops: (this.#state.recent.get(rumor)?.hops ?? 0) + 1 }));
-    this.send(peer, { kind: "gossip-range", ...header, origin, after, upTo, rumors: spread }, ctx);
+    this.send(peer, { kind: "gossip-range", ...header, origin, after, upTo, rumors: spread, isOutline }, ctx);
     peer.ranges.sent(origin, next, more, header.number);
     this.#state.counters.add("anti_entropy_bytes", bytes);
     this.#state.counters.add("rumors_sent", rumors.length);
@@ -245,7 +260,7 @@ function bulkBytesOf(message: Numbered): number {
   return message.rumors.reduce((sum, { rumor }) => sum + encodedBytes(rumor), 0);
 }
 
-function gapOf({ rumor, previous }: Queued): number {
+function gapOf({ rumor, previous }: Pick<Queued, "rumor" | "previous">): number {
   return previous === null ? 0 : rumor.seq - previous;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Relays consensus messages between group members that have no working link. Links are limited
+ * Relays the messages of consensus and about claims between group members that have no working link. Links are limited
  * (`max_connections_per_node`) and can fail, but members can communicate as long as the group's graph stays connected.
  */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
@@ -8,11 +8,15 @@ import type { DurationMs, GroupId, HubId, Millis } from "../../base/types.ts";
 import { DecodeError, decode, encode } from "../../base/wire/codec.ts";
 import { consensusMessages, traceMessages } from "../../base/wire/consensus-messages.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../../base/wire/messages.ts";
+import { claimMessages } from "../../base/wire/registry-messages.ts";
+import { LEAN_SINCE } from "../../base/wire/versions.ts";
 
 /**
  * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
  */
 const RELAYED_VERSION = 2;
+/** Messages about claims are an exception, because only hubs that know them send and get them. */
+const CLAIM_TAGS: readonly number[] = Object.values(claimMessages).map(({ tag }) => tag);
 /** Hop limit that stops forwarding loops. */
 const MAX_HOPS = 6;
 /**
@@ -31,10 +35,10 @@ export interface RelayOptions {
   readonly backbone: (group: GroupId) => LinkGraph;
 }
 
-type Relayable = MessageOf<keyof typeof consensusMessages | keyof typeof traceMessages>;
+type Relayable = MessageOf<keyof typeof consensusMessages | keyof typeof traceMessages | keyof typeof claimMessages>;
 
 const isRelayable = (message: Message): message is Relayable =>
-  message.kind in consensusMessages || message.kind in traceMessages;
+  message.kind in consensusMessages || message.kind in traceMessages || message.kind in claimMessages;
 
 interface Sender {
   readonly now: Millis;
@@ -61,9 +65,10 @@ export class Relay {
   send(group: GroupId, to: HubId, message: Message, ctx: Sender): boolean {
     const linked = ctx.connected(to);
     const silent = linked && ctx.silent(to);
-    if (messageSince(message.kind) > RELAYED_VERSION) return linked && ctx.send(to, message);
+    const version = message.kind in claimMessages ? LEAN_SINCE : RELAYED_VERSION;
+    if (messageSince(message.kind) > version) return linked && ctx.send(to, message);
     if (linked && !silent && !this.#oneWay.has(to)) return ctx.send(to, message);
-    const bytes = encode(messageCodec, message, RELAYED_VERSION);
+    const bytes = encode(messageCodec, message, version);
     const relayed = { kind: "group-relay", group, from: this.#o.self, to, hops: 1, message: bytes } as const;
     const passed = this.#pass(relayed, null, ctx);
     if (!linked || (silent && passed)) return passed;
@@ -86,7 +91,8 @@ export class Relay {
   /** Returns the inner message if it is addressed to this hub. Otherwise forwards it and returns null. */
   receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Relayable } | null {
     if (relayed.to === this.#o.self) {
-      const message = decode(messageCodec, relayed.message, RELAYED_VERSION);
+      const version = CLAIM_TAGS.includes(relayed.message[0] ?? 0) ? LEAN_SINCE : RELAYED_VERSION;
+      const message = decode(messageCodec, relayed.message, version);
       const fits =
         !(message instanceof DecodeError) &&
         isRelayable(message) &&

@@ -34,6 +34,9 @@ declare module "../../hub/requests/routes.ts" {
   }
 }
 
+/** The edge adds up the answers of all hubs, so no hub may answer for another. */
+const OF_THIS_HUB = { ...READ, needsCatalog: () => false } as const;
+
 export const traffic: Feature<"traffic", "declarations"> = {
   name: "traffic",
   needs: ["declarations"],
@@ -46,7 +49,7 @@ export const traffic: Feature<"traffic", "declarations"> = {
   requests: {
     // The core returns what is `Unstored`, which the runner completes to a `TrafficPart`.
     "traffic-read": {
-      ...READ,
+      ...OF_THIS_HUB,
       access: ({ query }, limit) => inNamespace(query, limit),
       answerBytes: onePage,
       answer: (hub, request, _, asked) => {
@@ -56,7 +59,7 @@ export const traffic: Feature<"traffic", "declarations"> = {
       },
     },
     "requests-read": {
-      ...READ,
+      ...OF_THIS_HUB,
       access: ({ query }, limit) => inNamespace(query, limit),
       answerBytes: onePage,
       answer: (hub, { query }, { now }, asked) => answered(hub.traffic.ledger.requests(forCaller(query, asked), now)),

@@ -1,4 +1,4 @@
-/** The clusters of both parts of the benchmark. */
+/** The clusters of all parts of the benchmark. */
 import type { Coordinates } from "../../../hub-core/base/types.ts";
 import type { ClusterRegistration } from "../../../hub-core/catalog/registry/owned/registration.ts";
 
@@ -8,6 +8,8 @@ export interface Size {
   readonly locals: number;
   /** Clusters at each local hub. */
   readonly each: number;
+  /** Clusters at each local hub of the other regions, if that differs. */
+  readonly abroad?: number;
 }
 
 export const HEARTBEAT_MS = 5_000;

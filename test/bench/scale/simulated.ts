@@ -6,6 +6,7 @@ import { Edge } from "../../simulation/demand/edge.ts";
 import { federation, realHubs, type SimHub, Trace, World } from "../../simulation/index.ts";
 import { quantile, type Report, span } from "../table.ts";
 import { Fleet } from "./fleet.ts";
+import { cellsOf, Meter, ROLES } from "./meter.ts";
 import type { Size } from "./population.ts";
 
 const LOST_REGION = "eu-west";
@@ -19,14 +20,15 @@ const PATIENCE_MS = 180_000;
 
 export function simulatePlanet({ regions, locals, each }: Size, seed: number): Omit<Report, "machine">[] {
   const topology = federation(1 + regions * (1 + locals), "responsive", regions);
-  const world = new World({ seed, topology, kind: realHubs, trace: new Trace({ keep: 1 }) });
+  const meter = new Meter();
+  const world = new World({ seed, topology, kind: meter.timing(realHubs), trace: new Trace({ keep: 1 }) });
   const fleet = new Fleet(world);
-  const meter = new Meter(world);
-  meter.during("start", () => {
+  const phases = new Phases(world, meter);
+  phases.during("start", () => {
     for (const hub of world.hubs) world.start(hub);
     world.run(SETTLE_MS);
   });
-  meter.during("registration", () => {
+  phases.during("registration", () => {
     for (const hub of ofTier(world, "local")) {
       for (let i = 0; i < each; i++) fleet.start(hub);
       world.run(POLL_MS);
@@ -36,11 +38,11 @@ export function simulatePlanet({ regions, locals, each }: Size, seed: number): O
   const edges = ofTier(world, "regional").map(({ identity }) => new Edge(identity.region, world));
   const declaredDead = watchDeaths(world, fleet);
   world.run(SETTLE_MS);
-  meter.during("steady", () => world.run(STEADY_MS));
-  const delays = meter.during("redeployment", () => redeploy(world, fleet, edges));
+  phases.during("steady", () => world.run(STEADY_MS));
+  const delays = phases.during("redeployment", () => redeploy(world, fleet, edges));
   const lost = world.hubs.filter(({ identity }) => identity.region === LOST_REGION);
-  const routedMs = meter.during("outage", () => lose(world, lost, edges));
-  const backMs = meter.during("return", () => {
+  const routedMs = phases.during("outage", () => lose(world, lost, edges));
+  const backMs = phases.during("return", () => {
     for (const hub of lost) world.start(hub);
     return waitFor(world, "every hub routes to all clusters", () => world.hubs.every((hub) => servesAll(hub, fleet)));
   });
@@ -59,10 +61,10 @@ export function simulatePlanet({ regions, locals, each }: Size, seed: number): O
       notes: [`seed ${seed}, profile responsive`],
     },
     {
-      title: "What one hub receives and does in a second",
-      columns: ["phase", "frames, local", "KB, local", "frames, regional", "KB, regional", "writes", "CPU time"],
-      rows: meter.rows,
-      notes: ["The CPU time includes the simulator, and lacks the runtime's cost of a frame."],
+      title: "What one hub receives and does in a second: frames / KB / ms of CPU time",
+      columns: ["phase", ...ROLES, "CPU time of the phase"],
+      rows: phases.rows,
+      notes: ["A hub's time lacks the runtime's cost of a frame. That of a phase includes the simulator."],
     },
   ];
 }
@@ -114,35 +116,25 @@ function watchDeaths(world: World, fleet: Fleet): ReadonlySet<ClusterId> {
   return dead;
 }
 
-class Meter {
-  readonly rows: (string | number)[][] = [];
+class Phases {
+  readonly rows: string[][] = [];
   readonly #world: World;
-  readonly #received = new Map<Tier, { frames: number; bytes: number }>();
-  #writes = 0;
+  readonly #meter: Meter;
 
-  constructor(world: World) {
+  constructor(world: World, meter: Meter) {
     this.#world = world;
-    world.watchers.push(({ identity }, event, _, writes) => {
-      this.#writes += writes.length;
-      const sum = this.#received.get(identity.tier);
-      if (!sum || event.kind !== "frame") return;
-      sum.frames += 1;
-      sum.bytes += event.bytes.length;
-    });
+    this.#meter = meter;
   }
 
   during<T>(phase: string, run: () => T): T {
     const world = this.#world;
-    for (const tier of ["local", "regional"] as const) this.#received.set(tier, { frames: 0, bytes: 0 });
-    const [began, cpuBefore, writesBefore] = [world.elapsed, cpuMs(), this.#writes];
+    const [began, cpuBefore] = [world.elapsed, cpuMs()];
+    this.#meter.reset();
     const result = run();
     const seconds = (world.elapsed - began) / 1_000;
-    const traffic = [...this.#received].flatMap(([tier, { frames, bytes }]) =>
-      [frames, bytes / 1_000].map((sum) => (sum / seconds / ofTier(world, tier).length).toFixed(1)),
-    );
-    const hubSeconds = seconds * world.hubs.length;
-    const writes = ((this.#writes - writesBefore) / hubSeconds).toFixed(2);
-    const row = [`${phase}, ${seconds.toFixed()} s`, ...traffic, writes, span((cpuMs() - cpuBefore) / hubSeconds)];
+    const hubs = world.hubs.flatMap(({ machine }) => (machine ? [machine as Hub] : []));
+    const work = ROLES.map((role) => cellsOf(this.#meter.perSecond(role, hubs, seconds)).join(" / "));
+    const row = [`${phase}, ${seconds.toFixed()} s`, ...work, span(cpuMs() - cpuBefore)];
     console.error(row.join(" | "));
     this.rows.push(row);
     return result;
@@ -157,10 +149,15 @@ function waitFor(world: World, what: string, holds: () => boolean): DurationMs {
   throw new Error(`Not within ${span(PATIENCE_MS)}: ${what}`);
 }
 
+/** A lean hub needs only the clusters of its region. */
 function servesAll(hub: SimHub, fleet: Fleet): boolean {
+  const { outlines } = (hub.machine as Hub).registry;
+  let due = 0;
+  for (const { identity } of fleet.homes.values())
+    if (!outlines.isLean || identity.region === hub.identity.region) due += 1;
   let serving = 0;
   for (const { vouched, record } of catalogOf(hub).clusters()) if (vouched && record.state !== "critical") serving += 1;
-  return serving === fleet.homes.size;
+  return serving === due;
 }
 
 function catalogOf({ machine }: SimHub): Hub["registry"]["catalog"] {

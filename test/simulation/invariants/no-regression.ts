@@ -2,8 +2,6 @@
 import { Violation } from "../failure.ts";
 import type { Invariant } from "./invariant.ts";
 
-const EVERYTHING = Number.MAX_SAFE_INTEGER;
-
 export function noRegression(): Invariant {
   const name = "no-regression";
   interface Seen {
@@ -19,6 +17,8 @@ export function noRegression(): Invariant {
       for (const effect of effects) {
         if (effect.kind === "log" && effect.event === "gaps_asked_for_again")
           seenBy.get(hub.id)?.vector.delete(String(effect.fields.hub));
+        // The vector of a lean hub covers only outlines, and its details start over as they do after a restart.
+        if (effect.kind === "log" && effect.event === "became_full") seenBy.delete(hub.id);
       }
     },
     onLogs: (hub, insight, _, changed) => {
@@ -34,7 +34,7 @@ export function noRegression(): Invariant {
         const before = seen.vector.get(origin) ?? 0;
         if (upTo < before) throw new Violation(name, `${hub.id} knew ${origin} up to ${before}, now up to ${upTo}`);
         seen.vector.set(origin, upTo);
-        for (const { key, seq } of insight.store.changesSince(origin, 0, EVERYTHING).rumors) {
+        for (const { key, seq } of insight.logOf(origin)) {
           const id = `${origin}/${key}`;
           const was = seen.newest.get(id) ?? 0;
           if (seq < was) throw new Violation(name, `${hub.id} had ${id} at ${was}, now at ${seq}`);

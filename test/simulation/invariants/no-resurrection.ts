@@ -15,12 +15,17 @@ export function noResurrection(): Invariant {
   const buried = new Map<string, Map<string, Grave>>();
   return {
     name,
-    onLogs: (hub, { store, catalog }, world, changed) => {
+    // A hub that becomes lean drops the tombstones of other regions, and answers nobody from its catalog.
+    afterStep: ({ hub, effects }) => {
+      if (effects.some((effect) => effect.kind === "log" && effect.event === "became_lean"))
+        buried.delete(`${hub.id}/${hub.run}`);
+    },
+    onLogs: (hub, { logOf, catalog }, world, changed) => {
       const key = `${hub.id}/${hub.run}`;
       const graves = buried.get(key) ?? new Map<string, Grave>();
       buried.set(key, graves);
       for (const origin of changed) {
-        for (const { body } of store.changesSince(origin, 0, Number.MAX_SAFE_INTEGER).rumors) {
+        for (const { body } of logOf(origin)) {
           if (body.kind !== "tombstone" || body.incarnation < (graves.get(body.clusterId)?.incarnation ?? 0)) continue;
           graves.set(body.clusterId, { incarnation: body.incarnation, origin });
         }

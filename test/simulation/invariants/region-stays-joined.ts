@@ -4,6 +4,7 @@
  */
 import { type DurationMs, downGroupOf, type HubId, type Millis } from "../../../hub-core/base/types.ts";
 import { failoverBound } from "../bounds.ts";
+import { dueAt } from "../convergence.ts";
 import { Violation } from "../failure.ts";
 import type { Insight } from "../machine.ts";
 import type { SimHub } from "../sim-hub.ts";
@@ -40,7 +41,7 @@ export function regionStaysJoined(): Invariant {
       if (!atPeace) return;
       world.marks.reach("failover:judged");
       const old = written[0];
-      if (old && now - old.at >= LAG_MS) judgeLogs(observer, insight, living, old.logs);
+      if (old && now - old.at >= LAG_MS) judgeLogs(world, observer, insight, living, old.logs);
       judgeHubs(observer, insight, living, dead);
     },
   };
@@ -63,19 +64,25 @@ function canElect(world: World): boolean {
 }
 
 function judgeLogs(
+  world: World,
   observer: SimHub,
-  { store }: Insight,
+  insight: Insight,
   living: readonly SimHub[],
   logs: ReadonlyMap<HubId, number>,
 ): void {
   for (const { id } of living) {
-    const here = store.completeTo(id);
-    const there = logs.get(id) ?? 0;
+    const here = insight.store.completeTo(id);
+    const there = dueAt(insight, world, id, logs.get(id) ?? 0);
     if (here < there) throw new Violation(NAME, `${observer.id} has ${id} up to ${here}, written up to ${there}`);
   }
 }
 
-function judgeHubs(observer: SimHub, { catalog }: Insight, living: readonly SimHub[], dead: readonly SimHub[]): void {
+function judgeHubs(
+  observer: SimHub,
+  { catalog, isLean }: Insight,
+  living: readonly SimHub[],
+  dead: readonly SimHub[],
+): void {
   const states = [...living.map(({ id }) => [id, "alive"] as const), ...dead.map(({ id }) => [id, "failed"] as const)];
   for (const [id, state] of states) {
     const taken = catalog.hub(id)?.state ?? "unknown";
@@ -87,6 +94,8 @@ function judgeHubs(observer: SimHub, { catalog }: Insight, living: readonly SimH
   }
   const gone = new Set(dead.map(({ id }) => id));
   for (const { owner, record } of catalog.clusters()) {
+    // A lean hub does not see an adoption by another region.
+    if (isLean) break;
     if (gone.has(owner)) throw new Violation(NAME, `${record.clusterId} is still ${owner}'s for ${observer.id}`);
   }
 }

@@ -115,8 +115,10 @@ function complaint(world: World, tenants: readonly Tenant[]): string | null {
     (name) => world.marks.count(`fault:${name}`) === 0,
   );
   for (const hub of world.hubs) {
-    const catalog = world.inspect(hub)?.catalog;
+    const { catalog, isLean } = world.inspect(hub) ?? {};
     if (!catalog) return `${hub.id} is down`;
+    // `clustersDiffer` compares a lean hub with the full ones.
+    if (isLean) continue;
     for (const each of tenants) {
       const here = catalog.cluster(each.clusterId);
       if (each.removed && here && !each.doubtful && !storageWasLost)

@@ -46,7 +46,7 @@ export class Registrations {
     if (this.#world.hubs.some(({ storage }) => storage.epoch > 0)) return null;
     // A hub on the first protocol version drops the time of a drain, so it may end one and remove the cluster.
     const drainsLast = this.#world.marks.count("fault:old-version") === 0;
-    for (const hub of this.#world.hubs) {
+    for (const hub of this.#world.hubs.filter((each) => !this.#world.inspect(each)?.isLean)) {
       for (const { clusterId, state } of this.#all.values()) {
         if (state === "switched off" && !drainsLast) continue;
         const isHere = this.#world.inspect(hub)?.catalog.cluster(clusterId) !== undefined;

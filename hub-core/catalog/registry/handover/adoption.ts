@@ -3,13 +3,14 @@
  * small batches to avoid a burst. A cluster that fits nowhere stays unchecked and is retried.
  */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
-import type { HubView } from "../../../base/machine/catalog-view.ts";
+import { type HubView, isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import { MAX_ASSIGNED } from "../../../base/wire/registry-messages.ts";
 import type { Catalog } from "../merged/catalog.ts";
+import { withLatestRequest } from "../merged/latest-request.ts";
 import type { Assignments } from "../owned/assignments.ts";
 import type { OwnedClusters } from "../owned/owned-clusters.ts";
 import { newOwnerOf } from "../owned/placement.ts";
@@ -118,7 +119,7 @@ export class Adoption {
     orphans: readonly { readonly owner: HubView; readonly record: ClusterRecord }[],
     ctx: Context,
   ): "none" | "more" | "waiting" {
-    const { self, owned, assignments, metrics } = this.#o;
+    const { self, catalog, owned, assignments, metrics } = this.#o;
     const offers = new Map<HubId, ClusterRecord[]>();
     const batch = Math.min(MAX_ASSIGNED, assignments.room);
     let placed = 0;
@@ -134,7 +135,11 @@ export class Adoption {
       if (target.hubId === self.hubId) {
         owned.take(record, ctx);
         metrics.count("registry_clusters_adopted_total");
-      } else offers.set(target.hubId, [...(offers.get(target.hubId) ?? []), record]);
+      } else {
+        // A lean hub would miss a later request in a losing record of another region.
+        const offered = isLean(target) ? withLatestRequest(record, catalog, self) : record;
+        offers.set(target.hubId, [...(offers.get(target.hubId) ?? []), offered]);
+      }
       ctx.log("info", "cluster_assigned", { cluster_id: record.clusterId, from: owner.hubId, to: target.hubId });
     }
     for (const [hub, records] of offers) assignments.offer("adoption", hub, records, ctx);

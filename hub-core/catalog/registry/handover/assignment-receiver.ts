@@ -1,4 +1,5 @@
 /** Accepts clusters that another hub offers, unless this hub is full or draining, or the offer is superseded. */
+import { isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { ClusterId, HubIdentity } from "../../../base/types.ts";
@@ -29,19 +30,22 @@ export class AssignmentReceiver {
     const refused: ClusterId[] = [];
     for (const record of clusters) {
       if (record.kind !== "cluster") continue;
-      (this.#take(record, ctx) ? taken : refused).push(record.clusterId);
+      (this.#take(record, purpose, ctx) ? taken : refused).push(record.clusterId);
     }
     if (taken.length > 0) metrics.count("registry_clusters_taken_total", taken.length, { purpose });
     const answer = { kind: "assigned", assignment, from: self.hubId, to: from, hops: 0, taken, refused } as const;
     assignments.forward(answer, ctx);
   }
 
-  #take(record: ClusterRecord, ctx: Context): boolean {
-    const { owned, catalog, draining } = this.#o;
+  #take(record: ClusterRecord, purpose: Assign["purpose"], ctx: Context): boolean {
+    const { self, owned, catalog, draining } = this.#o;
     if (owned.has(record.clusterId)) return true;
     if (catalog.claims.highestIncarnation(record.clusterId) > record.incarnation) return false;
     if (!owned.hasRoom || draining()) return false;
-    owned.take(record, ctx);
+    if (purpose === "declaration") owned.register(record, ctx, true);
+    // A lean hub does not have the sender's record.
+    else if (purpose === "hand-back" && isLean(catalog.hub(self.hubId))) owned.take(record, ctx, record.verified);
+    else owned.take(record, ctx);
     return true;
   }
 }

@@ -2,7 +2,9 @@
  * Detects whether a service has spilled traffic, because one of its clusters is unavailable, nearly full or ramping up.
  */
 import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
+import { hash32 } from "../../../base/random.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
+import { MAX_SPILLING } from "../../../base/wire/catalog.ts";
 import { partKept } from "../../view/fullness.ts";
 
 /** The result is cached for this long, because computing it scans all clusters of the service. */
@@ -11,10 +13,13 @@ const MAX_SERVICES = 1_000;
 
 export class Overflow {
   readonly #catalog: Pick<CatalogView, "clustersOffering">;
+  readonly #summarized: () => readonly number[];
   readonly #known = new Map<string, { readonly at: Millis; readonly there: boolean }>();
 
-  constructor(catalog: Pick<CatalogView, "clustersOffering">) {
+  /** A lean hub lacks other regions' clusters, so `summarized` returns its coordinator's `spillingServices`. */
+  constructor(catalog: Pick<CatalogView, "clustersOffering">, summarized: () => readonly number[] = () => []) {
     this.#catalog = catalog;
+    this.#summarized = summarized;
   }
 
   of(service: string, now: Millis): boolean {
@@ -28,8 +33,19 @@ export class Overflow {
 
   #scan(service: string, now: Millis): boolean {
     for (const cluster of this.#catalog.clustersOffering(service)) if (passesOn(cluster, service, now)) return true;
-    return false;
+    const spilling = this.#summarized();
+    return spilling.length === MAX_SPILLING || spilling.includes(hash32(service));
   }
+}
+
+/** Returns a hash of each service that spills traffic. A full list stands for all services. */
+export function spillingServices(catalog: Pick<CatalogView, "clusters">, now: Millis): number[] {
+  const names = new Set<string>();
+  for (const cluster of catalog.clusters())
+    for (const { name } of cluster.record.services) if (passesOn(cluster, name, now)) names.add(name);
+  return Array.from(names, (name) => hash32(name))
+    .sort((a, b) => a - b)
+    .slice(0, MAX_SPILLING);
 }
 
 function passesOn({ record, vouched }: ClusterView, service: string, now: Millis): boolean {

@@ -52,6 +52,8 @@ export class Catalog implements CatalogView {
   readonly #summaries = new Map<HubId, SummaryRecord>();
   /** Own clusters for which another hub's claim has won. Their records must be withdrawn. */
   readonly #lost = new Set<ClusterId>();
+  readonly #contested = new Set<ClusterId>();
+  #contestsVersion = 0;
   readonly #journal: ChangeJournal<ClusterId>;
   /** Each hub's view as of its last change to `networkVersion`. */
   readonly #nodes = new Map<HubId, HubView>();
@@ -105,6 +107,16 @@ export class Catalog implements CatalogView {
   /** Increases whenever a cluster may have lost its owner. */
   get orphansVersion(): number {
     return this.#orphansVersion;
+  }
+
+  /** The clusters of which some hub has a losing record. */
+  get contested(): ReadonlySet<ClusterId> {
+    return this.#contested;
+  }
+
+  /** Increases whenever a record may have lost. */
+  get contestsVersion(): number {
+    return this.#contestsVersion;
   }
 
   get clusterCount(): number {
@@ -242,8 +254,12 @@ export class Catalog implements CatalogView {
   #claim(origin: HubId, clusterId: ClusterId, body: Claim["body"] | null, now: Millis): void {
     const held = this.#views.get(clusterId);
     const hasChanged = this.claims.set(origin, clusterId, body);
-    if (this.claims.loses(this.#self, clusterId)) this.#lost.add(clusterId);
+    const losers = this.claims.losers(clusterId);
+    if (losers.includes(this.#self)) this.#lost.add(clusterId);
     else this.#lost.delete(clusterId);
+    if (losers.length > 0) this.#contested.add(clusterId);
+    else this.#contested.delete(clusterId);
+    if (losers.length > 0) this.#contestsVersion += 1;
     if (!hasChanged) return;
     const view = this.#views.get(clusterId);
     this.#services.replace(clusterId, held?.record, view?.record);

@@ -59,7 +59,7 @@ test("REG-15: the winner, its owner's list and what is lost equal a search of al
         for (const origin of ["a", "b", "c"]) {
           const own = held.get(origin)?.body.kind === "cluster";
           expect(index.ownedBy(origin).includes("x")).toBe(best?.origin === origin && own);
-          expect(index.loses(origin, "x")).toBe(own && best?.origin !== origin);
+          expect(index.losers("x").includes(origin)).toBe(own && best?.origin !== origin);
         }
         if (best?.body.kind !== "tombstone") continue;
         expect(index.suppresses(best.body)).toBe([...held.values()].some(({ body }) => body.kind === "cluster"));

@@ -33,7 +33,7 @@ export class ClusterIndex {
 
   /** Returns true if the winning claim has changed. */
   set(origin: HubId, clusterId: ClusterId, body: Claim["body"] | null): boolean {
-    const former = this.#claimsOf(clusterId);
+    const former = this.of(clusterId);
     const claims = former.filter((claim) => claim.origin !== origin).concat(body ? [{ origin, body }] : []);
     if (claims.length > 1) claims.sort((a, b) => (beats(a, b) ? -1 : 1));
     const [before, after] = [former[0], claims[0]];
@@ -57,17 +57,17 @@ export class ClusterIndex {
   }
 
   winner(clusterId: ClusterId): Claim | undefined {
-    return this.#claimsOf(clusterId)[0];
+    return this.of(clusterId)[0];
   }
 
   /** Returns 0 for an unknown cluster. */
   highestIncarnation(clusterId: ClusterId): number {
-    return this.#claimsOf(clusterId)[0]?.body.incarnation ?? 0;
+    return this.of(clusterId)[0]?.body.incarnation ?? 0;
   }
 
   /** Returns the time of the latest registration, drain, maintenance request or removal of the cluster, or 0. */
   latestDirection(clusterId: ClusterId): Millis {
-    const claims = this.#claimsOf(clusterId);
+    const claims = this.of(clusterId);
     return claims.reduce((latest, { body }) => Math.max(latest, directedAt(body)), 0);
   }
 
@@ -76,7 +76,7 @@ export class ClusterIndex {
    * the winning deregistration, or was registered after a user's removal, or comes from a newer declaration.
    */
   shouldReclaim(hub: HubId, clusterId: ClusterId): boolean {
-    const claims = this.#claimsOf(clusterId);
+    const claims = this.of(clusterId);
     const own = claims.find(({ origin }) => origin === hub)?.body;
     const best = claims[0]?.body;
     if (own?.kind !== "cluster") return false;
@@ -91,7 +91,7 @@ export class ClusterIndex {
    */
   claimWithLaterRequest(record: ClusterRecord): { readonly origin: HubId; readonly body: ClusterRecord } | undefined {
     let latest: { readonly origin: HubId; readonly body: ClusterRecord } | undefined;
-    for (const { origin, body } of this.#claimsOf(record.clusterId)) {
+    for (const { origin, body } of this.of(record.clusterId)) {
       if (body.kind === "cluster" && hasLaterRequest(body, latest?.body ?? record)) latest = { origin, body };
     }
     return latest;
@@ -99,28 +99,26 @@ export class ClusterIndex {
 
   /** True if some hub's record would be in service without this tombstone. */
   suppresses({ clusterId, incarnation }: ClusterTombstone): boolean {
-    const claims = this.#claimsOf(clusterId);
+    const claims = this.of(clusterId);
     return claims.some(({ body }) => body.kind === "cluster" && body.incarnation <= incarnation);
   }
 
   /** True if one of these hubs has a claim that suppresses everything that this tombstone does. */
   isCovered({ clusterId, incarnation }: ClusterTombstone, by: (hub: HubId) => boolean): boolean {
-    return this.#claimsOf(clusterId).some(
+    return this.of(clusterId).some(
       ({ origin, body }) => by(origin) && body.incarnation >= incarnation + (body.kind === "tombstone" ? 0 : 1),
     );
   }
 
   /** Returns the hubs whose records say that they own the cluster. */
   claimants(clusterId: ClusterId): HubId[] {
-    return this.#claimsOf(clusterId).flatMap(({ origin, body }) => (body.kind === "cluster" ? [origin] : []));
+    return this.of(clusterId).flatMap(({ origin, body }) => (body.kind === "cluster" ? [origin] : []));
   }
 
-  /** Whether the hub has a record of the cluster that another hub's claim beats. */
-  loses(hub: HubId, clusterId: ClusterId): boolean {
-    const claims = this.#disputed.get(clusterId);
-    return (
-      claims?.[0]?.origin !== hub && !!claims?.some(({ origin, body }) => origin === hub && body.kind === "cluster")
-    );
+  /** Returns the hubs that have a record of the cluster which another hub's claim beats. */
+  losers(clusterId: ClusterId): HubId[] {
+    const beaten = this.#disputed.get(clusterId)?.slice(1) ?? [];
+    return beaten.flatMap(({ origin, body }) => (body.kind === "cluster" ? [origin] : []));
   }
 
   ownedBy(hub: HubId): readonly ClusterId[] {
@@ -131,7 +129,8 @@ export class ClusterIndex {
     return this.#ownedBy.names();
   }
 
-  #claimsOf(clusterId: ClusterId): readonly Claim[] {
+  /** Returns the cluster's claims, with the winner first. */
+  of(clusterId: ClusterId): readonly Claim[] {
     const view = this.#views.get(clusterId);
     return this.#disputed.get(clusterId) ?? (view ? [{ origin: view.owner, body: view.record }] : []);
   }

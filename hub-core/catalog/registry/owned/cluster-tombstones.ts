@@ -28,6 +28,7 @@ export interface ClusterTombstonesOptions {
   readonly past: StoredDeletions | null;
   release(id: ClusterId, ctx: Context): void;
   offerOf(record: ClusterRecord): string;
+  isAbroad(hub: HubId): boolean;
 }
 
 /** Every hub answers a request for confirmation. A hub therefore waits for this many tombstones, or for their TTL. */
@@ -129,7 +130,9 @@ export class ClusterTombstones implements TombstoneHolder {
     for (const [origin, held] of this.#unconfirmed) {
       for (const body of held.values()) {
         if (this.#o.catalog.claims.suppresses(body)) continue;
-        yield { fingerprint: fingerprintOf(body), isRipe: isRipe && origin === this.#o.self };
+        const fingerprint = fingerprintOf(body);
+        if (this.#o.isAbroad(origin) && !this.#o.confirmer.speaksForRegion(fingerprint)) continue;
+        yield { fingerprint, isRipe: isRipe && origin === this.#o.self };
       }
     }
   }
@@ -138,7 +141,7 @@ export class ClusterTombstones implements TombstoneHolder {
     const { now } = ctx;
     const { catalog, config, confirmer } = this.#o;
     for (const body of this.#own()) {
-      if (confirmer.isConfirmed(fingerprintOf(body)) && !catalog.claims.suppresses(body))
+      if (confirmer.isConfirmed(fingerprintOf(body), true) && !catalog.claims.suppresses(body))
         this.#publish(body, now + config.tombstoneTtlMs, ctx);
     }
     this.#adoptOrphans(ctx);

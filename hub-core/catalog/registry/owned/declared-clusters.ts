@@ -1,10 +1,11 @@
 /**
  * Registers, updates and removes clusters until the catalog matches the declarations. Every hub compares the two, and
- * computes from the catalog whether a difference is its own to correct.
+ * computes from the catalog whether a difference is its own to correct. A lean hub cannot tell that a cluster is missing,
+ * so its coordinator assigns it those that it should register (LEAN-8).
  */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
 import { canonical } from "../../../base/json/canonical-json.ts";
-import type { ClusterView, HubView } from "../../../base/machine/catalog-view.ts";
+import { type ClusterView, type HubView, isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
 import {
@@ -18,6 +19,7 @@ import {
 } from "../../../base/types.ts";
 import { asCarried, type ClusterRecord, OFFER_CHARS } from "../../../base/wire/catalog.ts";
 import type { Catalog } from "../merged/catalog.ts";
+import type { Assignments } from "./assignments.ts";
 import { placeOf } from "./cluster-place.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
@@ -39,7 +41,9 @@ export interface DeclaredClustersOptions {
   readonly catalog: Catalog;
   readonly owned: OwnedClusters;
   readonly tombstones: ClusterTombstones;
+  readonly assignments: Assignments;
   draining(): boolean;
+  lacksDetails(): boolean;
   readonly wasDrained?: ((id: ClusterId) => boolean) | undefined;
 }
 
@@ -56,6 +60,8 @@ const VANISHED_MS: DurationMs = 2_000;
 const RETRY_MS: DurationMs = 60_000;
 /** Each record that arrives is a reason to examine all differences again, so many of them need pauses. */
 const PAUSE_PER_CLUSTER_MS: DurationMs = 0.25;
+/** The pause while this hub has as many assignments under way as it may. */
+const ASSIGN_AGAIN_MS: DurationMs = 1_000;
 /** Bounds a step. After one of `SPREAD_MS`, the other hubs would register the same clusters too. */
 const CHANGES_AT_ONCE = 500;
 
@@ -70,6 +76,7 @@ export class DeclaredClusters {
   /** When the declarations last changed, or this hub became synced. */
   #changedAt: Millis = Number.NEGATIVE_INFINITY;
   #isSynced = false;
+  #isLean = false;
   #seenVersion: number | null = null;
   #seenHubs = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
@@ -187,6 +194,10 @@ export class DeclaredClusters {
   /** Call after every change of the catalog. */
   review(now: Millis): void {
     const { catalog } = this.#o;
+    if (this.#isLean !== this.#o.lacksDetails()) {
+      this.#isLean = !this.#isLean;
+      return this.#startOver(now);
+    }
     if (this.#stamp === 0 || catalog.version === this.#seenVersion) return;
     const changed = this.#seenVersion === null ? null : catalog.changedSince(this.#seenVersion);
     let hasNews = catalog.hubsVersion !== this.#seenHubs;
@@ -217,18 +228,25 @@ export class DeclaredClusters {
     // Even a failed hub proves with its stamp that this hub's declarations are outdated.
     if (!this.#isSynced || this.#isBehind(() => true)) return;
     const claimed = new Map<HubId, number>();
+    const offers = new Map<HubId, ClusterRecord[]>();
     // New clusters come before removals, so that a service whose clusters are replaced is never without one.
-    const mayRemove = !this.#awaitsClusters(now);
+    const mayRemove = this.#isLean ? now >= this.#changedAt + SPREAD_MS : !this.#awaitsClusters(now);
     const lastVersion = this.#o.catalog.version + CHANGES_AT_ONCE;
     for (const [id, since] of this.#open) {
       if (this.#o.catalog.version >= lastVersion) {
         this.#wakeAt = now + 1;
-        return;
+        break;
       }
       const view = this.#o.catalog.cluster(id);
       const wanted = this.#wantedFor(id, view?.record);
-      if (wanted) this.#register(wanted, view, since, claimed, ctx);
+      if (wanted) this.#register(wanted, view, since, { claimed, offers }, ctx);
       else if (view && mayRemove) this.#remove(view, ctx);
+    }
+    const { assignments } = this.#o;
+    for (const [hub, records] of offers) {
+      const due = records.filter(({ clusterId }) => !assignments.isPending(clusterId) && !assignments.avoids(hub, now));
+      assignments.offer("declaration", hub, due.slice(0, assignments.room), ctx);
+      this.#wakeAt = Math.min(this.#wakeAt, now + ASSIGN_AGAIN_MS);
     }
   }
 
@@ -240,6 +258,7 @@ export class DeclaredClusters {
   }
 
   #matches(id: ClusterId): boolean {
+    if (this.#isLean && !this.#o.owned.has(id)) return true;
     const record = this.#o.catalog.cluster(id)?.record;
     if (!record) return !this.#wanted.has(id);
     if (record.declaredIn === 0) return !this.#wanted.has(id);
@@ -256,11 +275,11 @@ export class DeclaredClusters {
     { cluster, stamp }: Wanted,
     view: ClusterView | undefined,
     since: Millis,
-    claimed: Map<HubId, number>,
+    { claimed, offers }: { claimed: Map<HubId, number>; offers: Map<HubId, ClusterRecord[]> },
     ctx: Context,
   ): void {
     const { now } = ctx;
-    const { self, owned } = this.#o;
+    const { self, catalog, owned } = this.#o;
     const { clusterId } = cluster;
     const isOwn = owned.has(clusterId);
     const mayWait = view ? !this.#isLeftBehind(view.owner, now) : since > this.#changedAt && now < since + VANISHED_MS;
@@ -271,17 +290,29 @@ export class DeclaredClusters {
       return;
     }
     const owner = isOwn ? self.hubId : this.#placeFor(record, claimed, now);
-    if (owner !== self.hubId) return;
+    if (owner === undefined || (owner !== self.hubId && !this.#assignsTo(owner))) return;
     // After a restart, the record of an owner that is away is missing.
-    const inheritsDrain = !this.#o.catalog.claims.winner(clusterId) && this.#o.wasDrained?.(clusterId);
-    owned.register(inheritsDrain ? { ...record, draining: true } : record, ctx, this.#open.size > CHANGES_AT_ONCE);
+    const inheritsDrain = !catalog.claims.winner(clusterId) && this.#o.wasDrained?.(clusterId);
+    const inherited = inheritsDrain ? { ...record, draining: true } : record;
+    if (owner !== self.hubId) {
+      offers.set(owner, [...(offers.get(owner) ?? []), { ...inherited, homeHub: owner }]);
+      return;
+    }
+    owned.register(inherited, ctx, this.#open.size > CHANGES_AT_ONCE);
     ctx.log("info", "declared_cluster_registered", { cluster_id: clusterId });
+  }
+
+  #assignsTo(hubId: HubId): boolean {
+    const { self, catalog } = this.#o;
+    const hub = catalog.hub(hubId);
+    return isLean(hub) && catalog.coordinatorOf(hub?.parent ?? "")?.hubId === self.hubId;
   }
 
   #remove({ owner, record }: ClusterView, ctx: Context): void {
     const { self, catalog, owned, tombstones } = this.#o;
     const isOrphan = catalog.directory.isGone(owner) || this.#isLeftBehind(owner, ctx.now);
-    const remover = isOrphan ? nearestFirst(this.#informedHubs(ctx.now), record.coordinates)[0]?.hubId : owner;
+    const full = (): HubView[] => this.#informedHubs(ctx.now).filter((hub) => !isLean(hub));
+    const remover = isOrphan ? nearestFirst(full(), record.coordinates)[0]?.hubId : owner;
     if (remover !== self.hubId || !tombstones.hasRoom) return;
     owned.remove(record.clusterId, ctx);
     ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });

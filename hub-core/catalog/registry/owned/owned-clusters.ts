@@ -35,6 +35,8 @@ export interface OwnedClustersOptions {
   readonly metrics: Metrics;
   /** Called when the number of clusters changes. */
   counted(now: Millis): void;
+  /** See `Overflow`. */
+  spilling(): readonly number[];
 }
 
 /** After a start, the first checks are spread over this period. Adopted clusters are checked immediately. */
@@ -55,7 +57,7 @@ export class OwnedClusters {
 
   constructor(options: OwnedClustersOptions) {
     this.#o = options;
-    this.#overflow = new Overflow(options.catalog);
+    this.#overflow = new Overflow(options.catalog, options.spilling);
   }
 
   get size(): number {
@@ -121,12 +123,12 @@ export class OwnedClusters {
   }
 
   /** Takes over a cluster from another hub by publishing it with a higher incarnation. */
-  take(offered: ClusterRecord, ctx: Context): void {
+  take(offered: ClusterRecord, ctx: Context, isVouched = this.#o.catalog.cluster(offered.clusterId)?.vouched): void {
     invariant(!this.has(offered.clusterId) && this.hasRoom, "a cluster is taken once, and only with room");
     const record = withLatestRequest(offered, this.#o.catalog, this.#o.config.hub);
     const incarnation = Math.max(record.incarnation, this.#o.catalog.claims.highestIncarnation(record.clusterId)) + 1;
     // An orphan's last known state stays unverified until its first check or heartbeat.
-    const orphan = this.#o.catalog.cluster(record.clusterId)?.vouched !== true;
+    const orphan = isVouched !== true;
     const askable = record.healthCheck !== null || record.ttlMs !== null;
     const verified = !(orphan && askable);
     const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), ctx.now);

@@ -13,7 +13,8 @@ import {
   type SummaryRecord,
 } from "../../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../../base/wire/log.ts";
-import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import { LEAN_SINCE, NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import { spillingServices } from "../health/overflow.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import { LinkTrips, linksRecord, type MeasuredLink, shouldPublish } from "./links-record.ts";
@@ -29,6 +30,9 @@ export interface SelfRecordsOptions {
   readonly catalog: Catalog;
   readonly log: OwnLog;
   readonly owned: OwnedClusters;
+  /** Set if the hub's links use an older version than its build has. */
+  readonly protocolVersion?: number | undefined;
+  lacksDetails(): boolean;
 }
 
 /** A hub's memory of having met two logs of a group. */
@@ -64,6 +68,7 @@ export class SelfRecords {
   #links: LinksRecord | undefined;
   readonly #trips = new LinkTrips();
   #publishedHasRoom = true;
+  #publishedIsLean = false;
 
   constructor(options: SelfRecordsOptions) {
     this.#o = options;
@@ -166,9 +171,11 @@ export class SelfRecords {
     log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
   }
 
-  /** Schedules a new region summary. Call after every catalog change. */
-  review(now: Millis): void {
+  /** Publishes a change between lean and full, and schedules a new region summary. Call after every catalog change. */
+  review(ctx: Context): void {
+    const { now } = ctx;
     const { self, catalog } = this.#o;
+    if (this.#o.lacksDetails() !== this.#publishedIsLean) this.#publishHub(ctx);
     if (!this.#summarises(self) || catalog.version === this.#seenVersion) return;
     this.#seenVersion = catalog.version;
     const next = this.#summarisedAt + SUMMARY_SPACING_MS;
@@ -200,11 +207,13 @@ export class SelfRecords {
     const { now } = ctx;
     const { self, owned, log, incarnation, softwareVersion } = this.#o;
     this.#publishedHasRoom = owned.hasRoom;
+    this.#publishedIsLean = this.#o.lacksDetails();
     this.#hubPublishedAt = now;
     this.#hubAt = Number.POSITIVE_INFINITY;
     const body: HubRecord = {
       kind: "hub",
-      protocol: NEWEST_VERSION,
+      // Older links would drop `isLean` from the records that this hub relays, so no hub may be lean then.
+      protocol: (this.#o.protocolVersion ?? NEWEST_VERSION) < LEAN_SINCE ? LEAN_SINCE - 1 : NEWEST_VERSION,
       tier: self.tier,
       region: self.region,
       coordinates: self.coordinates,
@@ -223,6 +232,7 @@ export class SelfRecords {
       leads: this.#leads,
       leaving: this.#leaving,
       declaredStamp: this.#declaredStamp,
+      isLean: this.#publishedIsLean,
     };
     // Do not store the record while leaving. Otherwise the hub would still be draining after its next start.
     const durable = !this.#leaving;
@@ -232,8 +242,12 @@ export class SelfRecords {
   #publishSummary(ctx: Context): void {
     this.#summaryAt = Number.POSITIVE_INFINITY;
     this.#summarisedAt = ctx.now;
-    const { self, catalog, log } = this.#o;
-    const body = summaryOf(catalog, self.region, ctx.now);
+    const { self, config, catalog, log } = this.#o;
+    const hasFigures = config.hasLeanHubs && !this.#o.lacksDetails();
+    const figures = hasFigures
+      ? { clusters: catalog.clusterCount, services: catalog.serviceCount, spilling: spillingServices(catalog, ctx.now) }
+      : null;
+    const body = { ...summaryOf(catalog, self.region, ctx.now), catalog: figures };
     const published = log.newest(recordKeys.summary)?.body;
     if (published?.kind === "summary" && sameSummary(published satisfies SummaryRecord, body)) return;
     log.publish({ key: recordKeys.summary, body, priority: "bulk", expiresAt: null, durable: false }, ctx);

@@ -65,13 +65,14 @@ export function summaryOf(catalog: CatalogView, region: RegionId, now: Millis): 
     healthy: clusters.filter(({ record, vouched }) => vouched && carries(record.state)).length,
     services: services.slice(0, MAX_SUMMARY_SERVICES),
     updatedAt: now,
+    catalog: null,
   };
 }
 
 /** Compares two summaries, ignoring timestamps and load differences below 0.1. */
 export function sameSummary(a: SummaryRecord, b: SummaryRecord): boolean {
   if (a.hubs !== b.hubs || a.clusters !== b.clusters || a.healthy !== b.healthy) return false;
-  if (a.services.length !== b.services.length) return false;
+  if (a.services.length !== b.services.length || JSON.stringify(a.catalog) !== JSON.stringify(b.catalog)) return false;
   return a.services.every((service, i) => {
     const other = b.services[i];
     return (

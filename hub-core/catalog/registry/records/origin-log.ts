@@ -1,11 +1,13 @@
 /** The local copy of one hub's log: the newest rumor per key, and the sequence number up to which it is complete. */
-import type { Rumor } from "../../../base/wire/catalog.ts";
+import { isDetailKey, type Rumor } from "../../../base/wire/catalog.ts";
 import { MAX_AHEAD } from "../limits.ts";
 import type { Kinds } from "./kinds.ts";
 
 const NOTHING_AHEAD: ReadonlySet<number> = new Set();
 
 export class OriginLog {
+  /** True if the details are left out. `completeUpTo` then refers to the other records. */
+  isOutline = false;
   /** Sorted by key. A `Map` would need four times the memory, in each of a region's hubs. */
   readonly #byKey: Rumor[] = [];
   /** The rumors of `#byKey`, sorted by sequence number. */
@@ -59,6 +61,15 @@ export class OriginLog {
   at(seq: number): Rumor | undefined {
     const found = this.#ordered[this.#firstAbove(seq - 1)];
     return found?.seq === seq ? found : undefined;
+  }
+
+  /** Returns the highest sequence number up to `bound` that is not a detail's, or 0. */
+  lastOfOutline(bound: number): number {
+    for (let i = this.#firstAbove(bound) - 1; i >= 0; i--) {
+      const { key, seq } = this.#ordered[i] as Rumor;
+      if (!isDetailKey(key)) return seq;
+    }
+    return 0;
   }
 
   /** Returns a copy, oldest first. */

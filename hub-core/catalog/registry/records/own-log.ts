@@ -26,6 +26,8 @@ const STORED_VERSION = 3;
 /** Records with fields that this version lacks and a restart needs. They are stored in `SECOND_VERSION` too. */
 const STORED_TWICE: ReadonlySet<RecordBody["kind"]> = new Set(["cluster", "compaction"]);
 const SECOND_VERSION = 7;
+/** The last version that added a field to the records that are kept as spares. Later ones would fail after a rollback. */
+const SPARE_VERSION = 11;
 /** Begins the keys of the stored rows that hold other hubs' records. */
 export const SPARE_PREFIX = "spare/";
 /** Begins those that hold past deletions of eventual keys. */
@@ -253,7 +255,7 @@ function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Ui
 export function spareForm(self: HubId, key: string, rumor: Rumor): ReturnType<typeof storedForm> {
   const body = { kind: "withdrawn", incarnation: 0 } as const;
   const expired: Rumor = { origin: self, seq: UNPUBLISHED, key, priority: "bulk", expiresAt: 1, body };
-  return { bytes: storedBytes(expired, STORED_VERSION), newest: storedBytes(rumor, NEWEST_VERSION) };
+  return { bytes: storedBytes(expired, STORED_VERSION), newest: storedBytes(rumor, SPARE_VERSION) };
 }
 
 /** Returns the oldest version that loses nothing that a restart needs. The next check renews `checkViews`. */

@@ -4,6 +4,7 @@ import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubId, Millis } from "../../../base/types.ts";
 import {
   type CompactionRecord,
+  isDetailKey,
   isStateKey,
   type RecordBody,
   type Rumor,
@@ -13,6 +14,7 @@ import {
   type VersionVector,
 } from "../../../base/wire/catalog.ts";
 import type { RecordKind, RecordRules } from "../../../base/wire/record-kind.ts";
+import { VectorDigest } from "../../../base/wire/vector-digest.ts";
 import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
 import { ChangeJournal } from "../../view/change-journal.ts";
 import {
@@ -28,7 +30,6 @@ import { Kinds } from "./kinds.ts";
 import { OriginLog } from "./origin-log.ts";
 import { Quota } from "./quota.ts";
 import { releaseRumor, sharedRumor } from "./shared-rumors.ts";
-import { VectorDigest } from "./vector-digest.ts";
 
 interface StoreListener {
   /** Called when a record changes. `body` is null if it was removed. */
@@ -49,6 +50,8 @@ export interface StoreOptions {
   readonly maxRecordsPerOrigin: number;
   readonly metrics: Metrics;
   readonly listener: StoreListener;
+  /** True if a new log of this origin begins as an outline. */
+  skipsDetailsOf?(origin: HubId): boolean;
 }
 
 export class RecordStore implements RumorStore {
@@ -148,15 +151,18 @@ export class RecordStore implements RumorStore {
     after: number,
     maxBytes: number,
     maxRumors = Number.POSITIVE_INFINITY,
+    isOutline = false,
   ): { rumors: readonly Rumor[]; upTo: number; more: boolean } {
     const log = this.#logs.get(origin);
-    if (!log) return { rumors: [], upTo: after, more: false };
+    // An outline must not pass for the whole log.
+    if (!log || (log.isOutline && !isOutline)) return { rumors: [], upTo: after, more: false };
     if (origin === this.#o.self && after > 0 && after < this.#firstOwn) this.#o.listener.remembered();
     // Do not report abandoned gaps as complete, because the peer may still get those records elsewhere.
     const vouched = this.#givenUp.get(origin) ?? log.completeUpTo;
     const rumors: Rumor[] = [];
     let room = maxBytes;
     for (const entry of log.since(after)) {
+      if (isOutline && isDetailKey(entry.key)) continue;
       room -= rumorCodec.size(entry, NEWEST_VERSION);
       // Always include the first record. Otherwise an oversized one would block the log forever.
       if ((room < 0 || rumors.length >= maxRumors) && rumors.length > 0) {
@@ -178,8 +184,9 @@ export class RecordStore implements RumorStore {
       return "stale";
     }
     if (!this.kinds.fits(key, rumor.body)) return this.#reject("key");
-    const log = this.#logs.get(origin) ?? this.#admit();
+    const log = this.#logs.get(origin) ?? this.#admit(origin);
     if (!log) return this.#reject("origins");
+    if (log.isOutline && isDetailKey(key)) return "stale";
     // A record from an abandoned gap is still accepted if it arrives later.
     if (log.seen(seq) && seq <= (this.#givenUp.get(origin) ?? seq)) return "stale";
     const known = log.newest(key);
@@ -213,8 +220,35 @@ export class RecordStore implements RumorStore {
       this.#fetchedOwn = upTo < this.#firstOwn ? upTo : 0;
       return this.#o.listener.numbered(upTo);
     }
-    const log = this.#logs.get(origin) ?? this.#admit();
+    const log = this.#logs.get(origin) ?? this.#admit(origin);
     if (log) this.#complete(origin, log, upTo);
+  }
+
+  /** Like `completeUpTo`, after a peer has left out the details. */
+  completeOutline(origin: HubId, upTo: number): void {
+    const log = this.#logs.get(origin) ?? this.#admit(origin);
+    if (log?.isOutline) this.#complete(origin, log, upTo);
+  }
+
+  lastOfOutline(origin: HubId, bound: number): number {
+    return this.#logs.get(origin)?.lastOfOutline(bound) ?? 0;
+  }
+
+  /** Reduces our copy of a log to its outline. */
+  dropDetails(origin: HubId, now: Millis): void {
+    const log = this.#logs.get(origin);
+    if (!log || log.isOutline) return;
+    log.isOutline = true;
+    for (const { key } of log.rumors()) if (isDetailKey(key)) this.drop(origin, key, now);
+  }
+
+  /** Undoes `dropDetails`, so that the whole log is requested again. Returns false if our copy is no outline. */
+  wantDetails(origin: HubId): boolean {
+    const log = this.#logs.get(origin);
+    if (!log?.isOutline) return false;
+    log.isOutline = false;
+    this.#givenUp.set(origin, 0);
+    return this.reopen(origin);
   }
 
   /** Adds one of our own records. Our log is by definition complete up to it. */
@@ -358,16 +392,22 @@ export class RecordStore implements RumorStore {
   }
 
   /** Creates a log for a new origin, evicting an empty one if necessary. The caller adds it to `#logs`. */
-  #admit(): OriginLog | undefined {
-    if (this.#logs.size < MAX_ORIGINS) return new OriginLog(this.kinds);
+  #admit(origin: HubId): OriginLog | undefined {
+    if (this.#logs.size >= MAX_ORIGINS && !this.#evict()) return undefined;
+    const log = new OriginLog(this.kinds);
+    log.isOutline = this.#o.skipsDetailsOf?.(origin) ?? false;
+    return log;
+  }
+
+  #evict(): boolean {
     for (const [origin, log] of this.#logs) {
       if (!log.isSpent || origin === this.#o.self) continue;
       for (const { key } of log.rumors()) this.drop(origin, key, 0);
       this.#digest.moved(origin, log.completeUpTo, 0);
       this.#logs.delete(origin);
-      return new OriginLog(this.kinds);
+      return true;
     }
-    return undefined;
+    return false;
   }
 
   #put(origin: HubId, log: OriginLog, given: Rumor, now: Millis): void {

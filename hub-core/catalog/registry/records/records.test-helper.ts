@@ -44,6 +44,7 @@ export function hubRecord(more: Partial<HubRecord> = {}): HubRecord {
     cutOffSince: null,
     leaving: false,
     declaredStamp: 0,
+    isLean: false,
     replica: 1,
     logs: [],
     leads: [],

@@ -22,7 +22,7 @@ export class Presence {
   }
 
   get isDue(): boolean {
-    return this.#options.catalog.networkVersion !== this.#seenVersion;
+    return this.#options.catalog.presenceVersion !== this.#seenVersion;
   }
 
   /**
@@ -48,7 +48,7 @@ export class Presence {
   /** Returns the hubs that joined, departed or changed their replica id. */
   review(now: Millis): ReadonlySet<HubId> {
     const { self, catalog } = this.#options;
-    this.#seenVersion = catalog.networkVersion;
+    this.#seenVersion = catalog.presenceVersion;
     const statuses = new Map<HubId, ReplicaStatus>();
     for (const { hubId, state, record } of catalog.hubs()) {
       const known = this.#statuses.get(hubId);

@@ -199,6 +199,8 @@ export class StateWorld {
           [...this.nodes.values()].map((each) => [each.id, each.standing === "unknown" ? "failed" : each.standing]),
         ),
       holders: () => [state.tombstones],
+      leanness: () => "full",
+      hasLogToReport: () => true,
       publish: (body, { now }) =>
         this.#publish(id, { key: recordKeys.stateGraves, body, priority: "bulk", expiresAt: null }, now),
     });
@@ -243,7 +245,7 @@ export class StateWorld {
     const world = this;
     const known = () => [...world.nodes.values()].filter(({ standing }) => standing !== "unknown");
     return {
-      get networkVersion() {
+      get presenceVersion() {
         return world.#version;
       },
       hubs: () => known().map(({ id }) => world.#view(id)),

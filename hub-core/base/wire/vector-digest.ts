@@ -2,8 +2,8 @@
  * An incrementally updated 64-bit digest of a version vector. It is the XOR of one hash per entry, so order does not
  * matter.
  */
-import { hash32 } from "../../../base/random.ts";
-import type { HubId } from "../../../base/types.ts";
+import { hash32 } from "../random.ts";
+import type { HubId } from "../types.ts";
 
 const SALT_HIGH = 0x5bd1e995;
 const SALT_LOW = 0x27d4eb2f;

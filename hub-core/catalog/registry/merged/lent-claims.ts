@@ -1,0 +1,36 @@
+/** Selects the claims that a full hub lends to a lean hub of its region, which has none from other regions. */
+import type { ClusterId, HubId } from "../../../base/types.ts";
+import { recordKeys } from "../../../base/wire/catalog.ts";
+import type { MessageOf } from "../../../base/wire/messages.ts";
+import { MAX_CLAIMS } from "../../../base/wire/registry-messages.ts";
+import { MAX_LENT_BYTES } from "../limits.ts";
+import { recordSize } from "../records/own-log.ts";
+import type { Catalog } from "./catalog.ts";
+
+export type LentClaims = MessageOf<"claims">["claims"];
+
+/** Returns the claims of other regions on these clusters. At the limit of a message, it leaves out the last clusters. */
+export function claimsAbroad(
+  catalog: Catalog,
+  ids: Iterable<ClusterId>,
+  isAbroad: (origin: HubId) => boolean,
+): LentClaims {
+  const lent: LentClaims[number][] = [];
+  let room = MAX_LENT_BYTES;
+  for (const id of ids) {
+    const key = recordKeys.cluster(id);
+    const claims = catalog.claims.of(id).filter(({ origin }) => isAbroad(origin));
+    for (const { origin, body } of claims) room -= origin.length + Number(recordSize(key, body));
+    if (room < 0 || lent.length + claims.length > MAX_CLAIMS) break;
+    lent.push(...claims.map(({ origin, body }) => ({ origin, key, body })));
+  }
+  return lent;
+}
+
+/** Returns the cluster, followed by the others that offer one of its services. */
+export function withSameServices(catalog: Catalog, id: ClusterId): Set<ClusterId> {
+  const ids = new Set([id]);
+  for (const { name } of catalog.cluster(id)?.record.services ?? [])
+    for (const { record } of catalog.clustersOffering(name)) ids.add(record.clusterId);
+  return ids;
+}

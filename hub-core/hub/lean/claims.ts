@@ -1,0 +1,132 @@
+/**
+ * Gives a lean hub the claims of other regions on single clusters, for one step. It asks a full hub before it answers a
+ * request about a cluster that it does not own (LEAN-5). Its coordinator tells it when one of its records has lost (LEAN-6).
+ */
+
+import { type Refusal, refused } from "../../base/problem.ts";
+import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { MessageOf } from "../../base/wire/messages.ts";
+import type { claimMessages } from "../../base/wire/registry-messages.ts";
+import type { Asked } from "../contract.ts";
+import type { StepContext } from "../effects.ts";
+import type { Hub } from "../hub.ts";
+
+export type ClaimMessage = MessageOf<keyof typeof claimMessages>;
+
+/** The cluster that a request is about. `withServices` is true if the answer depends on its services' other clusters. */
+export interface Subject {
+  readonly clusterId: ClusterId;
+  readonly withServices?: boolean;
+}
+
+interface Lookup {
+  readonly asked: Asked;
+  readonly subject: Subject;
+  tries: number;
+  sentAt: Millis;
+}
+
+const RETRY_MS: DurationMs = 400;
+/** All tries together take less time than an edge waits for a hub. */
+const MAX_TRIES = 5;
+const MAX_LOOKUPS = 1_024;
+const TELL_SPACING_MS: DurationMs = 200;
+const TELL_AGAIN_MS: DurationMs = 2_000;
+
+export class Claims {
+  readonly #hub: Pick<Hub, "agreement" | "lean" | "registry" | "self">;
+  readonly #answer: (asked: Asked, ctx: StepContext) => void;
+  /** Oldest try first. */
+  readonly #lookups = new Map<number, Lookup>();
+  #number: number;
+  #seenDefeats = -1;
+  #toldAt: Millis = Number.NEGATIVE_INFINITY;
+  #tellAt: Millis = Number.POSITIVE_INFINITY;
+
+  /** `first` keeps an answer from before a restart from matching a new lookup. */
+  constructor(hub: Hub, first: number, answer: (asked: Asked, ctx: StepContext) => void) {
+    this.#hub = hub;
+    this.#number = first;
+    this.#answer = answer;
+  }
+
+  /** Returns true if the request is answered later. Without a full hub, this one decides alone, as in a partition. */
+  defers(asked: Asked, subject: Subject, ctx: StepContext): boolean {
+    const { lean, registry } = this.#hub;
+    if ((registry.owns(subject.clusterId) && !subject.withServices) || lean.fullHubs().length === 0) return false;
+    if (this.#lookups.size >= MAX_LOOKUPS) ctx.reply(asked.id, this.#unanswered());
+    else this.#send(++this.#number, { asked, subject, tries: 0, sentAt: ctx.now }, ctx);
+    return true;
+  }
+
+  receive(from: HubId, message: ClaimMessage, ctx: StepContext): void {
+    const { registry } = this.#hub;
+    if (message.kind === "claims-wanted") {
+      if (registry.outlines.lacksDetails) return;
+      const claims = registry.lend(message.clusterId, message.withServices);
+      return this.#relay(from, { kind: "claims", group: message.group, lookup: message.lookup, claims }, ctx);
+    }
+    const lookup = this.#lookups.get(message.lookup);
+    if (!lookup && message.lookup !== 0) return;
+    this.#lookups.delete(message.lookup);
+    registry.borrow(message.claims, ctx, () => lookup && this.#answer(lookup.asked, ctx));
+  }
+
+  /** Call in every step. */
+  review(ctx: StepContext): void {
+    const { now } = ctx;
+    for (const [number, lookup] of this.#lookups) {
+      if (lookup.sentAt + RETRY_MS > now) break;
+      this.#lookups.delete(number);
+      if (lookup.tries < MAX_TRIES) this.#send(number, lookup, ctx);
+      else ctx.reply(lookup.asked.id, this.#unanswered());
+    }
+    this.#tellLosers(ctx);
+  }
+
+  nextDeadline(): Millis {
+    const [oldest] = this.#lookups.values();
+    return Math.min(this.#tellAt, (oldest?.sentAt ?? Number.POSITIVE_INFINITY) + RETRY_MS);
+  }
+
+  /** The first try goes to a linked hub if there is one, and the others to each full hub in turn. */
+  #send(number: number, lookup: Lookup, ctx: StepContext): void {
+    const { lean } = this.#hub;
+    const full = lean.fullHubs().sort((a, b) => Number(ctx.connected(b)) - Number(ctx.connected(a)));
+    const to = full[lookup.tries % full.length];
+    this.#lookups.set(number, { ...lookup, tries: lookup.tries + 1, sentAt: ctx.now });
+    const { clusterId, withServices = false } = lookup.subject;
+    if (to)
+      this.#relay(
+        to,
+        { kind: "claims-wanted", group: lean.group?.id ?? "", lookup: number, clusterId, withServices },
+        ctx,
+      );
+  }
+
+  /** Every full hub tells them, because a region may have no coordinator. It goes on until their records have changed. */
+  #tellLosers(ctx: StepContext): void {
+    const { now } = ctx;
+    const { lean, registry } = this.#hub;
+    if (registry.defeatsVersion !== this.#seenDefeats) {
+      this.#seenDefeats = registry.defeatsVersion;
+      if (registry.hasContests) this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + TELL_SPACING_MS));
+    }
+    if (this.#tellAt > now) return;
+    const defeats = registry.unseenDefeats();
+    this.#toldAt = now;
+    this.#tellAt = defeats.size > 0 ? now + TELL_AGAIN_MS : Number.POSITIVE_INFINITY;
+    for (const [hub, claims] of defeats)
+      this.#relay(hub, { kind: "claims", group: lean.group?.id ?? "", lookup: 0, claims }, ctx);
+  }
+
+  #relay(to: HubId, message: ClaimMessage, ctx: StepContext): void {
+    this.#hub.agreement.relay.send(message.group, to, message, ctx);
+  }
+
+  #unanswered(): Refusal {
+    const { hubId } = this.#hub.self;
+    const detail = `Hub ${hubId} could not ask its region whether another one has this cluster. Nothing was changed. Try again in a moment.`;
+    return refused(503, "hub_starting", detail, { hub_id: hubId, synced: false });
+  }
+}

@@ -1,0 +1,288 @@
+import { expect, test } from "vitest";
+import { leanHubsOf } from "../../base/config/lean-hubs.ts";
+import { isDetailKey, recordKeys } from "../../base/wire/catalog.ts";
+import { DecodeError } from "../../base/wire/codec.ts";
+import { decodeFrame } from "../../base/wire/frame.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { plainQuestion } from "../../catalog/routing/testing/question.ts";
+import { RECORD_KINDS } from "../../features.ts";
+import { Applier, answerOf, cluster, declaration, service } from "../../sites/apply/sites.test-helper.ts";
+import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
+import type { Hub } from "../index.ts";
+
+const local = (n: number): WorldHub => ({ id: `w${n}`, region: "west", tier: "local", parent: "west" });
+const EAST: WorldHub[] = [
+  { id: "g", region: "east", tier: "global", parent: null },
+  { id: "east", region: "east", tier: "regional", parent: "g" },
+];
+const WEST: WorldHub[] = [{ id: "west", region: "west", tier: "regional", parent: "g" }, ...[1, 2, 3, 4].map(local)];
+
+/** Four local hubs stand for a large region, so w3 and w4 are lean. */
+function planet() {
+  const world = new HubWorld([...EAST, ...WEST]);
+  const hub = (id: string) => world.hubs.get(id) as Hub;
+  const configs = new Map(WEST.map(({ id }) => [id, { ...hub(id).config, hasLeanHubs: true }]));
+  const restart = (id: string, more = {}) => world.restart(id, { config: configs.get(id) ?? hub(id).config, ...more });
+  for (const { id } of WEST) restart(id);
+  world.run(6_000);
+  const api = new Applier(world);
+  const register = (at: string, clusterId: string, more = {}) =>
+    api.ask(at, {
+      kind: "cluster-register",
+      assigned: true,
+      cluster: {
+        clusterId,
+        region: hub(at).self.region,
+        endpoints: [{ url: `https://${clusterId}.example` }],
+        services: [{ name: "web", capacity: 100 }],
+        ...more,
+      },
+    });
+  const clustersAt = (id: string) =>
+    [...hub(id).registry.catalog.clusters()].map(({ record }) => record.clusterId).sort();
+  const lean = () =>
+    [...world.hubs].flatMap(([id, { registry }]) => (registry.outlines.lacksDetails ? [id] : [])).sort();
+  const logOf = (at: string, origin: string) => hub(at).registry.storeFor(null).changesSince(origin, 0, 1e9).rumors;
+  return { world, api, hub, restart, register, clustersAt, lean, logOf };
+}
+
+test("LEAN-1: only a region with more than eight local hubs, beside another region, has lean hubs", () => {
+  const leanOf = (locals: number, others: WorldHub[]) =>
+    leanHubsOf({ hubs: [...others, WEST[0], ...Array.from({ length: locals }, (_, n) => local(n))] as never }, "west");
+  expect(leanOf(8, EAST)).toEqual([]);
+  expect(leanOf(9, EAST)).toEqual(["w2", "w3", "w4", "w5", "w6", "w7", "w8"]);
+  expect(leanOf(9, EAST.slice(0, 1))).toEqual([]);
+});
+
+test("LEAN-2: a lean hub holds its region's clusters and every hub, and no detail of another region reaches it", () => {
+  const { world, api, hub, register, clustersAt, lean } = planet();
+  register("w4", "near");
+  const from = world.trace.length;
+  register("east", "far");
+  for (const load of [0.2, 0.5, 1]) {
+    api.ask("east", { kind: "cluster-heartbeat", clusterId: "far", load });
+    world.run(12_000);
+  }
+  expect(lean()).toEqual(["w3", "w4"]);
+  expect([clustersAt("w2"), clustersAt("w3")]).toEqual([["far", "near"], ["near"]]);
+  expect([...hub("w3").registry.catalog.hubs()]).toHaveLength(7);
+  const received = (at: string) =>
+    world.trace.slice(from).flatMap(({ hub: id, event }) => {
+      const messages = id === at && event.kind === "frame" ? decodeFrame(event.bytes, 1e6, RECORD_KINDS) : [];
+      const rumors =
+        messages instanceof DecodeError ? [] : messages.flatMap((m) => ("rumors" in m ? [...m.rumors] : []));
+      return rumors.filter(({ rumor }) => rumor.origin === "east" && isDetailKey(rumor.key));
+    });
+  expect(received("w2").length).toBeGreaterThan(3);
+  expect(received("w3")).toEqual([]);
+});
+
+test("LEAN-2: anti-entropy finds nothing to compare after a change of details in another region", () => {
+  const { world, register } = planet();
+  register("east", "far");
+  world.run(45_000);
+  const from = world.trace.length;
+  world.run(25_000);
+  const kinds = world.trace.slice(from).flatMap(({ hub, event }) => {
+    const messages = hub === "w3" && event.kind === "frame" ? decodeFrame(event.bytes, 1e6, RECORD_KINDS) : [];
+    return messages instanceof DecodeError ? [] : messages.map(({ kind }) => kind);
+  });
+  expect(kinds).toContain("gossip-digest");
+  expect(kinds).not.toContain("gossip-range");
+});
+
+test("LEAN-3: the next hub replaces a full one with all details, and drops them when that has returned", () => {
+  const { world, restart, register, clustersAt, lean, logOf } = planet();
+  register("east", "far");
+  for (let round = 0; round < 2; round++) {
+    world.kill("w1");
+    world.run(4_000);
+    expect([lean(), clustersAt("w3")]).toEqual([["w4"], ["far"]]);
+    const keysAt = (at: string) => new Set(logOf(at, "east").map(({ key }) => key));
+    expect(keysAt("w3")).toEqual(keysAt("east"));
+    restart("w1");
+    world.run(4_000);
+    expect([lean(), clustersAt("w1"), clustersAt("w3")]).toEqual([["w3", "w4"], ["far"], []]);
+  }
+});
+
+test("LEAN-3: a full hub that has only lean peers takes no outline for a whole log", () => {
+  const { world, hub, restart, register, clustersAt } = planet();
+  register("east", "far");
+  world.run(1_000);
+  world.island = new Set(["w1", "w3", "w4"]);
+  restart("w1");
+  world.run(2_000);
+  expect(hub("w1").registry.catalog.hub("east")?.record).toBeTruthy();
+  expect(hub("w1").registry.storeFor(null).completeTo("east")).toBe(0);
+  world.island = new Set();
+  world.run(20_000);
+  expect(clustersAt("w1")).toContain("far");
+});
+
+test("LEAN-3: changes in other regions reach the full hubs while the parent is replaced", () => {
+  const { world, register, clustersAt } = planet();
+  world.kill("west");
+  world.run(8_000);
+  register("east", "far");
+  world.run(1_000);
+  expect([clustersAt("w1"), clustersAt("w2")]).toEqual([["far"], ["far"]]);
+});
+
+test("LEAN-4: a lean hub refers a route to the full hubs, and its status counts the whole catalog", () => {
+  const { world, api, register } = planet();
+  register("east", "far");
+  world.run(6_000);
+  const question = plainQuestion("web", { latitude: 0, longitude: 0 });
+  expect(api.ask("w3", { kind: "route", question })).toMatchObject({
+    problem: { status: 503, extra: { synced: false, full_hubs: ["w1", "w2", "west"] } },
+  });
+  expect(answerOf(api.ask("w1", { kind: "route", question })).chosen.cluster_id).toBe("far");
+  expect(answerOf(api.ask("w3", { kind: "status" })).catalog).toMatchObject({ clusters: 1, services: 1, lean: true });
+});
+
+test("LEAN-4: a long poll reports no removals when its hub becomes lean", () => {
+  const { world, api, restart, register } = planet();
+  register("east", "far");
+  world.kill("w1");
+  world.run(10_000);
+  const mirror = { kind: "mirror", protocolVersion: NEWEST_VERSION } as const;
+  const { hub_id, version } = answerOf(api.ask("w3", { ...mirror, standing: null }));
+  const polled = api.send("w3", { ...mirror, standing: { hubId: hub_id, version }, waitMs: 20_000 } as never);
+  world.run(10);
+  expect(polled()).toBeUndefined();
+  restart("w1");
+  world.run(4_000);
+  expect(polled()).toMatchObject({ problem: { extra: { full_hubs: expect.arrayContaining(["w2"]) } } });
+});
+
+test("LEAN-5: a lean hub redirects to an owner in another region, and keeps a tenant from taking its id", () => {
+  const { world, api, register, clustersAt } = planet();
+  register("east", "far");
+  world.run(1_000);
+  expect(register("w4", "far")).toMatchObject({ problem: { code: "redirect", extra: { hub_id: "east" } } });
+  expect(answerOf(api.ask("w4", { kind: "cluster-get", clusterId: "far" })).hub_id).toBe("east");
+  const tenant = { subject: "t", role: "operator", tokenId: "t", requestId: "r", namespaces: ["other"] } as never;
+  const own = { clusterId: "far", namespace: "other", endpoints: [], services: [] };
+  expect(api.ask("w4", { kind: "cluster-register", assigned: true, cluster: own }, tenant)).toMatchObject({
+    problem: { status: 403 },
+  });
+  expect(clustersAt("w4")).toEqual([]);
+});
+
+test("LEAN-5: a registration after a removal in another region wins at once", () => {
+  const { world, api, hub, register } = planet();
+  register("east", "moved");
+  api.ask("east", { kind: "cluster-remove", clusterId: "moved" });
+  world.run(1_000);
+  expect(register("w4", "moved")).toMatchObject({ status: 201 });
+  world.run(100);
+  expect(hub("east").registry.catalog.cluster("moved")?.owner).toBe("w4");
+  expect(world.trace.flatMap(({ effects }) => effects)).not.toContainEqual(
+    expect.objectContaining({ event: "cluster_claimed_again" }),
+  );
+});
+
+test("LEAN-5: a cluster of another region counts as capacity for a maintenance window", () => {
+  const { world, api, register } = planet();
+  register("w4", "near");
+  world.run(1_000);
+  const window = { kind: "cluster-maintenance", clusterId: "near", startsAt: 0, endsAt: world.now + 1e6 } as const;
+  expect(api.ask("w4", window)).toMatchObject({ problem: { code: "capacity_unsafe" } });
+  register("east", "far");
+  world.run(1_000);
+  expect(answerOf(api.ask("w4", window)).state).toBe("maintenance");
+});
+
+test("LEAN-5: a request is refused if the full hubs are silent, and applied once they have failed", () => {
+  const { world, register } = planet();
+  world.island = new Set(["w4"]);
+  expect(register("w4", "near")).toMatchObject({ problem: { status: 503, code: "hub_starting" } });
+  world.run(15_000);
+  expect(register("w4", "near")).toMatchObject({ status: 201 });
+});
+
+test("LEAN-6: after a partition, a lean hub gives up a cluster that was removed elsewhere, and keeps a later drain", () => {
+  const { world, api, hub, register, clustersAt } = planet();
+  for (const id of ["removed", "drained"]) register("w4", id);
+  world.run(1_000);
+  world.island = new Set(WEST.map(({ id }) => id));
+  world.run(20_000);
+  const adopter = hub("east").registry.catalog.cluster("removed")?.owner as string;
+  expect(hub(adopter).self.region).toBe("east");
+  answerOf(api.ask(adopter, { kind: "cluster-remove", clusterId: "removed" }));
+  answerOf(api.ask("w4", { kind: "cluster-drain", clusterId: "drained" }));
+  world.island = new Set();
+  world.run(30_000);
+  expect([clustersAt("w4"), clustersAt("east")]).toEqual([["drained"], ["drained"]]);
+  expect(hub("east").registry.catalog.cluster("drained")).toMatchObject({ owner: "w4", record: { draining: true } });
+});
+
+test("LEAN-7: a tombstone is confirmed without reaching lean hubs, and only after each has echoed it", () => {
+  const { world, api, hub, register, logOf } = planet();
+  register("east", "far");
+  api.ask("east", { kind: "cluster-remove", clusterId: "far" });
+  const { tombstoneTtlMs } = hub("east").config.registry;
+  world.stepClock(tombstoneTtlMs);
+  const tombstone = () => logOf("east", "east").find(({ key }) => key === recordKeys.cluster("far"));
+  const listed = (at: string, field: "graves" | "echoed") =>
+    logOf(at, at).some(({ body }) => body.kind === "state-graves" && body[field].length > 0);
+  let hasEchoed = false;
+  for (let waited = 0; tombstone()?.expiresAt === null; waited += 5) {
+    expect(waited).toBeLessThan(120_000);
+    world.run(5);
+    hasEchoed ||= listed("w3", "echoed") && listed("w4", "echoed");
+    if (listed("w1", "graves") || listed("west", "graves")) expect(hasEchoed).toBe(true);
+  }
+  expect(hasEchoed).toBe(true);
+  world.run(40_000);
+  expect(listed("w3", "echoed")).toBe(false);
+});
+
+test("LEAN-8: declared clusters reach a lean hub once, and it updates and removes them", () => {
+  const { world, api, hub, clustersAt } = planet();
+  for (const id of ["w1", "w2"]) api.ask(id, { kind: "drain" });
+  const far = cluster("far", "east");
+  api.apply("g", declaration([service("web", [far, cluster("near", "west")])]));
+  world.run(8_000);
+  const near = () => hub("g").registry.catalog.cluster("near");
+  expect(near()).toMatchObject({ owner: "w3", vouched: true, record: { incarnation: 1, homeHub: "w3" } });
+  expect(hub("g").registry.catalog.cluster("far")?.record.incarnation).toBe(1);
+  api.apply("g", declaration([service("web", [far, cluster("near", "west", { version: "2.0.0" })])]));
+  expect(near()).toMatchObject({ owner: "w3", record: { services: [{ version: "2.0.0" }] } });
+  api.apply("g", declaration([service("web", [far])]));
+  world.run(8_000);
+  expect([clustersAt("g"), clustersAt("w3")]).toEqual([["far"], []]);
+});
+
+test("LEAN-9: a lean hub does not count traffic that another region has spilled as demand", () => {
+  const demandAfter = (isSpilling: boolean) => {
+    const { world, api, hub, register } = planet();
+    const beat = (at: string, clusterId: string, load: number) =>
+      api.ask(at, { kind: "cluster-heartbeat", clusterId, load });
+    register("east", "far");
+    register("w4", "near");
+    beat("east", "far", 0.5);
+    beat("w4", "near", 0.2);
+    if (isSpilling) api.ask("east", { kind: "cluster-drain", clusterId: "far" });
+    world.run(6_000);
+    for (let i = 0; i < 20; i++) {
+      beat("w4", "near", 0.7);
+      world.run(2_000);
+    }
+    return hub("w4").registry.catalog.cluster("near")?.record.services[0]?.demand as number;
+  };
+  expect(demandAfter(false)).toBeGreaterThan(0.4);
+  expect(demandAfter(true)).toBeLessThanOrEqual(0.2);
+});
+
+test.each(["east", "w2"])("LEAN-10: every hub is full while %s speaks an older version", (older) => {
+  const { world, restart, register, clustersAt, lean } = planet();
+  register("g", "far");
+  restart(older, { protocolVersion: 11 });
+  world.run(6_000);
+  expect([lean(), clustersAt("w2"), clustersAt("w4")]).toEqual([[], ["far"], ["far"]]);
+  restart(older);
+  world.run(6_000);
+  expect([lean(), clustersAt("w4")]).toEqual([["w3", "w4"], []]);
+});

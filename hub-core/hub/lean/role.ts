@@ -1,0 +1,146 @@
+/**
+ * Decides whether this hub is lean, and links the full hubs of its region to each other. Every hub derives both from its
+ * member list, so the next local hub replaces a full one that has failed.
+ */
+
+import { FULL_LOCAL_HUBS } from "../../base/config/lean-hubs.ts";
+import { isLean } from "../../base/machine/catalog-view.ts";
+import { type Refusal, refused } from "../../base/problem.ts";
+import type { HubId, Millis } from "../../base/types.ts";
+import { isGone } from "../../base/wire/catalog.ts";
+import { LEAN_SINCE } from "../../base/wire/versions.ts";
+import type { StepContext } from "../effects.ts";
+import type { Group } from "../group.ts";
+import type { Hub } from "../hub.ts";
+
+type RoleParts = Pick<
+  Hub,
+  "actingCoordinator" | "catchUp" | "config" | "coordination" | "groups" | "links" | "now" | "registry" | "self"
+>;
+
+/** While a hub that has become full waits for the details, it asks for them this often. */
+const ASK_AGAIN_MS = 1_000;
+
+export class LeanRole {
+  readonly #hub: RoleParts;
+  /** The region's configured local hubs, in the order in which they become full. */
+  readonly #locals: readonly HubId[];
+  #seen = "";
+  #linked = "";
+  #askAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor(hub: RoleParts) {
+    this.#hub = hub;
+    const { self, config } = hub;
+    const parent = self.tier === "local" ? self.parent : self.hubId;
+    const locals = [self, ...config.seeds].filter((each) => each.tier === "local" && each.parent === parent);
+    this.#locals = config.hasLeanHubs ? locals.map(({ hubId }) => hubId).sort() : [];
+  }
+
+  /** The group of this hub's region, or undefined for the global hub. */
+  get group(): Group | undefined {
+    const { self, groups } = this.#hub;
+    return self.tier === "global"
+      ? undefined
+      : groups.find(({ role }) => role === (self.tier === "local" ? "up" : "down"));
+  }
+
+  /** Call before the registry starts, because the hub's first record already says whether it is lean. */
+  start(): void {
+    const { registry, now } = this.#hub;
+    registry.outlines.setLean(this.#mayBeLean(), now);
+  }
+
+  /** Returns true if the links that this hub wants may have changed. */
+  review(ctx: StepContext): boolean {
+    if (this.#locals.length === 0) return false;
+    const { actingCoordinator, catchUp, registry } = this.#hub;
+    if (this.#askAt <= ctx.now) this.#ask(ctx);
+    const inputs = [
+      registry.catalog.hubsVersion,
+      this.#leader(),
+      catchUp.done(ctx.now),
+      !actingCoordinator.group,
+      this.#hasOldLink(),
+    ];
+    const seen = inputs.join();
+    if (seen === this.#seen) return false;
+    this.#seen = seen;
+    const isToBeLean = this.#mayBeLean();
+    if (isToBeLean !== registry.outlines.isLean) {
+      registry.outlines.setLean(isToBeLean, ctx.now);
+      registry.rumorsApplied(ctx);
+      ctx.log("info", isToBeLean ? "became_lean" : "became_full");
+      this.#ask(ctx);
+    }
+    const chain = this.#chain().join();
+    const hasChanged = chain !== this.#linked;
+    this.#linked = chain;
+    return hasChanged;
+  }
+
+  nextDeadline(): Millis {
+    return this.#askAt;
+  }
+
+  /** Only full hubs relay the details of other regions, so each keeps a link to the next one. */
+  neighbours(): HubId[] {
+    const chain = this.#chain();
+    const at = chain.indexOf(this.#hub.self.hubId);
+    return at < 0 ? [] : chain.filter((_, index) => Math.abs(index - at) === 1);
+  }
+
+  /** Returns the region's live hubs that have the whole catalog, local ones first. */
+  fullHubs(): HubId[] {
+    const { registry, self } = this.#hub;
+    return [...this.#locals, self.parent ?? ""].filter((id) => {
+      const hub = registry.catalog.hub(id);
+      return id !== self.hubId && hub?.record && !isGone(hub.state) && !isLean(hub);
+    });
+  }
+
+  /** Returns null if this hub has the whole catalog. An edge repeats the request at one of `full_hubs`. */
+  referral(): Refusal | null {
+    const { registry, self } = this.#hub;
+    if (!registry.outlines.lacksDetails) return null;
+    const detail = `Hub ${self.hubId} holds only the clusters of its region, and no hub with the whole catalog has answered. Try again in a moment.`;
+    return refused(503, "hub_starting", detail, { hub_id: self.hubId, synced: false, full_hubs: this.fullHubs() });
+  }
+
+  #ask(ctx: StepContext): void {
+    const { outlines } = this.#hub.registry;
+    this.#askAt = outlines.lacksDetails && !outlines.isLean ? ctx.now + ASK_AGAIN_MS : Number.POSITIVE_INFINITY;
+    this.group?.gossip.compareWithAll(ctx);
+  }
+
+  #mayBeLean(): boolean {
+    const { actingCoordinator, registry, self } = this.#hub;
+    if (!this.#locals.includes(self.hubId) || this.#chain().includes(self.hubId) || actingCoordinator.group)
+      return false;
+    // An older hub takes an outline for the whole log, and waits for every hub to confirm its removals.
+    const isOld = [...registry.catalog.hubs()].some(
+      ({ state, record }) => state !== "left" && (record?.protocol ?? LEAN_SINCE) < LEAN_SINCE,
+    );
+    return !isOld && !this.#hasOldLink();
+  }
+
+  #hasOldLink(): boolean {
+    return this.#hub.links.greeted().some(({ greeting }) => (greeting?.version ?? LEAN_SINCE) < LEAN_SINCE);
+  }
+
+  #leader(): HubId | null {
+    return this.#hub.coordination.standing(this.group?.id ?? "")?.leader ?? null;
+  }
+
+  /** The hubs that should be full: the coordinator, the parent, and the first local hubs. */
+  #chain(): HubId[] {
+    const { group } = this;
+    if (!group || this.#locals.length === 0) return [];
+    const isPresent = (id: HubId | null): id is HubId => {
+      const member = id === null ? undefined : group.membership.member(id);
+      return member ? !isGone(member.state) : id !== null && !this.#hub.catchUp.done(this.#hub.now);
+    };
+    const standbys = this.#locals.filter(isPresent).slice(0, FULL_LOCAL_HUBS);
+    return [...new Set([this.#leader(), group.parent, ...standbys].filter(isPresent))];
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Decides what a link carries. If a hub at either end is lean, that is only the outlines of other regions' logs (LEAN-2).
+ * Each pushed rumor and each range says whether it belongs to an outline. A wrong belief about the peer therefore wastes
+ * messages, but never makes a log count as complete.
+ */
+import type { HubId } from "../../base/types.ts";
+import {
+  isDetailKey,
+  type Outlines,
+  type Rumor,
+  type RumorStore,
+  type VersionVector,
+} from "../../base/wire/catalog.ts";
+import { VectorDigest } from "../../base/wire/vector-digest.ts";
+import type { Peer } from "./peer.ts";
+import type { RecentRumor } from "./recent-rumors.ts";
+
+export interface Sent {
+  readonly rumor: Rumor;
+  readonly isOutline: boolean;
+}
+
+export class LeanLinks {
+  readonly #store: RumorStore;
+  readonly #outlines: Outlines | undefined;
+
+  constructor(store: RumorStore, outlines: Outlines | undefined) {
+    this.#store = store;
+    this.#outlines = outlines;
+  }
+
+  get isLean(): boolean {
+    return this.#outlines?.isLean === true;
+  }
+
+  isOutline(origin: HubId, peer: Peer): boolean {
+    return (peer.isLean || this.isLean) && this.#outlines?.isAbroad(origin) === true;
+  }
+
+  /**
+   * Whether a new rumor is pushed or announced to the peer. A lean hub must not become a full hub's parent in the tree of
+   * another region's hub, because it cannot deliver the details.
+   */
+  spreads({ origin, isDetail }: RecentRumor, peer: Peer): boolean {
+    return !this.isOutline(origin, peer) || (peer.isLean && !isDetail);
+  }
+
+  /** An outline's entry is its last record, so that it does not move with the details, and digests stay equal. */
+  vectorFor(peer: Peer): VersionVector {
+    const whole = this.#store.vector();
+    if (!peer.isLean && !this.isLean) return whole;
+    const vector = new Map<HubId, number>();
+    for (const [origin, upTo] of whole) {
+      const entry = this.isOutline(origin, peer) ? this.#outlines?.lastUpTo(origin, upTo) : upTo;
+      if (entry) vector.set(origin, entry);
+    }
+    return vector;
+  }
+
+  digestFor(peer: Peer): readonly [number, number] {
+    if (!peer.isLean && !this.isLean) return this.#store.digest();
+    const digest = new VectorDigest();
+    for (const [origin, upTo] of this.vectorFor(peer)) digest.moved(origin, 0, upTo);
+    return digest.value;
+  }
+
+  /** Returns null if the predecessor may be in a gap of our copy. */
+  previousInOutline({ origin, seq }: Rumor): number | null {
+    return this.#store.completeTo(origin) >= seq ? (this.#outlines?.lastUpTo(origin, seq - 1) ?? null) : null;
+  }
+
+  /** Advances the version vector to `upTo` if we have everything up to `after`. See `LogOrder`. */
+  advance(origin: HubId, after: number, upTo: number, isOutline: boolean): void {
+    const completeTo = this.#store.completeTo(origin);
+    if (completeTo >= after && completeTo < upTo)
+      (isOutline ? this.#outlines : this.#store)?.completeUpTo(origin, upTo);
+  }
+
+  /** True if the peer has sent details to this lean hub, or outlines to this full one. */
+  isMistaken(peer: Peer, rumors: readonly Sent[]): boolean {
+    if (!this.isLean) return !peer.isLean && rumors.some(({ isOutline }) => isOutline);
+    return rumors.some(({ rumor }) => isDetailKey(rumor.key) && this.isOutline(rumor.origin, peer));
+  }
+}
