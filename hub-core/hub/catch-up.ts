@@ -28,6 +28,8 @@ export class CatchUp {
   #completeSince: Millis | null = null;
   /** Hubs whose complete log has been received at least once. */
   readonly #received = new Set<HubId>();
+  /** A hub whose log was missing at the last look. */
+  #awaited: HubId | undefined;
   #nextAt: Millis = Number.NEGATIVE_INFINITY;
   #pauses = 0;
   #rounds = 0;
@@ -57,11 +59,14 @@ export class CatchUp {
   }
 
   #isComplete(now: Millis): boolean {
+    const { registry, self, startedAt } = this.#hub;
+    // Each step asks several times, and listing all hubs of a large federation would slow its start.
+    if (this.#awaited && registry.catalog.hub(this.#awaited) && !this.#hasLogOf(this.#awaited)) return false;
     const others = this.#expected(now);
-    const { self, startedAt } = this.#hub;
     // A node that starts with an empty disk learns its parent's address only a moment later.
     if (others.size === 0) return self.parent === null || now - startedAt >= FIRST_RUN_PATIENCE_MS;
-    if (!hasCompared(this.#hub) || ![...others].every((other) => this.#hasLogOf(other))) {
+    this.#awaited = [...others].find((other) => !this.#hasLogOf(other));
+    if (this.#awaited !== undefined || !hasCompared(this.#hub)) {
       this.#completeSince = null;
       return false;
     }

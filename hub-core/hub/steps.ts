@@ -186,6 +186,7 @@ export class Steps {
       invariant(handled < MAX_NOTICES_PER_STEP, "a step ends");
       const event = this.#linkEvents.shift();
       if (event) {
+        if (event.kind === "up" || event.kind === "down") hub.lean.changed();
         handleLinkEvent(hub, event, ctx);
         continue;
       }
@@ -220,6 +221,7 @@ export class Steps {
           hub.agreement.judged(notice.group, notice.hub.hubId, notice.to === "alive", ctx);
         return hub.registry.memberChanged(notice, ctx);
       case "coordinator-changed":
+        hub.lean.changed();
         return hub.actingCoordinator.review(ctx);
       case "draining-changed":
         return hub.agreement.setDraining(notice.draining, ctx);

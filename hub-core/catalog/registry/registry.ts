@@ -212,7 +212,7 @@ export class Registry {
       random,
       metrics,
       counted: (now) => this.selfRecords.counted(now),
-      spilling: () => this.#summarized()?.spilling ?? [],
+      spilling: () => this.#summarized()?.spilling,
     });
     this.#owned = owned;
     this.selfRecords = new SelfRecords({ ...options, catalog, log, owned, lacksDetails });
@@ -293,7 +293,7 @@ export class Registry {
     [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId, store.kinds);
   }
 
-  get catalog(): CatalogView & Pick<Catalog, "hubsVersion" | "presenceVersion"> {
+  get catalog(): CatalogView & Pick<Catalog, "presenceVersion"> {
     return this.#catalog;
   }
 

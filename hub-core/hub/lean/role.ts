@@ -4,7 +4,7 @@
  */
 
 import { FULL_LOCAL_HUBS } from "../../base/config/lean-hubs.ts";
-import { isLean } from "../../base/machine/catalog-view.ts";
+import { isLean, predatesLean } from "../../base/machine/catalog-view.ts";
 import { type Refusal, refused } from "../../base/problem.ts";
 import type { HubId, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
@@ -25,7 +25,7 @@ export class LeanRole {
   readonly #hub: RoleParts;
   /** The region's configured local hubs, in the order in which they become full. */
   readonly #locals: readonly HubId[];
-  #seen = "";
+  #seen: readonly unknown[] = [];
   #linked = "";
   #askAt: Millis = Number.POSITIVE_INFINITY;
 
@@ -51,21 +51,19 @@ export class LeanRole {
     registry.outlines.setLean(this.#mayBeLean(), now);
   }
 
+  /** Call when a link has opened or closed, or a coordinator has changed. */
+  changed(): void {
+    this.#seen = [];
+  }
+
   /** Returns true if the links that this hub wants may have changed. */
   review(ctx: StepContext): boolean {
     if (this.#locals.length === 0) return false;
     const { actingCoordinator, catchUp, registry } = this.#hub;
     if (this.#askAt <= ctx.now) this.#ask(ctx);
-    const inputs = [
-      registry.catalog.hubsVersion,
-      this.#leader(),
-      catchUp.done(ctx.now),
-      !actingCoordinator.group,
-      this.#hasOldLink(),
-    ];
-    const seen = inputs.join();
-    if (seen === this.#seen) return false;
-    this.#seen = seen;
+    const inputs = [registry.catalog.presenceVersion, catchUp.done(ctx.now), actingCoordinator.group];
+    if (inputs.every((input, index) => input === this.#seen[index])) return false;
+    this.#seen = inputs;
     const isToBeLean = this.#mayBeLean();
     if (isToBeLean !== registry.outlines.isLean) {
       registry.outlines.setLean(isToBeLean, ctx.now);
@@ -114,18 +112,12 @@ export class LeanRole {
   }
 
   #mayBeLean(): boolean {
-    const { actingCoordinator, registry, self } = this.#hub;
+    const { actingCoordinator, links, registry, self } = this.#hub;
     if (!this.#locals.includes(self.hubId) || this.#chain().includes(self.hubId) || actingCoordinator.group)
       return false;
     // An older hub takes an outline for the whole log, and waits for every hub to confirm its removals.
-    const isOld = [...registry.catalog.hubs()].some(
-      ({ state, record }) => state !== "left" && (record?.protocol ?? LEAN_SINCE) < LEAN_SINCE,
-    );
-    return !isOld && !this.#hasOldLink();
-  }
-
-  #hasOldLink(): boolean {
-    return this.#hub.links.greeted().some(({ greeting }) => (greeting?.version ?? LEAN_SINCE) < LEAN_SINCE);
+    const hasOldLink = links.greeted().some(({ greeting }) => (greeting?.version ?? LEAN_SINCE) < LEAN_SINCE);
+    return !hasOldLink && ![...registry.catalog.hubs()].some((hub) => hub.state !== "left" && predatesLean(hub));
   }
 
   #leader(): HubId | null {

@@ -3,55 +3,62 @@
  */
 import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
 import { hash32 } from "../../../base/random.ts";
-import type { DurationMs, Millis } from "../../../base/types.ts";
-import { MAX_SPILLING } from "../../../base/wire/catalog.ts";
+import type { ClusterId, DurationMs, Millis } from "../../../base/types.ts";
+import { MAX_SPILLING, type OfferedService } from "../../../base/wire/catalog.ts";
 import { partKept } from "../../view/fullness.ts";
 
-/** The result is cached for this long, because computing it scans all clusters of the service. */
 const CACHE_MS: DurationMs = 2_000;
-const MAX_SERVICES = 1_000;
 
 export class Overflow {
-  readonly #catalog: Pick<CatalogView, "clustersOffering">;
-  readonly #summarized: () => readonly number[];
-  readonly #known = new Map<string, { readonly at: Millis; readonly there: boolean }>();
+  readonly #catalog: CatalogView;
+  readonly #summarized: () => readonly number[] | undefined;
+  /** The clusters that spilled traffic at the last look. Only a change in the catalog can add another. */
+  #spilling: ReadonlySet<ClusterId> = new Set();
+  #hashes: ReadonlySet<number> = new Set();
+  #isAll = false;
+  #version: number | null = null;
+  #lookedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** A lean hub lacks other regions' clusters, so `summarized` returns its coordinator's `spillingServices`. */
-  constructor(catalog: Pick<CatalogView, "clustersOffering">, summarized: () => readonly number[] = () => []) {
+  /** A lean hub lacks other regions' clusters, so `summarized` returns the `hashes` of its coordinator. */
+  constructor(catalog: CatalogView, summarized: () => readonly number[] | undefined) {
     this.#catalog = catalog;
     this.#summarized = summarized;
   }
 
   of(service: string, now: Millis): boolean {
-    const known = this.#known.get(service);
-    if (known && now - known.at < CACHE_MS) return known.there;
-    const there = this.#scan(service, now);
-    if (this.#known.size >= MAX_SERVICES) this.#known.clear();
-    this.#known.set(service, { at: now, there });
-    return there;
+    if (now - this.#lookedAt >= CACHE_MS) this.#look(now);
+    return this.#isAll || (this.#hashes.size > 0 && this.#hashes.has(hash32(service)));
   }
 
-  #scan(service: string, now: Millis): boolean {
-    for (const cluster of this.#catalog.clustersOffering(service)) if (passesOn(cluster, service, now)) return true;
-    const spilling = this.#summarized();
-    return spilling.length === MAX_SPILLING || spilling.includes(hash32(service));
+  /** Returns a hash of each service that spills traffic. A full list stands for all services. */
+  hashes(now: Millis): number[] {
+    this.#look(now);
+    return [...this.#hashes].sort((a, b) => a - b).slice(0, MAX_SPILLING);
+  }
+
+  #look(now: Millis): void {
+    const catalog = this.#catalog;
+    const changed = this.#version === null ? null : catalog.changedSince(this.#version);
+    const suspects = changed ? [...this.#spilling, ...changed].map((id) => catalog.cluster(id)) : catalog.clusters();
+    const summarized = this.#summarized() ?? [];
+    const [spilling, hashes] = [new Set<ClusterId>(), new Set(summarized)];
+    for (const cluster of suspects) {
+      for (const offered of cluster?.record.services ?? []) {
+        if (!cluster || !passesOn(cluster, offered, now)) continue;
+        spilling.add(cluster.record.clusterId);
+        hashes.add(hash32(offered.name));
+      }
+    }
+    this.#spilling = spilling;
+    this.#hashes = hashes;
+    this.#isAll = summarized.length === MAX_SPILLING;
+    this.#version = catalog.version;
+    this.#lookedAt = now;
   }
 }
 
-/** Returns a hash of each service that spills traffic. A full list stands for all services. */
-export function spillingServices(catalog: Pick<CatalogView, "clusters">, now: Millis): number[] {
-  const names = new Set<string>();
-  for (const cluster of catalog.clusters())
-    for (const { name } of cluster.record.services) if (passesOn(cluster, name, now)) names.add(name);
-  return Array.from(names, (name) => hash32(name))
-    .sort((a, b) => a - b)
-    .slice(0, MAX_SPILLING);
-}
-
-function passesOn({ record, vouched }: ClusterView, service: string, now: Millis): boolean {
-  const offered = record.services.find(({ name }) => name === service);
-  const demand = offered?.demand ?? 0;
-  if (!offered || demand === 0) return false;
-  const serves = vouched && offered.healthy && (record.state === "passing" || record.state === "warning");
+function passesOn({ record, vouched }: ClusterView, { demand, healthy }: OfferedService, now: Millis): boolean {
+  if (demand === 0) return false;
+  const serves = vouched && healthy && (record.state === "passing" || record.state === "warning");
   return !serves || partKept(demand) < 1 || now < (record.rampUntil ?? 0);
 }

@@ -99,7 +99,7 @@ export class Catalog implements CatalogView {
     return this.#hubsVersion;
   }
 
-  /** Increases when a hub joins, leaves, fails or moves, but not for the much more frequent load updates. */
+  /** Increases when a hub joins, leaves, fails, moves or changes its protocol version, but not for the much more frequent load updates. */
   get presenceVersion(): number {
     return this.#presenceVersion;
   }
@@ -290,7 +290,7 @@ export class Catalog implements CatalogView {
 /** Compares only the fields that affect paths between hubs, ignoring load and software version. */
 function sameNode(a: HubView | undefined, b: HubView | undefined): boolean {
   if (!a || !b) return a === b;
-  if (a.record?.replica !== b.record?.replica) return false;
+  if (a.record?.replica !== b.record?.replica || a.record?.protocol !== b.record?.protocol) return false;
   if ((a.state === "left") !== (b.state === "left")) return false;
   return isGone(a.state) === isGone(b.state) && a.parent === b.parent && samePlace(a.coordinates, b.coordinates);
 }

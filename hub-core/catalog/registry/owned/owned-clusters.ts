@@ -24,6 +24,7 @@ import {
   type Readiness,
   type Surroundings,
 } from "./owned-cluster.ts";
+import { Schedule } from "./schedule.ts";
 
 export interface OwnedClustersOptions {
   readonly config: HubConfig;
@@ -36,7 +37,7 @@ export interface OwnedClustersOptions {
   /** Called when the number of clusters changes. */
   counted(now: Millis): void;
   /** See `Overflow`. */
-  spilling(): readonly number[];
+  spilling(): readonly number[] | undefined;
 }
 
 /** After a start, the first checks are spread over this period. Adopted clusters are checked immediately. */
@@ -47,17 +48,16 @@ export class OwnedClusters {
   readonly #clusters = new Map<ClusterId, OwnedCluster>();
   /** Our round-trip times to clusters that moved to other hubs, kept for their return. */
   readonly #measured = new Map<ClusterId, Trip>();
-  readonly #overflow: Overflow;
+  readonly overflow: Overflow;
+  readonly #schedule = new Schedule();
   readonly #pacer = new LoadPacer(() => this.size);
   #workedAt: Millis = Number.NEGATIVE_INFINITY;
   #checkToken = 0;
   #changes = 0;
-  /** Cached `nextDeadline`; null when something has changed since. */
-  #wakeAt: Millis | null = null;
 
   constructor(options: OwnedClustersOptions) {
     this.#o = options;
-    this.#overflow = new Overflow(options.catalog, options.spilling);
+    this.overflow = new Overflow(options.catalog, options.spilling);
   }
 
   get size(): number {
@@ -105,11 +105,12 @@ export class OwnedClusters {
     const { config, random } = this.#o;
     const cluster = OwnedCluster.restored(record, hadLoad, config, random, ctx.now, FIRST_CHECKS_MS);
     this.#clusters.set(record.clusterId, cluster);
+    this.#schedule.touch(cluster);
     this.#counted(ctx.now);
     if (cluster.record !== record) this.republish(record.clusterId, ctx);
   }
 
-  /** Registers or updates a cluster. One of many is first checked in the next tick, because that scans all clusters. */
+  /** Registers or updates a cluster. One of many is first checked in the next tick, because that sorts all due checks. */
   register(record: ClusterRecord, ctx: Context, isOneOfMany = false): void {
     const { now } = ctx;
     const known = this.#clusters.get(record.clusterId);
@@ -118,8 +119,7 @@ export class OwnedClusters {
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
     const settled = cluster.settle(now, this.#surroundings(ctx));
     this.#publish(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, ctx);
-    if (isOneOfMany) this.#wakeAt = null;
-    else this.#work(ctx);
+    if (!isOneOfMany) this.#work(ctx);
   }
 
   /** Takes over a cluster from another hub by publishing it with a higher incarnation. */
@@ -142,7 +142,7 @@ export class OwnedClusters {
 
   /** Checks a cluster early because it was reported unreachable. */
   suspect(id: ClusterId, ctx: Context): void {
-    this.#clusters.get(id)?.suspect(ctx.now);
+    this.#touched(id)?.suspect(ctx.now);
     this.#o.metrics.count("registry_doubts_total", 1);
     this.#work(ctx);
   }
@@ -163,7 +163,6 @@ export class OwnedClusters {
   republish(id: ClusterId, ctx: Context): void {
     const cluster = this.#clusters.get(id);
     if (cluster) this.#publish(cluster.current(ctx.now), ctx);
-    this.#wakeAt = null;
   }
 
   /** Notes that a newer declaration describes the cluster as it is. Unlike a registration, this leaves its checks alone. */
@@ -210,7 +209,7 @@ export class OwnedClusters {
 
   checked(id: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
     if (this.#o.opinions.checked(token, outcome, ctx)) return this.#work(ctx);
-    const cluster = this.#clusters.get(id);
+    const cluster = this.#touched(id);
     if (!cluster?.checked(token, outcome, ctx.now, ctx.health)) return;
     this.#o.metrics.count("registry_checks_total", 1, { outcome: outcome.kind });
     this.#settle(cluster, ctx);
@@ -220,7 +219,7 @@ export class OwnedClusters {
   receive(message: OpinionRequest | Opinion, ctx: Context): void {
     if (message.kind === "opinion-request") this.#o.opinions.requested(message, ctx.now);
     else {
-      const cluster = this.#clusters.get(message.clusterId);
+      const cluster = this.#touched(message.clusterId);
       if (
         cluster?.checkers.some((each) => each.secondOpinion?.answered(message.request, message.from, message, ctx.now))
       )
@@ -235,23 +234,16 @@ export class OwnedClusters {
   }
 
   nextDeadline(): Millis {
-    if (this.#wakeAt !== null) return this.#wakeAt;
-    let next = this.#o.opinions.nextDeadline();
-    let checkAt = Number.POSITIVE_INFINITY;
-    for (const cluster of this.#clusters.values()) {
-      next = Math.min(next, cluster.wakeAt());
-      for (const { dueAt } of cluster.checkers) checkAt = Math.min(checkAt, dueAt);
-    }
+    const { wakeAt, checkAt } = this.#schedule.earliest;
     const { free, growsAt } = this.#slots();
-    this.#wakeAt = Math.min(next, free > 0 ? checkAt : Math.max(checkAt, growsAt));
-    return this.#wakeAt;
+    return Math.min(this.#o.opinions.nextDeadline(), wakeAt, free > 0 ? checkAt : Math.max(checkAt, growsAt));
   }
 
   tick(ctx: Context): void {
     const { now } = ctx;
     if (this.nextDeadline() > now) return;
     this.#o.opinions.tick(now);
-    for (const cluster of [...this.#clusters.values()]) if (cluster.wakeAt() <= now) this.#settle(cluster, ctx);
+    for (const cluster of this.#schedule.due("wakeAt", now)) this.#settle(cluster, ctx);
     this.#work(ctx);
   }
 
@@ -268,7 +260,7 @@ export class OwnedClusters {
     return {
       health,
       pacer: this.#pacer,
-      hasOverflow: (service) => this.#overflow.of(service, now),
+      hasOverflow: (service) => this.overflow.of(service, now),
       mayDeregister: (record) => this.#o.tombstones.hasRoom && !this.#mayBeHidden(record),
     };
   }
@@ -287,6 +279,7 @@ export class OwnedClusters {
     const { config, random } = this.#o;
     const cluster = new OwnedCluster(record, config, random, now, 0);
     this.#clusters.set(record.clusterId, cluster);
+    this.#schedule.touch(cluster);
     this.#counted(now);
     return cluster;
   }
@@ -308,11 +301,18 @@ export class OwnedClusters {
       this.#measured.delete(oldest);
     }
     this.#clusters.delete(id);
+    this.#schedule.delete(cluster);
     this.#counted(now);
   }
 
+  /** Returns a cluster that has just changed, or is about to. */
+  #touched(id: ClusterId): OwnedCluster | undefined {
+    const cluster = this.#clusters.get(id);
+    if (cluster) this.#schedule.touch(cluster);
+    return cluster;
+  }
+
   #counted(now: Millis): void {
-    this.#wakeAt = null;
     this.#changes += 1;
     this.#o.counted(now);
   }
@@ -329,9 +329,9 @@ export class OwnedClusters {
   }
 
   #settle(cluster: OwnedCluster, ctx: Context): void {
-    this.#wakeAt = null;
     const before = cluster.record.state;
     const announcement = cluster.settle(ctx.now, this.#surroundings(ctx));
+    this.#schedule.touch(cluster);
     if (cluster.isAbandoned(ctx.now)) return this.#deregister(cluster.record, ctx);
     if (!announcement) return;
     this.#publish(announcement, ctx);
@@ -343,24 +343,25 @@ export class OwnedClusters {
 
   #publish({ record, priority, durable }: Announcement, ctx: Context): void {
     const key = recordKeys.cluster(record.clusterId);
+    this.#touched(record.clusterId);
     this.#o.log.publish({ key, body: record, priority, expiresAt: null, durable }, ctx);
   }
 
   /** Starts due checks in the free slots, most overdue first. */
   #work(ctx: Context): void {
     this.#askForOpinions(ctx);
-    this.#wakeAt = null;
     this.#workedAt = ctx.now;
     this.#o.opinions.start(this.#slots().free, ctx);
     const slots = this.#slots().free;
     if (slots === 0) return;
     const due = [];
-    for (const [clusterId, { checkers }] of this.#clusters)
-      for (const checker of checkers) if (checker.dueAt <= ctx.now) due.push({ clusterId, checker });
+    for (const { record, checkers } of this.#schedule.due("checkAt", ctx.now))
+      for (const checker of checkers) if (checker.dueAt <= ctx.now) due.push({ clusterId: record.clusterId, checker });
     due.sort((a, b) => a.checker.dueAt - b.checker.dueAt || (a.clusterId < b.clusterId ? -1 : 1));
     for (const { clusterId, checker } of due.slice(0, slots)) {
       this.#checkToken += 1;
       checker.started(this.#checkToken, ctx.now);
+      this.#touched(clusterId);
       ctx.check({ clusterId, token: this.#checkToken, ...checker.request });
     }
   }
@@ -369,7 +370,7 @@ export class OwnedClusters {
   #askForOpinions(ctx: Context): void {
     let asking = 0;
     const due = [];
-    for (const cluster of this.#clusters.values()) {
+    for (const cluster of this.#schedule.busy) {
       for (const checker of cluster.checkers) {
         const opinion = checker.secondOpinion;
         if (opinion?.isAsking) asking += 1;
@@ -381,6 +382,7 @@ export class OwnedClusters {
     for (const { cluster, checker, opinion } of due) {
       if (asking >= (opinion.isHolding ? MAX_OPINIONS_ASKED : MAX_OPINIONS_ASKED / 2)) return;
       opinion.asked(this.#o.opinions.ask(cluster.record, checker.request, opinion.silentHub, ctx));
+      this.#schedule.touch(cluster);
       if (opinion.isAsking) asking += 1;
       else this.#settle(cluster, ctx);
     }
@@ -392,7 +394,7 @@ export class OwnedClusters {
    */
   #slots(): { readonly free: number; readonly growsAt: Millis } {
     let [running, hung, growsAt] = [this.#o.opinions.running, 0, Number.POSITIVE_INFINITY];
-    for (const { checkers } of this.#clusters.values()) {
+    for (const { checkers } of this.#schedule.busy) {
       for (const { running: check } of checkers) {
         if (!check) continue;
         running += 1;

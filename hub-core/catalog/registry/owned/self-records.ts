@@ -14,7 +14,6 @@ import {
 } from "../../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../../base/wire/log.ts";
 import { LEAN_SINCE, NEWEST_VERSION } from "../../../base/wire/versions.ts";
-import { spillingServices } from "../health/overflow.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import { LinkTrips, linksRecord, type MeasuredLink, shouldPublish } from "./links-record.ts";
@@ -245,7 +244,11 @@ export class SelfRecords {
     const { self, config, catalog, log } = this.#o;
     const hasFigures = config.hasLeanHubs && !this.#o.lacksDetails();
     const figures = hasFigures
-      ? { clusters: catalog.clusterCount, services: catalog.serviceCount, spilling: spillingServices(catalog, ctx.now) }
+      ? {
+          clusters: catalog.clusterCount,
+          services: catalog.serviceCount,
+          spilling: this.#o.owned.overflow.hashes(ctx.now),
+        }
       : null;
     const body = { ...summaryOf(catalog, self.region, ctx.now), catalog: figures };
     const published = log.newest(recordKeys.summary)?.body;

@@ -2,7 +2,7 @@
 
 import type { HubConfig, StateConfig } from "../../../base/config/hub-config.ts";
 import { resolveSettings } from "../../../base/config/resolve-settings.ts";
-import type { CatalogView, HubView } from "../../../base/machine/catalog-view.ts";
+import type { HubView } from "../../../base/machine/catalog-view.ts";
 import { contextAt } from "../../../base/machine/context.test-helper.ts";
 import type { Outbox } from "../../../base/machine/outbox.ts";
 import type { Reply } from "../../../base/problem.ts";
@@ -15,6 +15,7 @@ import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
 import { Confirmations } from "../../../catalog/registry/records/confirmations.ts";
 import type { Conflict, EventualOp, EventualValue, StateRequest } from "../requests.ts";
 import { EventualState } from "./eventual-state.ts";
+import type { EventualOptions } from "./options.ts";
 
 export interface Node {
   readonly id: HubId;
@@ -241,7 +242,7 @@ export class StateWorld {
     return this.now + this.node(id).skewMs;
   }
 
-  #catalog(): CatalogView {
+  #catalog(): EventualOptions["catalog"] {
     const world = this;
     const known = () => [...world.nodes.values()].filter(({ standing }) => standing !== "unknown");
     return {
@@ -251,7 +252,7 @@ export class StateWorld {
       hubs: () => known().map(({ id }) => world.#view(id)),
       hub: (id: HubId) => (known().some((node) => node.id === id) ? world.#view(id) : undefined),
       hubSince: (id: HubId) => world.nodes.get(id)?.since ?? 0,
-    } as unknown as CatalogView;
+    } as unknown as EventualOptions["catalog"];
   }
 
   #view(hubId: HubId): HubView {
