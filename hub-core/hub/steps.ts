@@ -3,6 +3,7 @@
 import { followDecisions } from "../admin/decisions/enforce.ts";
 import type { Notice } from "../base/machine/outbox.ts";
 import { type DurationMs, type HubIdentity, invariant, type Millis, unreachable } from "../base/types.ts";
+import { isDetailKey, type Rumor } from "../base/wire/catalog.ts";
 import { REPORT_FRESH_MS } from "../catalog/routing/index.ts";
 import type { LinkEvent } from "../protocols/links/index.ts";
 import { answer, answerAfterLeaving } from "./answer.ts";
@@ -232,11 +233,11 @@ export class Steps {
       case "removed":
         return hub.audit.removed(notice, ctx);
       case "rumor-applied":
-        if (notice.rumor.body.kind === "hub" || notice.rumor.body.kind === "hub-state") hub.splitGroups.hubChanged();
+        if (isAboutPeer(hub, notice.rumor)) hub.splitGroups.hubChanged();
         if (notice.from !== null) {
           this.#catalogStale = true;
-          // Most rumors carry a cluster's load, which cannot change who votes.
-          this.#rosterStale ||= notice.rumor.body.kind !== "cluster";
+          // Most rumors are about clusters, which cannot change who votes.
+          this.#rosterStale ||= !isDetailKey(notice.rumor.key);
         }
         return passOn(hub, notice, ctx);
       default:
@@ -271,6 +272,13 @@ export class Steps {
     hub.health.expect(next, ctx.now);
     this.#wake.arm(next, ctx);
   }
+}
+
+/** True for a record about this hub, or about one that has its parent or is its parent or child. */
+function isAboutPeer({ self, registry }: Pick<Hub, "registry" | "self">, { origin, body }: Rumor): boolean {
+  if (body.kind !== "hub" && body.kind !== "hub-state") return false;
+  const other = registry.catalog.hub(body.kind === "hub" ? origin : body.hubId);
+  return !other || other.hubId === self.parent || other.parent === self.parent || other.parent === self.hubId;
 }
 
 function checked(

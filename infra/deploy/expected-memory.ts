@@ -1,6 +1,7 @@
 /** Predicts the memory of each region for a number of clusters, as `GET /api/status` would estimate it. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
-import { estimateMemory, ISOLATE_BYTES, MAX_ISOLATE_BYTES } from "../../hub-core/base/config/memory.ts";
+import { leanHubsOf } from "../../hub-core/base/config/lean-hubs.ts";
+import { estimateMemory, ISOLATE_BYTES, MAX_ISOLATE_BYTES, type MemoryEstimate } from "../../hub-core/base/config/memory.ts";
 
 export interface ExpectedMemory {
   readonly region: string;
@@ -18,18 +19,25 @@ const RECORDS_PER_HUB = 4;
 const SAFE_BYTES = 0.75 * MAX_ISOLATE_BYTES;
 
 /** Assumes that all hubs own equally many clusters, and that a region's hubs share one isolate. */
-export function expectedMemory({ regions, hubs: all }: Federation, clusters: number): ExpectedMemory[] {
-  const records = clusters + RECORDS_PER_HUB * all.length;
-  const { own, shared } = estimateMemory({
-    clusters: { used: clusters / all.length },
-    records: { used: records },
-    record_bytes: { used: records * CLUSTER_BYTES },
-    audit_records: { used: all.length * AUDIT.records },
-    audit_bytes: { used: all.length * AUDIT.records * AUDIT.bytes },
-  });
+export function expectedMemory(federation: Federation, clusters: number): ExpectedMemory[] {
+  const { regions, hubs: all } = federation;
+  const each = clusters / all.length;
+  const withDetailsOf = (origins: number): MemoryEstimate => {
+    const records = origins * each + RECORDS_PER_HUB * all.length;
+    return estimateMemory({
+      clusters: { used: each },
+      records: { used: records },
+      record_bytes: { used: records * CLUSTER_BYTES },
+      audit_records: { used: origins * AUDIT.records },
+      audit_bytes: { used: origins * AUDIT.records * AUDIT.bytes },
+    });
+  };
+  const full = withDetailsOf(all.length);
   return regions.map(({ id: region }) => {
-    const hubs = all.filter((hub) => hub.region === region).length;
-    return { region, hubs, bytes: Math.round(ISOLATE_BYTES + hubs * own + shared) };
+    const here = all.filter((hub) => hub.region === region);
+    const lean = here.flatMap(({ id }) => leanHubsOf(federation, id)).length;
+    const own = (here.length - lean) * full.own + lean * withDetailsOf(here.length).own;
+    return { region, hubs: here.length, bytes: Math.round(ISOLATE_BYTES + own + full.shared) };
   });
 }
 
