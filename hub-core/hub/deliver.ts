@@ -63,12 +63,14 @@ const toConsensus: Receiver<ConsensusMessage> = (message, { from, hub }, ctx) =>
 
 const toClaims: Receiver<ClaimMessage> = (message, { from, hub }, ctx) => hub.claims.receive(from, message, ctx);
 
-const toRelay: Receiver<MessageOf<"group-relay">> = (message, { from, hub }, ctx) => {
-  const inner = hub.agreement.relay.receive(from, message, ctx);
+const toRelay: Receiver<MessageOf<"group-relay">> = (message, delivery, ctx) => {
+  const { agreement } = delivery.hub;
+  const inner = agreement.relay.receive(delivery.from, message, ctx);
   if (!inner) return;
-  const { message: relayed } = inner;
-  if (relayed.kind === "claims" || relayed.kind === "claims-wanted") hub.claims.receive(inner.from, relayed, ctx);
-  else hub.agreement.receive(inner.from, relayed, ctx);
+  const { from, message: relayed } = inner;
+  // Unlike `toConsensus`, this does not note that the sender's link works.
+  if ("group" in relayed) agreement.receive(from, relayed, ctx);
+  else (RECEIVERS[relayed.kind] as Receiver<Message>)(relayed, { ...delivery, from }, ctx);
 };
 
 /** `Links` consumes these messages before they get here. */

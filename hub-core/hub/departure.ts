@@ -13,7 +13,10 @@ import { groupsToHandOver, hasHandedOver } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
-type DepartureParts = Pick<Hub, "agreement" | "groups" | "incarnation" | "links" | "registry" | "self" | "waits">;
+type DepartureParts = Pick<
+  Hub,
+  "agreement" | "claims" | "groups" | "incarnation" | "links" | "registry" | "self" | "waits"
+>;
 
 const FINISH_WITHIN_MS: DurationMs = 30_000;
 
@@ -158,13 +161,14 @@ export class Departure {
   complete(ctx: StepContext): void {
     // Flush gossip, so that peers also receive the audit record of the shutdown.
     for (const { gossip } of this.#hub.groups) gossip.flush(ctx);
+    this.#hub.claims.dismiss(ctx);
     this.#hub.links.closeAll([], ctx);
     this.#state = "left";
   }
 }
 
-function unfinished(hub: Pick<Hub, "agreement" | "registry">, ctx: StepContext): Unfinished {
-  const requests = hub.agreement.all().reduce((sum, { inFlight }) => sum + inFlight, 0);
+function unfinished(hub: Pick<Hub, "agreement" | "claims" | "registry">, ctx: StepContext): Unfinished {
+  const requests = hub.agreement.all().reduce((sum, { inFlight }) => sum + inFlight, hub.claims.unanswered);
   const votes = hub.agreement.voteHandovers(ctx).filter(({ kind }) => kind === "pending" || kind === "blocked");
   const groups = new Set([...groupsToHandOver(hub), ...votes.map(({ group }) => group)]);
   return { requests, clusters: hub.registry.clustersOwned, groups: [...groups] };

@@ -86,6 +86,7 @@ export function openRegistry(hub: Hub, { options, records, random }: Setup): Reg
     recordChanged: (change) => hub.features.recordChanged(change),
     withheld: (namespace, service) => hub.features.withheld(namespace, service),
     wasDrained: (id) => hub.features.wasDrained(id),
+    relay: (...sent) => hub.lean.relay(...sent),
     isStorageFull: () => hub.storage.shortage !== null,
     replica: identity.replica,
     self: hub.self,

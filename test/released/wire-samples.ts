@@ -754,11 +754,11 @@ export const MESSAGES: Samples<Message> = {
     bytes: { 8: "350161016201016302010164" },
   },
   "claims-wanted": {
-    sample: { group: "a", lookup: 1, clusterId: "b", withServices: true },
-    bytes: { 12: "36016101016201" },
+    sample: { lookup: 1, clusterId: "b", withServices: true },
+    bytes: { 12: "3601016201" },
   },
   claims: {
-    sample: { group: "a", lookup: 1, claims: [{ origin: "b", key: "c", body: { kind: "withdrawn", incarnation: 2 } }] },
-    bytes: { 12: "3701610101016201630902" },
+    sample: { lookup: 1, claims: [{ origin: "b", key: "c", body: { kind: "withdrawn", incarnation: 2 } }] },
+    bytes: { 12: "370101016201630902" },
   },
 };

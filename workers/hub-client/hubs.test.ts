@@ -75,11 +75,14 @@ test("a hub that is still catching up is passed over for one that has, and answe
   expect([hubId, reply.ok]).toEqual(["b", true]);
 });
 
-test("LEAN-4: a request for a lean hub is answered by the first full hub that is synced", async () => {
-  const { hubs, asked } = fixture({ a: "is behind", b: "answers", c: "is lean" });
-  expect(await hubs.askAt("c", { kind: "registry-status" })).toEqual({ hubId: "c", reply: answered({ from: "b" }) });
-  expect(asked).toEqual(["c", "a", "b"]);
-});
+test.each(["is behind", "throws"] as const)(
+  "LEAN-4: the second full hub answers for a lean one if the first %s",
+  async (a) => {
+    const { hubs, asked } = fixture({ a, b: "answers", c: "is lean" });
+    expect(await hubs.askAt("c", { kind: "registry-status" })).toEqual({ hubId: "b", reply: answered({ from: "b" }) });
+    expect(asked).toEqual(["c", "a", "b"]);
+  },
+);
 
 test("when none answers the refusal names them", async () => {
   const { hubs } = fixture({ a: "throws", b: "throws" });

@@ -18,6 +18,12 @@ export interface Asked<K extends RequestKind = RequestKind> {
   readonly reply: ReplyTo<K>;
 }
 
+/** `reply` is null if the hub has not answered. */
+interface Tried<K extends RequestKind> {
+  readonly hubId: HubId;
+  readonly reply: ReplyTo<K> | null;
+}
+
 /** Timeout before failing over to the next hub. Waking an evicted hub takes only tens of milliseconds. */
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
 
@@ -74,8 +80,8 @@ export class Hubs {
     const { candidates } = this.#o;
     let fallback: Asked<K> | null = null;
     let silent: HubId | null = null;
-    for (const hubId of candidates) {
-      const reply = await this.#ask<K>(hubId, request, withinMs);
+    for (const candidate of candidates) {
+      const { hubId, reply } = await this.#ask<K>(candidate, request, withinMs);
       if (!reply) silent = hubId;
       // The refusal says that nothing was applied, which the silent hub may have done.
       const mayMislead = reply && isShed(reply) && REQUESTS.priorityOf(request) !== "read";
@@ -87,8 +93,8 @@ export class Hubs {
     return fallback ?? { hubId: candidates[0] ?? "", reply: unreachable(candidates, this.#isOverSpendingLimit) };
   }
 
-  async askAt<K extends RequestKind>(hubId: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
-    const reply = await this.#ask<K>(hubId, request, withinMs);
+  async askAt<K extends RequestKind>(at: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
+    const { hubId, reply } = await this.#ask<K>(at, request, withinMs);
     return { hubId, reply: reply ?? unreachable([hubId], this.#isOverSpendingLimit) };
   }
 
@@ -97,7 +103,7 @@ export class Hubs {
     const asked = await Promise.all(
       this.#o.candidates.map(async (hubId) => ({
         hubId,
-        reply: await this.#ask<K>(hubId, request),
+        reply: (await this.#ask<K>(hubId, request)).reply,
       })),
     );
     return asked.flatMap(({ hubId, reply }) => (reply ? [{ hubId, reply }] : []));
@@ -118,20 +124,17 @@ export class Hubs {
     return this.#o.answerWithinMs ?? ANSWER_WITHIN_MS;
   }
 
-  /** Sends a request to one hub. If that is a lean hub and names full ones, the reply is that of the first synced one. */
-  async #ask<K extends RequestKind>(
-    hubId: HubId,
-    request: RequestOf<K>,
-    withinMs?: DurationMs,
-  ): Promise<ReplyTo<K> | null> {
+  /** Sends a request to one hub. If that is lean and names full ones, the first of those that is synced answers. */
+  async #ask<K extends RequestKind>(hubId: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<Tried<K>> {
     const reply = await this.#askOnly<K>(hubId, request, withinMs);
     const full = reply && !reply.ok ? (reply.problem.extra?.full_hubs as readonly HubId[] | undefined) : undefined;
     for (const other of full ?? []) {
       if (this.#late.has(other)) continue;
       const theirs = await this.#askOnly<K>(other, request, withinMs);
-      if (!theirs || (!isIncomplete(theirs) && !hasLeft(theirs))) return theirs;
+      const isFinal = theirs ? !isIncomplete(theirs) && !hasLeft(theirs) : !this.mayPassOn(other);
+      if (isFinal) return { hubId: other, reply: theirs };
     }
-    return reply;
+    return { hubId, reply };
   }
 
   /**

@@ -45,13 +45,12 @@ export const opinionMessages = {
 
 export const MAX_CLAIMS = 4_096;
 
-/** Messages with which a lean hub learns what hubs of other regions claim. They are relayed within `group`. */
+/** Messages with which a lean hub learns what hubs of other regions claim. */
 export const claimMessages = {
   /** With `withServices`, it also asks for the clusters that offer one of this cluster's services. */
-  "claims-wanted": variant(54, { group: id, lookup: uint, clusterId: id, withServices: bool }),
+  "claims-wanted": variant(54, { lookup: uint, clusterId: id, withServices: bool }),
   /** `lookup` is 0 if nobody has asked, but a record of the receiver has lost. */
   claims: variant(55, {
-    group: id,
     lookup: uint,
     claims: list(struct({ origin: id, key: text(300), body: recordBody }), MAX_CLAIMS),
   }),

@@ -45,7 +45,7 @@ import { RegionOutlines } from "./merged/outlines.ts";
 import { isChangingOwner } from "./merged/owner-change.ts";
 import { formAt, storeFor } from "./merged/store-view.ts";
 import { Upkeep } from "./merged/upkeep.ts";
-import { type Assign, type Assigned, Assignments } from "./owned/assignments.ts";
+import { type Assign, type Assigned, Assignments, type Relayed } from "./owned/assignments.ts";
 import { ClusterTombstones } from "./owned/cluster-tombstones.ts";
 import { Compaction } from "./owned/compaction.ts";
 import { DeclaredClusters } from "./owned/declared-clusters.ts";
@@ -102,6 +102,7 @@ export interface RegistryOptions {
   /** True if a declared cluster was drained when its record was last seen. */
   wasDrained?(id: ClusterId): boolean;
   isStorageFull?(): boolean;
+  readonly relay?: Relayed;
   /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
   reserveSeq(upTo: number): void;
 }
@@ -217,7 +218,7 @@ export class Registry {
     this.#owned = owned;
     this.selfRecords = new SelfRecords({ ...options, catalog, log, owned, lacksDetails });
     this.#compaction = new Compaction({ log, owned, firstStartedAt: options.firstStartedAt });
-    const assignments = new Assignments(self, catalog.directory, metrics);
+    const assignments = new Assignments(self, catalog.directory, metrics, options.relay);
     this.#assignments = assignments;
     const draining = () => this.selfRecords.draining;
     this.#adoption = new Adoption({ self, config, catalog, owned, assignments, succession, metrics, draining });

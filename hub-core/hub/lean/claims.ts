@@ -1,6 +1,6 @@
 /**
  * Gives a lean hub the claims of other regions on single clusters, for one step. It asks a full hub before it answers a
- * request about a cluster that it does not own (LEAN-5). Its coordinator tells it when one of its records has lost (LEAN-6).
+ * request about a cluster that it does not own (LEAN-5). The full hubs tell it when one of its records has lost (LEAN-6).
  */
 
 import { type Refusal, refused } from "../../base/problem.ts";
@@ -34,7 +34,7 @@ const TELL_SPACING_MS: DurationMs = 200;
 const TELL_AGAIN_MS: DurationMs = 2_000;
 
 export class Claims {
-  readonly #hub: Pick<Hub, "agreement" | "lean" | "registry" | "self">;
+  readonly #hub: Pick<Hub, "catchUp" | "lean" | "registry" | "self">;
   readonly #answer: (asked: Asked, ctx: StepContext) => void;
   /** Oldest try first. */
   readonly #lookups = new Map<number, Lookup>();
@@ -54,17 +54,18 @@ export class Claims {
   defers(asked: Asked, subject: Subject, ctx: StepContext): boolean {
     const { lean, registry } = this.#hub;
     if ((registry.owns(subject.clusterId) && !subject.withServices) || lean.fullHubs().length === 0) return false;
-    if (this.#lookups.size >= MAX_LOOKUPS) ctx.reply(asked.id, this.#unanswered());
+    if (this.#lookups.size >= MAX_LOOKUPS) ctx.reply(asked.id, this.#refusal());
     else this.#send(++this.#number, { asked, subject, tries: 0, sentAt: ctx.now }, ctx);
     return true;
   }
 
   receive(from: HubId, message: ClaimMessage, ctx: StepContext): void {
-    const { registry } = this.#hub;
+    const { catchUp, lean, registry } = this.#hub;
     if (message.kind === "claims-wanted") {
-      if (registry.outlines.lacksDetails) return;
+      // The lean hub takes the answer for complete, and asks the next hub if none comes.
+      if (registry.outlines.lacksDetails || !catchUp.done(ctx.now)) return;
       const claims = registry.lend(message.clusterId, message.withServices);
-      return this.#relay(from, { kind: "claims", group: message.group, lookup: message.lookup, claims }, ctx);
+      return void lean.relay(from, { kind: "claims", lookup: message.lookup, claims }, ctx);
     }
     const lookup = this.#lookups.get(message.lookup);
     if (!lookup && message.lookup !== 0) return;
@@ -79,9 +80,19 @@ export class Claims {
       if (lookup.sentAt + RETRY_MS > now) break;
       this.#lookups.delete(number);
       if (lookup.tries < MAX_TRIES) this.#send(number, lookup, ctx);
-      else ctx.reply(lookup.asked.id, this.#unanswered());
+      else ctx.reply(lookup.asked.id, this.#refusal());
     }
     this.#tellLosers(ctx);
+  }
+
+  get unanswered(): number {
+    return this.#lookups.size;
+  }
+
+  /** Refuses the requests that still wait, because this hub leaves. */
+  dismiss(ctx: StepContext): void {
+    for (const { asked } of this.#lookups.values()) ctx.reply(asked.id, this.#refusal());
+    this.#lookups.clear();
   }
 
   nextDeadline(): Millis {
@@ -96,12 +107,7 @@ export class Claims {
     const to = full[lookup.tries % full.length];
     this.#lookups.set(number, { ...lookup, tries: lookup.tries + 1, sentAt: ctx.now });
     const { clusterId, withServices = false } = lookup.subject;
-    if (to)
-      this.#relay(
-        to,
-        { kind: "claims-wanted", group: lean.group?.id ?? "", lookup: number, clusterId, withServices },
-        ctx,
-      );
+    if (to) lean.relay(to, { kind: "claims-wanted", lookup: number, clusterId, withServices }, ctx);
   }
 
   /** Every full hub tells them, because a region may have no coordinator. It goes on until their records have changed. */
@@ -116,15 +122,10 @@ export class Claims {
     const defeats = registry.unseenDefeats();
     this.#toldAt = now;
     this.#tellAt = defeats.size > 0 ? now + TELL_AGAIN_MS : Number.POSITIVE_INFINITY;
-    for (const [hub, claims] of defeats)
-      this.#relay(hub, { kind: "claims", group: lean.group?.id ?? "", lookup: 0, claims }, ctx);
+    for (const [hub, claims] of defeats) lean.relay(hub, { kind: "claims", lookup: 0, claims }, ctx);
   }
 
-  #relay(to: HubId, message: ClaimMessage, ctx: StepContext): void {
-    this.#hub.agreement.relay.send(message.group, to, message, ctx);
-  }
-
-  #unanswered(): Refusal {
+  #refusal(): Refusal {
     const { hubId } = this.#hub.self;
     const detail = `Hub ${hubId} could not ask its region whether another one has this cluster. Nothing was changed. Try again in a moment.`;
     return refused(503, "hub_starting", detail, { hub_id: hubId, synced: false });

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { leanHubsOf } from "../../base/config/lean-hubs.ts";
+import { hash32 } from "../../base/random.ts";
 import { isDetailKey, recordKeys } from "../../base/wire/catalog.ts";
 import { DecodeError } from "../../base/wire/codec.ts";
 import { decodeFrame } from "../../base/wire/frame.ts";
@@ -18,12 +19,13 @@ const EAST: WorldHub[] = [
 const WEST: WorldHub[] = [{ id: "west", region: "west", tier: "regional", parent: "g" }, ...[1, 2, 3, 4].map(local)];
 
 /** Four local hubs stand for a large region, so w3 and w4 are lean. */
-function planet() {
-  const world = new HubWorld([...EAST, ...WEST]);
+function planet(locals = 4) {
+  const west = [...WEST, ...Array.from({ length: locals - 4 }, (_, i) => local(5 + i))];
+  const world = new HubWorld([...EAST, ...west]);
   const hub = (id: string) => world.hubs.get(id) as Hub;
-  const configs = new Map(WEST.map(({ id }) => [id, { ...hub(id).config, hasLeanHubs: true }]));
+  const configs = new Map(west.map(({ id }) => [id, { ...hub(id).config, hasLeanHubs: true }]));
   const restart = (id: string, more = {}) => world.restart(id, { config: configs.get(id) ?? hub(id).config, ...more });
-  for (const { id } of WEST) restart(id);
+  for (const { id } of west) restart(id);
   world.run(6_000);
   const api = new Applier(world);
   const register = (at: string, clusterId: string, more = {}) =>
@@ -202,6 +204,28 @@ test("LEAN-5: a request is refused if the full hubs are silent, and applied once
   expect(register("w4", "near")).toMatchObject({ status: 201 });
 });
 
+test("LEAN-5: a full hub that is starting lends nothing, so no cluster is reported unknown", () => {
+  const { world, api, restart, register } = planet();
+  register("east", "far");
+  world.run(1_000);
+  restart("w1");
+  const replies = Array.from({ length: 40 }, () => {
+    world.run(5);
+    return api.send("w4", { kind: "cluster-drain", clusterId: "far", onlyIfSynced: true });
+  });
+  world.run(3_000);
+  for (const reply of replies) expect(reply()).toMatchObject({ problem: { code: "redirect" } });
+});
+
+test("LEAN-5: a request that waits for claims is refused when its hub leaves", () => {
+  const { world, api } = planet();
+  world.island = new Set(["w4"]);
+  const reply = api.send("w4", { kind: "cluster-drain", clusterId: "far" });
+  api.send("w4", { kind: "shutdown", withinMs: 0 });
+  world.run(100);
+  expect(reply()).toMatchObject({ problem: { status: 503 } });
+});
+
 test("LEAN-6: after a partition, a lean hub gives up a cluster that was removed elsewhere, and keeps a later drain", () => {
   const { world, api, hub, register, clustersAt } = planet();
   for (const id of ["removed", "drained"]) register("w4", id);
@@ -255,6 +279,24 @@ test("LEAN-8: declared clusters reach a lean hub once, and it updates and remove
   expect([clustersAt("g"), clustersAt("w3")]).toEqual([["far"], []]);
 });
 
+test("LEAN-8: services keep clusters while more are replaced than one round of assignments holds", () => {
+  const { world, api, hub } = planet(9);
+  for (const id of ["w1", "w2"]) api.ask(id, { kind: "drain" });
+  const names = ["a", "b", "c", "d", "e", "f"];
+  const clusters = (prefix: string) => Array.from({ length: 50 }, (_, i) => cluster(`${prefix}-${i}`, "west"));
+  const apply = (version: string) =>
+    api.apply("g", declaration(names.map((name) => service(name, clusters(name + version)))));
+  const counts = () => names.map((name) => [...hub("g").registry.catalog.clustersOffering(name)].length);
+  apply("1");
+  world.run(2_000);
+  apply("2");
+  for (let i = 0; i < 8; i++) {
+    expect(Math.min(...counts())).toBeGreaterThanOrEqual(50);
+    world.run(500);
+  }
+  expect(counts()).toEqual(names.map(() => 50));
+});
+
 test("LEAN-9: a lean hub does not count traffic that another region has spilled as demand", () => {
   const demandAfter = (isSpilling: boolean) => {
     const { world, api, hub, register } = planet();
@@ -285,4 +327,19 @@ test.each(["east", "w2"])("LEAN-10: every hub is full while %s speaks an older v
   restart(older);
   world.run(6_000);
   expect([lean(), clustersAt("w4")]).toEqual([["w3", "w4"], []]);
+});
+
+test("LEAN-11: a lean owner ejects an endpoint whose only peer is in another region", () => {
+  const { world, api, hub, register } = planet();
+  api.apply("g", declaration([service("web", [])]));
+  register("w4", "near");
+  register("east", "far");
+  world.run(1_000);
+  const name = { namespace: "default", service: "web", cluster: "near", endpoint: hash32("https://near.example") };
+  const times = { since: world.now, changedAt: world.now };
+  const verdicts = [{ ...name, ...times, state: "ejected", ejections: 1, kinds: [], detail: "5xx" }];
+  world.act("west", ({ registry }, ctx) => registry.publishRecord({ kind: "verdicts", verdicts }, ctx));
+  world.run(3_000);
+  expect(hub("g").registry.catalog.cluster("near")?.record.failingEndpoints).toHaveLength(1);
+  expect(answerOf(api.ask("w4", { kind: "cluster-use", clusterId: "far" })).hub_id).toBe("w4");
 });

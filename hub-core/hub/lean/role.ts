@@ -5,17 +5,28 @@
 
 import { FULL_LOCAL_HUBS } from "../../base/config/lean-hubs.ts";
 import { isLean, predatesLean } from "../../base/machine/catalog-view.ts";
+import type { Context } from "../../base/machine/outbox.ts";
 import { type Refusal, refused } from "../../base/problem.ts";
 import type { HubId, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { LEAN_SINCE } from "../../base/wire/versions.ts";
+import type { Relayable } from "../../protocols/links/index.ts";
 import type { StepContext } from "../effects.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 
 type RoleParts = Pick<
   Hub,
-  "actingCoordinator" | "catchUp" | "config" | "coordination" | "groups" | "links" | "now" | "registry" | "self"
+  | "actingCoordinator"
+  | "agreement"
+  | "catchUp"
+  | "config"
+  | "coordination"
+  | "groups"
+  | "links"
+  | "now"
+  | "registry"
+  | "self"
 >;
 
 /** While a hub that has become full waits for the details, it asks for them this often. */
@@ -94,6 +105,23 @@ export class LeanRole {
     return [...this.#locals, self.parent ?? ""].filter((id) => {
       const hub = registry.catalog.hub(id);
       return id !== self.hubId && hub?.record && !isGone(hub.state) && !isLean(hub);
+    });
+  }
+
+  /**
+   * Sends a message through other hubs if necessary, because a full hub has too few links for all lean ones. Returns false
+   * unless both hubs are in this region and one is lean, which shows that no older hub is on the way.
+   */
+  relay(to: HubId, message: Relayable, ctx: Context): boolean {
+    const { agreement, links, registry } = this.#hub;
+    const { group } = this;
+    if (!group || registry.outlines.isAbroad(to)) return false;
+    if (message.kind !== "claims" && !registry.outlines.lacksDetails && !isLean(registry.catalog.hub(to))) return false;
+    return agreement.relay.send(group.id, to, message, {
+      now: ctx.now,
+      send: (peer, sent) => ctx.send(peer, sent),
+      connected: (peer) => links.connected(peer),
+      silent: (peer) => links.silent(peer, ctx.now),
     });
   }
 

@@ -1,5 +1,5 @@
 /**
- * Relays the messages of consensus and about claims between group members that have no working link. Links are limited
+ * Relays the messages of consensus and of lean hubs between group members that have no working link. Links are limited
  * (`max_connections_per_node`) and can fail, but members can communicate as long as the group's graph stays connected.
  */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
@@ -8,15 +8,16 @@ import type { DurationMs, GroupId, HubId, Millis } from "../../base/types.ts";
 import { DecodeError, decode, encode } from "../../base/wire/codec.ts";
 import { consensusMessages, traceMessages } from "../../base/wire/consensus-messages.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../../base/wire/messages.ts";
-import { claimMessages } from "../../base/wire/registry-messages.ts";
+import { claimMessages, registryMessages } from "../../base/wire/registry-messages.ts";
 import { LEAN_SINCE } from "../../base/wire/versions.ts";
 
 /**
  * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
  */
 const RELAYED_VERSION = 2;
-/** Messages about claims are an exception, because only hubs that know them send and get them. */
-const CLAIM_TAGS: readonly number[] = Object.values(claimMessages).map(({ tag }) => tag);
+/** The messages between a lean hub and a full one are an exception, because both have at least `LEAN_SINCE`. */
+const LEAN_MESSAGES = { ...claimMessages, ...registryMessages };
+const LEAN_TAGS: readonly number[] = Object.values(LEAN_MESSAGES).map(({ tag }) => tag);
 /** Hop limit that stops forwarding loops. */
 const MAX_HOPS = 6;
 /**
@@ -35,10 +36,12 @@ export interface RelayOptions {
   readonly backbone: (group: GroupId) => LinkGraph;
 }
 
-type Relayable = MessageOf<keyof typeof consensusMessages | keyof typeof traceMessages | keyof typeof claimMessages>;
+export type Relayable = MessageOf<
+  keyof typeof consensusMessages | keyof typeof traceMessages | keyof typeof LEAN_MESSAGES
+>;
 
 const isRelayable = (message: Message): message is Relayable =>
-  message.kind in consensusMessages || message.kind in traceMessages || message.kind in claimMessages;
+  message.kind in consensusMessages || message.kind in traceMessages || message.kind in LEAN_MESSAGES;
 
 interface Sender {
   readonly now: Millis;
@@ -65,7 +68,7 @@ export class Relay {
   send(group: GroupId, to: HubId, message: Message, ctx: Sender): boolean {
     const linked = ctx.connected(to);
     const silent = linked && ctx.silent(to);
-    const version = message.kind in claimMessages ? LEAN_SINCE : RELAYED_VERSION;
+    const version = message.kind in LEAN_MESSAGES ? LEAN_SINCE : RELAYED_VERSION;
     if (messageSince(message.kind) > version) return linked && ctx.send(to, message);
     if (linked && !silent && !this.#oneWay.has(to)) return ctx.send(to, message);
     const bytes = encode(messageCodec, message, version);
@@ -91,12 +94,12 @@ export class Relay {
   /** Returns the inner message if it is addressed to this hub. Otherwise forwards it and returns null. */
   receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Relayable } | null {
     if (relayed.to === this.#o.self) {
-      const version = CLAIM_TAGS.includes(relayed.message[0] ?? 0) ? LEAN_SINCE : RELAYED_VERSION;
+      const version = LEAN_TAGS.includes(relayed.message[0] ?? 0) ? LEAN_SINCE : RELAYED_VERSION;
       const message = decode(messageCodec, relayed.message, version);
       const fits =
         !(message instanceof DecodeError) &&
         isRelayable(message) &&
-        message.group === relayed.group &&
+        (!("group" in message) || message.group === relayed.group) &&
         relayed.from !== this.#o.self;
       if (!fits) {
         this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: "relayed" });

@@ -66,6 +66,8 @@ export const sites: Feature<"sites", Needs> = {
     },
     "cluster-use": {
       ...READ,
+      // The edge asks every hub for its own view.
+      needsCatalog: () => false,
       access: inClustersNamespace,
       answer: (hub, { clusterId }, ctx) => answered(useOf(hub, clusterId, ctx)),
     },

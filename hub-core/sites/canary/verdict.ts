@@ -1,5 +1,5 @@
 /** Decides from the reports of all hubs whether a running canary must stop, and whether it may take its next step. */
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
 import type { HubId } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { isConclusive } from "../traffic/evidence.ts";
@@ -65,6 +65,7 @@ export function waitOf(run: Run, copies: Copies, catalog: CatalogView, self: Hub
     return copy !== undefined && isSameStep(copy.run, run) && copy.report.isComplete;
   };
   if (!isComplete(self)) return { reason: "time", detail: "the step has not lasted long enough" };
-  const late = live.find(({ hubId }) => !isComplete(hubId));
+  // A lean hub gets no traffic, and may not see that the version is deployed.
+  const late = live.find((hub) => !isLean(hub) && !isComplete(hub.hubId));
   return late ? { reason: "hubs", detail: `the counts of the hub ${late.hubId} are missing` } : null;
 }

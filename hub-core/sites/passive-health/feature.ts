@@ -1,3 +1,4 @@
+import { isLean } from "../../base/machine/catalog-view.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Feature, Host, States } from "../../hub/feature.ts";
@@ -52,7 +53,7 @@ function open(hub: Host & States<Needs>): PassiveHealth {
     serversOf: ({ namespace, service }) =>
       serversOf({ catalog, splits: hub.canaries.splits, activeOf }, namespace, service),
     isPresent: (hubId) => !isGone(catalog.hub(hubId)?.state ?? "left"),
-    isSynced: (now) => hub.catchUp.done(now),
+    isSynced: (now) => hub.catchUp.done(now) && !isLean(catalog.hub(hub.self.hubId)),
     publish: (verdicts, ctx) => registry.publishRecord({ kind: "verdicts", verdicts }, ctx),
   });
   hub.traffic.ledger.listeners.push((_, samples, now) => opened.sampled(samples, now));

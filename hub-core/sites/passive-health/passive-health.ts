@@ -2,7 +2,7 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { usableEndpoints } from "../../base/checks/endpoints.ts";
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
@@ -166,7 +166,9 @@ export class PassiveHealth {
       } else if (state === "ejected" && (hubId === self || !isPresent(hubId)) && this.#isUntried(verdict, ctx.now)) {
         this.#decide({ ...verdict, state: "returning" }, ctx.now);
       } else if (url !== undefined && isSick(verdict)) {
-        const isEjected = state === "ejected" && this.#peersOf(verdict, endpoints).length > 0;
+        // A lean hub does not see the peers in other regions.
+        const isEjected =
+          state === "ejected" && (isLean(catalog.hub(self)) || this.#peersOf(verdict, endpoints).length > 0);
         sick.push({ namespace, service, clusterId, url, isEjected, since, hubId, detail });
       }
     }

@@ -1,5 +1,6 @@
 /** Periodic store maintenance. It expires records, forgets hubs that left long ago and abandons gaps that no hub can fill. */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
+import { isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import type { Rumor } from "../../../base/wire/catalog.ts";
@@ -70,7 +71,9 @@ export class Upkeep {
     for (const [hubId, since] of this.#goneSince) {
       if (gapped.has(hubId) && now - since >= GAP_PATIENCE_MS) store.giveUpGaps(hubId);
       const long = now - since >= this.#forgetAfterMs();
-      if (!long || !this.#hasLeft(hubId) || catalog.claims.ownedBy(hubId).length > 0) continue;
+      // A lean hub does not see an adoption by another region, and its full hubs keep what is left to adopt.
+      const isNeeded = catalog.claims.ownedBy(hubId).length > 0 && !isLean(catalog.hub(this.#o.self));
+      if (!long || !this.#hasLeft(hubId) || isNeeded) continue;
       store.collect(hubId, now);
       if (!catalog.hub(hubId)) this.#goneSince.delete(hubId);
     }

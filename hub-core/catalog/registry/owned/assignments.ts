@@ -2,7 +2,7 @@
  * Offers clusters to another hub, through intermediate hubs if necessary, and retries until it answers. Offers are
  * idempotent, because a hub that already owns a cluster reports it as taken.
  */
-import type { Context, Outbox } from "../../../base/machine/outbox.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { ClusterId, HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
@@ -14,6 +14,9 @@ import { recordSize } from "../records/own-log.ts";
 
 export type Assign = MessageOf<"assign">;
 export type Assigned = MessageOf<"assigned">;
+
+/** Sends a message to a hub of the region, through others if necessary. Returns false if that is not possible. */
+export type Relayed = (to: HubId, message: Assign | Assigned, ctx: Context) => boolean;
 
 interface Offer {
   readonly message: Assign;
@@ -39,13 +42,15 @@ export class Assignments {
   readonly #self: HubIdentity;
   readonly #directory: HubDirectory;
   readonly #metrics: Metrics;
+  readonly #relay: Relayed | undefined;
   readonly #offers = new Map<number, Offer>();
   readonly #pending = new Map<ClusterId, HubId>();
   readonly #settling = new Map<ClusterId, { readonly by: HubId; readonly until: Millis }>();
   readonly #avoided = new Map<HubId, Millis>();
   #assignment = 0;
 
-  constructor(self: HubIdentity, directory: HubDirectory, metrics: Metrics) {
+  constructor(self: HubIdentity, directory: HubDirectory, metrics: Metrics, relay?: Relayed) {
+    this.#relay = relay;
     this.#self = self;
     this.#directory = directory;
     this.#metrics = metrics;
@@ -103,19 +108,21 @@ export class Assignments {
     this.#close(message.assignment, offer);
     const offered = new Set(offer.clusterIds);
     const taken = message.taken.filter((id) => offered.has(id));
-    for (const id of taken) this.#settling.set(id, { by: message.from, until: now + SETTLE_MS });
+    // Thousands of declared clusters cannot wait for each other, and a repeated offer goes to the same hub.
+    if (offer.message.purpose !== "declaration")
+      for (const id of taken) this.#settling.set(id, { by: message.from, until: now + SETTLE_MS });
     if (message.refused.length > 0) this.#avoided.set(message.from, now + AVOID_MS);
     return taken;
   }
 
-  /** Sends the message to the next hop. If there is no link, dials one for the sender's retry. */
-  forward(message: Assign | Assigned, out: Outbox): void {
+  /** Sends the message to the next hop. Without a link or a relay, it dials a link for the sender's retry. */
+  forward(message: Assign | Assigned, ctx: Context): void {
     const hop = this.nextHop(message.to);
     if (hop === null || message.hops >= MAX_HOPS) {
       this.#metrics.count("registry_assignments_undeliverable_total");
       return;
     }
-    if (!out.send(hop, message)) out.dial(hop);
+    if (!this.#relay?.(hop, message, ctx) && !ctx.send(hop, message)) ctx.dial(hop);
   }
 
   /** The next hop is the target if it shares a group with us, otherwise its coordinator, otherwise our coordinator. */

@@ -1,7 +1,7 @@
 /**
  * Registers, updates and removes clusters until the catalog matches the declarations. Every hub compares the two, and
  * computes from the catalog whether a difference is its own to correct. A lean hub cannot tell that a cluster is missing,
- * so its coordinator assigns it those that it should register (LEAN-8).
+ * so its coordinator assigns it those that it should register, and removes those that must go (LEAN-8).
  */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
 import { canonical } from "../../../base/json/canonical-json.ts";
@@ -77,6 +77,8 @@ export class DeclaredClusters {
   #changedAt: Millis = Number.NEGATIVE_INFINITY;
   #isSynced = false;
   #isLean = false;
+  /** True if a lean hub still lacked one of its clusters at the last tick. */
+  #isAssigning = false;
   #seenVersion: number | null = null;
   #seenHubs = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
@@ -230,7 +232,7 @@ export class DeclaredClusters {
     const claimed = new Map<HubId, number>();
     const offers = new Map<HubId, ClusterRecord[]>();
     // New clusters come before removals, so that a service whose clusters are replaced is never without one.
-    const mayRemove = this.#isLean ? now >= this.#changedAt + SPREAD_MS : !this.#awaitsClusters(now);
+    const mayRemove = !this.#isLean && !this.#isAssigning && !this.#awaitsClusters(now);
     const lastVersion = this.#o.catalog.version + CHANGES_AT_ONCE;
     for (const [id, since] of this.#open) {
       if (this.#o.catalog.version >= lastVersion) {
@@ -243,10 +245,11 @@ export class DeclaredClusters {
       else if (view && mayRemove) this.#remove(view, ctx);
     }
     const { assignments } = this.#o;
+    if (this.#isAssigning || offers.size > 0) this.#wakeAt = Math.min(this.#wakeAt, now + ASSIGN_AGAIN_MS);
+    this.#isAssigning = offers.size > 0;
     for (const [hub, records] of offers) {
       const due = records.filter(({ clusterId }) => !assignments.isPending(clusterId) && !assignments.avoids(hub, now));
       assignments.offer("declaration", hub, due.slice(0, assignments.room), ctx);
-      this.#wakeAt = Math.min(this.#wakeAt, now + ASSIGN_AGAIN_MS);
     }
   }
 
@@ -290,7 +293,7 @@ export class DeclaredClusters {
       return;
     }
     const owner = isOwn ? self.hubId : this.#placeFor(record, claimed, now);
-    if (owner === undefined || (owner !== self.hubId && !this.#assignsTo(owner))) return;
+    if (owner === undefined || (owner !== self.hubId && !this.#actsFor(owner))) return;
     // After a restart, the record of an owner that is away is missing.
     const inheritsDrain = !catalog.claims.winner(clusterId) && this.#o.wasDrained?.(clusterId);
     const inherited = inheritsDrain ? { ...record, draining: true } : record;
@@ -302,7 +305,7 @@ export class DeclaredClusters {
     ctx.log("info", "declared_cluster_registered", { cluster_id: clusterId });
   }
 
-  #assignsTo(hubId: HubId): boolean {
+  #actsFor(hubId: HubId): boolean {
     const { self, catalog } = this.#o;
     const hub = catalog.hub(hubId);
     return isLean(hub) && catalog.coordinatorOf(hub?.parent ?? "")?.hubId === self.hubId;
@@ -313,7 +316,7 @@ export class DeclaredClusters {
     const isOrphan = catalog.directory.isGone(owner) || this.#isLeftBehind(owner, ctx.now);
     const full = (): HubView[] => this.#informedHubs(ctx.now).filter((hub) => !isLean(hub));
     const remover = isOrphan ? nearestFirst(full(), record.coordinates)[0]?.hubId : owner;
-    if (remover !== self.hubId || !tombstones.hasRoom) return;
+    if (remover === undefined || (remover !== self.hubId && !this.#actsFor(remover)) || !tombstones.hasRoom) return;
     owned.remove(record.clusterId, ctx);
     ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });
   }

@@ -110,9 +110,13 @@ export class OpinionExchange {
     const { self, catalog } = this.#o;
     const hubs = [...catalog.hubs()];
     if (!isSameEverywhere(url, hubs)) return [];
+    // A lean hub lacks the cluster's record, from which a site's check gets its host and certificate.
     const able = hubs.filter(
       ({ region, state, record }) =>
-        region !== self.region && state === "alive" && (record?.protocol ?? 0) >= CHECK_OPTIONS_SINCE,
+        region !== self.region &&
+        state === "alive" &&
+        !record?.isLean &&
+        (record?.protocol ?? 0) >= CHECK_OPTIONS_SINCE,
     );
     const rank = ({ hubId, tier }: HubView): number => (hubId === avoided ? 2 : Number(tier === "local"));
     return nearestFirst(able, coordinates).sort((a, b) => rank(a) - rank(b));

@@ -381,6 +381,8 @@ export class OwnedClusters {
     due.sort((a, b) => Number(b.opinion.isHolding) - Number(a.opinion.isHolding) || a.since - b.since);
     for (const { cluster, checker, opinion } of due) {
       if (asking >= (opinion.isHolding ? MAX_OPINIONS_ASKED : MAX_OPINIONS_ASKED / 2)) return;
+      // The turn of its other checker may have deregistered it.
+      if (!this.has(cluster.record.clusterId)) continue;
       opinion.asked(this.#o.opinions.ask(cluster.record, checker.request, opinion.silentHub, ctx));
       this.#schedule.touch(cluster);
       if (opinion.isAsking) asking += 1;
