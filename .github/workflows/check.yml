@@ -32,6 +32,7 @@ jobs:
           - npm run check
           - npm run simulate -- --hubs 9 --minutes 2 --faults all --canaries
           - npm run simulate -- --hubs 7 --regions 3 --minutes 2 --faults all --single-active
+          - npm run simulate -- --lean --hubs 11 --regions 2 --minutes 2 --faults all
           - npm run simulate -- --kernel --hubs 7 --minutes 2 --faults all
           - npm run simulate -- --seed 5 --group 20 --minutes 1 --faults crash,silent-death,eviction,pause
           - npm run simulate -- --profile economy --hubs 9 --minutes 2 --faults all

@@ -24,6 +24,7 @@ jobs:
           - npm run explore
           - sudo --preserve-env env "HOME=$HOME" "PATH=$PATH" npm run test:cost
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 12 --minutes 3 --faults all
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 11 --regions 2 --minutes 3 --faults all --lean
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 9 --minutes 3 --faults all --profile economy
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 6 --minutes 3 --faults months
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 7 --regions 3 --minutes 3 --single-active
