@@ -14,7 +14,7 @@ import { Random } from "../base/random.ts";
 import { Metrics } from "../base/telemetry/metrics.ts";
 import { Beat } from "../base/time/beat.ts";
 import type { HubId, HubIdentity, Millis } from "../base/types.ts";
-import { MirrorSource, MirrorWaits, Pacer } from "../catalog/mirror/index.ts";
+import { Majority, MirrorSource, MirrorWaits, Pacer } from "../catalog/mirror/index.ts";
 import type { Registry } from "../catalog/registry/index.ts";
 import { DecisionLog } from "../catalog/replay/index.ts";
 import { LatencyProber, Router } from "../catalog/routing/index.ts";
@@ -80,6 +80,7 @@ export class Hub {
   readonly router: Router;
   readonly latencyProber: LatencyProber;
   readonly mirror: MirrorSource;
+  readonly majority: Majority;
   readonly pacer = new Pacer();
   readonly waits: MirrorWaits<StepContext>;
   readonly decided: DecisionLog;
@@ -145,6 +146,7 @@ export class Hub {
     this.claims = new Claims(this, setup.instance, (asked, ctx) => answerWithClaims(this, asked, ctx));
     const { catalog } = this.registry;
     this.mirror = new MirrorSource(self.hubId, catalog);
+    this.majority = new Majority(catalog, self, () => this.decisions.removed);
     this.waits = new MirrorWaits(catalog, this.mirror, this.pacer);
     this.decided = new DecisionLog(this.mirror);
     this.router = new Router({ self, catalog, config: config.limits, metrics, random });

@@ -3,7 +3,7 @@
 export { Follower } from "./follower.ts";
 export { HeldClusters } from "./held-clusters.ts";
 export { decodeItems, type Item } from "./items.ts";
-export { inMinoritySince } from "./minority.ts";
+export { Majority } from "./minority.ts";
 export { Mirror } from "./mirror.ts";
 export { type MirrorAnswer, type MirrorPosition, type MirrorRequest, MirrorSource } from "./mirror-source.ts";
 export { MirrorWaits } from "./mirror-waits.ts";

@@ -6,7 +6,7 @@ import type { HubIdentity, Millis, RegionId } from "../../base/types.ts";
  * Returns when the hub lost the majority of the regions, or null if it reaches them. Of two equal halves, the one with
  * the global hub is the majority.
  */
-export function inMinoritySince(
+function inMinoritySince(
   catalog: Pick<CatalogView, "coordinatorOf" | "hub" | "hubs" | "hubSince">,
   self: HubIdentity,
   removed: Pick<ReadonlySet<RegionId>, "has">,
@@ -29,6 +29,31 @@ export function inMinoritySince(
     } else lostAt = Math.max(lostAt, silentSince ?? catalog.hubSince(hub.hubId));
   }
   return 2 * reached.size + Number(hasGlobal) > all.size ? null : lostAt;
+}
+
+/** Keeps the result of `inMinoritySince` until a hub changes, because every heartbeat asks for it. */
+export class Majority {
+  readonly #catalog: CatalogView & { readonly hubsVersion: number };
+  readonly #self: HubIdentity;
+  readonly #removed: () => ReadonlySet<RegionId>;
+  #known: { readonly version: number; readonly removed: object; readonly since: Millis | null } | null = null;
+
+  constructor(
+    catalog: CatalogView & { readonly hubsVersion: number },
+    self: HubIdentity,
+    removed: () => ReadonlySet<RegionId>,
+  ) {
+    this.#catalog = catalog;
+    this.#self = self;
+    this.#removed = removed;
+  }
+
+  get lostSince(): Millis | null {
+    const [version, removed] = [this.#catalog.hubsVersion, this.#removed()];
+    if (this.#known?.version !== version || this.#known.removed !== removed)
+      this.#known = { version, removed, since: inMinoritySince(this.#catalog, this.#self, removed) };
+    return this.#known.since;
+  }
 }
 
 function isReached({ state }: HubView): boolean {

@@ -294,7 +294,7 @@ export class Registry {
     [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId, store.kinds);
   }
 
-  get catalog(): CatalogView & Pick<Catalog, "presenceVersion"> {
+  get catalog(): CatalogView & Pick<Catalog, "hubsVersion" | "presenceVersion"> {
     return this.#catalog;
   }
 

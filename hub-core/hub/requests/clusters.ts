@@ -6,7 +6,6 @@ import { covers, foreignName } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
 import type { Reply } from "../../base/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
-import { inMinoritySince } from "../../catalog/mirror/index.ts";
 import type { RegistryRequest } from "../../catalog/registry/index.ts";
 import type { Hub } from "../hub.ts";
 import type { Subject } from "../lean/claims.ts";
@@ -62,12 +61,12 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
     ...change(null),
     agents: ownCluster,
     keepsAlive: ({ clusterId }) => clusterId,
-    answer: ({ registry, self, decisions }, request, ctx, { caller }) => {
+    answer: ({ registry, majority }, request, ctx, { caller }) => {
       const reply = registry.request(request, ctx);
       if (!reply.ok) return reply;
       if (caller) registry.tokenUsed(request.clusterId, caller, ctx);
       // The other regions adopt the cluster, so its heartbeats must reach them too (CLIENT-1).
-      const isCutOff = inMinoritySince(registry.catalog, self, decisions.removed) !== null;
+      const isCutOff = majority.lostSince !== null;
       return isCutOff ? { ...reply, value: { ...(reply.value as object), cut_off: true } } : reply;
     },
   },

@@ -5,7 +5,7 @@ import type { Context } from "../../base/machine/outbox.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { Counts } from "../../base/telemetry/metrics.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { inMinoritySince, type MirrorAnswer, type MirrorRequest } from "../../catalog/mirror/index.ts";
+import type { MirrorAnswer, MirrorRequest } from "../../catalog/mirror/index.ts";
 import type { DecisionAnswer, MadeDecision } from "../../catalog/replay/index.ts";
 import {
   askRouter,
@@ -177,7 +177,7 @@ function catalogUpdate(hub: Hub, changes: MirrorAnswer): CatalogUpdate {
   // Retain this catalog version for replay, because the edge will route with it.
   decided.mark();
   const { fingerprint: revocations } = decisions.revocations;
-  const since = inMinoritySince(hub.registry.catalog, hub.self, decisions.removed);
+  const since = hub.majority.lostSince;
   const status = { synced: catchUp.done(now), ...(since !== null && { cut_off_since: since }) };
   return features.describeCatalog({ ...changes, ...status, splits: features.splits, revocations });
 }

@@ -61,8 +61,11 @@ export class AntiEntropy {
 
   /** Starts an exchange with the preferred hub if it is a peer, and otherwise with a random peer. */
   compare(out: Outbox, preferred: HubId | null = null): void {
-    const { random, peers } = this.#state;
-    const peer = (preferred !== null && peers.get(preferred)) || random.pick([...peers.values()]);
+    const { lean, random, peers } = this.#state;
+    // Only a full peer can repair a full hub's details. The lean ones start exchanges of their own.
+    const able = [...peers.values()].filter(({ isLean }) => lean.isLean || !isLean);
+    const peer =
+      (preferred !== null && peers.get(preferred)) || random.pick(able.length > 0 ? able : [...peers.values()]);
     if (peer) this.#begin(peer, out);
   }
 

@@ -4,7 +4,8 @@
  * Random rings form an expander graph, and a join or leave changes at most two links per ring.
  *
  * The third ring is ordered by region and longitude, so that some links are short. Hubs with different link budgets
- * share their first rings.
+ * share their first rings. A regional hub divides its links between two groups, so the others pass it over on the second
+ * half of their rings. It would otherwise evict their links, and they would dial again, for ever.
  */
 import { hash32 } from "../../base/random.ts";
 import type { HubId, HubIdentity } from "../../base/types.ts";
@@ -118,9 +119,12 @@ export class Overlay {
     }
     this.#rings.forEach((ring, index) => {
       const at = lowerBound(ring, keyOf(hub, index));
+      const isHalfOnly = hub.tier !== "regional" && index >= Math.max(BACKBONE_RINGS, this.#rings.length / 2);
+      const isCandidate = (other: HubId): boolean =>
+        isFit(other) && !(isHalfOnly && this.#members.get(other)?.tier === "regional");
       for (const step of [ring.length - 1, 1]) {
         let next = (at + step) % ring.length;
-        while (next !== at && !isFit(ring[next]?.hubId ?? hubId)) next = (next + step) % ring.length;
+        while (next !== at && !isCandidate(ring[next]?.hubId ?? hubId)) next = (next + step) % ring.length;
         const other = ring[next]?.hubId;
         if (other !== undefined && other !== hubId) found.add(other);
       }

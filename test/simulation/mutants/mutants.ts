@@ -68,8 +68,9 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "compares no views after a link opens, nor ever",
     file: "hub-core/protocols/gossip/anti-entropy.ts",
-    find: 'this.#transmitter.send(peer, { kind: "gossip-digest", first, second }, out);',
-    replace: 'if (first === second + 1) this.#transmitter.send(peer, { kind: "gossip-digest", first, second }, out);',
+    find: 'this.#transmitter.send(peer, { kind: "gossip-digest", first, second, isLean: lean.isLean }, out);',
+    replace:
+      'if (first === second + 1) this.#transmitter.send(peer, { kind: "gossip-digest", first, second, isLean: lean.isLean }, out);',
     scenario: struck("partition"),
     withinSeeds: 6,
   },

@@ -110,7 +110,7 @@ export class OpinionExchange {
     const { self, catalog } = this.#o;
     const hubs = [...catalog.hubs()];
     if (!isSameEverywhere(url, hubs)) return [];
-    // A lean hub lacks the cluster's record, from which a site's check gets its host and certificate.
+    // A lean hub lacks the cluster's record, which a feature may need to prepare the check.
     const able = hubs.filter(
       ({ region, state, record }) =>
         region !== self.region &&

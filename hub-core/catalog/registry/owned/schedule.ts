@@ -28,7 +28,7 @@ export class Schedule {
     this.#earliest = null;
   }
 
-  /** The clusters that have a running check, or that want or await a second opinion. */
+  /** The clusters that have a running check, or that want a second opinion or have asked for one. */
   get busy(): ReadonlySet<OwnedCluster> {
     this.#refresh();
     return this.#busy;
