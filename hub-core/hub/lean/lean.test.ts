@@ -343,3 +343,13 @@ test("LEAN-11: a lean owner ejects an endpoint whose only peer is in another reg
   expect(hub("g").registry.catalog.cluster("near")?.record.failingEndpoints).toHaveLength(1);
   expect(answerOf(api.ask("w4", { kind: "cluster-use", clusterId: "far" })).hub_id).toBe("w4");
 });
+
+test("REG-24: a hub's new number of clusters makes no other hub review all hubs", () => {
+  const { world, hub, register } = planet();
+  const { catalog } = hub("w3").registry;
+  const before = [catalog.hubsVersion, catalog.presenceVersion];
+  register("east", "far");
+  world.run(1_000);
+  expect(catalog.hub("east")?.record?.clusters).toBe(1);
+  expect([catalog.hubsVersion, catalog.presenceVersion]).toEqual(before);
+});

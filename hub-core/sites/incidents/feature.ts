@@ -119,6 +119,7 @@ function open(hub: Host & States<Needs>, { outside, stored }: HubOptions): Incid
       active: (namespace, service) => hub.active.of(namespace, service),
     },
     isSynced: (now) => hub.catchUp.done(now),
+    hubsVersion: () => catalog.hubsVersion,
     groups: (now) => hub.agreement.all().map((consensus) => ({ group: consensus.group, ...consensus.status(now) })),
     announce: hub.announce,
   });

@@ -51,6 +51,8 @@ export interface IncidentsOptions {
   readonly store: LedgerStore;
   readonly sources: Sources;
   isSynced(now: Millis): boolean;
+  /** Stays the same if a hub's record changes only its number of clusters. */
+  hubsVersion?(): number;
   /** Returns the voters of each of this hub's groups. */
   groups(now: Millis): readonly Voters[];
   announce(announcement: Announcement, ctx: Context): void;
@@ -92,6 +94,7 @@ export class Incidents {
   #closed: ReadonlySet<string> = new Set();
   #isRecorder = false;
   #absence: Absence | null = null;
+  #seenHubs = -1;
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
@@ -300,7 +303,12 @@ export class Incidents {
     if (notice.kind !== "rumor-applied")
       return notice.kind === "member-changed" || notice.kind === "coordinator-changed";
     const { body } = notice.rumor;
-    if (body.kind === "hub-state" || (body.kind === "hub" && notice.from !== null)) return true;
+    if (body.kind === "hub-state") return true;
+    if (body.kind === "hub" && notice.from !== null) {
+      const seen = this.#seenHubs;
+      this.#seenHubs = this.#o.hubsVersion?.() ?? seen + 1;
+      return this.#seenHubs !== seen;
+    }
     // The other hubs read clusters only for their alarms about visitors.
     if (!this.#isRecorder && this.#visited.size === 0 && !this.#errors.isRaised) return false;
     if (body.kind === "cluster" && (isTroubled(body) || body.failingEndpoints.length > 0)) return true;

@@ -1,4 +1,4 @@
-/** A whole planet on virtual time: at rest, while a tenth of its clusters is redeployed, and while a region is lost. */
+/** A whole planet on virtual time: while its clusters register, while a tenth of its clusters is redeployed, and while a region is lost. */
 import type { ClusterId, DurationMs, Tier } from "../../../hub-core/base/types.ts";
 import { plainQuestion } from "../../../hub-core/catalog/routing/testing/question.ts";
 import type { Hub } from "../../../hub-core/hub/index.ts";
@@ -10,10 +10,10 @@ import { cellsOf, Meter, ROLES } from "./meter.ts";
 import type { Size } from "./population.ts";
 
 const LOST_REGION = "eu-west";
-const SETTLE_MS = 15_000;
-const STEADY_MS = 20_000;
+const SETTLE_MS = 8_000;
+const FIRST_LOADS_MS = 10_000;
 const REDEPLOY_MS = 60_000;
-const OUTAGE_MS = 15_000;
+const OUTAGE_MS = 10_000;
 const POLL_MS = 50;
 const ROUTE_EVERY_MS = 500;
 const PATIENCE_MS = 180_000;
@@ -37,8 +37,7 @@ export function simulatePlanet({ regions, locals, each }: Size, seed: number): O
   });
   const edges = ofTier(world, "regional").map(({ identity }) => new Edge(identity.region, world));
   const declaredDead = watchDeaths(world, fleet);
-  world.run(SETTLE_MS);
-  phases.during("steady", () => world.run(STEADY_MS));
+  phases.during("first loads", () => world.run(FIRST_LOADS_MS));
   const delays = phases.during("redeployment", () => redeploy(world, fleet, edges));
   const lost = world.hubs.filter(({ identity }) => identity.region === LOST_REGION);
   const routedMs = phases.during("outage", () => lose(world, lost, edges));

@@ -35,7 +35,10 @@ type Belonging = Pick<ClusterRecord, "homeHub" | "region">;
 export class HandBack {
   readonly #o: HandBackOptions;
   #seenHubs = -1;
+  #seenRoom = -1;
   #seenOwned = -1;
+  /** True if a cluster here belongs to another hub. Only then does it matter who has room. */
+  #hasGuests = false;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   #lastBatchAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -49,8 +52,12 @@ export class HandBack {
 
   review(now: Millis): void {
     const { catalog, owned } = this.#o;
-    if (catalog.hubsVersion === this.#seenHubs && owned.changes === this.#seenOwned) return;
+    const hasSameHubs = this.#hasGuests
+      ? catalog.roomVersion === this.#seenRoom
+      : catalog.hubsVersion === this.#seenHubs;
+    if (hasSameHubs && owned.changes === this.#seenOwned) return;
     this.#seenHubs = catalog.hubsVersion;
+    this.#seenRoom = catalog.roomVersion;
     this.#seenOwned = owned.changes;
     this.#plan(now);
   }
@@ -83,8 +90,10 @@ export class HandBack {
     const belongings = new Map(
       [...this.#o.owned.records()].map((record) => [`${record.homeHub} ${record.region}`, record]),
     );
+    this.#hasGuests = false;
     for (const record of belongings.values()) {
       for (const [hub, stableMs] of this.#candidates(record)) {
+        this.#hasGuests = true;
         next = Math.min(next, Math.max(earliest, this.#readyAt(hub, stableMs, 0)));
       }
     }

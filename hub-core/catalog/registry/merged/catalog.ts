@@ -61,6 +61,7 @@ export class Catalog implements CatalogView {
   #networkVersion = 0;
   #changedAt: Millis = 0;
   #hubsVersion = 0;
+  #countsVersion = 0;
   #presenceVersion = 0;
   #orphansVersion = 0;
   #sortedIds: readonly ClusterId[] | null = null;
@@ -94,7 +95,12 @@ export class Catalog implements CatalogView {
     return this.#changedAt;
   }
 
-  /** Increases with every change to any hub, so that readers can skip changes that affect only clusters. */
+  /** Increases when a hub may have gained or lost room for clusters. */
+  get roomVersion(): number {
+    return this.#hubsVersion + this.#countsVersion;
+  }
+
+  /** Increases with every change to a hub, except its number of clusters, which changes far more often. */
   get hubsVersion(): number {
     return this.#hubsVersion;
   }
@@ -203,7 +209,8 @@ export class Catalog implements CatalogView {
     if (body === null || body.kind === "withdrawn") return this.#removed(origin, key, body, now);
     switch (body.kind) {
       case "hub":
-        this.directory.setRecord(origin, body, now);
+        if (this.directory.recount(origin, body)) this.#countsVersion += 1;
+        else this.directory.setRecord(origin, body, now);
         return this.#touched(body.startedAt, now);
       case "cluster":
         this.#claim(origin, body.clusterId, body, now);

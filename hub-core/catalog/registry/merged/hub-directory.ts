@@ -193,6 +193,17 @@ export class HubDirectory {
     }
   }
 
+  /** Stores a record that differs from the last one only in its number of clusters. Returns false for any other. */
+  recount(id: HubId, record: HubRecord): boolean {
+    const known = this.#known.get(id);
+    if (!known?.view || !known.record) return false;
+    const { clusters, load } = known.record;
+    if (JSON.stringify({ ...record, clusters, load }) !== JSON.stringify(known.record)) return false;
+    known.record = record;
+    known.view = { ...known.view, record };
+    return true;
+  }
+
   setRecord(id: HubId, record: HubRecord | null, now: Millis): void {
     this.#at(id).record = record;
     const led = this.#coordinators.set(id, record);

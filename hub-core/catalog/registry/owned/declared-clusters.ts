@@ -202,9 +202,9 @@ export class DeclaredClusters {
     }
     if (this.#stamp === 0 || catalog.version === this.#seenVersion) return;
     const changed = this.#seenVersion === null ? null : catalog.changedSince(this.#seenVersion);
-    let hasNews = catalog.hubsVersion !== this.#seenHubs;
+    let hasNews = catalog.roomVersion !== this.#seenHubs;
     this.#seenVersion = catalog.version;
-    this.#seenHubs = catalog.hubsVersion;
+    this.#seenHubs = catalog.roomVersion;
     for (const id of changed ?? [...this.#wanted.keys(), ...this.#open.keys(), ...catalog.sortedClusterIds()]) {
       if (this.#matches(id)) hasNews = this.#open.delete(id) || hasNews;
       else {

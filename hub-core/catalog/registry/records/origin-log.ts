@@ -17,6 +17,8 @@ export class OriginLog {
   #completeUpTo = 0;
   #lasting = 0;
   #historic = 0;
+  /** Null after a change to the outline. */
+  #lastOfOutline: number | null = null;
   readonly #kinds: Kinds;
 
   constructor(kinds: Kinds) {
@@ -65,6 +67,11 @@ export class OriginLog {
 
   /** Returns the highest sequence number up to `bound` that is not a detail's, or 0. */
   lastOfOutline(bound: number): number {
+    this.#lastOfOutline ??= this.#searchOutline(Number.POSITIVE_INFINITY);
+    return this.#lastOfOutline <= bound ? this.#lastOfOutline : this.#searchOutline(bound);
+  }
+
+  #searchOutline(bound: number): number {
     for (let i = this.#firstAbove(bound) - 1; i >= 0; i--) {
       const { key, seq } = this.#ordered[i] as Rumor;
       if (!isDetailKey(key)) return seq;
@@ -78,6 +85,7 @@ export class OriginLog {
   }
 
   put(rumor: Rumor): void {
+    if (!isDetailKey(rumor.key)) this.#lastOfOutline = null;
     const at = this.#placeOf(rumor.key);
     const old = this.#byKey[at];
     if (old?.key === rumor.key) {
@@ -97,6 +105,7 @@ export class OriginLog {
     if (rumor?.key !== key) return undefined;
     this.#byKey.splice(at, 1);
     this.#count(key, -1);
+    this.#lastOfOutline = null;
     this.#take(rumor);
     return rumor;
   }
