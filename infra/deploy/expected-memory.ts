@@ -1,7 +1,12 @@
 /** Predicts the memory of each region for a number of clusters, as `GET /api/status` would estimate it. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import { leanHubsOf } from "../../hub-core/base/config/lean-hubs.ts";
-import { estimateMemory, ISOLATE_BYTES, MAX_ISOLATE_BYTES, type MemoryEstimate } from "../../hub-core/base/config/memory.ts";
+import {
+  estimateMemory,
+  ISOLATE_BYTES,
+  MAX_ISOLATE_BYTES,
+  type MemoryEstimate,
+} from "../../hub-core/base/config/memory.ts";
 
 export interface ExpectedMemory {
   readonly region: string;
