@@ -54,7 +54,7 @@ function environment(
   };
   const written = Object.entries(vars).map(([name, value]) => `${name} = ${text(value)}`);
   const rate = `{ limit = ${settings.limits.maxRequestsPerClient}, period = 10 }`;
-  // A build command cannot tell a dry run from an upload. A secret that nobody has stops only the upload.
+  // wrangler does not tell a build command whether this is a dry run. A secret that nobody has stops only the upload.
   const guard = obstacles.length > 0 ? [LACKS_ADDRESSES] : [];
   const required = `secrets.required = [${[...secrets, ...guard].map(text).join(", ")}]\n`;
   const check =
@@ -87,7 +87,7 @@ function development({ directory, command }: Placed): string {
   return `
 # Without --env: the federation of npx wrangler dev. The build command refuses to upload it.
 main = ${pathFrom(directory, DEVELOPMENT_ENTRY)}
-build = ${buildStep(command + END_BY_SIGNAL)}
+build = ${buildStep(command)}
 durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
 workers_dev = false
 `;
@@ -96,7 +96,7 @@ workers_dev = false
 /** With a build command, `wrangler dev` reloads only for changes in `watch_dir`. */
 function buildStep(command: string): string {
   const watched = IS_BUILT ? "" : ', watch_dir = ["workers", "durable-objects", "lib", "hub-core"]';
-  return `{ command = ${text(command)}${watched} }`;
+  return `{ command = ${text(command + END_BY_SIGNAL)}${watched} }`;
 }
 
 /**

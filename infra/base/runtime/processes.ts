@@ -33,3 +33,19 @@ export async function commandOf(pid: number): Promise<string | null> {
     return (error as NodeJS.ErrnoException).code === "ENOENT" ? null : "";
   }
 }
+
+/** The words of the command lines of this process's parent, grandparent and so on. It ends where they cannot be read. */
+export async function* ancestors(): AsyncGenerator<readonly string[]> {
+  for (let pid = process.ppid; pid > 1; pid = await parentOf(pid)) {
+    const exact = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => null);
+    yield exact?.split("\0").slice(0, -1) ?? (await commandOf(pid))?.trim().split(" ") ?? [];
+  }
+}
+
+/** Returns 0 if the parent is unknown. */
+async function parentOf(pid: number): Promise<number> {
+  const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => null);
+  if (status !== null) return Number(/^PPid:\s*(\d+)/m.exec(status)?.[1] ?? 0);
+  const listed = await run("ps", ["-o", "ppid=", "-p", String(pid)]).catch(() => null);
+  return Number(listed?.stdout ?? 0);
+}
