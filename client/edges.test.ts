@@ -75,3 +75,25 @@ test("LOAD-6: only a share of the requests that an overloaded edge refuses go on
 test("LOAD-7: the renewal of a lease is retried whatever the budget", async () => {
   expect(await flood("/api/leases/l", ["http://a", "http://b"])).toEqual({ a: 300, b: 300 });
 });
+
+test.each([
+  ["/api/leases/short", 300],
+  ["/api/leases/global%3Along?scope=global", 3_000],
+  ["/api/clusters/web/heartbeat", 1_500],
+  ["/api/leases/unknown", 1_000],
+])("CLIENT-1: %s waits %d ms for a silent edge, whatever the TTLs of other leases are", async (path, patienceMs) => {
+  onTestFinished(() => void vi.useRealTimers().unstubAllGlobals());
+  vi.useFakeTimers();
+  vi.stubGlobal("fetch", (url: string, { body }: RequestInit) =>
+    body || url.startsWith("http://b") ? Promise.resolve(new Response(body)) : new Promise(() => undefined),
+  );
+  const edges = new Edges({ edges: ["http://a", "http://b"] });
+  const grant = (to: string, answer: object) => edges.send(to, { method: "POST", body: JSON.stringify(answer) });
+  await grant("/api/leases", { lease_id: "global:long", ttl_ms: 60_000 });
+  await grant("/api/leases", { lease_id: "short", ttl_ms: 3_000 });
+  await grant("/api/clusters", { cluster_id: "web", ttl_ms: 15_000 });
+  const start = Date.now();
+  const renewedAt = edges.send(path, { method: "PUT" }).then(() => Date.now());
+  await vi.advanceTimersByTimeAsync(patienceMs);
+  expect((await renewedAt) - start).toBe(patienceMs);
+});

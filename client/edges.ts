@@ -1,5 +1,6 @@
 /** Sends requests to the preferred edge, with retries and failover to the other edges. */
 
+import { BoundedMap } from "../hub-core/base/bounded-map.ts";
 import { Budget, RETRIES, RETRIES_PER_REQUEST } from "../hub-core/base/load/budget.ts";
 import { OVERLOADED } from "../hub-core/base/load/priorities.ts";
 import { priorityOfCall } from "../lib/http/priority.ts";
@@ -62,7 +63,11 @@ type Failure = "unsent" | "overloaded" | "limited" | "cut-off" | "failed";
 const BACK_AFTER_MS = 30_000;
 const PROBE_WITHIN_MS = 2_000;
 const GRANT = /^\/api\/(?:leases|clusters)$/;
-/** Assumed for a renewal until an answer has named a TTL. It is the shortest that Consul allows for a session. */
+const RENEWED = /^\/api\/(?:leases|clusters)\/([^/?]+)/;
+const GRANTED = /"(?:lease|cluster)_id":"([^"]+)"/;
+/** A group has at most this many leases. */
+const REMEMBERED_TTLS = 4_096;
+/** Assumed for a renewal until an answer has named its TTL. It is the shortest that Consul allows for a session. */
 const UNKNOWN_TTL_MS = 10_000;
 
 export class Edges {
@@ -72,9 +77,10 @@ export class Edges {
   readonly #transport: Transport;
   readonly #retries = new Budget(RETRIES);
   readonly #origins = new WeakMap<Response, number>();
+  /** By the id of a lease or a cluster. */
+  readonly #ttlsMs = new BoundedMap<string, number>(REMEMBERED_TTLS);
   #first = 0;
   #since = 0;
-  #shortestTtlMs: number | undefined;
 
   constructor(options: EdgesOptions, transport: Transport = "http") {
     if (options.edges.length === 0) throw new TypeError("name at least one edge");
@@ -111,16 +117,21 @@ export class Edges {
       headers.set("idempotency-key", crypto.randomUUID());
     this.#retries.earn(RETRIES_PER_REQUEST);
     if (options.ttlMs !== undefined) return this.#sendHedged(sent, init, attempts, options.ttlMs, true);
-    if (isRenewal(sent) && mayRepeat(sent))
-      return this.#noteTtl(await this.#sendHedged(sent, init, attempts, this.#shortestTtlMs ?? UNKNOWN_TTL_MS));
+    if (isRenewal(sent) && mayRepeat(sent)) {
+      const id = renewedId(path);
+      const ttlMs = this.#ttlsMs.get(id ?? "") ?? UNKNOWN_TTL_MS;
+      return this.#noteTtl(await this.#sendHedged(sent, init, attempts, ttlMs), id);
+    }
     const response = await this.#sendInTurn(sent, init, attempts, options);
     return sent.method === "POST" && GRANT.test(path) ? this.#noteTtl(response) : response;
   }
 
   /** A program that renews through `call` names no TTL, so it is taken from the answers. */
-  async #noteTtl(response: Response): Promise<Response> {
-    const ttlMs = Number(/"ttl_ms":(\d+)/.exec(await response.clone().text())?.[1]);
-    if (ttlMs > 0) this.#shortestTtlMs = Math.min(ttlMs, this.#shortestTtlMs ?? ttlMs);
+  async #noteTtl(response: Response, renewed?: string): Promise<Response> {
+    const text = await response.clone().text();
+    const id = renewed ?? GRANTED.exec(text)?.[1];
+    const ttlMs = Number(/"ttl_ms":(\d+)/.exec(text)?.[1]);
+    if (id !== undefined && ttlMs > 0) this.#ttlsMs.renew(id, ttlMs);
     return response;
   }
 
@@ -289,6 +300,11 @@ export class Edges {
     this.#first = to;
     this.#since = steadyNow();
   }
+}
+
+/** Undefined for a session of Consul. Ids are ASCII, and a caller may or may not have escaped their punctuation. */
+function renewedId(path: string): string | undefined {
+  return RENEWED.exec(path)?.[1]?.replace(/%[2-7][\da-f]/gi, decodeURIComponent);
 }
 
 /** Returns null for a response that a retry would not change. */
