@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { sendPost } from "./send-post.ts";
 
-const POST = { id: "msg_1", url: "https://hook.example/in", body: "{}", signingSecret: null, timeoutMs: 20 };
+const POST = { id: "msg_1", url: "https://hook.example/in", body: "{}", signingSecret: null, timeoutMs: 60_000 };
 const PUBLIC_ONLY = { mayBePrivate: false, mayBeBare: true };
 
 test.each(["http://127.0.0.1/", "http://10.0.0.1/", "http://[::1]/", "http://hook.internal/"])(
@@ -26,5 +26,5 @@ test("NOTIFY-9: a redirect is not followed, and the credentials of a URL become 
 test("a receiver that never responds is a timeout", async () => {
   const fetch = (_url: unknown, init?: RequestInit): Promise<Response> =>
     new Promise((_, reject) => init?.signal?.addEventListener("abort", () => reject(init.signal?.reason)));
-  expect(await sendPost(POST, PUBLIC_ONLY, { fetch })).toEqual({ kind: "timeout" });
+  expect(await sendPost({ ...POST, timeoutMs: 20 }, PUBLIC_ONLY, { fetch })).toEqual({ kind: "timeout" });
 });

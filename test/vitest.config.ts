@@ -79,5 +79,6 @@ export default defineConfig({
     // Each condition has a deadline of its own and says what it waited for. A test waits for several, one after the other.
     testTimeout: 300_000,
     hookTimeout: 300_000,
+    expect: { poll: { timeout: 45_000 } },
   },
 });

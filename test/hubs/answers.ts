@@ -78,6 +78,14 @@ export async function counters(region: Region, path: string): Promise<Map<string
   );
 }
 
+/** The counters of the first scrape that the hub answers. A hub that is starting may refuse one. */
+export function scraped(region: Region, path: string): Promise<Map<string, number>> {
+  return eventually(`the counters at ${path}`, async () => {
+    const series = await counters(region, path);
+    return series.size > 50 ? series : undefined;
+  });
+}
+
 /** Returns the counters that decreased, which monitoring would treat as resets. */
 export function fallen(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): string[] {
   return [...before].filter(([name, value]) => (after.get(name) ?? 0) < value).map(([name]) => name);

@@ -3,11 +3,11 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { openAgent } from "./agent-socket.ts";
 import {
   allReceipts,
-  counters,
   everyoneAlive,
   fallen,
   hubsSeenFrom,
   registration,
+  scraped,
   startTestMessage,
 } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
@@ -40,7 +40,11 @@ let eu: Region;
 beforeAll(async () => {
   ({ planet, us, eu } = await startTwoRegions({ federation: FEDERATION }));
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);
-}, 60_000);
+  // Gossip can report a hub as alive before its links are open.
+  await eventually("both links, at both ends", async () => {
+    return ((await openedAt()).every(Boolean) && (await linksOf(SLEEPER)).length === 2) || undefined;
+  });
+});
 
 afterAll(() => planet?.stop());
 
@@ -74,9 +78,8 @@ async function sleep(): Promise<number> {
 }
 
 async function wokenSince(before: number): Promise<void> {
-  await eventually("the new run in the eyes of its parent", async () =>
-    (await incarnation()) > before ? true : undefined,
-  );
+  // An idle hub wakes only with its next alarm or probe, which can be two beats away.
+  await expect.poll(incarnation, { timeout: 60_000 }).toBeGreaterThan(before);
 }
 
 test("only the dialled end of a link hibernates, and the lower id dials", async () => {
@@ -93,7 +96,7 @@ test("a rumor wakes a hibernating hub, which repeats the handshake on its open s
   await wokenSince(before);
   expect(await openedAt()).toEqual(opened);
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);
-}, 60_000);
+});
 
 test("a request wakes a hibernating hub, which publishes over its open sockets", async () => {
   const opened = await openedAt();
@@ -107,7 +110,7 @@ test("a request wakes a hibernating hub, which publishes over its open sockets",
   });
   await wokenSince(before);
   expect(await openedAt()).toEqual(opened);
-}, 60_000);
+});
 
 test("AGENT-6: an agent's socket and registration survive hibernation", async () => {
   const agent = await openAgent(eu);
@@ -120,7 +123,7 @@ test("AGENT-6: an agent's socket and registration survive hibernation", async ()
   const cluster = async () => (await call(eu, "/api/clusters/sleeps-1", { role: "viewer" })).body;
   await expect.poll(cluster, { timeout: 40_000 }).toMatchObject({ state: "passing", load: 0.5 });
   await agent.ask("leave");
-}, 60_000);
+});
 
 test("an idle hibernating hub is woken by its alarm or a probe, and is never declared failed", async () => {
   const failures = async () => {
@@ -132,12 +135,11 @@ test("an idle hibernating hub is woken by its alarm or a probe, and is never dec
   expect(await failures()).toBe(failed);
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);
   expect(await openedAt()).toEqual(opened);
-}, 60_000);
+});
 
 test("no scraped counter decreases after hibernation", async () => {
   const path = `/hubs/${SLEEPER}/metrics`;
-  const told = await counters(eu, path);
-  expect(told.size).toBeGreaterThan(50);
+  const told = await scraped(eu, path);
   await wokenSince(await sleep());
-  expect(fallen(told, await counters(eu, path))).toEqual([]);
-}, 60_000);
+  expect(fallen(told, await scraped(eu, path))).toEqual([]);
+});

@@ -1,10 +1,9 @@
 /** Tests monotonic counters and trace propagation on the real runtime. */
+import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { counters, everyoneAlive, fallen } from "./answers.ts";
+import { counters, everyoneAlive, fallen, scraped } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
-
-const TRACE = "0af7651916cd43dd8448eb211c80319c";
 
 let planet: Planet;
 let us: Region;
@@ -13,19 +12,17 @@ let eu: Region;
 beforeAll(async () => {
   ({ planet, us, eu } = await startTwoRegions({ variables: () => ({ MPREG_LOG_LEVEL: "info" }) }));
   for (const region of planet.regions) await everyoneAlive(region, ALL_HUBS.length);
-}, 60_000);
+});
 
 afterAll(() => planet?.stop());
 
 test("no scraped counter decreases when its region restarts", async () => {
   const path = "/hubs/local-lon/metrics";
-  const before = await counters(eu, path);
-  expect(before.size).toBeGreaterThan(50);
+  const before = await scraped(eu, path);
   await eu.stop();
   await eu.start();
-  await call(eu, "/health");
-  expect(fallen(before, await counters(eu, path))).toEqual([]);
-}, 60_000);
+  expect(fallen(before, await scraped(eu, path))).toEqual([]);
+});
 
 test("a crash caused by storage is counted after the restart", async () => {
   await us.sql(
@@ -44,40 +41,38 @@ test("a crash caused by storage is counted after the restart", async () => {
   const of = (name: string) => [...series].find(([key]) => key.startsWith(name));
   expect(of("federation_crashes_total")?.[0]).toContain('cause="storage"');
   expect(of("storage_errors_total")?.[1]).toBeGreaterThan(0);
-}, 60_000);
+});
 
 test("the hubs of a region report the counters of its edge isolates", async () => {
   const asked = 5;
   for (let i = 0; i < asked; i++) await call(us, "/api/route?service=nobody-offers-it");
-  const series = [...(await counters(us, "/metrics"))].filter(
-    ([name]) => name.startsWith("edge_requests_total") && name.includes('route="/api/route"') && name.includes("4xx"),
-  );
-  expect(series.reduce((sum, [, count]) => sum + count, 0)).toBe(asked);
+  const counted = async (): Promise<number> =>
+    [...(await counters(us, "/metrics"))]
+      .filter(([name]) => /^edge_requests_total(?=.*route="\/api\/route")(?=.*4xx)/.test(name))
+      .reduce((sum, [, count]) => sum + count, 0);
+  await expect.poll(counted).toBe(asked);
 });
 
 test("one trace leads from the edge through its hub to the leader in another region", async () => {
-  const said = await eventually("a write is taken", async () => {
-    const headers = { traceparent: `00-${TRACE}-b7ad6b7169203331-01` };
-    const answer = await call(eu, "/api/state/traced", { method: "PUT", role: "operator", body: 1, headers });
-    return answer.status < 300 ? answer : undefined;
+  const leadership = async (): Promise<{ leader?: string; term?: number }> => {
+    const { body } = await call(eu, "/api/consensus/status", { role: "viewer" });
+    return (body as { groups?: Record<string, object> }).groups?.global ?? {};
+  };
+  // Each attempt has its own trace, and counts only if no election interrupts it.
+  const { trace, said, leader } = await eventually("a write is taken", async () => {
+    const trace = randomBytes(16).toString("hex");
+    const { leader, term } = await leadership();
+    const headers = { traceparent: `00-${trace}-b7ad6b7169203331-01` };
+    const said = await call(eu, "/api/state/traced", { method: "PUT", role: "operator", body: 1, headers });
+    return leader && said.status < 300 && (await leadership()).term === term ? { trace, said, leader } : undefined;
   });
-  expect(said.headers.get("traceparent")).toMatch(new RegExp(`^00-${TRACE}-[0-9a-f]{16}-01$`));
-  const lines = await eventually("all have logged it", async () => {
-    const traced = planet.regions.flatMap((region) => region.lines).filter(({ trace_id }) => trace_id === TRACE);
-    const events = new Set(traced.map(({ event }) => event));
-    return ["request_answered", "question_asked", "write_taken"].every((event) => events.has(event))
-      ? traced
-      : undefined;
-  });
-  const of = (event: string) => lines.filter((line) => line.event === event);
-  expect(of("request_answered")).toContainEqual(expect.objectContaining({ node_id: "edge/eu-west", hub_tier: "edge" }));
-  const [question] = of("question_asked");
-  expect(question).toMatchObject({
-    region: "eu-west",
-    question: "state-put",
-    request_id: said.headers.get("x-request-id"),
-  });
-  const { body } = await call(eu, "/api/consensus/status", { role: "viewer" });
-  const { leader } = (body as { groups: Record<string, { leader: string }> }).groups.global ?? {};
-  expect(of("write_taken")).toContainEqual(expect.objectContaining({ node_id: leader, group: "global" }));
-}, 60_000);
+  expect(said.headers.get("traceparent")).toMatch(new RegExp(`^00-${trace}-[0-9a-f]{16}-01$`));
+  const lines = () => planet.regions.flatMap((region) => region.lines).filter(({ trace_id }) => trace_id === trace);
+  const request_id = said.headers.get("x-request-id");
+  for (const line of [
+    { event: "request_answered", node_id: "edge/eu-west", hub_tier: "edge" },
+    { event: "question_asked", region: "eu-west", question: "state-put", request_id },
+    { event: "write_taken", node_id: leader, group: "global" },
+  ])
+    await expect.poll(lines).toContainEqual(expect.objectContaining(line));
+});

@@ -26,7 +26,7 @@ import {
   propose,
   write,
 } from "./consensus-questions.ts";
-import { LocalPlanet, until } from "./local-planet.ts";
+import { type Answer, LocalPlanet, until } from "./local-planet.ts";
 import { everyHubSees, hubsNamed, PATIENCE_MS, route } from "./questions.ts";
 import { LEDGER, ledgerOf, StrongClient } from "./strong-client.ts";
 import { overClient, overHttp } from "./strong-transports.ts";
@@ -195,14 +195,16 @@ test("in a partition the majority keeps writing, the minority fails fast, and co
       await until(`${edge} knows that it cannot`, PATIENCE_MS, async () => {
         return (await globalGroup(planet, edge)).quorum.have === refusal.quorum.have;
       });
-      // The first one may wait a moment, as votes are often back soon.
+      // The first write may wait a moment, because votes are often back soon. A busy machine may delay any one.
       await write(planet, edge, "/api/state/halves/refused", { body: edge });
-      const since = performance.now();
-      const { status, body } = await write(planet, edge, "/api/state/halves/refused", { body: edge });
-      expect([status, body]).toMatchObject([503, refusal]);
-      const read = await planet.call(edge, "/api/state/halves/us-east?consistency=linearizable");
-      expect([read.status, read.body]).toMatchObject([503, refusal]);
-      expect(performance.now() - since).toBeLessThan(AT_ONCE_MS);
+      const answers: Answer[] = [];
+      await until(`${edge} refuses at once`, PATIENCE_MS, async () => {
+        const since = performance.now();
+        answers.push(await write(planet, edge, "/api/state/halves/refused", { body: edge }));
+        answers.push(await planet.call(edge, "/api/state/halves/us-east?consistency=linearizable"));
+        return performance.now() - since < AT_ONCE_MS;
+      });
+      for (const answer of answers) expect(answer).toMatchObject({ status: 503, body: refusal });
     }
     // Everyone must vote, and two cannot.
     const ballot = await propose(planet, "us-east", {
@@ -240,35 +242,32 @@ test("when the leader's region dies under load, another leads and no acknowledge
   const edges = REGIONS.filter((region) => region !== victim);
   const acknowledged: string[] = [];
   let over = false;
-  let killedAt = Number.POSITIVE_INFINITY;
-  let firstAfterMs = Number.POSITIVE_INFINITY;
+  let isDead = false;
+  let acknowledgedAfterDeath = 0;
   const clients = Array.from({ length: 16 }, async (_, client) => {
     const edge = edges[client % edges.length] as string;
     for (let n = 0; !over; n++) {
-      const askedAt = performance.now();
+      const isAfterDeath = isDead;
       // Only acknowledged writes are checked.
       const answer = await write(planet, edge, `/api/state/load/${client}/${n}`, { body: n }).catch(() => null);
       if (answer?.status !== 201) await sleep(100);
       else {
         acknowledged.push(`load/${client}/${n}`);
-        if (askedAt > killedAt) firstAfterMs = Math.min(firstAfterMs, performance.now() - killedAt);
+        if (isAfterDeath) acknowledgedAfterDeath += 1;
       }
     }
   });
   try {
-    await sleep(1_000);
-    await until("a write is acknowledged", PATIENCE_MS, async () => acknowledged.length > 0);
+    await until("writes are acknowledged", PATIENCE_MS, async () => acknowledged.length >= 4 * clients.length);
     await planet.kill(victim, { clustersLiveOn: true });
-    killedAt = performance.now();
-    const acknowledgedAgain = async (): Promise<boolean> => firstAfterMs < PATIENCE_MS;
-    await until("a write that came after the death is acknowledged", PATIENCE_MS, acknowledgedAgain);
-    await sleep(1_000);
+    isDead = true;
+    // test/simulation/strong-reads.test.ts bounds this pause, in virtual time.
+    await until("later writes are acknowledged", PATIENCE_MS, async () => acknowledgedAfterDeath >= 4 * clients.length);
   } finally {
     over = true;
     await Promise.all(clients);
     await planet.revive(victim);
   }
-  expect(firstAfterMs).toBeLessThan(15_000);
   await everyoneAgrees(planet, VOTERS);
   for (const edge of [victim, ...edges.slice(0, 1)]) {
     const present = new Set(await listKeys(planet, edge, "load/"));

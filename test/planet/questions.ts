@@ -1,6 +1,7 @@
 /** Common queries of the planet tests. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { type LocalPlanet, until } from "./local-planet.ts";
 
@@ -105,4 +106,15 @@ export async function clusterOfOurOwn(): Promise<{ url: string; close(): void }>
       server.closeAllConnections();
     },
   };
+}
+
+/**
+ * Returns when the hubs have stored the traffic that they have counted. A hub does that in its first step after two
+ * seconds, and a query for the traffic makes every hub take a step.
+ */
+export async function trafficIsSaved(planet: LocalPlanet): Promise<void> {
+  await sleep(2_500);
+  await until("every hub answers", PATIENCE_MS, async () => {
+    return ((await planet.call(null, "/api/traffic")).body as { missing: unknown[] }).missing.length === 0;
+  });
 }

@@ -5,16 +5,16 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Traffic } from "../../hub-core/sites/traffic/answers.ts";
+import { isPrinted } from "../docs/printed.ts";
+import { shellSteps } from "../docs/shell-steps.ts";
 import { LocalPlanet } from "./local-planet.ts";
-import { PATIENCE_MS } from "./questions.ts";
+import { PATIENCE_MS, trafficIsSaved } from "./questions.ts";
 import { listen } from "./site-lab.ts";
 import { pageOf, SHOP } from "./visitors.ts";
 import { wrongClock } from "./wrong-clock/index.ts";
 
 const PLACES = { "us-east": "Ashburn", "eu-west": "Dublin" } as const;
 const REGIONS = ["us-east", "eu-west"] as const;
-/** A hub saves the running minute every two seconds. */
-const SAVED_AFTER_MS = 4_000;
 
 let planet: LocalPlanet;
 const received = { "web-Ashburn": 0, "web-Dublin": 0 };
@@ -55,6 +55,11 @@ afterAll(async () => {
 
 test("every edge reports exactly the requests that the clusters received, from sites and from the proxy", async () => {
   await eventually().toMatchObject({ clusters: Array(2).fill({ uptime: { ratio: expect.any(Number) } }) });
+  // A visit before its region knows the site would not be counted.
+  for (const region of REGIONS)
+    await expect
+      .poll(async () => (await planet.call(region, "/api/sites")).body)
+      .toMatchObject({ sites: [{ state: "up" }], services: [{ state: "up" }] });
   for (const region of REGIONS) {
     for (let round = 0; round < 8; round++) await visit(region, "/", 10);
     await Promise.all([visit(region, "/slow", 10), visit(region, "/404", 3), visit(region, "/500", 2)]);
@@ -78,13 +83,18 @@ test("the command and the metrics show them", async () => {
   expect((await planet.mpreg("traffic", "web-Dublin")).stdout).toMatch(/^web-Dublin +\d+ .+%$/m);
   expect((await planet.mpreg("traffic", SHOP)).stdout).toContain("190 requests from");
   expect((await planet.mpreg("traffic", "wep")).stdout).toContain("wep had neither requests nor uptime");
-  expect(await planet.counter("traffic_requests_total", REGIONS)).toBe(200);
+  await expect.poll(() => planet.counter("traffic_requests_total", REGIONS)).toBe(200);
+  for (const { at, text, printed } of shellSteps("docs/guides/TRAFFIC.md").slice(0, 2)) {
+    const output = (await planet.mpreg(...text.trim().split(" ").slice(1))).stdout;
+    expect(isPrinted(printed ?? "", output), `${at} printed:\n${output}`).toBe(true);
+  }
 });
 
 test("TRAFFIC-20: the command lists the failed requests of all regions, and finds one by its id", async () => {
   for (const name of ["web", SHOP]) {
-    const { stdout } = await planet.mpreg("requests", name, "--kind", "failed");
-    expect(stdout.match(/GET shop.localhost\/500: 500 after/g)).toHaveLength(4);
+    const listed = async (): Promise<string> => (await planet.mpreg("requests", name, "--kind", "failed")).stdout;
+    await expect.poll(async () => (await listed()).match(/GET shop.localhost\/500: 500 after/g)).toHaveLength(4);
+    const stdout = await listed();
     const one = await planet.mpreg("requests", "--id", /Z {2}(\w{8})/.exec(stdout)?.[1] ?? "");
     expect(one.stdout.match(/web-\w+ http:.+: answered 500/g)).toHaveLength(1);
   }
@@ -102,11 +112,13 @@ test("a dead cluster shows in failovers and in its uptime", async () => {
   const { total, clusters } = await traffic("cluster=web-Dublin");
   expect(total.failovers).toBeGreaterThan(0);
   expect(clusters[0]?.uptime?.ratio).toBeLessThan(1);
-  expect((await planet.call(null, "/metrics")).body).toMatch(/^traffic_cluster_up\{.*cluster_id="web-Dublin"\} 0$/m);
+  await expect
+    .poll(async () => (await planet.call(null, "/metrics")).body)
+    .toMatch(/^traffic_cluster_up\{.*cluster_id="web-Dublin"\} 0$/m);
 });
 
 test("TRAFFIC-8: an answer names a region that is missing", async () => {
-  await sleep(SAVED_AFTER_MS);
+  await trafficIsSaved(planet);
   await planet.kill("eu-west");
   expect((await traffic("", "us-east")).missing).toEqual([{ region: "eu-west", hub_id: "regional-eu" }]);
   expect((await planet.mpreg("traffic")).stdout).toContain("region eu-west is missing");

@@ -55,13 +55,17 @@ test("ROUTE-53: the clients of a failed region move as predicted, within 10 perc
 
   await planet.kill(LOST);
   await until(`nobody is sent to ${LOST}`, PATIENCE_MS, async () => {
-    const { chosen } = await route(planet, "us-east", SERVICE, "London");
-    return chosen.region !== LOST;
+    // One choice would prove little, because the hubs of a region are not all declared failed at the same moment.
+    const { chosen, explain } = await route(planet, "us-east", SERVICE, "London");
+    const eligible = explain?.candidates.filter((each) => each.eligible).map(({ cluster_id }) => cluster_id);
+    return chosen.region !== LOST && eligible?.sort().join() === Object.keys(ROUND_TRIPS_MS).sort().join();
   });
 
   const happened: Record<string, number> = {};
   for (let i = 0; i < CLIENTS; i++) {
-    const { cluster_id } = (await route(planet, "us-east", SERVICE, "London")).chosen;
+    // A busy hub may refuse a request.
+    const { chosen } = await until("a route", PATIENCE_MS, () => route(planet, "us-east", SERVICE, "London"));
+    const { cluster_id } = chosen;
     happened[cluster_id] = (happened[cluster_id] ?? 0) + 1 / CLIENTS;
   }
   const foretold = moves.find(({ from, service }) => from === "london-1" && service === SERVICE)?.after ?? {};

@@ -21,12 +21,14 @@ function stage() {
   const random = world.random("clients");
   const slowest = { read: 0, write: 0 };
   const refused: string[] = [];
+  const writtenAt: number[] = [];
   const leaders = new Set<string>();
   const ask = (kind: "read" | "write", request: ConsensusRequest): void => {
     const hub = random.pick(world.hubs.filter(({ alive }) => alive)) as SimHub;
     const askedAt = world.clock.now;
     world.ask(hub, request, (reply: Reply) => {
       slowest[kind] = Math.max(slowest[kind], world.clock.now - askedAt);
+      if (reply.ok && kind === "write") writtenAt.push(world.clock.now);
       if (!reply.ok && reply.problem.status !== 404) refused.push(`${kind} at ${hub.id}: ${reply.problem.detail}`);
     });
   };
@@ -40,11 +42,11 @@ function stage() {
           if (group === "global" && role === "leader") leaders.add(`${term} ${hub.id}`);
     }
   };
-  return { world, preferred, serve, slowest, refused, leaders };
+  return { world, preferred, serve, slowest, refused, leaders, writtenAt };
 }
 
-test("RAFT-30, RAFT-46: no read fails while the leader dies and gets leadership back", () => {
-  const { world, preferred, serve, slowest, refused, leaders } = stage();
+test("RAFT-30, RAFT-46: no read fails, and writes pause briefly, while the leader dies and gets leadership back", () => {
+  const { world, preferred, serve, slowest, refused, leaders, writtenAt } = stage();
   serve(2_000);
   world.kill(preferred, "silent");
   serve(15_000);
@@ -53,6 +55,8 @@ test("RAFT-30, RAFT-46: no read fails while the leader dies and gets leadership 
   world.run(10_000);
   expect(refused.filter((one) => one.startsWith("read"))).toEqual([]);
   expect(slowest.read).toBeLessThan(6_000);
+  expect(writtenAt.length).toBeGreaterThan(500);
+  expect(Math.max(...writtenAt.map((at, i) => at - (writtenAt[i - 1] ?? at)))).toBeLessThan(6_000);
   expect([...leaders].map((one) => one.endsWith(preferred.id))).toEqual([true, false, true]);
 });
 
