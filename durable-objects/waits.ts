@@ -1,4 +1,4 @@
-/** Tells a hub how long a call has waited in the platform's queue, and when its caller gives up, although their clocks differ. */
+/** Estimates how long a call has waited in the platform's queue, and when its caller gives up. The caller's clock may differ. */
 
 import { BoundedMap } from "../hub-core/base/bounded-map.ts";
 import type { DurationMs, Millis } from "../hub-core/base/types.ts";

@@ -1,4 +1,4 @@
-/** What every DNS provider gets, and how it fails. */
+/** The input and the errors that all DNS providers share. */
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { DnsCall, DnsChange, DnsRecord } from "../../hub-core/sites/dns/calls.ts";
 import type { Reach } from "../../lib/proxy/endpoint.ts";

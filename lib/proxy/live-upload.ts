@@ -1,11 +1,11 @@
 /**
- * Tells a live stream from a file, among uploads without a length. A site holds a file until its end, as nginx does. Django,
+ * Decides whether an upload without a length is a live stream or a file. A site holds a file until its end, as nginx does. Django,
  * uWSGI and PHP read only as many bytes as `Content-Length` states, so they would store nothing and report success.
  */
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { HeaderReader } from "../http/request-head.ts";
 
-/** Formats that are of use before their end. */
+/** Formats that the receiver can use before they have ended. */
 const SEQUENCE = /^(audio|video)\/|(nd|stream\+)json|json(l|-seq)|event-?stream|x-mixed|\/(grpc|connect\+|ogg)/i;
 const UNTYPED = /^($|text\/plain|application\/octet-stream)/i;
 /** A slower upload may be waiting for the response. */

@@ -4,7 +4,7 @@ import type { Millis } from "../types.ts";
 export interface BudgetOptions {
   /** The most that can be saved up. */
   readonly max: number;
-  /** Is earned without any work, so that a quiet caller can always try again. */
+  /** The budget grows by this much each second even without requests, so that a quiet caller can always try again. */
   readonly perSecond: number;
 }
 

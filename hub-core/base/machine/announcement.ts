@@ -6,7 +6,7 @@ export interface Announcement {
   readonly namespace: string | null;
   /** A notice needs no end. With the id of an open event, it adds to that event. */
   readonly phase: "opened" | "worsened" | "ended" | "notice" | "test";
-  /** Tells repetitions of a phase apart, as when an event becomes critical again. */
+  /** Distinguishes repetitions of a phase, for example when an event becomes critical again. */
   readonly round?: number;
   /** Stays the same when the same thing fails again, such as `cluster/web-london`. */
   readonly subject: string;

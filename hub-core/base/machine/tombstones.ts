@@ -37,7 +37,7 @@ export interface Confirmer {
   awaited(): Awaited;
 }
 
-/** Tells an operator why tombstones take up space, and how to free it. */
+/** Explains to an operator why tombstones take up space, and how to free it. */
 export function adviceOn({ failed }: Awaited): string {
   if (failed.length === 0) return "Deletions free their space within a minute, once every hub has confirmed them.";
   return `Deletions are kept until ${failed.join(", ")} can confirm them. Start each of these hubs, or run "mpreg hubs remove" for one that is gone for good.`;

@@ -1,4 +1,4 @@
-/** Tells whether a catalog can still receive the changes of most regions (WATCH-3). */
+/** Decides whether a catalog can still receive the changes of most regions (WATCH-3). */
 import type { CatalogView, HubView } from "../../base/machine/catalog-view.ts";
 import type { HubIdentity, Millis, RegionId } from "../../base/types.ts";
 

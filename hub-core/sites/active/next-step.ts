@@ -101,7 +101,7 @@ function canPromote({ change, restored_from }: Changing, situation: Situation): 
   if (options.promotion?.type !== "agent" || change.skips_promotion || !canReportReadiness) return true;
   // The cluster that a restore replaces is not the primary, so it must not stay active.
   if (restored_from !== undefined || change.ready?.cluster_id === change.to) return true;
-  // After a failure there is little to lose, so a cluster that an earlier agent or a script has registered is tried.
+  // Older agents and scripts never report that they are ready. After a failure there is little to lose, so the hubs try their clusters anyway.
   const target = candidates.find(({ id }) => id === change.to);
   return change.is_automatic && !target?.isDeclared && !target?.reportsReadiness;
 }

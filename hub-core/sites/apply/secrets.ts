@@ -97,7 +97,7 @@ export function withheldFrom(
   const { clusterId, namespace = DEFAULT_NAMESPACE } = cluster;
   const record = catalog.cluster(clusterId)?.record;
   const services = declarations.of(namespace)?.declaration.services ?? [];
-  // The registry refuses the id of a declared cluster, with a better message.
+  // A registration with the id of a declared cluster passes here, because the registry refuses it with a better message.
   const isDeclared = services.some(({ clusters }) => clusters.some(({ id }) => id === clusterId));
   if (isDeclared || mayReadSecrets(caller) || caller?.services) return null;
   // An agent removes its cluster when it stops, and must be able to return.

@@ -1,4 +1,4 @@
-/** What observers check of a declared site, and how often. The hubs and the estimate of the bill share it. */
+/** Lists the addresses of a declared site that observers check, and how often. The hubs and the bill's estimate use it. */
 import type { DurationMs } from "../../base/types.ts";
 import type { Site } from "./declaration.ts";
 

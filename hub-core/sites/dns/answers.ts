@@ -28,7 +28,7 @@ export interface DnsAnswers {
   "dns-entrance": Clearance;
 }
 
-/** Says when DNS sends no more visitors to a server. */
+/** Describes how soon DNS will send no more visitors to a server. */
 export interface Clearance {
   /** Null while a record names it. Then the rest of the TTL, and then 0. */
   readonly clear_in_ms: DurationMs | null;

@@ -1,4 +1,4 @@
-/** Says which hubs check addresses and write records, and what this hub's side of a partition may do (DNS-4, DNS-5). */
+/** Decides which hubs check addresses and write records, and what this hub's side of a partition may do (DNS-4, DNS-5). */
 import type { HubView } from "../../base/machine/catalog-view.ts";
 import type { HubId, HubIdentity } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";

@@ -1,4 +1,4 @@
-/** Says which URLs are checked from outside, and by which hubs. */
+/** Decides which URLs are checked from outside, and by which hubs. */
 
 import type { HubView } from "../../base/machine/catalog-view.ts";
 import { bySeniority, byTier } from "../../catalog/view/seniority.ts";

@@ -1,4 +1,4 @@
-/** Says which clusters would get the requests for a host in a given state. Changes and statuses all ask here. */
+/** Computes which clusters would get a host's requests in a given state. Both changes and statuses use this. */
 import { standingOf } from "../../base/checks/endpoints.ts";
 import type { Arm, Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";

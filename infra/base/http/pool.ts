@@ -7,7 +7,7 @@ import { MessageReader } from "./message-reader.ts";
 const MAX_HEAD_BYTES = 128 * 1_024;
 const MAX_IDLE = 512;
 export const IDLE_MS: DurationMs = 15_000;
-/** Covers the delays of this process and of the origin's. */
+/** A safety margin for scheduling delays in this process and in the origin's. */
 const MARGIN_MS: DurationMs = 20;
 /** A spare connection stays open this many times as long as it takes to open another. */
 const SPARE_FACTOR = 20;

@@ -34,7 +34,7 @@ const MAX_OPENING = 1_024;
 /** A reset discards bytes that are still on their way, such as a 413 that came before the end of the upload. */
 const RESET_AFTER_MS = 1_000;
 const LISTEN_AGAIN_MS = { first: 25, longest: 250 };
-/** A caller that has lost power closes nothing. Probes from this time on end its connections. */
+/** A caller that has lost power never closes its connections. Keep-alive probes start after this time, and end them. */
 const CLOSING_KEEP_ALIVE_MS = 1_000;
 
 export const contextFor = (keyPair: KeyPair): SecureContext =>

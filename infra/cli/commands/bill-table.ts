@@ -48,7 +48,7 @@ export function billTable({
   return [wrapped(head, width, "  "), table([item, free, ...columns], rows, width)].join("\n");
 }
 
-/** Says which of the totals applies, and how fresh a site is at that price. */
+/** Names the total that applies, and the freshness of a site's catalog at that price. */
 export function siteBillLines(plan: Plan, { settings }: Federation): string[] {
   const { bills, profile, leases } = plan;
   const [, bill] = Object.entries(bills).find(([name]) => name === profile) ?? [];

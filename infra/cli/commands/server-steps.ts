@@ -1,4 +1,4 @@
-/** What the hubs must do when a server leaves or returns. */
+/** The steps at the hubs when a server leaves or returns. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { requiredVotes } from "../../../hub-core/base/voting/required-votes.ts";
 import { call, callOk, type Target } from "../../base/api.ts";
@@ -58,7 +58,7 @@ export async function refuseMovingActive(target: Target, moved: readonly string[
   }
 }
 
-/** Says why the hubs cannot take the server's address out of DNS. */
+/** Explains why the hubs cannot take the server's address out of DNS. */
 async function stayingRecords(target: Target, { name }: Server): Promise<string[]> {
   const { hosts } = await callOk(target, ({ api }) => api["dns-records"].$get({ query: {} }));
   return hosts.flatMap(({ host, addresses }) =>

@@ -13,7 +13,7 @@ const CALL_TIMEOUT_MS = 10_000;
 const MAX_REDIRECTS = 20;
 /** No header shows that MPREG has answered. But only MPREG refuses a request that claims to be in a loop. */
 const IN_A_LOOP = { "x-mpreg-hops": "9" };
-/** Tells the site script's 404 from the application's. */
+/** Distinguishes the site script's 404 from the application's. */
 const UNKNOWN_SITE = "<title>No such site</title>";
 
 export const sites: Check = {

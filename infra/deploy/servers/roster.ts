@@ -57,7 +57,7 @@ async function currentText(roster: Roster, server: Server): Promise<string> {
   return joinText(roster, server, existsSync(file) ? await readText(file) : "");
 }
 
-/** What signs tokens that the servers accept. */
+/** Returns the key and the settings with which to sign tokens that the servers accept. */
 export function signingOf(roster: Roster): { readonly key: string; readonly security: SecurityConfig } {
   const parsed = parseNodeFile(joinText(roster, roster.servers[0] as Server), {});
   if (!parsed.ok) throw usageError(parsed.errors.map((error) => formatError(error, ROSTER_FILE)).join("\n"));

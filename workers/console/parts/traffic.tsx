@@ -40,7 +40,7 @@ export function figureColumns<Row>(
   ];
 }
 
-/** Says that figures are too low because hubs did not answer. */
+/** Warns that figures are too low because hubs did not answer. */
 export function Incomplete({ traffic }: { traffic: Traffic | null }) {
   if (!traffic) return null;
   return (

@@ -1,4 +1,4 @@
-/** Tells an agent where to open a tunnel. Tunnel objects make the same call, to learn whether its token is still good. */
+/** Returns the gateway at which an agent opens its tunnel. Tunnel objects make the same call to check the agent's token. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { edgeUrl } from "../../../durable-objects/links/peer-address.ts";
 import { covers, foreignName } from "../../../hub-core/base/namespaces.ts";
