@@ -20,10 +20,11 @@ import {
 import { asCarried, type ClusterRecord, OFFER_CHARS } from "../../../base/wire/catalog.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import type { Assignments } from "./assignments.ts";
-import { placeOf } from "./cluster-place.ts";
+import { type ClusterPlace, placeOf } from "./cluster-place.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 import { hasRoom, nearestFirst } from "./placement.ts";
+import { PlacementRound, placeKey } from "./placement-round.ts";
 import { type ClusterRegistration, checkSize, recordOf, validateRegistration } from "./registration.ts";
 
 /** The clusters that one version of a namespace declares. */
@@ -50,6 +51,15 @@ export interface DeclaredClustersOptions {
 interface Wanted {
   readonly cluster: ClusterRegistration;
   readonly stamp: number;
+}
+
+/** The state of one pass over the differences. */
+interface Pass {
+  readonly placement: PlacementRound;
+  /** The places of missing clusters, by `placeKey` of what they declare. */
+  readonly places: Map<string, ClusterPlace>;
+  /** Has an entry for each lean hub that lacks a cluster, even if none can be offered now. */
+  readonly offers: Map<HubId, ClusterRecord[]>;
 }
 
 /** Time for a declaration to reach every hub. After it, the others act in place of a hub that lacks it. */
@@ -170,16 +180,13 @@ export class DeclaredClusters {
   }
 
   /** Returns the record that `cluster` would get here. It keeps the drain and the window of the present record. */
-  recordFor(cluster: ClusterRegistration, stamp: number, now: Millis): ClusterRecord {
+  recordFor(cluster: ClusterRegistration, stamp: number, now: Millis, place?: ClusterPlace): ClusterRecord {
     const { self, config, catalog, owned } = this.#o;
     const { clusterId } = cluster;
     const former = catalog.cluster(clusterId)?.record;
-    // Every hub must arrive at the same region for a cluster without a place, so its own region cannot be the default.
-    const home = former?.region ?? [...catalog.hubs()].find(({ tier }) => tier === "global")?.region;
-    const isPlaced = cluster.region !== undefined || cluster.coordinates !== undefined;
     const record = recordOf(cluster, {
       self: self.hubId,
-      ...placeOf(isPlaced ? cluster : { region: home }, former, this.#o),
+      ...(place ?? this.#placeOf(cluster, former)),
       incarnation: catalog.claims.highestIncarnation(clusterId) + 1,
       known: owned.record(clusterId),
       former,
@@ -229,8 +236,8 @@ export class DeclaredClusters {
     this.#pausedUntil = now + Math.floor(this.#open.size * PAUSE_PER_CLUSTER_MS);
     // Even a failed hub proves with its stamp that this hub's declarations are outdated.
     if (!this.#isSynced || this.#isBehind(() => true)) return;
-    const claimed = new Map<HubId, number>();
-    const offers = new Map<HubId, ClusterRecord[]>();
+    const pass = this.#beginPass(now);
+    const { offers } = pass;
     // New clusters come before removals, so that a service whose clusters are replaced is never without one.
     const mayRemove = !this.#isLean && !this.#isAssigning && !this.#awaitsClusters(now);
     const lastVersion = this.#o.catalog.version + CHANGES_AT_ONCE;
@@ -241,16 +248,13 @@ export class DeclaredClusters {
       }
       const view = this.#o.catalog.cluster(id);
       const wanted = this.#wantedFor(id, view?.record);
-      if (wanted) this.#register(wanted, view, since, { claimed, offers }, ctx);
+      if (wanted) this.#register(wanted, view, since, pass, ctx);
       else if (view && mayRemove) this.#remove(view, ctx);
     }
     const { assignments } = this.#o;
     if (this.#isAssigning || offers.size > 0) this.#wakeAt = Math.min(this.#wakeAt, now + ASSIGN_AGAIN_MS);
     this.#isAssigning = offers.size > 0;
-    for (const [hub, records] of offers) {
-      const due = records.filter(({ clusterId }) => !assignments.isPending(clusterId) && !assignments.avoids(hub, now));
-      assignments.offer("declaration", hub, due.slice(0, assignments.room), ctx);
-    }
+    for (const [hub, records] of offers) assignments.offer("declaration", hub, records.slice(0, assignments.room), ctx);
   }
 
   #startOver(now: Millis): void {
@@ -278,29 +282,36 @@ export class DeclaredClusters {
     { cluster, stamp }: Wanted,
     view: ClusterView | undefined,
     since: Millis,
-    { claimed, offers }: { claimed: Map<HubId, number>; offers: Map<HubId, ClusterRecord[]> },
+    { placement, places, offers }: Pass,
     ctx: Context,
   ): void {
     const { now } = ctx;
-    const { self, catalog, owned } = this.#o;
+    const { self, catalog, owned, assignments } = this.#o;
     const { clusterId } = cluster;
     const isOwn = owned.has(clusterId);
     const mayWait = view ? !this.#isLeftBehind(view.owner, now) : since > this.#changedAt && now < since + VANISHED_MS;
     if (!isOwn && mayWait) return;
-    const record = this.recordFor(cluster, stamp, now);
-    if (view && definitionOf(view.record) === definitionOf(record)) {
+    const present = view && this.recordFor(cluster, stamp, now);
+    if (present && definitionOf(view.record) === definitionOf(present)) {
       if (isOwn) owned.restamp(clusterId, stamp, ctx);
       return;
     }
-    const owner = isOwn ? self.hubId : this.#placeFor(record, claimed, now);
+    // Every pass meets the thousands of clusters that other hubs have yet to register, so those get no record.
+    const place = present ?? places.get(placeKey(cluster)) ?? this.#placeOf(cluster, undefined);
+    if (!present) places.set(placeKey(cluster), place);
+    const owner = isOwn ? self.hubId : placement.take(place);
     if (owner === undefined || (owner !== self.hubId && !this.#actsFor(owner))) return;
+    const offered = owner === self.hubId ? null : (offers.get(owner) ?? []);
+    if (offered) {
+      offers.set(owner, offered);
+      if (offered.length >= assignments.room || assignments.isPending(clusterId) || assignments.avoids(owner, now))
+        return;
+    }
+    const record = present ?? this.recordFor(cluster, stamp, now, place);
     // After a restart, the record of an owner that is away is missing.
     const inheritsDrain = !catalog.claims.winner(clusterId) && this.#o.wasDrained?.(clusterId);
     const inherited = inheritsDrain ? { ...record, draining: true } : record;
-    if (owner !== self.hubId) {
-      offers.set(owner, [...(offers.get(owner) ?? []), { ...inherited, homeHub: owner }]);
-      return;
-    }
+    if (offered) return void offered.push({ ...inherited, homeHub: owner });
     owned.register(inherited, ctx, this.#open.size > CHANGES_AT_ONCE);
     ctx.log("info", "declared_cluster_registered", { cluster_id: clusterId });
   }
@@ -321,16 +332,19 @@ export class DeclaredClusters {
     ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });
   }
 
-  /** Chooses as a registration does. `claimed` counts the clusters that the other hubs are about to take. */
-  #placeFor({ region, coordinates }: ClusterRecord, claimed: Map<HubId, number>, now: Millis): HubId | undefined {
+  #placeOf(cluster: ClusterRegistration, former: ClusterRecord | undefined): ClusterPlace {
+    if (cluster.region !== undefined || cluster.coordinates !== undefined) return placeOf(cluster, former, this.#o);
+    // Every hub must arrive at the same region for a cluster without a place, so its own region cannot be the default.
+    const home = former?.region ?? [...this.#o.catalog.hubs()].find(({ tier }) => tier === "global")?.region;
+    return placeOf({ region: home }, former, this.#o);
+  }
+
+  #beginPass(now: Millis): Pass {
     const { self, owned, draining } = this.#o;
-    const open = this.#informedHubs(now).filter((hub) =>
-      hub.hubId === self.hubId ? owned.hasRoom && !draining() : hasRoom(hub, claimed.get(hub.hubId)),
+    const placement = new PlacementRound(this.#informedHubs(now), (hub, claimed) =>
+      hub.hubId === self.hubId ? owned.hasRoom && !draining() : hasRoom(hub, claimed),
     );
-    const near = open.filter((hub) => hub.region === region);
-    const chosen = nearestFirst(near.length > 0 ? near : open, coordinates)[0]?.hubId;
-    if (chosen !== undefined) claimed.set(chosen, (claimed.get(chosen) ?? 0) + 1);
-    return chosen;
+    return { placement, places: new Map(), offers: new Map() };
   }
 
   #informedHubs(now: Millis): HubView[] {
