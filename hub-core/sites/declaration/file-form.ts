@@ -36,16 +36,30 @@ function usualSchema(name: string, key: Key): z.ZodType {
 
 /** `written` has passed the file's schema. */
 export function fromFile<K extends Keys>(keys: K, written: unknown): Stored<K> {
-  const entries = Object.entries(keys).flatMap(([stored, key]) => {
-    const [below, { name, unit }] = [mappingIn(key.schema), inFile(stored)];
-    const given = (written as Values)[name];
-    let value = key.file?.read ? key.file.read(given) : given;
-    if (value === undefined) value = defaultOf(key);
-    else if (below) value = eachOf(value, (entry) => fromFile(below.keys, below.file.read?.(entry) ?? entry));
-    else if (unit === "milliseconds") value = inMs(Number(value));
-    return value === undefined || key.fileOnly ? [] : [[stored, value]];
+  return readerOf(keys)(written) as Stored<K>;
+}
+
+/** Examines the keys' schemas once for all entries of a list, which can have thousands. */
+function readerOf(keys: Keys): (written: unknown) => Values {
+  const fields = Object.entries(keys).map(([stored, key]) => {
+    const below = mappingIn(key.schema);
+    const read = below && readerOf(below.keys);
+    const readEntry = read && ((entry: Values): Values => read(below.file.read?.(entry) ?? entry));
+    return { stored, key, readEntry, hasDefault: defaultOf(key) !== undefined, ...inFile(stored) };
   });
-  return Object.fromEntries(entries);
+  return (written) => {
+    const values: Record<string, unknown> = {};
+    for (const { stored, key, readEntry, hasDefault, name, unit } of fields) {
+      const given = (written as Values)[name];
+      let value = key.file?.read ? key.file.read(given) : given;
+      // The schema returns a new default each time, so that no two entries share a list.
+      if (value === undefined) value = hasDefault ? defaultOf(key) : undefined;
+      else if (readEntry) value = eachOf(value, readEntry);
+      else if (unit === "milliseconds") value = inMs(Number(value));
+      if (value !== undefined && !key.fileOnly) values[stored] = value;
+    }
+    return values;
+  };
 }
 
 /** Leaves out defaults. A key of a newer build stays, so that applying the file does not silently remove it. */
