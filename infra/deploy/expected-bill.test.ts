@@ -100,3 +100,20 @@ test("the model agrees with the calculation for tunnels in docs/operation/COST.m
     expect(Math.abs((billed(Number(rps), 2) - billed(Number(rps), 0)) / Number(total) - 1), row).toBeLessThan(0.1);
   expect(billed(0, 2)).toBe(billed(0, 0));
 });
+
+test("docs/operation/COST.md has the model's bills for 20,000 clusters, and agents cost less than 1,500 USD", () => {
+  const rows = [...sectionOf("Many clusters").matchAll(/^\| .* \| (\d+) \| (\d+) \|$/gm)];
+  const bills = [{}, { agents: 20_000 }, { heartbeatRps: 4_000 }].map((more) =>
+    (["responsive", "economy"] as const).map((profile) =>
+      Math.round(expectedBill(federation("largest"), profile, { ...at(0), clusters: 20_000, ...more }).monthly),
+    ),
+  );
+  expect(rows.map((row) => row.slice(1).map(Number))).toEqual(bills);
+  expect(Math.max(...(bills[1] ?? []))).toBeLessThan(1_500);
+});
+
+test("heartbeats and agents' reports write no rows and no log lines", () => {
+  const usage = (more: object) => expectedUsage(federation("planet"), "responsive", { ...at(0), ...more });
+  const { rows_written, log_gb } = usage({});
+  expect(usage({ agents: 1_000, heartbeatRps: 100 })).toMatchObject({ rows_written, log_gb });
+});

@@ -13,6 +13,7 @@ import {
 } from "../../hub-core/base/config/index.ts";
 import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import { OBJECTS } from "../../lib/tunnel/limits.ts";
+import { withAgents } from "./agent-work.ts";
 import { type Checks, checkUsage } from "./check-usage.ts";
 import { type ClientTraffic, hubCalls } from "./hub-calls.ts";
 import { type BilledProfile, idleWork } from "./idle-work.ts";
@@ -60,6 +61,8 @@ export interface Traffic extends ClientTraffic, Checks {
   readonly scrapeInterval: number;
   /** Checked clusters, spread evenly over the hubs. They replace those of the federation file. */
   readonly clusters?: number | undefined;
+  /** Clusters whose agents report over their sockets, spread evenly over the lowest hubs. */
+  readonly agents?: number;
   /** Clusters behind tunnels. If there are any, they share all of `siteRps`. */
   readonly tunnels?: number;
   /** True if a site has a `single_active` service. */
@@ -93,7 +96,8 @@ export function expectedUsage(federation: Federation, profile: BilledProfile, tr
     const idle = idleWork(federation, hub, profile, clustersEach);
     const fromApi = calls.get(hub.id) ?? 0;
     const fromSites = Math.max(0, (allCalls.find((each) => each.hub === hub.id)?.calls_per_second ?? 0) - fromApi);
-    const work = withTraffic(withCalls(idle, fromApi, AWAKE_MS_PER_CALL), fromSites, profile);
+    const reporting = withAgents(idle, federation, hub, profile, traffic.agents ?? 0);
+    const work = withTraffic(withCalls(reporting, fromApi, AWAKE_MS_PER_CALL), fromSites, profile);
     // Requests from other regions pass through the edge. A local hub has no peers in other regions.
     const outside = hub.tier === "local" || regions.length === 1 ? 0 : idle.requests * MONTH_HOURS;
     usages.push({ ...hubUsage(work, HOUR_MS), edge_requests: outside });
@@ -132,7 +136,7 @@ function scraped(regions: number, hubs: number, interval: number): Usage {
 }
 
 function asked(traffic: ClientTraffic): Usage {
-  const requests = traffic.rps * MONTH_SECONDS;
+  const requests = (traffic.rps + (traffic.heartbeatRps ?? 0)) * MONTH_SECONDS;
   return {
     edge_requests: requests,
     edge_cpu_ms: requests * measured.edgeCpuMsPerRequest,

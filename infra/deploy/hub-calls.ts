@@ -10,10 +10,12 @@ import type { Tier } from "../../hub-core/base/types.ts";
 import { siteWork } from "./site-calls.ts";
 
 export interface ClientTraffic {
-  /** Client requests and cluster heartbeats per second, across all regions. */
+  /** Client requests per second, across all regions. */
   readonly rps: number;
-  /** The part of `rps` that an edge cannot answer from its mirror, such as heartbeats, keys and leases. */
+  /** The part of `rps` that an edge cannot answer from its mirror, such as keys and leases. */
   readonly hubRps?: number;
+  /** Heartbeats over HTTP per second. They are not a part of `rps`, and they write no row and no log line. */
+  readonly heartbeatRps?: number;
   /** Requests of the sites' visitors per second. They are not a part of `rps`. */
   readonly siteRps?: number;
   /** Busy edge isolates in each region. */
@@ -70,6 +72,7 @@ export function hubCalls(federation: Federation, traffic: ClientTraffic): HubCal
     (SYNCS_PER_REQUEST * traffic.rps + siteWork(federation, traffic.siteRps ?? 0).calls) / regions.length,
     (isolates * 1_000) / MIN_SYNC_INTERVAL_MS,
   );
+  const forHubs = (traffic.hubRps ?? 0) + (traffic.heartbeatRps ?? 0);
   const isCrowded = (isolates * 1_000) / SYNCS_PER_SECOND > CROWDED_WAIT_MS;
   return regions.flatMap(({ id: region }) => {
     const hubs = federation.hubs.filter((hub) => hub.region === region).sort((a, b) => RANK[a.tier] - RANK[b.tier]);
@@ -81,7 +84,7 @@ export function hubCalls(federation: Federation, traffic: ClientTraffic): HubCal
     const nearest = hubs.filter(({ tier }) => tier === hubs.at(-1)?.tier);
     return hubs.map((hub, i) => {
       const syncs = i === 0 ? atFirst : (total - atFirst) / (hubs.length - 1);
-      const direct = nearest.includes(hub) ? (traffic.hubRps ?? 0) / regions.length / nearest.length : 0;
+      const direct = nearest.includes(hub) ? forHubs / regions.length / nearest.length : 0;
       return {
         hub: hub.id,
         region,

@@ -63,6 +63,8 @@ export interface Plan {
   /** Client requests per second that the bills assume. They also assume `scrape_interval` (seconds, 0 for none). */
   readonly rps: number;
   readonly site_rps: number;
+  readonly heartbeat_rps: number;
+  readonly agents: number;
   /** The clusters behind tunnels that the bills assume. */
   readonly tunnels: number;
   /** True if the bills include the leases of `single_active` services, for all of `site_rps`. */
@@ -133,6 +135,8 @@ export function planOf(
     obstacles: [...obstacles, ...(sites?.obstacles ?? [])],
     rps: traffic.rps,
     site_rps: expected.siteRps ?? 0,
+    heartbeat_rps: traffic.heartbeatRps ?? 0,
+    agents: traffic.agents ?? 0,
     tunnels: traffic.tunnels ?? 0,
     leases: traffic.hasLeases,
     scrape_interval: traffic.scrapeInterval,

@@ -7,7 +7,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import measured from "../../infra/deploy/measured.json" with { type: "json" };
 import type { LocalPlanet } from "../planet/local-planet.ts";
-import { hubHours, onPlanet } from "./hub-hours/measure.ts";
+import { hubHours, onPlanet, WORK_COLUMNS, workCells } from "./hub-hours/measure.ts";
 import { printReport, thisMachine } from "./table.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -41,26 +41,15 @@ function cpuMs(pid: number): number {
 
 const rows: (string | number)[][] = [];
 for (const profile of ["responsive", "economy"] as const) {
-  const { counted, modelled, monthlyUsd } = await hubHours(profile, CLUSTERS_PER_HUB, SPANS[profile]);
-  for (const [source, work] of Object.entries({ counted, modelled })) {
-    const each = (amount: number): number => Math.round(amount / HUBS);
-    rows.push([
-      profile,
-      source,
-      each(work.alarmsSet),
-      each(work.rowsWritten),
-      (work.awakeMs / HUBS / 1_000).toFixed(1),
-      each(work.requests),
-      each(work.messagesReceived),
-      monthlyUsd[source as keyof typeof monthlyUsd].toFixed(2),
-    ]);
-  }
+  const { counted, modelled } = await hubHours(profile, CLUSTERS_PER_HUB, SPANS[profile]);
+  for (const [source, work] of Object.entries({ counted, modelled }))
+    rows.push([profile, source, ...workCells([work], HUBS)]);
 }
 printReport(
   {
     title: "An hour of an idle hub, and what 720 of them cost",
     machine: thisMachine(),
-    columns: ["profile", "", "alarms set", "rows", "awake, s", "requests", "messages", "USD"],
+    columns: ["profile", "", ...WORK_COLUMNS],
     rows,
     notes: [
       `mean of ${HUBS} hubs in three regions, each with ${CLUSTERS_PER_HUB} clusters, at list prices, nothing free`,

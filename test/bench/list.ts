@@ -1,5 +1,6 @@
 /** Every benchmark, with what it measures. The benchmark NAME is the program `NAME.ts`, and its helpers are in `NAME/`. */
 export const BENCHMARKS: Readonly<Record<string, string>> = {
+  "agent-hours": "the billable work of hubs that are full of agents, next to the estimate of mpreg plan",
   bill: "the monthly bill of a site at three rates, counted on a simulated platform",
   "bill-dns": "the bill, the free quotas and the failover of a site with delivery: dns, on a simulated platform",
   "call-chains": "the deepest chain of calls between hubs in ten regions",

@@ -12,6 +12,8 @@ const dollars = new Intl.NumberFormat("en", { minimumFractionDigits: 2, maximumF
 export function billTable({
   bills,
   rps,
+  agents,
+  heartbeat_rps: heartbeatRps,
   sites,
   site_rps: siteRps,
   tunnels,
@@ -34,7 +36,10 @@ export function billTable({
     tunnels === 0
       ? ""
       : `, ${counted(tunnels, "cluster is", "clusters are")} behind tunnels (--tunnels), whose objects count as hubs`;
-  const traffic = `${clients}${visitors}${tunnelled}, ${metrics}, and clusters are checked at the profile's interval`;
+  const reports = agents === 0 ? "" : `, ${counted(agents, "agent reports", "agents report")} every 5 s`;
+  const heartbeats =
+    heartbeatRps === 0 ? "" : `, clusters send ${counted(heartbeatRps, "heartbeat")} a second over HTTP`;
+  const traffic = `${clients}${reports}${heartbeats}${visitors}${tunnelled}, ${metrics}, and clusters are checked at the profile's interval`;
   const head = `A month's bill in USD, at the platform's prices of ${first[1].prices_as_of}, when ${traffic}:`;
   const item: Column<(typeof rows)[number]> = {
     title: "item",

@@ -7,9 +7,10 @@ import { table, wrapped } from "../table.ts";
 /** Cloudflare's soft limit for one Durable Object. */
 const MAX_CALLS_PER_SECOND = 1_000;
 
-export function hubCallLines({ hub_calls: hubs, hub_shortages, isolates, rps, site_rps }: Plan): string[] {
+export function hubCallLines(plan: Plan): string[] {
+  const { hub_calls: hubs, hub_shortages, isolates } = plan;
   const width = terminalWidth();
-  if (rps + site_rps === 0)
+  if (plan.rps + plan.site_rps + plan.heartbeat_rps === 0)
     return [wrapped("Calls per second from edges to each hub: 0 without traffic (--rps).", width, "  ")];
   const overloaded = hubs.filter(({ calls_per_second }) => calls_per_second > MAX_CALLS_PER_SECOND);
   const warning = `warning: ${overloaded.length} of these hubs would exceed the ${MAX_CALLS_PER_SECOND} calls a second that one Durable Object can answer. Add local hubs to their regions.`;

@@ -33,6 +33,8 @@ export const TOPOLOGY_ARGUMENT = `federation file (default: ${FEDERATION_FILE}, 
 interface PlanOptions {
   readonly profile?: BilledProfile;
   readonly clusters?: string;
+  readonly agents: string;
+  readonly heartbeatRps: string;
   readonly rps: string;
   readonly hubRps: string;
   readonly sites?: readonly string[];
@@ -49,8 +51,10 @@ export function planCommand(command: Command): Command {
     .argument("[topology]", TOPOLOGY_ARGUMENT)
     .addOption(new Option("--profile <profile>", "show the bill for this profile only").choices(PROFILES))
     .option("--clusters <n>", "predict each region's memory, and the bill, for this many checked clusters")
-    .option("--rps <n>", "client requests and cluster heartbeats per second", "0")
-    .option("--hub-rps <n>", "how many of those need a hub: heartbeats, keys and leases, but not routes", "0")
+    .option("--agents <n>", "how many of those have an agent that reports every 5 s (--clusters defaults to this)", "0")
+    .option("--heartbeat-rps <n>", "heartbeats over HTTP per second, in addition to --rps", "0")
+    .option("--rps <n>", "client requests per second", "0")
+    .option("--hub-rps <n>", "how many of those need a hub: keys and leases, but not routes", "0")
     .addOption(sitesOption("sites files: show their hosts, and what applies to them on Cloudflare"))
     .option("--site-rps <n>", "requests of the sites' visitors per second, in addition to --rps", "0")
     .option("--tunnels <n>", "clusters behind tunnels, which share --site-rps (default: 2 with a gateway, else 0)")
@@ -62,8 +66,14 @@ export function planCommand(command: Command): Command {
 }
 
 async function plan(topology: string | undefined, options: PlanOptions): Promise<void> {
+  const agents = wholeNumber(options.agents, "--agents", { least: 0, most: 1e6 });
   const clusters =
-    options.clusters === undefined ? undefined : wholeNumber(options.clusters, "--clusters", { least: 0, most: 1e6 });
+    options.clusters === undefined
+      ? agents || undefined
+      : wholeNumber(options.clusters, "--clusters", { least: 0, most: 1e6 });
+  if (agents > (clusters ?? 0))
+    throw usageError(`--agents is a part of --clusters, so give --clusters ${agents} or more`);
+  const heartbeatRps = decimal(options.heartbeatRps, "--heartbeat-rps", { least: 0, most: 1e6 });
   const rps = decimal(options.rps, "--rps", { least: 0, most: 1e6 });
   const hubRps = decimal(options.hubRps, "--hub-rps", { least: 0, most: 1e6 });
   if (hubRps > rps) throw usageError(`--hub-rps is a part of --rps, so give --rps ${hubRps} or more`);
@@ -87,7 +97,7 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
   const planned = planOf(
     deployable,
     process.env,
-    { profiles, clusters, rps, hubRps, siteRps, tunnels, isolates, scrapeInterval },
+    { profiles, clusters, agents, heartbeatRps, rps, hubRps, siteRps, tunnels, isolates, scrapeInterval },
     sites,
   );
   const survives = survivesOfFederation(deployable.federation);

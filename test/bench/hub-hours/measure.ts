@@ -54,6 +54,22 @@ export async function onPlanet<T>(topology: string, measure: (planet: LocalPlane
   }
 }
 
+export const WORK_COLUMNS = ["alarms set", "rows", "awake, s", "requests", "messages", "USD"];
+
+/** The mean hour of these hubs, and the price of a month of such hours. */
+export function workCells(works: readonly HubWork[], hubs = works.length): (string | number)[] {
+  const work = summed(works);
+  const each = (amount: number): number => Math.round(amount / hubs);
+  return [
+    each(work.alarmsSet),
+    each(work.rowsWritten),
+    (work.awakeMs / hubs / 1_000).toFixed(1),
+    each(work.requests),
+    each(work.messagesReceived),
+    ((HOURS_PER_MONTH * hourlyUsd(work)) / hubs).toFixed(2),
+  ];
+}
+
 function summed(works: readonly HubWork[]): HubWork {
   const sum = (key: keyof HubWork): number => works.reduce((total, work) => total + work[key], 0);
   return {
