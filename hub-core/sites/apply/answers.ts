@@ -103,7 +103,7 @@ export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | 
     readonly failing_endpoints?: readonly FailingEndpoint[] | undefined;
     readonly declared: boolean;
   }[];
-  /** Set if the caller has asked for the number of clusters, in place of their list. */
+  /** Set if the caller has asked for the number of clusters, so that `clusters` has only those with failing endpoints. */
   readonly cluster_count?: number | undefined;
   /** Set for a `single_active` service, which is down unless its active cluster is healthy and a quorum confirms it. */
   readonly active?: ActiveService | undefined;

@@ -1,13 +1,14 @@
 /** Routes that apply, export, list and roll back the declarations of sites. */
 import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import type { Applied, Maintenance, SiteList } from "../../../hub-core/sites/apply/answers.ts";
+import type { Applied, Maintenance } from "../../../hub-core/sites/apply/answers.ts";
 import { askBroadest } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
 import { delaysAt } from "../traffic/cluster-use.ts";
 import { apply, switchMaintenance } from "./apply.ts";
+import { withCounts } from "./counted-list.ts";
 import {
   appliedSchema,
   applySchema,
@@ -138,10 +139,3 @@ export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid 
     const reply = await askBroadest(c, { kind: "sites-versions", ...c.req.valid("query") });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   });
-
-function withCounts(list: SiteList): SiteList {
-  return {
-    ...list,
-    services: list.services.map((one) => ({ ...one, clusters: [], cluster_count: one.clusters.length })),
-  };
-}

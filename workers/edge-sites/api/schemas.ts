@@ -78,7 +78,7 @@ export const sitesQuerySchema = z.object({
 
 export const siteListQuerySchema = sitesQuerySchema.extend({
   clusters: z.enum(["list", "count"]).optional().openapi({
-    description: "With `count`, each service has `cluster_count` and an empty list of clusters",
+    description: "With `count`, each service has `cluster_count` and lists only the clusters with failing endpoints",
   }),
 });
 
