@@ -106,6 +106,11 @@ export class Writer {
     return this.#bytes.slice(start, this.#length) as Uint8Array<ArrayBuffer>;
   }
 
+  /** Returns the output from offset `start` without a copy. It is valid until the next write. */
+  since(start: number): Uint8Array {
+    return this.#bytes.subarray(start, this.#length);
+  }
+
   /** Returns the output, without a copy unless most of the buffer is unused. The writer must not be used again. */
   release(): Uint8Array<ArrayBuffer> {
     if (this.#length < this.#bytes.length / 2) return this.finish();
@@ -242,9 +247,9 @@ export class Reader {
     return true;
   }
 
-  /** Returns a copy of the bytes read since offset `start`. */
-  since(start: number): Uint8Array<ArrayBuffer> {
-    return this.#bytes.slice(start, this.#at) as Uint8Array<ArrayBuffer>;
+  /** Returns the bytes read since offset `start`, without a copy. */
+  since(start: number): Uint8Array {
+    return this.#bytes.subarray(start, this.#at);
   }
 
   #need(length: number): void {

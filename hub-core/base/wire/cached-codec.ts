@@ -6,9 +6,12 @@ import { hashBytes, Writer } from "./bytes.ts";
 import type { Codec, Reader } from "./codec.ts";
 import { NEWEST_VERSION } from "./versions.ts";
 
+/** Entries share buffers of this size, because allocating a buffer takes longer than encoding a record. */
+const SLAB_BYTES = 8_192;
+
 interface CacheEntry<T> {
   readonly version: number;
-  readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly bytes: Uint8Array;
   readonly value: T;
 }
 
@@ -37,7 +40,12 @@ export function cachedCodec<T extends object>(
 ): CachedCodec<T> {
   const kept: (CacheEntry<T> | undefined)[] = new Array(slots).fill(undefined);
   const places = new WeakMap<T, Place>();
-  const keep = (slot: number, version: number, bytes: Uint8Array<ArrayBuffer>, value: T): Place => {
+  let free = new Uint8Array(0);
+  const keep = (slot: number, version: number, given: Uint8Array, value: T): Place => {
+    if (free.length < given.length) free = new Uint8Array(Math.max(SLAB_BYTES, given.length));
+    const bytes = free.subarray(0, given.length);
+    bytes.set(given);
+    free = free.subarray(given.length);
     const place = { slot, version, length: bytes.length };
     kept[slot] = { version, bytes, value };
     places.set(value, place);
@@ -59,7 +67,7 @@ export function cachedCodec<T extends object>(
     }
     const start = w.length;
     codec.write(w, value);
-    const bytes = w.finish(start);
+    const bytes = w.since(start);
     return keep(hashBytes(bytes, 0, keyLength(bytes[0] ?? 0)) % slots, w.version, bytes, value);
   };
   const size = (value: T, version: number): number => {

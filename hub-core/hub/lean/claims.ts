@@ -34,7 +34,7 @@ const TELL_SPACING_MS: DurationMs = 200;
 const TELL_AGAIN_MS: DurationMs = 2_000;
 
 export class Claims {
-  readonly #hub: Pick<Hub, "catchUp" | "lean" | "registry" | "self">;
+  readonly #hub: Pick<Hub, "catchUp" | "config" | "lean" | "registry" | "self">;
   readonly #answer: (asked: Asked, ctx: StepContext) => void;
   /** Oldest try first. */
   readonly #lookups = new Map<number, Lookup>();
@@ -82,7 +82,7 @@ export class Claims {
       if (lookup.tries < MAX_TRIES) this.#send(number, lookup, ctx);
       else ctx.reply(lookup.asked.id, this.#refusal());
     }
-    this.#tellLosers(ctx);
+    if (this.#hub.config.hasLeanHubs) this.#tellLosers(ctx);
   }
 
   get unanswered(): number {
