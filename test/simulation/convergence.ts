@@ -31,7 +31,7 @@ export class Agreement {
    * written.
    */
   open(): string | null {
-    return this.openInRecords() ?? officesDiffer(this.#world) ?? rolesDiffer(this.#world);
+    return this.openInRecords() ?? officesDiffer(this.#world);
   }
 
   /** Like `open`, but a hub may still act for its coordinator. */
@@ -96,7 +96,7 @@ function officesDiffer(world: World): string | null {
 }
 
 /** In a large region, only the parent and its first two children hold the whole catalog again. */
-function rolesDiffer(world: World): string | null {
+export function rolesDiffer(world: World): string | null {
   const hasOldHub = world.hubs.some(({ protocolVersion }) => protocolVersion !== null);
   for (const hub of world.hubs) {
     const { tier, parent } = hub.identity;

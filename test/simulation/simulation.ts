@@ -1,9 +1,10 @@
 /** Runs one seed: start, settle, inject faults while checking invariants, heal and converge. */
 
 import { type DurationMs, invariant } from "../../hub-core/base/types.ts";
+import { STAY_FULL_MS } from "../../hub-core/hub/lean/role.ts";
 import { convergenceBound, returnBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";
-import { Agreement, leftovers } from "./convergence.ts";
+import { Agreement, leftovers, rolesDiffer } from "./convergence.ts";
 import { Demand, type DemandReport } from "./demand/demand.ts";
 import { DnsTroubles } from "./dns/troubles.ts";
 import { type Failure, Violation } from "./failure.ts";
@@ -292,7 +293,10 @@ function awaitConvergence(world: World, bound: DurationMs, polled: () => void): 
     return agreement.openInRecords();
   });
   const restMs = bound - agreedMs + Math.max(...world.hubs.map(({ config }) => returnBound(config)));
-  return agreedMs + awaitQuiet(world, "convergence", restMs, () => agreement.open());
+  const returnedMs = awaitQuiet(world, "convergence", restMs, () => agreement.open());
+  if (world.hubs.some(({ config }) => config.hasLeanHubs))
+    awaitQuiet(world, "convergence", STAY_FULL_MS + bound, () => rolesDiffer(world) ?? agreement.open());
+  return agreedMs + returnedMs;
 }
 
 /** Runs until there is no objection left. @returns how long it took. */

@@ -10,6 +10,7 @@ import { RECORD_KINDS } from "../../features.ts";
 import { Applier, answerOf, cluster, declaration, service } from "../../sites/apply/sites.test-helper.ts";
 import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
 import type { Hub } from "../index.ts";
+import { STAY_FULL_MS } from "./role.ts";
 
 const local = (n: number): WorldHub => ({ id: `w${n}`, region: "west", tier: "local", parent: "west" });
 const EAST: WorldHub[] = [
@@ -94,16 +95,22 @@ test("LEAN-2: anti-entropy finds nothing to compare after a change of details in
 });
 
 test("LEAN-3: the next hub replaces a full one with all details, and drops them when that has returned", () => {
-  const { world, restart, register, clustersAt, lean, logOf } = planet();
+  const { world, hub, restart, register, clustersAt, lean, logOf } = planet();
   register("east", "far");
   for (let round = 0; round < 2; round++) {
     world.kill("w1");
     world.run(4_000);
+    expect(lean()).toEqual(["w3", "w4"]);
+    world.run(10_000);
     expect([lean(), clustersAt("w3")]).toEqual([["w4"], ["far"]]);
     const keysAt = (at: string) => new Set(logOf(at, "east").map(({ key }) => key));
     expect(keysAt("w3")).toEqual(keysAt("east"));
     restart("w1");
     world.run(4_000);
+    register("east", "far", { services: [{ name: `round-${round}` }] });
+    world.run(1_000);
+    expect([lean(), [...hub("w3").registry.catalog.services()]]).toEqual([["w4"], [`round-${round}`]]);
+    world.run(STAY_FULL_MS);
     expect([lean(), clustersAt("w1"), clustersAt("w3")]).toEqual([["w3", "w4"], ["far"], []]);
   }
 });
@@ -147,14 +154,15 @@ test("LEAN-4: a long poll reports no removals when its hub becomes lean", () => 
   const { world, api, restart, register } = planet();
   register("east", "far");
   world.kill("w1");
-  world.run(10_000);
+  world.run(15_000);
+  restart("w1");
+  world.run(STAY_FULL_MS - 5_000);
   const mirror = { kind: "mirror", protocolVersion: NEWEST_VERSION } as const;
   const { hub_id, version } = answerOf(api.ask("w3", { ...mirror, standing: null }));
   const polled = api.send("w3", { ...mirror, standing: { hubId: hub_id, version }, waitMs: 20_000 } as never);
   world.run(10);
   expect(polled()).toBeUndefined();
-  restart("w1");
-  world.run(4_000);
+  world.run(8_000);
   expect(polled()).toMatchObject({ problem: { extra: { full_hubs: expect.arrayContaining(["w2"]) } } });
 });
 
@@ -325,7 +333,7 @@ test.each(["east", "w2"])("LEAN-10: every hub is full while %s speaks an older v
   world.run(6_000);
   expect([lean(), clustersAt("w2"), clustersAt("w4")]).toEqual([[], ["far"], ["far"]]);
   restart(older);
-  world.run(6_000);
+  world.run(STAY_FULL_MS + 6_000);
   expect([lean(), clustersAt("w4")]).toEqual([["w3", "w4"], []]);
 });
 

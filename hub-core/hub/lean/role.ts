@@ -7,7 +7,7 @@ import { FULL_LOCAL_HUBS } from "../../base/config/lean-hubs.ts";
 import { isLean, predatesLean } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { type Refusal, refused } from "../../base/problem.ts";
-import type { HubId, Millis } from "../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { LEAN_SINCE } from "../../base/wire/versions.ts";
 import type { Relayable } from "../../protocols/links/index.ts";
@@ -30,7 +30,13 @@ type RoleParts = Pick<
 >;
 
 /** While a hub that has become full waits for the details, it asks for them this often. */
-const ASK_AGAIN_MS = 1_000;
+const ASK_AGAIN_MS: DurationMs = 1_000;
+/**
+ * An overloaded region takes hubs for failed, and fetching the details adds to its load. A hub therefore replaces a full one
+ * only after a while, and then stays full for longer.
+ */
+const REPLACE_AFTER_MS: DurationMs = 10_000;
+export const STAY_FULL_MS: DurationMs = 60_000;
 
 export class LeanRole {
   readonly #hub: RoleParts;
@@ -38,6 +44,8 @@ export class LeanRole {
   readonly #locals: readonly HubId[];
   #seen: readonly unknown[] = [];
   #linked = "";
+  /** When this hub changes between lean and full, unless the reason ends before. */
+  #changeAt: Millis = Number.POSITIVE_INFINITY;
   #askAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(hub: RoleParts) {
@@ -59,7 +67,7 @@ export class LeanRole {
   /** Call before the registry starts, because the hub's first record already says whether it is lean. */
   start(): void {
     const { registry, now } = this.#hub;
-    registry.outlines.setLean(this.#mayBeLean(), now);
+    registry.outlines.setLean(this.#need() === null, now);
   }
 
   /** Call when a link has opened or closed, or a coordinator has changed. */
@@ -73,29 +81,41 @@ export class LeanRole {
     const { actingCoordinator, catchUp, registry } = this.#hub;
     if (this.#askAt <= ctx.now) this.#ask(ctx);
     const inputs = [registry.catalog.presenceVersion, catchUp.done(ctx.now), actingCoordinator.group];
-    if (inputs.every((input, index) => input === this.#seen[index])) return false;
+    if (this.#changeAt > ctx.now && inputs.every((input, index) => input === this.#seen[index])) return false;
     this.#seen = inputs;
-    const isToBeLean = this.#mayBeLean();
-    if (isToBeLean !== registry.outlines.isLean) {
+    const need = this.#need();
+    const isToBeLean = need === null;
+    const waitMs = isToBeLean ? STAY_FULL_MS : need === "replacement" ? REPLACE_AFTER_MS : 0;
+    this.#changeAt =
+      isToBeLean === registry.outlines.isLean ? Number.POSITIVE_INFINITY : Math.min(this.#changeAt, ctx.now + waitMs);
+    if (this.#changeAt <= ctx.now) {
+      this.#changeAt = Number.POSITIVE_INFINITY;
       registry.outlines.setLean(isToBeLean, ctx.now);
       registry.rumorsApplied(ctx);
       ctx.log("info", isToBeLean ? "became_lean" : "became_full");
       this.#ask(ctx);
     }
-    const chain = this.#chain().join();
+    const chain = this.neighbours().join();
     const hasChanged = chain !== this.#linked;
     this.#linked = chain;
     return hasChanged;
   }
 
   nextDeadline(): Millis {
-    return this.#askAt;
+    return Math.min(this.#askAt, this.#changeAt);
   }
 
   /** Only full hubs relay the details of other regions, so each keeps a link to the next one. */
   neighbours(): HubId[] {
-    const chain = this.#chain();
-    const at = chain.indexOf(this.#hub.self.hubId);
+    const { registry, self } = this.#hub;
+    if (this.#locals.length === 0 || registry.outlines.isLean) return [];
+    const full = new Set([self.hubId, ...this.fullHubs()]);
+    // The coordinator is linked before it has the details, because all others get theirs through it.
+    const first = [this.#leader(), this.group?.parent].flatMap(
+      (id) => this.#wanted().find((each) => each === id) ?? [],
+    );
+    const chain = [...new Set([...first, ...this.#locals.filter((id) => full.has(id))])];
+    const at = chain.indexOf(self.hubId);
     return at < 0 ? [] : chain.filter((_, index) => Math.abs(index - at) === 1);
   }
 
@@ -139,13 +159,14 @@ export class LeanRole {
     this.group?.gossip.compareWithAll(ctx);
   }
 
-  #mayBeLean(): boolean {
+  /** Returns why this hub must be full, or null if it need not be. */
+  #need(): "at-once" | "replacement" | null {
     const { actingCoordinator, links, registry, self } = this.#hub;
-    if (!this.#locals.includes(self.hubId) || this.#chain().includes(self.hubId) || actingCoordinator.group)
-      return false;
     // An older hub takes an outline for the whole log, and waits for every hub to confirm its removals.
     const hasOldLink = links.greeted().some(({ greeting }) => (greeting?.version ?? LEAN_SINCE) < LEAN_SINCE);
-    return !hasOldLink && ![...registry.catalog.hubs()].some((hub) => hub.state !== "left" && predatesLean(hub));
+    const hasOldHub = [...registry.catalog.hubs()].some((hub) => hub.state !== "left" && predatesLean(hub));
+    if (!this.#locals.includes(self.hubId) || actingCoordinator.group || hasOldLink || hasOldHub) return "at-once";
+    return this.#wanted().includes(self.hubId) ? "replacement" : null;
   }
 
   #leader(): HubId | null {
@@ -153,7 +174,7 @@ export class LeanRole {
   }
 
   /** The hubs that should be full: the coordinator, the parent, and the first local hubs. */
-  #chain(): HubId[] {
+  #wanted(): HubId[] {
     const { group } = this;
     if (!group || this.#locals.length === 0) return [];
     const isPresent = (id: HubId | null): id is HubId => {

@@ -6,6 +6,7 @@ import {
   type Coordinator,
   checksOf,
   type HubView,
+  isLean,
 } from "../../../base/machine/catalog-view.ts";
 import {
   type ClusterId,
@@ -105,7 +106,7 @@ export class Catalog implements CatalogView {
     return this.#hubsVersion;
   }
 
-  /** Increases when a hub joins, leaves, fails, moves or changes its protocol version, but not for the much more frequent load updates. */
+  /** Increases when a hub joins, leaves, fails, moves, or changes its protocol version or role, but not for the much more frequent load updates. */
   get presenceVersion(): number {
     return this.#presenceVersion;
   }
@@ -298,6 +299,7 @@ export class Catalog implements CatalogView {
 function sameNode(a: HubView | undefined, b: HubView | undefined): boolean {
   if (!a || !b) return a === b;
   if (a.record?.replica !== b.record?.replica || a.record?.protocol !== b.record?.protocol) return false;
+  if (isLean(a) !== isLean(b)) return false;
   if ((a.state === "left") !== (b.state === "left")) return false;
   return isGone(a.state) === isGone(b.state) && a.parent === b.parent && samePlace(a.coordinates, b.coordinates);
 }
