@@ -174,7 +174,7 @@ export const recordKeys = {
 /** A hub is in two groups at most. */
 const MAX_LEADERSHIPS = 2;
 
-const hubRecord = coreKind({
+export const hubRecord = coreKind({
   tag: 1,
   since: 1,
   key: recordKeys.hub,
@@ -217,7 +217,7 @@ const hubRecord = coreKind({
   },
 });
 
-const clusterRecord = coreKind({
+export const clusterRecord = coreKind({
   tag: 2,
   since: 1,
   key: { prefix: "cluster/", fits: (key, { clusterId }) => key === recordKeys.cluster(clusterId) },
@@ -291,7 +291,7 @@ const clusterRecord = coreKind({
 
 export const OFFER_CHARS = 512;
 
-const tombstone = coreKind({
+const tombstone = /* @__PURE__ */ coreKind({
   tag: 3,
   since: 1,
   key: { prefix: "cluster/", fits: (key, { clusterId }) => key === recordKeys.cluster(clusterId) },
@@ -314,7 +314,7 @@ const tombstone = coreKind({
  * A hub's membership state, published for hubs outside its group. The writer is the group's coordinator, or the hub
  * that probes a region without one.
  */
-const hubStateRecord = coreKind({
+const hubStateRecord = /* @__PURE__ */ coreKind({
   tag: 4,
   since: 1,
   key: { prefix: "hub-state/", fits: (key, { hubId }) => key === recordKeys.hubState(hubId) },
@@ -328,7 +328,7 @@ const hubStateRecord = coreKind({
 });
 
 /** Round trips measured by the origin over its own links. */
-const linksRecord = coreKind({
+export const linksRecord = coreKind({
   tag: 5,
   since: 1,
   key: recordKeys.links,
@@ -345,7 +345,7 @@ const linksRecord = coreKind({
 });
 
 /** A round-trip time reported through the API, from a place, region, hub or cluster to a hub or cluster. */
-const latencyRecord = coreKind({
+export const latencyRecord = coreKind({
   tag: 6,
   since: 1,
   key: { prefix: "latency/", fits: (key, { from, to }) => key === recordKeys.latency(from, to) },
@@ -367,7 +367,7 @@ const latencyRecord = coreKind({
 
 export const MAX_SPILLING = 512;
 
-const summaryRecord = coreKind({
+const summaryRecord = /* @__PURE__ */ coreKind({
   tag: 7,
   since: 1,
   key: recordKeys.summary,
@@ -397,7 +397,7 @@ const summaryRecord = coreKind({
 });
 
 /** A test message that measures propagation. Each receiver returns a receipt along the reverse path. */
-const testRecord = coreKind({
+const testRecord = /* @__PURE__ */ coreKind({
   tag: 8,
   since: 1,
   key: { prefix: "test/", fits: (key, { messageId }) => key === recordKeys.test(messageId) },
@@ -411,7 +411,7 @@ const testRecord = coreKind({
 });
 
 /** Marks that the origin has withdrawn its record under this key. */
-const withdrawn = coreKind({
+const withdrawn = /* @__PURE__ */ coreKind({
   tag: 9,
   since: 1,
   // It takes the key of any withdrawable record, and the rules of that key.
@@ -432,7 +432,7 @@ const withdrawn = coreKind({
 });
 
 /** The origin's contribution to an eventual key. A null contribution means that the origin has retired it. */
-const stateRecord = coreKind({
+const stateRecord = /* @__PURE__ */ coreKind({
   tag: 10,
   since: STATE_SINCE,
   key: { prefix: "state/", fits: (key) => readStateKey(key) !== undefined },
@@ -454,7 +454,7 @@ const stateRecord = coreKind({
 });
 
 /** Lists the fingerprints of the tombstones that the origin confirms, of eventual keys and of clusters (REG-100). */
-const stateGraves = coreKind({
+const stateGraves = /* @__PURE__ */ coreKind({
   tag: 11,
   since: STATE_SINCE,
   key: recordKeys.stateGraves,
@@ -474,7 +474,7 @@ const stateGraves = coreKind({
 });
 
 /** Declares the origin's records with sequence numbers in this range void, if their kinds are compacted. */
-const compactionRecord = coreKind({
+const compactionRecord = /* @__PURE__ */ coreKind({
   tag: 13,
   since: COMPACTION_SINCE,
   key: recordKeys.compaction,
@@ -490,7 +490,7 @@ const compactionRecord = coreKind({
 export const MAX_REMEMBERED_REGIONS = 256;
 
 /** The regions that must not be forgotten while none of their hubs runs (REG-103). */
-const regionsRecord = coreKind({
+const regionsRecord = /* @__PURE__ */ coreKind({
   tag: 40,
   since: REGIONS_SINCE,
   key: recordKeys.regions,
@@ -521,7 +521,7 @@ export const CORE_KINDS = {
   regions: regionsRecord,
 } as const;
 
-const coreBody = union(CORE_KINDS);
+const coreBody = /* @__PURE__ */ union(CORE_KINDS);
 
 export type RecordBody = Decoded<typeof coreBody> | Carried;
 
@@ -561,7 +561,7 @@ export type StateRecord = Extract<RecordBody, { kind: "state" }>;
  * One gossiped update: the newest value of `key` in the log of `origin`. The origin increases `seq` with every update,
  * so the highest `seq` for a key wins.
  */
-const wholeRumor = struct({
+const wholeRumor = /* @__PURE__ */ struct({
   origin: id,
   seq: uint,
   key: text(300),
@@ -574,8 +574,8 @@ const wholeRumor = struct({
 /** Size of the codec cache for recent rumors, which typically arrive on several links and are forwarded on others. */
 const RUMOR_CACHE_SLOTS = 1_024;
 /**
- * The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. The annotation keeps
- * the cache out of a proxy's script.
+ * The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. The annotations in
+ * this file keep what a proxy does not need out of its script.
  */
 export const rumor = /* @__PURE__ */ cachedCodec(
   wholeRumor,

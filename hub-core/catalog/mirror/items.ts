@@ -4,22 +4,22 @@ import type { ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { type HubId, type Json, TIERS } from "../../base/types.ts";
 import {
   type ClusterRecord,
-  CORE_KINDS,
+  clusterRecord,
   coordinates,
   type HubRecord,
+  hubRecord,
   id,
   type LatencyRecord,
   type LinksRecord,
+  latencyRecord,
+  linksRecord,
   memberState,
-  type RecordBody,
-  recordBody,
   URL_BYTES,
 } from "../../base/wire/catalog.ts";
 import {
   bool,
   type Codec,
   type Decoded,
-  DecodeError,
   nullable,
   oneOf,
   Reader,
@@ -30,22 +30,10 @@ import {
   Writer,
 } from "../../base/wire/codec.ts";
 
-/** Returns a codec that accepts only records of the given kind. */
-function record<K extends RecordBody["kind"]>(kind: K): Codec<Extract<RecordBody, { kind: K }>> {
-  return {
-    write: recordBody.write,
-    read: (r) => {
-      const body = recordBody.read(r);
-      if (body.kind !== kind) throw new DecodeError(`a record of kind ${body.kind}, not ${kind}`);
-      return body as Extract<RecordBody, { kind: K }>;
-    },
-  };
-}
+export const clusterBody = union({ cluster: clusterRecord });
 
-export const clusterBody = record("cluster");
-
-const { isLean: _, ...routedFields } = CORE_KINDS.hub.fields;
-const routedHub = union({ hub: variant(CORE_KINDS.hub.tag, routedFields) });
+const { isLean: _, ...routedFields } = hubRecord.fields;
+const routedHub = union({ hub: variant(hubRecord.tag, routedFields) });
 
 /** Leaves out `isLean`, so that the previous build reads the slices that this one has stored. */
 const hubBody: Codec<HubRecord> = { write: routedHub.write, read: (r) => ({ ...routedHub.read(r), isLean: false }) };
@@ -67,8 +55,8 @@ const item = union({
     record: nullable(hubBody),
   }),
   cluster: variant(2, { owner: id, vouched: bool, record: clusterBody }),
-  links: variant(3, { origin: id, record: record("links") }),
-  latency: variant(4, { origin: id, record: record("latency") }),
+  links: variant(3, { origin: id, record: union({ links: linksRecord }) }),
+  latency: variant(4, { origin: id, record: union({ latency: latencyRecord }) }),
   /** The coordinator of the group under `parent`; `hubId` is null if there is none. */
   coordinator: variant(5, { parent: id, hubId: nullable(id) }),
   gone: variant(6, { what: oneOf(KINDS), name: text(512) }),

@@ -133,6 +133,8 @@ export class OwnedClusters {
     const verified = !(orphan && askable);
     const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), ctx.now);
     this.#publish({ ...cluster.current(ctx.now), priority: "urgent" }, ctx);
+    // A silent cluster has no deadline that would start the count of its downtime.
+    if (record.state === "critical") this.#settle(cluster, ctx);
     this.#work(ctx);
   }
 
