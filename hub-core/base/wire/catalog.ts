@@ -291,7 +291,7 @@ export const clusterRecord = coreKind({
 
 export const OFFER_CHARS = 512;
 
-const tombstone = /* @__PURE__ */ coreKind({
+const tombstone = coreKind({
   tag: 3,
   since: 1,
   key: { prefix: "cluster/", fits: (key, { clusterId }) => key === recordKeys.cluster(clusterId) },
@@ -314,7 +314,7 @@ const tombstone = /* @__PURE__ */ coreKind({
  * A hub's membership state, published for hubs outside its group. The writer is the group's coordinator, or the hub
  * that probes a region without one.
  */
-const hubStateRecord = /* @__PURE__ */ coreKind({
+const hubStateRecord = coreKind({
   tag: 4,
   since: 1,
   key: { prefix: "hub-state/", fits: (key, { hubId }) => key === recordKeys.hubState(hubId) },
@@ -367,7 +367,7 @@ export const latencyRecord = coreKind({
 
 export const MAX_SPILLING = 512;
 
-const summaryRecord = /* @__PURE__ */ coreKind({
+const summaryRecord = coreKind({
   tag: 7,
   since: 1,
   key: recordKeys.summary,
@@ -397,7 +397,7 @@ const summaryRecord = /* @__PURE__ */ coreKind({
 });
 
 /** A test message that measures propagation. Each receiver returns a receipt along the reverse path. */
-const testRecord = /* @__PURE__ */ coreKind({
+const testRecord = coreKind({
   tag: 8,
   since: 1,
   key: { prefix: "test/", fits: (key, { messageId }) => key === recordKeys.test(messageId) },
@@ -411,7 +411,7 @@ const testRecord = /* @__PURE__ */ coreKind({
 });
 
 /** Marks that the origin has withdrawn its record under this key. */
-const withdrawn = /* @__PURE__ */ coreKind({
+const withdrawn = coreKind({
   tag: 9,
   since: 1,
   // It takes the key of any withdrawable record, and the rules of that key.
@@ -432,7 +432,7 @@ const withdrawn = /* @__PURE__ */ coreKind({
 });
 
 /** The origin's contribution to an eventual key. A null contribution means that the origin has retired it. */
-const stateRecord = /* @__PURE__ */ coreKind({
+const stateRecord = coreKind({
   tag: 10,
   since: STATE_SINCE,
   key: { prefix: "state/", fits: (key) => readStateKey(key) !== undefined },
@@ -454,7 +454,7 @@ const stateRecord = /* @__PURE__ */ coreKind({
 });
 
 /** Lists the fingerprints of the tombstones that the origin confirms, of eventual keys and of clusters (REG-100). */
-const stateGraves = /* @__PURE__ */ coreKind({
+const stateGraves = coreKind({
   tag: 11,
   since: STATE_SINCE,
   key: recordKeys.stateGraves,
@@ -474,7 +474,7 @@ const stateGraves = /* @__PURE__ */ coreKind({
 });
 
 /** Declares the origin's records with sequence numbers in this range void, if their kinds are compacted. */
-const compactionRecord = /* @__PURE__ */ coreKind({
+const compactionRecord = coreKind({
   tag: 13,
   since: COMPACTION_SINCE,
   key: recordKeys.compaction,
@@ -490,7 +490,7 @@ const compactionRecord = /* @__PURE__ */ coreKind({
 export const MAX_REMEMBERED_REGIONS = 256;
 
 /** The regions that must not be forgotten while none of their hubs runs (REG-103). */
-const regionsRecord = /* @__PURE__ */ coreKind({
+const regionsRecord = coreKind({
   tag: 40,
   since: REGIONS_SINCE,
   key: recordKeys.regions,
@@ -561,15 +561,16 @@ export type StateRecord = Extract<RecordBody, { kind: "state" }>;
  * One gossiped update: the newest value of `key` in the log of `origin`. The origin increases `seq` with every update,
  * so the highest `seq` for a key wins.
  */
-const wholeRumor = /* @__PURE__ */ struct({
-  origin: id,
-  seq: uint,
-  key: text(300),
-  priority: oneOf(PRIORITIES),
-  /** All hubs drop the record after this time. If null, it is kept until it is superseded. */
-  expiresAt: nullable(uint),
-  body: recordBody,
-});
+const wholeRumor = () =>
+  struct({
+    origin: id,
+    seq: uint,
+    key: text(300),
+    priority: oneOf(PRIORITIES),
+    /** All hubs drop the record after this time. If null, it is kept until it is superseded. */
+    expiresAt: nullable(uint),
+    body: recordBody,
+  });
 
 /** Size of the codec cache for recent rumors, which typically arrive on several links and are forwarded on others. */
 const RUMOR_CACHE_SLOTS = 1_024;
@@ -578,7 +579,7 @@ const RUMOR_CACHE_SLOTS = 1_024;
  * this file keep what a proxy does not need out of its script.
  */
 export const rumor = /* @__PURE__ */ cachedCodec(
-  wholeRumor,
+  /* @__PURE__ */ wholeRumor(),
   RUMOR_CACHE_SLOTS,
   (idBytes) => 1 + idBytes + 8,
   ({ body }, r) => body.kind !== "carried" || r.kinds.includes(body.of),
