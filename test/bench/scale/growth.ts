@@ -1,4 +1,4 @@
-/** What a hub and an edge need at a tenth of the planet's size, at that size and at ten times as much. */
+/** Measures the memory, messages and CPU time of hubs and an edge, with 0.1, 1 and 10 times the clusters. */
 import { execFile } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
