@@ -159,3 +159,102 @@ test("REG-74: a cluster drained before its maintenance is drained after it, acro
   world.run(20_000);
   expect(state()).toBe("draining");
 });
+
+const REFUSED = { kind: "refused" } as const;
+const CHECKED = { healthCheck: { url: "http://a/health", intervalMs: 1_000, timeoutMs: 500 } };
+
+/** Both regions have a cluster that only its own side of the partition reaches. Each side has adopted the other's. */
+function blindlyDivided(signOfLife: "checks" | "heartbeats"): { world: World; run(ms: number): Set<string> } {
+  const world = new World({ hubs: planet(2, 1) });
+  const homes = { a: "r2-l1", b: "r1-l1" } as const;
+  const passes = world.outcome;
+  world.outcome = (id, url, by) => (by.startsWith("r2") === (id === "a") ? passes(id, url, by) : REFUSED);
+  world.run(100);
+  for (const [id, home] of Object.entries(homes))
+    world.register(home, id, signOfLife === "checks" ? CHECKED : { ttlMs: 3_000 });
+  /** Returns the views that each side has had of its own cluster. */
+  const run = (ms: number): Set<string> => {
+    const seen = new Set<string>();
+    for (let passed = 0; passed < ms; passed++) {
+      world.run(1);
+      for (const [clusterId, home] of Object.entries(homes))
+        if (signOfLife === "heartbeats" && passed % 1_000 === 999 && world.registry(home).owns(clusterId))
+          ask(world, home, { kind: "cluster-heartbeat", clusterId });
+      for (const hub of EVERYONE) {
+        const view = world.registry(hub).catalog.cluster(hub.startsWith("r2") ? "a" : "b");
+        if (world.node(hub).up) seen.add(`${view?.owner} ${view?.record.state === "critical"} ${view?.vouched}`);
+      }
+    }
+    return seen;
+  };
+  run(1_000);
+  world.cut(ISLAND);
+  run(20_000);
+  expect(world.registry("g").catalog.cluster("a")).toMatchObject({ owner: "r1-l1", record: { state: "critical" } });
+  return { world, run };
+}
+
+test.each(["checks", "heartbeats"] as const)(
+  "REG-151: the end of a partition takes no cluster with working %s out of service, and both sides get the other's back",
+  (signOfLife) => {
+    const { world, run } = blindlyDivided(signOfLife);
+    world.heal(ISLAND);
+    expect(run(10_000)).toEqual(new Set(["r2-l1 false true", "r1-l1 false true"]));
+    for (const hub of EVERYONE) {
+      expect(world.owners(hub, ["a", "b"])).toEqual({ a: "r2-l1", b: "r1-l1" });
+      expect(world.registry(hub).catalog.contested.size).toBe(0);
+    }
+  },
+);
+
+test.each(["restart", "pause"])("REG-151: an owner does not revive a dead cluster from before its %s", (absence) => {
+  const world = new World({ hubs: planet(2, 1) });
+  world.run(100);
+  world.register("r2-l1", "a", { ttlMs: 3_000 });
+  ask(world, "r2-l1", { kind: "cluster-heartbeat", clusterId: "a" });
+  world.run(100);
+  if (absence === "restart") world.kill("r2-l1");
+  else world.freeze("r2-l1");
+  world.run(20_000);
+  if (absence === "restart") world.start("r2-l1");
+  else world.thaw("r2-l1");
+  const states = new Set<unknown>();
+  for (let passed = 0; passed < 3_000; passed++) {
+    world.run(1);
+    for (const hub of ["g", "r1", "r2"]) states.add(world.registry(hub).catalog.cluster("a")?.record.state);
+  }
+  expect(states).toEqual(new Set(["critical"]));
+});
+
+/** Lets one hub alone take r1-l1 for failed. */
+function giveUpOnOwner(world: World, by: string): void {
+  const [node, { identity: hub }] = [world.node(by), world.node("r1-l1")];
+  const notice = { kind: "member-changed", group: "r1", hub, incarnation: 1, from: null, to: "failed" } as const;
+  node.registry.memberChanged(notice, contextAt(world.now, world.outbox(node)));
+}
+
+test("REG-151: the view of an owner that fails before it answers gives way to the adopter's", () => {
+  const world = new World({ hubs: planet(1, 2) });
+  world.run(100);
+  world.register("r1-l1", "a", { ttlMs: 60_000 });
+  world.run(1_000);
+  world.freeze("r1-l1");
+  giveUpOnOwner(world, "r1-l2");
+  assignLate(world, "r1-l2", recordAt(world, "r1"));
+  world.run(500);
+  expect([world.owners("g", ["a"]), world.owners("r1-l2", ["a"])]).toEqual([{ a: "r1-l1" }, { a: "r1-l2" }]);
+  world.run(4_000);
+  expect(world.owners("g", ["a"])).toEqual({ a: "r1-l2" });
+});
+
+test("REG-151: a cluster that its owner has taken back is adopted again only after adopt_after", () => {
+  const world = new World({ hubs: planet(1, 1), registry: { adoptAfterMs: 2_000 } });
+  world.outcome = (_id, _url, by) => (by === "r1-l1" ? { kind: "answered", status: 200, latencyMs: 1 } : REFUSED);
+  world.run(100);
+  world.register("r1-l1", "a", CHECKED);
+  world.run(1_000);
+  giveUpOnOwner(world, "r1");
+  world.run(9_000);
+  // Each of the four adoptions and each answer raises it by one.
+  expect(recordAt(world, "r1-l1").incarnation).toBe(9);
+});

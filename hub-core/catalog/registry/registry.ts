@@ -723,9 +723,10 @@ export class Registry {
     for (const clusterId of this.#catalog.takeLost()) {
       const rival = claims.winner(clusterId)?.origin ?? null;
       const better = claims.shouldReclaim(hubId, clusterId);
-      if (better) this.#owned.reclaim(clusterId, ctx);
+      const keeps = better || (claims.isAdoptedBlindly(clusterId) && this.#owned.isSeenWorking(clusterId, ctx.now));
+      if (keeps) this.#owned.reclaim(clusterId, ctx);
       else this.#owned.release(clusterId, ctx);
-      ctx.log("info", better ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });
+      ctx.log("info", keeps ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });
     }
   }
 }

@@ -98,7 +98,7 @@ export class Adoption {
       const hub = catalog.hub(owner);
       if (!hub || !succession.decidesFor(hub)) continue;
       const wait = hub.state === "left" ? 0 : config.registry.adoptAfterMs;
-      yield { hub, dueAt: catalog.directory.changedAt(owner) + wait };
+      yield { hub, dueAt: catalog.silentSince(owner) + wait };
     }
   }
 

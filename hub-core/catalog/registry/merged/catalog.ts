@@ -43,17 +43,19 @@ const HUB_STATE_PREFIX = recordKeys.hubState("");
 const LATENCY_PREFIX = recordKeys.latency("", "").slice(0, -1);
 
 export class Catalog implements CatalogView {
-  readonly claims: ClusterIndex = new ClusterIndex((hub) => this.directory.isGone(hub));
+  readonly claims: ClusterIndex;
   readonly directory: HubDirectory;
   readonly #self: HubId;
   readonly #services = new ServiceIndex();
-  readonly #views = this.claims.views;
+  readonly #views: ClusterIndex["views"];
   readonly #links = new Map<HubId, LinksRecord>();
   readonly #latencies = new Map<string, { readonly origin: HubId; readonly record: LatencyRecord }>();
   readonly #summaries = new Map<HubId, SummaryRecord>();
   /** Own clusters for which another hub's claim has won. Their records must be withdrawn. */
   readonly #lost = new Set<ClusterId>();
   readonly #contested = new Set<ClusterId>();
+  /** When a hub that counts as gone last took a cluster back. */
+  readonly #reclaimedAt = new Map<HubId, Millis>();
   #contestsVersion = 0;
   readonly #journal: ChangeJournal<ClusterId>;
   /** Each hub's view as of its last change to `networkVersion`. */
@@ -70,6 +72,8 @@ export class Catalog implements CatalogView {
   /** The version is derived from the incarnation, so it keeps increasing across restarts. */
   constructor(self: HubIdentity, incarnation: number) {
     this.#self = self.hubId;
+    this.claims = new ClusterIndex(self.hubId, (hub) => this.directory.isGone(hub));
+    this.#views = this.claims.views;
     this.#version = incarnation * VERSIONS_PER_RUN;
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, this.#version);
     this.directory = new HubDirectory(self, incarnation, (hubId) => {
@@ -114,6 +118,11 @@ export class Catalog implements CatalogView {
   /** Increases whenever a cluster may have lost its owner. */
   get orphansVersion(): number {
     return this.#orphansVersion;
+  }
+
+  /** Returns since when nothing has shown that a hub which is gone may still run. */
+  silentSince(hub: HubId): Millis {
+    return Math.max(this.directory.changedAt(hub), this.#reclaimedAt.get(hub) ?? 0);
   }
 
   /** The clusters of which some hub has a losing record. */
@@ -269,12 +278,18 @@ export class Catalog implements CatalogView {
     else this.#contested.delete(clusterId);
     if (losers.length > 0) this.#contestsVersion += 1;
     if (!hasChanged) return;
+    if (held && held.owner !== origin && this.#views.get(clusterId)?.owner === origin && this.directory.isGone(origin))
+      this.#reclaimedAt.set(origin, now);
+    this.#touched(0, now);
+    this.#viewChanged(clusterId, held);
+  }
+
+  #viewChanged(clusterId: ClusterId, held: ClusterView | undefined): void {
     const view = this.#views.get(clusterId);
     this.#services.replace(clusterId, held?.record, view?.record);
     if (!held !== !view) this.#sortedIds = null;
     if (view && this.directory.isGone(view.owner)) this.#orphansVersion += 1;
     if (!sameEnds(held, view)) this.#networkVersion += 1;
-    this.#touched(0, now);
     this.#journal.add(this.#version, clusterId);
   }
 
@@ -285,7 +300,11 @@ export class Catalog implements CatalogView {
     this.#presenceVersion += 1;
     if (view) this.#nodes.set(hubId, view);
     else this.#nodes.delete(hubId);
-    for (const clusterId of this.claims.revouch(hubId)) this.#journal.add(this.#version, clusterId);
+    this.#reclaimedAt.delete(hubId);
+    for (const clusterId of [...this.claims.ownedBy(hubId)]) {
+      const held = this.#views.get(clusterId);
+      if (this.claims.review(clusterId)) this.#viewChanged(clusterId, held);
+    }
   }
 
   /** `at` comes from the origin's clock, which may run ahead, so it is capped at `now`. */

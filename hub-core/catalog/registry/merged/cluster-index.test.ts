@@ -26,7 +26,7 @@ test("REG-15: the highest incarnation wins, at equal ones a tombstone, then the 
 
 test("REG-17: a withdrawal suppresses earlier lifetimes but no current owner", () => {
   const next = endOfLifetime(1) + 1;
-  const index = new ClusterIndex(() => false);
+  const index = new ClusterIndex("self", () => false);
   for (const { origin, body } of [record("a", 1), record("b", next)]) index.set(origin, "x", body);
   index.set("b", "x", withdrawal("b", startOfLifetime(next + 1)).body);
   expect(index.winner("x")).toEqual(withdrawal("b", next));
@@ -47,7 +47,7 @@ test("REG-15: the winner, its owner's list and what is lost equal a search of al
   const change = fc.tuple(claim, fc.boolean());
   fc.assert(
     fc.property(fc.array(change), (changes) => {
-      const index = new ClusterIndex(() => false);
+      const index = new ClusterIndex("self", () => false);
       const held = new Map<string, Claim>();
       for (const [next, withdrawn] of changes) {
         if (withdrawn) held.delete(next.origin);

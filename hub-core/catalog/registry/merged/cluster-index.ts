@@ -2,6 +2,8 @@
  * Resolves conflicting records of one cluster. The highest incarnation wins. At equal incarnations a tombstone beats a
  * record, which beats a withdrawal, and then the higher origin id wins. The order is total, so hubs with the same
  * records agree.
+ *
+ * A cluster's view is that of the winning claim, except while a live owner has yet to answer a blind adoption (REG-151).
  */
 
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
@@ -20,9 +22,11 @@ export class ClusterIndex {
   /** A cluster's claims, with the winner first. The usual cluster has one record, and its view stands for that claim. */
   readonly #disputed = new Map<ClusterId, readonly Claim[]>();
   readonly #ownedBy = new IdLists();
+  readonly #self: HubId;
   readonly #isGone: (hub: HubId) => boolean;
 
-  constructor(isGone: (hub: HubId) => boolean) {
+  constructor(self: HubId, isGone: (hub: HubId) => boolean) {
+    this.#self = self;
     this.#isGone = isGone;
   }
 
@@ -31,29 +35,40 @@ export class ClusterIndex {
     return this.#views;
   }
 
-  /** Returns true if the winning claim has changed. */
+  /** Returns true if the winning claim or the view has changed. */
   set(origin: HubId, clusterId: ClusterId, body: Claim["body"] | null): boolean {
     const former = this.of(clusterId);
     const claims = former.filter((claim) => claim.origin !== origin).concat(body ? [{ origin, body }] : []);
     if (claims.length > 1) claims.sort((a, b) => (beats(a, b) ? -1 : 1));
-    const [before, after] = [former[0], claims[0]];
-    if (claims.length > (after?.body.kind === "cluster" ? 1 : 0)) this.#disputed.set(clusterId, claims);
+    if (claims.length > (claims[0]?.body.kind === "cluster" ? 1 : 0)) this.#disputed.set(clusterId, claims);
     else this.#disputed.delete(clusterId);
-    if (before === after) return false;
-    if (after?.body.kind === "cluster") this.#views.set(clusterId, this.#viewOf(after.origin, after.body));
+    return this.review(clusterId, claims) || former[0] !== claims[0];
+  }
+
+  /** Updates the cluster's view, and returns true if it has changed. Call when its owner has gone or returned. */
+  review(clusterId: ClusterId, claims = this.of(clusterId)): boolean {
+    const held = this.#views.get(clusterId);
+    const shown = this.#awaitedOwner(held, claims) ?? claims[0];
+    const view = shown?.body.kind === "cluster" ? this.#viewOf(shown.origin, shown.body) : undefined;
+    if (view?.record === held?.record && view?.owner === held?.owner && view?.vouched === held?.vouched) return false;
+    if (view) this.#views.set(clusterId, view);
     else this.#views.delete(clusterId);
-    this.#move(clusterId, ownerOf(before), ownerOf(after));
+    this.#move(clusterId, held?.owner, view?.owner);
     return true;
   }
 
-  /** Call when a hub has gone or returned. Returns the clusters whose views have changed. */
-  revouch(owner: HubId): ClusterId[] {
-    return this.ownedBy(owner).filter((clusterId) => {
-      const held = this.#views.get(clusterId) as ClusterView;
-      const view = this.#viewOf(owner, held.record);
-      if (view.vouched !== held.vouched) this.#views.set(clusterId, view);
-      return view.vouched !== held.vouched;
-    });
+  /** Returns the claim of the owner in `held`, if that owner is about to withdraw it or to reclaim the cluster. */
+  #awaitedOwner(held: ClusterView | undefined, claims: readonly Claim[]): Claim | undefined {
+    const [best] = claims;
+    if (claims.length < 2 || !held?.vouched || this.#isGone(held.owner) || best?.origin === this.#self)
+      return undefined;
+    return claims.find((claim) => claim.origin === held.owner && isBlindTo(best, claim));
+  }
+
+  /** True if the winning claim is a blind adoption of a cluster that is in service at this hub. */
+  isAdoptedBlindly(clusterId: ClusterId): boolean {
+    const claims = this.of(clusterId);
+    return claims.some((claim) => claim.origin === this.#self && isBlindTo(claims[0], claim));
   }
 
   winner(clusterId: ClusterId): Claim | undefined {
@@ -162,6 +177,18 @@ export function beats(a: Claim, b: Claim): boolean {
 
 const RANK = { tombstone: 0, cluster: 1, withdrawn: 2 } as const;
 
+/** True if `best` has taken a working cluster from `former` without a client's request, and has not seen it work. */
+function isBlindTo(best: Claim | undefined, { body: former }: Claim): boolean {
+  const adopted = best?.body;
+  if (adopted?.kind !== "cluster" || former.kind !== "cluster" || !works(former) || works(adopted)) return false;
+  const isSameLife = endOfLifetime(adopted.incarnation) === endOfLifetime(former.incarnation);
+  return isSameLife && adopted.directedAt <= former.directedAt && adopted.declaredIn <= former.declaredIn;
+}
+
+function works({ verified, state }: ClusterRecord): boolean {
+  return verified && (state === "passing" || state === "warning");
+}
+
 function hasLaterRequest(a: ClusterRecord, b: ClusterRecord): boolean {
   // 0 means unknown: the record passed through a hub of an older version, which drops this field.
   if (b.directedAt === 0) return false;
@@ -171,8 +198,4 @@ function hasLaterRequest(a: ClusterRecord, b: ClusterRecord): boolean {
 function directedAt(body: Claim["body"]): Millis {
   if (body.kind === "tombstone") return body.deletedAt;
   return body.kind === "cluster" ? body.directedAt : 0;
-}
-
-function ownerOf(claim: Claim | undefined): HubId | undefined {
-  return claim?.body.kind === "cluster" ? claim.origin : undefined;
 }

@@ -76,6 +76,8 @@ export class OwnedCluster {
   #maintenance: Maintenance | null;
   #directedAt: Millis;
   #heartbeat: HeartbeatWait;
+  /** The time of the last heartbeat that this hub has received since its start. */
+  #heardAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #downtime: Downtime;
   #settledAt: Millis;
   #verified: boolean;
@@ -185,6 +187,7 @@ export class OwnedCluster {
 
   heartbeat(report: HeartbeatReport, now: Millis): void {
     this.#downtime.reset();
+    this.#heardAt = now;
     this.#verified = true;
     this.#load.report(report, now);
     this.#isFirstLoad ||= this.#isLoadUnknown;
@@ -213,6 +216,15 @@ export class OwnedCluster {
     if (passed.includes(null) || this.#endpointFaults().size > 0)
       return { fault: "an endpoint fails its check", age_ms: 0 };
     return { fault: null, age_ms: now - Math.min(now, ...(passed as Millis[])) };
+  }
+
+  /** True if its heartbeats and checks are up to date. After a restart or a pause of the hub, the record is only a memory. */
+  isSeenWorking(now: Millis): boolean {
+    const { ttlMs, healthCheck } = this.record;
+    if (ttlMs !== null && now - this.#heardAt > ttlMs) return false;
+    if (!healthCheck) return ttlMs !== null;
+    const sinceAt = now - 2 * healthCheck.intervalMs - healthCheck.timeoutMs;
+    return this.checkers.some(({ passedAt }) => passedAt !== null && passedAt >= sinceAt);
   }
 
   setDraining(draining: boolean, directedAt: Millis, byAgent: boolean): void {

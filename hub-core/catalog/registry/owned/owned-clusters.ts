@@ -89,6 +89,10 @@ export class OwnedClusters {
     return this.#clusters.get(id)?.readiness(now);
   }
 
+  isSeenWorking(id: ClusterId, now: Millis): boolean {
+    return this.#clusters.get(id)?.isSeenWorking(now) ?? false;
+  }
+
   inFlight(id: ClusterId): number | undefined {
     return this.#clusters.get(id)?.inFlight;
   }
@@ -190,10 +194,7 @@ export class OwnedClusters {
     this.#o.tombstones.publish(id, endOfLifetime(this.#o.catalog.claims.highestIncarnation(id)), ctx);
   }
 
-  /**
-   * Takes the cluster back with a higher incarnation, because the winning claim lacks a client request that we
-   * accepted.
-   */
+  /** Takes the cluster back with a higher incarnation, because we know more than the winning claim (REG-74, REG-151). */
   reclaim(id: ClusterId, ctx: Context): void {
     const cluster = this.#clusters.get(id);
     invariant(cluster !== undefined, "only an owned cluster is claimed again");
