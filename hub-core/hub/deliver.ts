@@ -193,7 +193,7 @@ function linkUp(
 /** Publishes a rumor in all our groups except its source group, whose gossip has already forwarded it. */
 export function passOn(
   hub: Pick<Hub, "groupLookup" | "groups" | "registry" | "tests">,
-  { rumor, from, hops }: Extract<Notice, { kind: "rumor-applied" }>,
+  { rumor, from, hops, isBacklog }: Extract<Notice, { kind: "rumor-applied" }>,
   ctx: StepContext,
 ): void {
   if (rumor.body.kind === "test") hub.tests.applied(rumor, from, hops, ctx);
@@ -202,6 +202,7 @@ export function passOn(
     if (group === cameBy) continue;
     // Read it through the group's view, which reduces the metadata of other regions' records.
     const scoped = hub.registry.storeFor(group.id).get(rumor.origin, rumor.seq);
-    if (scoped) group.gossip.publish(scoped, hops, null, ctx);
+    if (scoped && isBacklog) group.gossip.offer(scoped, ctx.now);
+    else if (scoped) group.gossip.publish(scoped, hops, null, ctx);
   }
 }

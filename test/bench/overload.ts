@@ -2,6 +2,7 @@
  * Offers a multiple of the capacity, and reports what is served, what is refused and who else is harmed. Needs Linux.
  *   node test/bench/overload.ts [--on=region,nodes,etcd] [--kinds=writes,heartbeats,routes,mix,sessions] [--times=2,5]
  *     [--clients=open,retrying] [--seconds=20] [--quick] [--json]
+ * It exits with 1 if a healthy cluster, lease or hub was lost, or a process was restarted.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -158,6 +159,7 @@ async function overload(
 
 function harmCells(harm: Harm | null, restarts: number): (string | number)[] {
   if (!harm) return ["", "", "", "", restarts, ""];
+  if (harm.lost > 0 || restarts > 0) process.exitCode = 1;
   const found = harm.deadFoundAfterMs === null ? "no" : span(harm.deadFoundAfterMs);
   return [span(quantile(harm.othersLatencies, 0.99)), harm.othersFailed, harm.lost, harm.elections, restarts, found];
 }

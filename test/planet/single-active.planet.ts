@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { WebSocket } from "ws";
+import type { ClusterAnswer } from "../../hub-core/catalog/registry/requests/answers.ts";
 import { freePort } from "../ports.ts";
 import { LocalPlanet, type RunningCommand, until } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
@@ -141,6 +142,11 @@ test("a region that is cut off stops using its own cluster before the other one 
     const listed = async () => (await planet.mpreg("sites", "--region", "eu-west")).stdout;
     await expect.poll(listed, PATIENTLY).toContain("orders: This region cannot reach a quorum");
     await setCut(planet, "eu-west", false);
+    // The region has adopted Ashburn in the meantime, and could not reach it.
+    await until("eu-west sees Ashburn at its own hub", PATIENCE_MS, async () => {
+      const seen = (await planet.call("eu-west", `/api/clusters/${ASHBURN}`)).body as ClusterAnswer;
+      return seen.state === "passing" && seen.vouched && seen.hub_id === seen.home_hub_id;
+    });
     await reached(ASHBURN);
   });
   expect(history()).toEqual([`${DUBLIN} 1`, `${ASHBURN} 2`, `${DUBLIN} 3`, `${ASHBURN} 4`]);

@@ -168,7 +168,14 @@ export type Notice =
   /** MPREG removed something that a user had created. Exactly one hub must raise this, because it is audited. */
   | ({ readonly kind: "removed" } & Removal)
   /** A rumor was applied to the store, from a peer or (`from` null) by this hub itself. */
-  | { readonly kind: "rumor-applied"; readonly rumor: Rumor; readonly from: HubId | null; readonly hops: number };
+  | {
+      readonly kind: "rumor-applied";
+      readonly rumor: Rumor;
+      readonly from: HubId | null;
+      readonly hops: number;
+      /** Set if it is one of many that this hub had missed (GOSSIP-38). */
+      readonly isBacklog?: boolean;
+    };
 
 export interface Outbox {
   /** Queues a message for `to`. If no link is open, counts the message as unsent and returns false. */

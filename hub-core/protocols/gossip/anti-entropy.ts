@@ -5,14 +5,15 @@
  */
 import type { Context, Outbox } from "../../base/machine/outbox.ts";
 import type { HubId, Millis } from "../../base/types.ts";
+import { Backlogs } from "./backlogs.ts";
 import type { GroupState } from "./group-state.ts";
 import type { Sent } from "./lean-links.ts";
 import type { GossipMessageOf } from "./messages.ts";
-import { IDS_PER_MESSAGE, pages } from "./pages.ts";
+import { IDS_PER_MESSAGE } from "./pages.ts";
 import type { Peer } from "./peer.ts";
 import type { Plumtree } from "./plumtree.ts";
 import type { Transmitter } from "./transmitter.ts";
-import { compare, compareToPage, type Difference, pageOf } from "./version-vectors.ts";
+import { compare, compareToPage, type Difference, pageOf, type VectorEntry } from "./version-vectors.ts";
 
 const JITTER = 0.1;
 const CORRECTION_SPACING_MS = 1_000;
@@ -21,6 +22,10 @@ export class AntiEntropy {
   readonly #state: GroupState;
   readonly #transmitter: Transmitter;
   readonly #plumtree: Plumtree;
+  readonly #backlogs: Backlogs;
+  /** The logs that have grown by a backlog since the peers were last told. */
+  readonly #grown = new Set<HubId>();
+  #tellAt: Millis = Number.POSITIVE_INFINITY;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #lastAt: Millis | null = null;
 
@@ -28,6 +33,7 @@ export class AntiEntropy {
     this.#state = state;
     this.#transmitter = transmitter;
     this.#plumtree = plumtree;
+    this.#backlogs = new Backlogs(state);
   }
 
   /** Time of the last anti-entropy exchange with a peer, or null if there was none. */
@@ -36,7 +42,7 @@ export class AntiEntropy {
   }
 
   nextDeadline(): Millis {
-    return this.#nextAt;
+    return Math.min(this.#nextAt, this.#tellAt, this.#backlogs.nextDeadline());
   }
 
   peerUp(peer: Peer, ctx: Context): void {
@@ -52,7 +58,20 @@ export class AntiEntropy {
     if (this.#state.peers.size === 0) this.#nextAt = Number.POSITIVE_INFINITY;
   }
 
+  /** Call when a log has grown by a backlog. The peers fetch it if they lack it. */
+  grown(origin: HubId, now: Millis): void {
+    this.#grown.add(origin);
+    this.#tellAt = Math.min(this.#tellAt, now + this.#state.pacing.backlogDelayMs);
+  }
+
   tick(ctx: Context): void {
+    for (const offer of this.#backlogs.tick(ctx.now)) this.#want(offer.peer, [offer], ctx);
+    if (this.#tellAt <= ctx.now) {
+      for (const peer of this.#state.peers.values())
+        this.#transmitter.sendPositions(peer, "gossip-advance", [...this.#grown], ctx);
+      this.#grown.clear();
+      this.#tellAt = Number.POSITIVE_INFINITY;
+    }
     if (this.#nextAt > ctx.now) return;
     const { random, config, beat } = this.#state;
     this.#nextAt = beat.from(ctx.now + random.jitter(config.antiEntropyIntervalMs, JITTER));
@@ -115,6 +134,7 @@ export class AntiEntropy {
 
   receiveRange(peer: Peer, range: GossipMessageOf<"gossip-range">, ctx: Context): void {
     const { origin, after, upTo, isOutline } = range;
+    const isBacklog = this.#backlogs.arrived(peer, origin, range.rumors.length >= this.#transmitter.batchSize, ctx.now);
     let previous = after;
     let rejected = false;
     for (const { rumor, hops } of range.rumors) {
@@ -123,14 +143,17 @@ export class AntiEntropy {
         rumor,
         hops,
         previous: rumor.seq <= upTo ? previous : null,
-        by: "anti-entropy",
+        by: isBacklog ? "backlog" : "anti-entropy",
         isOutline,
       } as const;
-      if (this.#plumtree.accept(peer, arrival, ctx) === "rejected") rejected = true;
+      const outcome = this.#plumtree.accept(peer, arrival, ctx);
+      if (outcome === "rejected") rejected = true;
       else this.#state.counters.add("anti_entropy_rumors");
+      if (outcome === "applied" && isBacklog) this.grown(origin, ctx.now);
       previous = rumor.seq;
     }
     if (!rejected) this.#state.lean.advance(origin, after, upTo, isOutline);
+    for (const offer of this.#backlogs.received(peer, origin, rejected, ctx.now)) this.#want(offer.peer, [offer], ctx);
     this.correct(
       peer,
       range.rumors.map(({ rumor }) => ({ rumor, isOutline })),
@@ -143,9 +166,21 @@ export class AntiEntropy {
     this.#transmitter.send(peer, { kind: "gossip-vector", ...page }, out);
   }
 
+  /** A backlog is only offered, because the peer may be fetching it elsewhere. */
   #settle(peer: Peer, { theyLack, weLack }: Difference, ctx: Context): void {
-    for (const { origin, upTo } of theyLack) peer.ranges.add(origin, upTo);
-    for (const entries of pages(weLack)) this.#transmitter.send(peer, { kind: "gossip-want", entries }, ctx);
+    const offered: HubId[] = [];
+    for (const entry of theyLack) {
+      if (entry.origin !== peer.hubId && this.#transmitter.isBacklog(peer, entry)) offered.push(entry.origin);
+      else peer.ranges.add(entry.origin, entry.upTo);
+    }
+    this.#transmitter.sendPositions(peer, "gossip-advance", offered, ctx);
+    this.#want(peer, weLack, ctx);
     this.#transmitter.pump(peer, ctx);
+  }
+
+  #want(peer: Peer, offers: readonly VectorEntry[], ctx: Context): void {
+    const wanted = offers.filter(({ origin, upTo }) => this.#backlogs.accepts({ peer, origin, upTo }, ctx.now));
+    const origins = wanted.map(({ origin }) => origin);
+    this.#transmitter.sendPositions(peer, "gossip-want", origins, ctx);
   }
 }

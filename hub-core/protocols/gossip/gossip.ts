@@ -63,6 +63,12 @@ export class Gossip {
     this.#repair.arm(ctx.now);
   }
 
+  /** Call instead of `publish` for a rumor that this hub's other group has received in a backlog. */
+  offer({ origin, seq }: Rumor, now: Millis): void {
+    this.#state.order.passed(origin, seq);
+    this.#antiEntropy.grown(origin, now);
+  }
+
   receive(from: HubId, message: GossipMessage, ctx: Context): void {
     const peer = this.#state.peers.get(from);
     // Drop messages that arrive before `peerUp` or after `peerDown`. They are repaired like any other loss.

@@ -31,6 +31,8 @@ const MIN_ANNOUNCE_MS: DurationMs = 10;
 const BUSY_ANNOUNCE_MS: DurationMs = 500;
 const BULK_ANNOUNCE_MS: DurationMs = 2_000;
 
+const BACKLOG_MS: DurationMs = 50;
+
 /** How long an acknowledgement waits to be piggybacked on another message. */
 export const ACK_DELAY_MS: DurationMs = 100;
 const BUSY_ACK_MS: DurationMs = 500;
@@ -56,6 +58,11 @@ export class Pacing {
   /** Minimum time between the previous push and one that carries a rumor of this priority. */
   pushSpacingMs(priority: Priority): DurationMs {
     return Math.max(this.#config.coalesceMs, this.#isBusy ? this.#busyPushMs[priority] : 0);
+  }
+
+  /** How long a growing backlog waits before it is offered to the peers. */
+  get backlogDelayMs(): DurationMs {
+    return this.#beat.rests ? 0 : BACKLOG_MS;
   }
 
   pushAt(priority: Priority, lastPushAt: Millis, now: Millis): Millis {

@@ -32,6 +32,8 @@ export class Peer implements GossipPeer {
   isLean = false;
   /** When we last sent a digest because the peer was wrong about our being lean. */
   correctedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When its latest range arrived. */
+  rangeAt: Millis = Number.NEGATIVE_INFINITY;
   readonly queue: SendQueue;
   readonly sending: SendWindow;
   readonly receiving = new ReceiveWindow();

@@ -22,7 +22,7 @@ import type { Transmitter } from "./transmitter.ts";
 export type Acceptance = "applied" | "duplicate" | "stale" | "rejected";
 
 export interface Arrival extends Pick<Queued, "rumor" | "hops" | "previous"> {
-  readonly by: "push" | "anti-entropy";
+  readonly by: "push" | "anti-entropy" | "backlog";
   /** True if `previous` is the predecessor in the log's outline. */
   readonly isOutline: boolean;
 }
@@ -80,16 +80,19 @@ export class Plumtree {
     }
     order.passed(rumor.origin, rumor.seq);
     const spreads = outcome === "applied" && hops < this.#state.config.hopLimit;
-    const entry = known ?? recent.add(rumor, hops, peer.hubId, [peer.hubId].concat(announcers), now, spreads);
     if (previous !== null) this.#state.lean.advance(rumor.origin, previous, rumor.seq, isOutline);
+    // Peers learn of a backlog from our version vector, which does not show a rumor beyond a gap.
+    const isBacklog = by === "backlog" && store.completeTo(rumor.origin) >= rumor.seq;
+    const holders = [peer.hubId].concat(announcers);
+    const entry = isBacklog ? null : (known ?? recent.add(rumor, hops, peer.hubId, holders, now, spreads));
     if (outcome === "stale") {
       counters.add("duplicates");
       return held ? "duplicate" : "stale";
     }
     if (by === "push") this.#state.trees.delivered(rumor.origin, peer.hubId);
     this.#observe(rumor, now);
-    ctx.notify({ kind: "rumor-applied", rumor, from: peer.hubId, hops });
-    this.#forward(rumor, entry, isOutline ? null : previous, ctx);
+    ctx.notify({ kind: "rumor-applied", rumor, from: peer.hubId, hops, ...(isBacklog && { isBacklog }) });
+    if (entry) this.#forward(rumor, entry, isOutline ? null : previous, ctx);
     return "applied";
   }
 

@@ -25,10 +25,11 @@ export class RangeRequests {
     return this.#byOrigin.size;
   }
 
-  /** Queues a range unless one is already pending for this origin. Returns false if the table is full. */
+  /** Queues a range unless a part of it is on its way. Returns false if the table is full. */
   add(origin: HubId, after: number): boolean {
-    if (this.#byOrigin.has(origin)) return true;
-    if (this.#byOrigin.size >= MAX_RANGES) return false;
+    const pending = this.#byOrigin.get(origin);
+    if (pending && after < pending.after) return true;
+    if (!pending && this.#byOrigin.size >= MAX_RANGES) return false;
     this.#byOrigin.set(origin, { after, completedBy: null });
     return true;
   }

@@ -2,10 +2,9 @@
  * Periodic repair of rumors that a peer has not confirmed. Push mode announces them again. Pull mode sends our version
  * vector entries, so that the peer can request what it lacks. Nothing is sent while all recent rumors are confirmed.
  */
-import type { Context, Outbox } from "../../base/machine/outbox.ts";
-import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { Context } from "../../base/machine/outbox.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
 import type { GroupState } from "./group-state.ts";
-import { pages } from "./pages.ts";
 import type { Peer } from "./peer.ts";
 import { selectPeers } from "./peer-selection.ts";
 import type { RecentRumor } from "./recent-rumors.ts";
@@ -53,7 +52,8 @@ export class Repair {
       counters.add("repairs", rumors.length);
       for (const rumor of rumors) rumor.repairs += 1;
       if (config.mode !== "pull") this.#transmitter.announce(peer, rumors, ctx);
-      if (config.mode !== "push") this.#advance(peer, rumors, ctx);
+      if (config.mode === "push") continue;
+      this.#transmitter.sendPositions(peer, "gossip-advance", [...new Set(rumors.map(({ origin }) => origin))], ctx);
     }
   }
 
@@ -80,12 +80,5 @@ export class Repair {
       if (!pending) this.#state.recent.settle(rumor);
     }
     return lacking;
-  }
-
-  #advance(peer: Peer, rumors: readonly RecentRumor[], out: Outbox): void {
-    const vector = this.#state.lean.vectorFor(peer);
-    const origins = new Set<HubId>(rumors.map(({ origin }) => origin));
-    const all = [...origins].map((origin) => ({ origin, upTo: vector.get(origin) ?? 0 }));
-    for (const entries of pages(all)) this.#transmitter.send(peer, { kind: "gossip-advance", entries }, out);
   }
 }

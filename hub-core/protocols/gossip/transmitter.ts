@@ -3,7 +3,7 @@
  * are sent by priority, followed by anti-entropy ranges.
  */
 import type { Context, Outbox } from "../../base/machine/outbox.ts";
-import type { Millis } from "../../base/types.ts";
+import type { HubId, Millis } from "../../base/types.ts";
 import type { Rumor, RumorStore } from "../../base/wire/catalog.ts";
 import { MAX_RUMORS } from "../../base/wire/gossip-messages.ts";
 import { PRIORITIES } from "../../base/wire/record-kind.ts";
@@ -17,6 +17,7 @@ import type { Peer } from "./peer.ts";
 import type { Ack } from "./receive-window.ts";
 import { encodedBytes, expired, keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 import type { Queued } from "./send-queue.ts";
+import type { VectorEntry } from "./version-vectors.ts";
 
 /** Upper bound on a message's size without its rumors: a 128-byte id and a few numbers. */
 const MESSAGE_OVERHEAD = 256;
@@ -77,6 +78,14 @@ export class Transmitter {
       const header = this.#number(peer, page.length * ID_BYTES, page.map(keyOf), ctx.now);
       this.send(peer, { kind: "gossip-have", ...header, origins }, ctx);
     }
+  }
+
+  /** Sends our version vector's entries for these logs, as an offer or as a request for what follows. */
+  sendPositions(peer: Peer, kind: "gossip-advance" | "gossip-want", origins: readonly HubId[], out: Outbox): void {
+    if (origins.length === 0) return;
+    const vector = this.#state.lean.vectorFor(peer);
+    const all = origins.map((origin) => ({ origin, upTo: vector.get(origin) ?? 0 }));
+    for (const entries of pages(all)) this.send(peer, { kind, entries }, out);
   }
 
   // ── Acknowledgements ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -218,19 +227,24 @@ export class Transmitter {
 
   // ── Ranges ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
+  /** True if the peer lacks more of this log than one range holds. */
+  isBacklog(peer: Peer, { origin, upTo }: VectorEntry): boolean {
+    return this.#changesFor(peer, origin, upTo).rumors.length > this.batchSize;
+  }
+
+  /** One rumor beyond the batch shows whether the log continues. */
+  #changesFor(peer: Peer, origin: HubId, after: number): ReturnType<RumorStore["changesSince"]> {
+    const { lean, outlines, store } = this.#state;
+    const source = (lean.isOutline(origin, peer) && outlines) || store;
+    return source.changesSince(origin, after, this.maxRumorBytes, this.batchSize + 1);
+  }
+
   #rangeNext(peer: Peer, ctx: Context): boolean {
     const request = peer.ranges.next();
     if (!request) return false;
     const { origin, after } = request;
-    const { lean, outlines, store } = this.#state;
-    const isOutline = lean.isOutline(origin, peer);
-    // One rumor beyond the batch shows whether the log continues.
-    const changes = ((isOutline && outlines) || store).changesSince(
-      origin,
-      after,
-      this.maxRumorBytes,
-      this.batchSize + 1,
-    );
+    const isOutline = this.#state.lean.isOutline(origin, peer);
+    const changes = this.#changesFor(peer, origin, after);
     const { rumors, upTo, next, more } = cut(changes, after, this.batchSize, this.maxRumorBytes);
     if (next <= after) {
       if (changes.more || changes.rumors.length > 0) this.#oversized(origin, ctx);

@@ -35,6 +35,6 @@ test("GOSSIP-20: an origin that a page does not name, within its bounds, is unkn
   const page = { after: null, through: "c", entries: [{ origin: "a", upTo: 2 }] };
   expect(compareToPage(own, page)).toEqual({
     theyLack: [{ origin: "b", upTo: 0 }],
-    weLack: [{ origin: "a", upTo: 0 }],
+    weLack: [{ origin: "a", upTo: 2 }],
   });
 });

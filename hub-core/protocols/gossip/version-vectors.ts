@@ -20,7 +20,7 @@ export interface VectorPage {
 export interface Difference {
   /** Origins for which the peer is behind, with the peer's position. */
   readonly theyLack: readonly VectorEntry[];
-  /** Origins for which this hub is behind, with this hub's position. */
+  /** Origins for which this hub is behind, also with the peer's position. */
   readonly weLack: readonly VectorEntry[];
 }
 
@@ -47,7 +47,7 @@ export function compare(ours: VersionVector, theirs: readonly VectorEntry[]): Di
   for (const { origin, upTo } of theirs) {
     const own = ours.get(origin) ?? 0;
     if (own > upTo) theyLack.push({ origin, upTo });
-    else if (own < upTo) weLack.push({ origin, upTo: own });
+    else if (own < upTo) weLack.push({ origin, upTo });
   }
   return { theyLack, weLack };
 }

@@ -1,0 +1,47 @@
+import { expect, test } from "vitest";
+import { type GroupOptions, type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
+
+const RUMORS = 300;
+/** No periodic exchange repairs what these tests leave undone. */
+const config = { antiEntropyIntervalMs: 3_600_000, maxInFlightBytes: 4_096, maxMessageBytes: 2_048 };
+
+/** The first four hubs are linked, and have the log of hub 0. The others have nothing. */
+function withBacklog(options: GroupOptions): { group: VirtualGroup; traffic: Traffic[] } {
+  const traffic: Traffic[] = [];
+  const group = new VirtualGroup({ ...options, config, onSent: (sent) => traffic.push(sent) });
+  for (const other of [1, 2, 3]) group.link(0, other);
+  for (let n = 0; n < RUMORS; n++) group.hub(0).publish(`key/${n}`, { padding: 100 });
+  group.run(20_000);
+  traffic.length = 0;
+  return { group, traffic };
+}
+
+const rumorsTo = (hub: string, traffic: readonly Traffic[]): number =>
+  traffic.reduce((sum, { to, message }) => sum + (to === hub && "rumors" in message ? message.rumors.length : 0), 0);
+
+test("GOSSIP-38: hubs that start together receive each missed rumor once, however many peers have it", () => {
+  const { group, traffic } = withBacklog({ size: 8 });
+  for (const other of [0, 1, 2, 3]) group.link(4, other);
+  for (const starter of [4, 5, 6]) for (let other = starter + 1; other < 8; other++) group.link(starter, other);
+  group.run(1_500);
+  for (const { id, store } of group.hubs.slice(4)) {
+    expect(store.completeTo("hub-00")).toBe(RUMORS);
+    expect(rumorsTo(id, traffic)).toBeLessThan(1.1 * RUMORS);
+  }
+});
+
+test.each(["falls silent", "closes its link"])("GOSSIP-38: another peer continues a backlog whose source %s", (end) => {
+  let isSilent = false;
+  const { group, traffic } = withBacklog({ size: 5, conditions: { lost: (from) => isSilent && from === "hub-01" } });
+  group.link(4, 1);
+  group.run(6);
+  group.link(4, 2);
+  group.run(6);
+  expect(group.hub(4).store.completeTo("hub-00")).toBeGreaterThan(0);
+  expect(group.hub(4).store.completeTo("hub-00")).toBeLessThan(RUMORS / 2);
+  if (end === "falls silent") isSilent = true;
+  else group.cut(4, 1);
+  group.run(5_000);
+  expect(group.hub(4).store.completeTo("hub-00")).toBe(RUMORS);
+  expect(rumorsTo("hub-04", traffic)).toBeLessThan(1.3 * RUMORS);
+});

@@ -1,0 +1,98 @@
+/**
+ * Lets a hub fetch each long backlog from one peer (GOSSIP-38). A hub that starts lacks every log, and all its peers offer
+ * them at once.
+ */
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { GroupState } from "./group-state.ts";
+import type { Peer } from "./peer.ts";
+import { MAX_RANGES } from "./range-requests.ts";
+
+/** A source that has sent no range for this long is replaced. */
+const STALLED_MS: DurationMs = 2_000;
+
+export interface Offer {
+  readonly peer: Peer;
+  readonly origin: HubId;
+  /** The peer has the origin's log up to this number. */
+  readonly upTo: number;
+}
+
+interface Fetch extends Offer {
+  readonly askedAt: Millis;
+  /** True once the source has sent a full batch. */
+  isLong: boolean;
+  /** The best offer that has arrived meanwhile. */
+  next: Offer | null;
+}
+
+export class Backlogs {
+  readonly #state: GroupState;
+  readonly #fetches = new Map<HubId, Fetch>();
+  #reviewAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor(state: GroupState) {
+    this.#state = state;
+  }
+
+  nextDeadline(): Millis {
+    return this.#reviewAt;
+  }
+
+  /** Returns true if the peer should be asked now. Otherwise `received` or `tick` may return the offer later. */
+  accepts(offer: Offer, now: Millis): boolean {
+    const { config, lean, self, store } = this.#state;
+    const { peer, origin, upTo } = offer;
+    // A hub that has lost its storage needs each peer's copy of its own log (REG-12).
+    if (origin === self.hubId) return true;
+    const fetch = this.#fetches.get(origin);
+    // An outline does not complete a full hub's log.
+    if (lean.isOutline(origin, peer) && !lean.isLean) return !fetch || this.#isOver(fetch, now);
+    if (fetch && !this.#isOver(fetch, now)) {
+      if (upTo >= (fetch.next?.upTo ?? 0)) fetch.next = offer;
+      this.#reviewAt = Math.min(this.#reviewAt, now + STALLED_MS);
+      return false;
+    }
+    this.#fetches.delete(origin);
+    if (upTo - store.completeTo(origin) > config.batchSize && this.#fetches.size < MAX_RANGES)
+      this.#fetches.set(origin, { ...offer, askedAt: now, isLong: false, next: null });
+    return true;
+  }
+
+  /** Notes the arrival of a range, and returns true if it belongs to a long backlog. */
+  arrived(peer: Peer, origin: HubId, isFullBatch: boolean, now: Millis): boolean {
+    const fetch = this.#fetches.get(origin);
+    peer.rangeAt = now;
+    if (fetch?.peer !== peer) return isFullBatch;
+    fetch.isLong ||= isFullBatch;
+    return fetch.isLong;
+  }
+
+  /** Call after a range was applied. Returns the offer that continues the log, if the fetch has ended. */
+  received(peer: Peer, origin: HubId, wasRejected: boolean, now: Millis): Offer[] {
+    const fetch = this.#fetches.get(origin);
+    return fetch?.peer === peer && (wasRejected || this.#isOver(fetch, now)) ? this.#end(fetch) : [];
+  }
+
+  /** Returns the offers that replace stalled sources. */
+  tick(now: Millis): Offer[] {
+    if (now < this.#reviewAt) return [];
+    const offers = [...this.#fetches.values()].flatMap((fetch) => (this.#isOver(fetch, now) ? this.#end(fetch) : []));
+    const isAwaited = [...this.#fetches.values()].some(({ next }) => next !== null);
+    this.#reviewAt = isAwaited ? now + STALLED_MS : Number.POSITIVE_INFINITY;
+    return offers;
+  }
+
+  #end({ origin, next }: Fetch): Offer[] {
+    this.#fetches.delete(origin);
+    return next && this.#isOpen(next) ? [next] : [];
+  }
+
+  #isOver(fetch: Fetch, now: Millis): boolean {
+    return !this.#isOpen(fetch) || now >= Math.max(fetch.askedAt, fetch.peer.rangeAt) + STALLED_MS;
+  }
+
+  #isOpen({ peer, origin, upTo }: Offer): boolean {
+    const { peers, store } = this.#state;
+    return peers.get(peer.hubId) === peer && store.completeTo(origin) < upTo;
+  }
+}
