@@ -1,7 +1,8 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { LONGEST_PATIENCE_MS, PATIENCE_MS } from "../base/time/patience.ts";
 import { plainQuestion } from "../catalog/routing/testing/question.ts";
 import { FEATURES } from "../features.ts";
-import { FIRST_RUN_PATIENCE_MS, PATIENCE_MS } from "./catch-up.ts";
+import { FIRST_RUN_PATIENCE_MS } from "./catch-up.ts";
 import type { StoredState } from "./contract.ts";
 import { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
@@ -94,6 +95,25 @@ test("ROUTE-50: a hub stops waiting for missing peers, sooner on its first start
   expect(first.ms).toBe(FIRST_RUN_PATIENCE_MS);
   expect(syncedAfter(["g", "r-east"], first.stored).ms).toBe(PATIENCE_MS);
   expect(syncedAfter(["g"], first.stored).ms).toBe(0);
+});
+
+test.each([
+  ["arrives for a minute", 60_000, 80_000],
+  ["never stops growing", Number.POSITIVE_INFINITY, LONGEST_PATIENCE_MS],
+])("ROUTE-50: a hub waits for an incomplete log that %s", (_, forMs, syncedAfterMs) => {
+  const world = new HubWorld(PLANET.slice(0, 2));
+  world.run(3_000);
+  world.restart("g");
+  const { catchUp, registry, startedAt } = world.hubs.get("g") as Hub;
+  vi.spyOn(registry, "hasLogOf").mockReturnValue(false);
+  const store = registry.storeFor(null);
+  const { completeTo } = store;
+  store.completeTo = (origin) =>
+    origin === "r-east" ? Math.min(world.now - startedAt, forMs) : completeTo.call(store, origin);
+  world.run(syncedAfterMs - 1_000);
+  expect(catchUp.done(world.now)).toBe(false);
+  world.run(3_000);
+  expect(catchUp.done(world.now)).toBe(true);
 });
 
 test("ROUTE-69: an unsynced hub never answers 404 and refuses conditional cluster writes", () => {

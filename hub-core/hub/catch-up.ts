@@ -2,13 +2,14 @@
  * Determines when a started hub is synced. It must have run anti-entropy with a peer in each of its groups, and have
  * the complete log of every known or configured hub, except forgotten dead ones.
  *
- * An unreachable hub delays this by at most `PATIENCE_MS`. The wait is shorter on a hub's very first start, because a
+ * An unreachable hub delays this until its `Patience` ends. The wait is shorter on a hub's very first start, because a
  * federation is often deployed region by region and the other hubs may not exist yet.
  */
 
 import { ARRIVAL_MS } from "../admin/group-logs/founding.ts";
 import { type Reply, refused } from "../base/problem.ts";
 import { type Backoff, delayOf } from "../base/time/backoff.ts";
+import { Patience } from "../base/time/patience.ts";
 import type { DurationMs, HubId, Millis } from "../base/types.ts";
 import { isGone } from "../base/wire/catalog.ts";
 import type { StepContext } from "./effects.ts";
@@ -16,7 +17,6 @@ import type { Hub } from "./hub.ts";
 
 type CatchUpParts = Pick<Hub, "config" | "groups" | "known" | "registry" | "self" | "startedAt">;
 
-export const PATIENCE_MS: DurationMs = 30_000;
 export const FIRST_RUN_PATIENCE_MS: DurationMs = 3_000;
 /** Delay between anti-entropy rounds. It doubles each time, because peers may be catching up too. */
 const PAUSE: Backoff = { firstMs: 250, longestMs: 2_000 };
@@ -30,6 +30,9 @@ export class CatchUp {
   readonly #received = new Set<HubId>();
   /** A hub whose log was missing at the last look. */
   #awaited: HubId | undefined;
+  /** How far each log has arrived, or Infinity once it has been complete. */
+  readonly #arrived = new Map<HubId, number>();
+  readonly #patience: Patience;
   #nextAt: Millis = Number.NEGATIVE_INFINITY;
   #pauses = 0;
   #rounds = 0;
@@ -38,10 +41,12 @@ export class CatchUp {
   constructor(hub: CatchUpParts, isFirstRun: boolean) {
     this.#hub = hub;
     this.#isFirstRun = isFirstRun;
+    this.#patience = new Patience(hub.startedAt);
   }
 
   done(now: Millis): boolean {
-    this.#isDone ||= now - this.#hub.startedAt >= PATIENCE_MS || this.#isComplete(now);
+    if (!this.#isDone && now >= this.#patience.endsAt) this.#noteProgress(now);
+    this.#isDone ||= now >= this.#patience.endsAt || this.#isComplete(now);
     return this.#isDone;
   }
 
@@ -51,11 +56,23 @@ export class CatchUp {
 
   tick(ctx: StepContext): void {
     if (this.done(ctx.now)) return;
+    this.#noteProgress(ctx.now);
     this.#nextAt = ctx.now + delayOf(PAUSE, this.#pauses++);
     if (this.#completeSince !== null) return;
     // Every other round asks the parent, because siblings that started together lack the same logs.
     const preferred = this.#rounds++ % 2 === 1 ? this.#hub.self.parent : null;
     for (const { gossip } of this.#hub.groups) gossip.compare(ctx, preferred);
+  }
+
+  #noteProgress(now: Millis): void {
+    const { registry } = this.#hub;
+    const store = registry.storeFor(null);
+    for (const other of this.#expected(now)) {
+      const upTo = registry.hasLogOf(other) ? Number.POSITIVE_INFINITY : store.completeTo(other);
+      if (upTo <= (this.#arrived.get(other) ?? 0)) continue;
+      this.#arrived.set(other, upTo);
+      this.#patience.extend(now);
+    }
   }
 
   #isComplete(now: Millis): boolean {

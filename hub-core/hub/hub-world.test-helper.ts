@@ -55,6 +55,8 @@ export class HubWorld {
   readonly replies = new Map<string, unknown>();
   /** Hubs that are partitioned from the rest. Not even link closures cross the partition. */
   island: ReadonlySet<HubId> = new Set();
+  /** Cuts single pairs of hubs in the same way. */
+  isCut: (a: HubId, b: HubId) => boolean = () => false;
   now: Millis = 1_000_000;
   answerCheck: (clusterId: string, url: string) => CheckOutcome = () => ({
     kind: "answered",
@@ -237,7 +239,7 @@ export class HubWorld {
   }
 
   #isCut(a: HubId, b: HubId): boolean {
-    return this.island.has(a) !== this.island.has(b);
+    return this.island.has(a) !== this.island.has(b) || this.isCut(a, b) || this.isCut(b, a);
   }
 
   #schedule(afterMs: number, hub: HubId, event: HubEvent): void {

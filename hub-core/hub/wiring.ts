@@ -2,6 +2,7 @@
 
 import type { HubConfig } from "../base/config/hub-config.ts";
 import type { Random } from "../base/random.ts";
+import { PATIENCE_MS } from "../base/time/patience.ts";
 import type { DurationMs } from "../base/types.ts";
 import type { RecordKind } from "../base/wire/record-kind.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../base/wire/versions.ts";
@@ -9,7 +10,6 @@ import { Registry } from "../catalog/registry/index.ts";
 import { Links } from "../protocols/links/index.ts";
 import { EventualState } from "../protocols/state/index.ts";
 import { Agreement } from "./agreement.ts";
-import { PATIENCE_MS } from "./catch-up.ts";
 import type { HubOptions } from "./contract.ts";
 import type { GroupParts } from "./group.ts";
 import type { Hub } from "./hub.ts";

@@ -265,6 +265,7 @@ export class Registry {
       assignments,
       draining,
       lacksDetails,
+      hasLogOf: (hub) => this.hasLogOf(hub),
       wasDrained,
     });
     this.declared = declared;

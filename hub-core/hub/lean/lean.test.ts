@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { leanHubsOf } from "../../base/config/lean-hubs.ts";
 import { hash32 } from "../../base/random.ts";
 import { isDetailKey, recordKeys } from "../../base/wire/catalog.ts";
@@ -113,6 +113,43 @@ test("LEAN-3: the next hub replaces a full one with all details, and drops them 
     world.run(STAY_FULL_MS);
     expect([lean(), clustersAt("w1"), clustersAt("w3")]).toEqual([["w3", "w4"], ["far"], []]);
   }
+});
+
+test("LEAN-3: a replacement counts as lean for as long as its details keep arriving", () => {
+  const { world, hub, lean } = planet();
+  const store = hub("w3").registry.storeFor(null);
+  const { completeUpTo } = store;
+  const arrivesAt = new Map([
+    ["g", world.now + 30_000],
+    ["east", world.now + 48_000],
+  ]);
+  store.completeUpTo = (origin, upTo) => {
+    if (world.now >= (arrivesAt.get(origin) ?? 0)) completeUpTo.call(store, origin, upTo);
+  };
+  world.kill("w1");
+  world.run(47_000);
+  expect([hub("w3").registry.outlines.isLean, lean()]).toEqual([false, ["w3", "w4"]]);
+  world.run(3_000);
+  expect(lean()).toEqual(["w4"]);
+});
+
+test("LEAN-3: a replacement counts as lean while it has no link to the live full hubs", () => {
+  const { world, hub, register, clustersAt, lean } = planet();
+  register("east", "far");
+  world.isCut = (a, b) => a === "w3" && b !== "w4";
+  world.kill("w1");
+  world.run(60_000);
+  expect([hub("w3").registry.outlines.isLean, lean()]).toEqual([false, ["w3", "w4"]]);
+  world.isCut = () => false;
+  world.run(15_000);
+  expect([lean(), clustersAt("w3")]).toEqual([["w4"], ["far"]]);
+});
+
+test("LEAN-3: a hub that is cut off from all others ends its wait for the details", () => {
+  const { world, lean } = planet();
+  world.island = new Set(["w4"]);
+  world.run(60_000);
+  expect(lean()).toEqual(["w3"]);
 });
 
 test("LEAN-3: a full hub that has only lean peers takes no outline for a whole log", () => {

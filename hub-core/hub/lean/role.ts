@@ -156,6 +156,9 @@ export class LeanRole {
   #ask(ctx: StepContext): void {
     const { outlines } = this.#hub.registry;
     this.#askAt = outlines.lacksDetails && !outlines.isLean ? ctx.now + ASK_AGAIN_MS : Number.POSITIVE_INFINITY;
+    const full = this.fullHubs();
+    // Without any live full hub the wait ends, because a region that is cut off must route to its own clusters.
+    outlines.awaitDetails(ctx.now, full.length > 0 && !full.some((id) => ctx.connected(id)));
     this.group?.gossip.compareWithAll(ctx);
   }
 

@@ -1,8 +1,9 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
+import { isClusterKey } from "../../base/wire/catalog.ts";
 import type { Hub } from "../../hub/hub.ts";
 import { HubWorld } from "../../hub/hub-world.test-helper.ts";
-import { Applier, cluster, declaration, service } from "./sites.test-helper.ts";
+import { Applier, answerOf, cluster, declaration, service } from "./sites.test-helper.ts";
 
 test("SITE-7: a hub registers a large declaration in bounded steps, without a scan of its clusters for each", () => {
   const world = new HubWorld([{ id: "east", region: "east", tier: "global", parent: null }]);
@@ -23,4 +24,54 @@ test("SITE-7: a hub registers a large declaration in bounded steps, without a sc
   expect(Math.max(...registered)).toBeLessThanOrEqual(500);
   expect(scans).toHaveBeenCalled();
   expect(scans.mock.calls.length).toBeLessThan(600);
+});
+
+function twoRegions(maxClusters = 100) {
+  const world = new HubWorld([
+    { id: "g", region: "east", tier: "global", parent: null },
+    { id: "west", region: "west", tier: "regional", parent: "g" },
+  ]);
+  const hub = (id: string) => world.hubs.get(id) as Hub;
+  for (const id of ["g", "west"]) {
+    const { config } = hub(id);
+    world.restart(id, { config: { ...config, limits: { ...config.limits, maxClusters } } });
+  }
+  world.run(6_000);
+  /** Lets only those cluster records into the store of a hub that `passes` accepts. */
+  const filterAt = (id: string, passes: (key: string) => boolean): void => {
+    const store = hub(id).registry.storeFor(null);
+    const { apply } = store;
+    store.apply = (rumor, ...rest) =>
+      isClusterKey(rumor.key) && !passes(rumor.key) ? "rejected" : apply.call(store, rumor, ...rest);
+  };
+  return { world, hub, api: new Applier(world), filterAt };
+}
+
+const inWest = (prefix: string, length: number) => Array.from({ length }, (_, i) => cluster(`${prefix}-${i}`, "west"));
+
+test("SITE-7: clusters that a hub has counted but that have not arrived are not registered again", () => {
+  const { world, hub, api, filterAt } = twoRegions();
+  filterAt("g", () => false);
+  api.apply("g", declaration([service("web", inWest("c", 80))]));
+  world.run(10_000);
+  expect([hub("g").registry.clustersOwned, hub("west").registry.clustersOwned]).toEqual([0, 80]);
+});
+
+test("SITE-7: a restarted hub registers no declared cluster while it lacks the log of a live hub", () => {
+  const { world, hub, api, filterAt } = twoRegions();
+  api.ask("g", { kind: "drain" });
+  api.apply("g", declaration([service("web", [cluster("c", "east")])]));
+  world.run(6_000);
+  expect(hub("west").registry.owns("c")).toBe(true);
+  world.restart("g");
+  filterAt("g", () => false);
+  // The other hub must not hand the cluster back.
+  vi.spyOn(hub("g").registry, "receive").mockReturnValue();
+  answerOf(api.ask("g", { kind: "undrain" }));
+  const from = world.trace.length;
+  world.run(60_000);
+  expect(hub("g").catchUp.done(world.now)).toBe(true);
+  expect(world.trace.slice(from).flatMap(({ effects }) => effects)).not.toContainEqual(
+    expect.objectContaining({ event: "declared_cluster_registered" }),
+  );
 });

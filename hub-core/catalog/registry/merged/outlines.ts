@@ -1,12 +1,10 @@
 /** Keeps only the outlines of other regions' logs while this hub is lean, and serves such outlines to gossip. */
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import { Patience } from "../../../base/time/patience.ts";
+import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import type { Outlines, RumorStore } from "../../../base/wire/catalog.ts";
 import type { RecordStore } from "../records/record-store.ts";
 import type { Catalog } from "./catalog.ts";
 import { provenanceOf, routingForm } from "./store-view.ts";
-
-/** Like a hub that has just started, one that has become full does not wait for ever for a log that no peer has. */
-const FILLED_WITHIN_MS: DurationMs = 30_000;
 
 export class RegionOutlines implements Outlines {
   readonly #self: HubIdentity;
@@ -16,7 +14,9 @@ export class RegionOutlines implements Outlines {
   #isLean = false;
   /** How far each log was complete as an outline, while its details are still on their way. */
   readonly #unfilled = new Map<HubId, number>();
-  #filledBy: Millis = Number.POSITIVE_INFINITY;
+  #patience = new Patience(0);
+  /** The sequence numbers that those logs lacked at the last call of `awaitDetails`. */
+  #missing = 0;
 
   constructor(self: HubIdentity, configured: readonly HubIdentity[], store: RecordStore, catalog: Catalog) {
     this.#self = self;
@@ -55,19 +55,27 @@ export class RegionOutlines implements Outlines {
     if (this.skipsDetailsOf(origin)) this.#store.dropDetails(origin, now);
     else if (this.#store.wantDetails(origin) && upTo > 0) {
       this.#unfilled.set(origin, upTo);
-      this.#filledBy = now + FILLED_WITHIN_MS;
+      this.#patience = new Patience(now);
     }
+  }
+
+  /** Call regularly while details are missing. The wait goes on if some have arrived, or if none could. */
+  awaitDetails(now: Millis, isHeldUp: boolean): void {
+    let missing = 0;
+    for (const [origin, upTo] of this.#unfilled) missing += Math.max(0, upTo - this.#store.completeTo(origin));
+    if (isHeldUp || missing < this.#missing) this.#patience.extend(now);
+    this.#missing = missing;
   }
 
   review(now: Millis): void {
     for (const [origin, upTo] of this.#unfilled) {
-      if (now < this.#filledBy && this.#store.completeTo(origin) < upTo) return;
+      if (now < this.#patience.endsAt && this.#store.completeTo(origin) < upTo) return;
       this.#unfilled.delete(origin);
     }
   }
 
   nextDeadline(): Millis {
-    return this.#unfilled.size > 0 ? this.#filledBy : Number.POSITIVE_INFINITY;
+    return this.#unfilled.size > 0 ? this.#patience.endsAt : Number.POSITIVE_INFINITY;
   }
 
   lastUpTo(origin: HubId, bound: number): number {

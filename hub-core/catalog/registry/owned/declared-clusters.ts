@@ -8,6 +8,7 @@ import { canonical } from "../../../base/json/canonical-json.ts";
 import { type ClusterView, type HubView, isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
+import { LONGEST_PATIENCE_MS } from "../../../base/time/patience.ts";
 import {
   type ClusterId,
   DEFAULT_NAMESPACE,
@@ -17,13 +18,13 @@ import {
   type Json,
   type Millis,
 } from "../../../base/types.ts";
-import { asCarried, type ClusterRecord, OFFER_CHARS } from "../../../base/wire/catalog.ts";
+import { asCarried, type ClusterRecord, isGone, OFFER_CHARS } from "../../../base/wire/catalog.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import type { Assignments } from "./assignments.ts";
 import { type ClusterPlace, placeOf } from "./cluster-place.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
-import { hasRoom, nearestFirst } from "./placement.ts";
+import { nearestFirst } from "./placement.ts";
 import { PlacementRound, placeKey } from "./placement-round.ts";
 import { type ClusterRegistration, checkSize, recordOf, validateRegistration } from "./registration.ts";
 
@@ -45,6 +46,7 @@ export interface DeclaredClustersOptions {
   readonly assignments: Assignments;
   draining(): boolean;
   lacksDetails(): boolean;
+  hasLogOf(hub: HubId): boolean;
   readonly wasDrained?: ((id: ClusterId) => boolean) | undefined;
 }
 
@@ -60,6 +62,8 @@ interface Pass {
   readonly places: Map<string, ClusterPlace>;
   /** Has an entry for each lean hub that lacks a cluster, even if none can be offered now. */
   readonly offers: Map<HubId, ClusterRecord[]>;
+  /** True if a missing cluster may be in a log that is still on its way. */
+  readonly awaitsLogs: boolean;
 }
 
 /** Time for a declaration to reach every hub. After it, the others act in place of a hub that lacks it. */
@@ -70,7 +74,7 @@ const VANISHED_MS: DurationMs = 2_000;
 const RETRY_MS: DurationMs = 60_000;
 /** Each record that arrives is a reason to examine all differences again, so many of them need pauses. */
 const PAUSE_PER_CLUSTER_MS: DurationMs = 0.25;
-/** The pause while this hub has as many assignments under way as it may. */
+/** The pause while this hub waits for a log, or has as many assignments under way as it may. */
 const ASSIGN_AGAIN_MS: DurationMs = 1_000;
 /** Bounds a step. After one of `SPREAD_MS`, the other hubs would register the same clusters too. */
 const CHANGES_AT_ONCE = 500;
@@ -89,6 +93,8 @@ export class DeclaredClusters {
   #isLean = false;
   /** True if a lean hub still lacked one of its clusters at the last tick. */
   #isAssigning = false;
+  /** The live hubs whose clusters have all been here once. */
+  #received: ReadonlySet<HubId> = new Set();
   #seenVersion: number | null = null;
   #seenHubs = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
@@ -205,6 +211,7 @@ export class DeclaredClusters {
     const { catalog } = this.#o;
     if (this.#isLean !== this.#o.lacksDetails()) {
       this.#isLean = !this.#isLean;
+      this.#received = new Set();
       return this.#startOver(now);
     }
     if (this.#stamp === 0 || catalog.version === this.#seenVersion) return;
@@ -237,9 +244,9 @@ export class DeclaredClusters {
     // Even a failed hub proves with its stamp that this hub's declarations are outdated.
     if (!this.#isSynced || this.#isBehind(() => true)) return;
     const pass = this.#beginPass(now);
-    const { offers } = pass;
+    const { offers, awaitsLogs } = pass;
     // New clusters come before removals, so that a service whose clusters are replaced is never without one.
-    const mayRemove = !this.#isLean && !this.#isAssigning && !this.#awaitsClusters(now);
+    const mayRemove = !this.#isLean && !this.#isAssigning && !awaitsLogs && !this.#awaitsClusters(now);
     const lastVersion = this.#o.catalog.version + CHANGES_AT_ONCE;
     for (const [id, since] of this.#open) {
       if (this.#o.catalog.version >= lastVersion) {
@@ -252,7 +259,8 @@ export class DeclaredClusters {
       else if (view && mayRemove) this.#remove(view, ctx);
     }
     const { assignments } = this.#o;
-    if (this.#isAssigning || offers.size > 0) this.#wakeAt = Math.min(this.#wakeAt, now + ASSIGN_AGAIN_MS);
+    if (this.#isAssigning || offers.size > 0 || awaitsLogs)
+      this.#wakeAt = Math.min(this.#wakeAt, now + ASSIGN_AGAIN_MS);
     this.#isAssigning = offers.size > 0;
     for (const [hub, records] of offers) assignments.offer("declaration", hub, records.slice(0, assignments.room), ctx);
   }
@@ -282,14 +290,15 @@ export class DeclaredClusters {
     { cluster, stamp }: Wanted,
     view: ClusterView | undefined,
     since: Millis,
-    { placement, places, offers }: Pass,
+    { placement, places, offers, awaitsLogs }: Pass,
     ctx: Context,
   ): void {
     const { now } = ctx;
     const { self, catalog, owned, assignments } = this.#o;
     const { clusterId } = cluster;
     const isOwn = owned.has(clusterId);
-    const mayWait = view ? !this.#isLeftBehind(view.owner, now) : since > this.#changedAt && now < since + VANISHED_MS;
+    const hasJustVanished = since > this.#changedAt && now < since + VANISHED_MS;
+    const mayWait = view ? !this.#isLeftBehind(view.owner, now) : awaitsLogs || hasJustVanished;
     if (!isOwn && mayWait) return;
     const present = view && this.recordFor(cluster, stamp, now);
     if (present && definitionOf(view.record) === definitionOf(present)) {
@@ -340,11 +349,26 @@ export class DeclaredClusters {
   }
 
   #beginPass(now: Millis): Pass {
-    const { self, owned, draining } = this.#o;
-    const placement = new PlacementRound(this.#informedHubs(now), (hub, claimed) =>
-      hub.hubId === self.hubId ? owned.hasRoom && !draining() : hasRoom(hub, claimed),
-    );
-    return { placement, places: new Map(), offers: new Map() };
+    const placement = new PlacementRound(this.#informedHubs(now), (hub) => this.#roomAt(hub));
+    return { placement, places: new Map(), offers: new Map(), awaitsLogs: this.#awaitsLogs(now) };
+  }
+
+  /** A published count would not do. It includes clusters that are still missing here, or lacks some that have arrived. */
+  #roomAt({ hubId, record }: HubView): number {
+    const { self, catalog, owned, draining } = this.#o;
+    if (hubId === self.hubId) return draining() ? 0 : owned.capacity - owned.size;
+    return record && !record.draining ? record.capacity - catalog.claims.ownedBy(hubId).length : 0;
+  }
+
+  /** A later gap in a log does not count, because the hubs of a large apply would otherwise wait for each other. */
+  #awaitsLogs(now: Millis): boolean {
+    const { catalog, hasLogOf } = this.#o;
+    const live = [...catalog.hubs()].filter(({ state }) => !isGone(state));
+    const hasArrived = ({ hubId, record }: HubView): boolean =>
+      this.#received.has(hubId) ||
+      (record !== null && (hasLogOf(hubId) || record.clusters <= catalog.claims.ownedBy(hubId).length));
+    this.#received = new Set(live.filter(hasArrived).map(({ hubId }) => hubId));
+    return this.#received.size < live.length && now < this.#changedAt + LONGEST_PATIENCE_MS;
   }
 
   #informedHubs(now: Millis): HubView[] {

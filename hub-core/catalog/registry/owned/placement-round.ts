@@ -4,25 +4,22 @@ import type { HubId } from "../../../base/types.ts";
 import type { ClusterPlace } from "./cluster-place.ts";
 import { nearestFirst } from "./placement.ts";
 
-/** `claimed` counts the clusters that this round has already given to the hub. */
-type HasRoom = (hub: HubView, claimed: number) => boolean;
-
 export class PlacementRound {
   readonly #hubs: readonly HubView[];
-  readonly #hasRoom: HasRoom;
-  readonly #claimed = new Map<HubId, number>();
+  /** How many more clusters each hub can take. */
+  readonly #room: Map<HubId, number>;
   readonly #orders = new Map<string, readonly HubView[]>();
 
-  constructor(hubs: readonly HubView[], hasRoom: HasRoom) {
+  constructor(hubs: readonly HubView[], roomAt: (hub: HubView) => number) {
     this.#hubs = hubs;
-    this.#hasRoom = hasRoom;
+    this.#room = new Map(hubs.map((hub) => [hub.hubId, roomAt(hub)]));
   }
 
   /** Returns the nearest hub with room, preferably in the cluster's region. */
   take(place: ClusterPlace): HubId | undefined {
-    const isOpen = (hub: HubView): boolean => this.#hasRoom(hub, this.#claimed.get(hub.hubId) ?? 0);
+    const isOpen = ({ hubId }: HubView): boolean => (this.#room.get(hubId) ?? 0) > 0;
     const chosen = (this.#order(place, true).find(isOpen) ?? this.#order(place, false).find(isOpen))?.hubId;
-    if (chosen !== undefined) this.#claimed.set(chosen, (this.#claimed.get(chosen) ?? 0) + 1);
+    if (chosen !== undefined) this.#room.set(chosen, (this.#room.get(chosen) ?? 0) - 1);
     return chosen;
   }
 
