@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
-import { isClusterKey } from "../../base/wire/catalog.ts";
+import { isClusterKey, recordKeys } from "../../base/wire/catalog.ts";
 import type { Hub } from "../../hub/hub.ts";
 import { HubWorld } from "../../hub/hub-world.test-helper.ts";
 import { Applier, answerOf, cluster, declaration, service } from "./sites.test-helper.ts";
@@ -74,4 +74,27 @@ test("SITE-7: a restarted hub registers no declared cluster while it lacks the l
   expect(world.trace.slice(from).flatMap(({ effects }) => effects)).not.toContainEqual(
     expect.objectContaining({ event: "declared_cluster_registered" }),
   );
+});
+
+/** Services of 100 clusters each, all in the west. */
+const hundreds = (prefix: string, length: number) =>
+  declaration(Array.from({ length }, (_, i) => service(`s${i}`, inWest(`${prefix}${i}`, 100))));
+
+test("SITE-9: a hub's new stamp has a higher priority than the registrations of a large apply", () => {
+  const { hub, api } = twoRegions(1_000);
+  const published = vi.spyOn(hub("west").groups[0]?.gossip as Hub["groups"][0]["gossip"], "publish");
+  api.apply("g", hundreds("c", 6));
+  const own = published.mock.calls.map(([rumor]) => rumor).filter(({ origin }) => origin === "west");
+  expect(own.find(({ key }) => key === recordKeys.hub)?.priority).toBe("urgent");
+  expect(own.find(({ key }) => isClusterKey(key))?.priority).toBe("normal");
+});
+
+test("SITE-9: the others wait longer for a hub's stamp after a large apply", () => {
+  const { world, hub, api } = twoRegions(1_000);
+  vi.spyOn(hub("west").registry.declared, "set").mockReturnValue();
+  api.apply("g", hundreds("c", 8));
+  world.run(6_000);
+  expect(hub("g").registry.clustersOwned).toBe(0);
+  world.run(2_000);
+  expect(hub("g").registry.declared.pending("default")).toEqual([]);
 });

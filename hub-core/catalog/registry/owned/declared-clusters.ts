@@ -68,6 +68,8 @@ interface Pass {
 
 /** Time for a declaration to reach every hub. After it, the others act in place of a hub that lacks it. */
 const SPREAD_MS: DurationMs = 5_000;
+/** Every hub receives a record for each cluster that a declaration changes, which delays all its other messages. */
+const SPREAD_PER_CLUSTER_MS: DurationMs = 4;
 /** A cluster that vanishes may be changing its owner, or was removed by a declaration that is still on its way. */
 const VANISHED_MS: DurationMs = 2_000;
 /** Differences that last, such as a cluster for which no hub has room, are examined again at this interval. */
@@ -89,6 +91,7 @@ export class DeclaredClusters {
   readonly #open = new Map<ClusterId, Millis>();
   /** When the declarations last changed, or this hub became synced. */
   #changedAt: Millis = Number.NEGATIVE_INFINITY;
+  #spreadMs: DurationMs = SPREAD_MS;
   #isSynced = false;
   #isLean = false;
   /** True if a lean hub still lacked one of its clusters at the last tick. */
@@ -239,6 +242,7 @@ export class DeclaredClusters {
     if (this.#wakeAt > now) return;
     this.review(now);
     const times = [...new Set(this.#open.values())].flatMap((since) => [since + VANISHED_MS, since + SPREAD_MS]);
+    times.push(this.#changedAt + this.#spreadMs);
     this.#wakeAt = Math.min(now + RETRY_MS, ...times.filter((at) => at > now));
     this.#pausedUntil = now + Math.floor(this.#open.size * PAUSE_PER_CLUSTER_MS);
     // Even a failed hub proves with its stamp that this hub's declarations are outdated.
@@ -270,6 +274,7 @@ export class DeclaredClusters {
     this.#open.clear();
     this.#seenVersion = null;
     this.review(now);
+    this.#spreadMs = SPREAD_MS + this.#open.size * SPREAD_PER_CLUSTER_MS;
   }
 
   #matches(id: ClusterId): boolean {
@@ -380,7 +385,7 @@ export class DeclaredClusters {
   /** A region gets no declarations while its regional hub is down, although its other hubs go on. */
   #isLeftBehind(hubId: HubId, now: Millis): boolean {
     const hub = this.#o.catalog.hub(hubId);
-    return now >= this.#changedAt + SPREAD_MS && (hub?.record?.declaredStamp ?? 0) < this.#stamp;
+    return now >= this.#changedAt + this.#spreadMs && (hub?.record?.declaredStamp ?? 0) < this.#stamp;
   }
 
   #isBehind(counts: (hub: HubView) => boolean): boolean {

@@ -114,7 +114,10 @@ export class OwnedClusters {
     if (cluster.record !== record) this.republish(record.clusterId, ctx);
   }
 
-  /** Registers or updates a cluster. One of many is first checked in the next tick, because that sorts all due checks. */
+  /**
+   * Registers or updates a cluster. One of many is first checked in the next tick, because that sorts all due checks. It
+   * is not urgent, because thousands of them would displace failures and drains from the queues.
+   */
   register(record: ClusterRecord, ctx: Context, isOneOfMany = false): void {
     const { now } = ctx;
     const known = this.#clusters.get(record.clusterId);
@@ -122,7 +125,8 @@ export class OwnedClusters {
     invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
     const settled = cluster.settle(now, this.#surroundings(ctx));
-    this.#publish(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, ctx);
+    const announcement = settled?.priority === "urgent" ? settled : cluster.current(now);
+    this.#publish({ ...announcement, priority: isOneOfMany ? "normal" : "urgent" }, ctx);
     if (!isOneOfMany) this.#work(ctx);
   }
 

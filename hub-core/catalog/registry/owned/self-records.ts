@@ -68,6 +68,7 @@ export class SelfRecords {
   readonly #trips = new LinkTrips();
   #publishedHasRoom = true;
   #publishedIsLean = false;
+  #publishedStamp = 0;
 
   constructor(options: SelfRecordsOptions) {
     this.#o = options;
@@ -205,6 +206,9 @@ export class SelfRecords {
   #publishHub(ctx: Context): void {
     const { now } = ctx;
     const { self, owned, log, incarnation, softwareVersion } = this.#o;
+    // Peers act in place of a hub whose stamp or role is late, so neither may wait behind its clusters.
+    const isUrgent = this.#declaredStamp !== this.#publishedStamp || this.#o.lacksDetails() !== this.#publishedIsLean;
+    this.#publishedStamp = this.#declaredStamp;
     this.#publishedHasRoom = owned.hasRoom;
     this.#publishedIsLean = this.#o.lacksDetails();
     this.#hubPublishedAt = now;
@@ -235,7 +239,7 @@ export class SelfRecords {
     };
     // Do not store the record while leaving. Otherwise the hub would still be draining after its next start.
     const durable = !this.#leaving;
-    log.publish({ key: recordKeys.hub, body, priority: "normal", expiresAt: null, durable }, ctx);
+    log.publish({ key: recordKeys.hub, body, priority: isUrgent ? "urgent" : "normal", expiresAt: null, durable }, ctx);
   }
 
   #publishSummary(ctx: Context): void {
