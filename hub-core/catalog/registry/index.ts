@@ -1,6 +1,6 @@
 /** Public API of the registry. */
 
-export { definitionOf } from "./owned/declared-clusters.ts";
+export { type DeclaredSet, definitionOf } from "./owned/declared-clusters.ts";
 export type { Readiness } from "./owned/owned-cluster.ts";
 export type { ClusterRegistration } from "./owned/registration.ts";
 export { readStored } from "./records/own-log.ts";

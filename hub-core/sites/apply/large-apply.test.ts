@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import type { DeclaredSet } from "../../catalog/registry/index.ts";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
 import { isClusterKey, recordKeys } from "../../base/wire/catalog.ts";
 import type { Hub } from "../../hub/hub.ts";
@@ -97,4 +98,20 @@ test("SITE-9: the others wait longer for a hub's stamp after a large apply", () 
   expect(hub("g").registry.clustersOwned).toBe(0);
   world.run(2_000);
   expect(hub("g").registry.declared.pending("default")).toEqual([]);
+});
+
+test("the hubs of an isolate share a declaration, its rules and the index of its clusters", () => {
+  const { hub, api } = twoRegions();
+  const sets = ["g", "west"].map((id) => vi.spyOn(hub(id).registry.declared, "set"));
+  api.apply("g", declaration([service("web", inWest("c", 2))]));
+  const [here, there] = [hub("g").features.view.declarations, hub("west").features.view.declarations];
+  expect(here.all()[0]?.declaration.services).toHaveLength(1);
+  expect(here.all()[0]?.declaration).toBe(there.all()[0]?.declaration);
+  expect(here.rules.rules[0]).toBe(there.rules.rules[0]);
+  const [set, other] = sets.map(({ mock }) => mock.lastCall?.[0][0] as DeclaredSet);
+  expect(set).toBe(other);
+  const read = vi.spyOn(set as DeclaredSet, "clusters", "get");
+  hub("west").registry.declared.set([set as DeclaredSet], 0);
+  expect(read).not.toHaveBeenCalled();
+  read.mockRestore();
 });

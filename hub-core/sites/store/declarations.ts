@@ -1,12 +1,13 @@
 /** The declarations that a hub knows from the logs of its groups. A coordinator also copies them into its region's log. */
 
 import { canonical } from "../../base/json/canonical-json.ts";
+import { SharedValues } from "../../base/json/shared-values.ts";
 import type { Check, ReplyContext } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, GroupId, Millis } from "../../base/types.ts";
 import type { SecretKeys } from "../../base/wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
-import { type ClusterRegistration, registrationOf } from "../../catalog/registry/index.ts";
+import { type ClusterRegistration, type DeclaredSet, registrationOf } from "../../catalog/registry/index.ts";
 import type { Host } from "../../hub/feature.ts";
 import type { Consensus } from "../../protocols/consensus/index.ts";
 import type { Declaration } from "../declaration/declaration.ts";
@@ -16,7 +17,18 @@ import { registrationsOf } from "../declaration/registrations.ts";
 import { asVisitor, serviceHostsOf, servicesOf } from "../declaration/service-hosts.ts";
 import type { Audience } from "../notifications/index.ts";
 import type { SiteRules } from "./feed.ts";
-import { closureOf, type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
+import {
+  closureOf,
+  type Head,
+  headKey,
+  headsIn,
+  MAX_DECLARED_BYTES,
+  MAX_NAMESPACES,
+  partsIn,
+  stampOf,
+  unpack,
+  writesOf,
+} from "./stored-form.ts";
 
 export interface Declared {
   readonly head: Head;
@@ -28,6 +40,20 @@ export interface AllRules {
   readonly digest: string;
   readonly rules: readonly SiteRules[];
 }
+
+/** One version of a namespace, with all that follows from it alone. */
+interface Unpacked extends Declared {
+  readonly stored: readonly string[];
+  readonly rules: SiteRules;
+  readonly set: DeclaredSet;
+}
+
+/** The hubs of an isolate share the version of each namespace that one of them has read last. */
+const shared = new SharedValues<Unpacked>({
+  maxValues: MAX_NAMESPACES,
+  maxBytes: MAX_DECLARED_BYTES,
+  sizeOf: ({ head }) => head.versions[0].json_bytes,
+});
 
 interface Replica {
   readonly keys: SecretKeys;
@@ -42,7 +68,7 @@ export class Declarations {
   hasReceivers = false;
   readonly #hub: Pick<Host, "agreement" | "registry">;
   readonly #replicas = new Map<GroupId, Replica>();
-  readonly #declared = new Map<string, Declared>();
+  readonly #declared = new Map<string, Unpacked>();
   #all: readonly Declared[] = [];
   #rules: AllRules = rulesOf([]);
   #closed: ReadonlySet<string> = new Set();
@@ -114,7 +140,7 @@ export class Declarations {
         const isNewer = stampOf(head) > stampOf(this.of(namespace)?.head);
         const parts = isNewer ? partsIn(keys, namespace, head.versions[0]) : null;
         if (!parts) continue;
-        this.#declared.set(namespace, { head, declaration: unpack(parts) });
+        this.#declared.set(namespace, unpacked(head, parts));
         hasNews = true;
       }
     }
@@ -130,17 +156,7 @@ export class Declarations {
       stamp: stampOf(head),
       receivers: notifications,
     }));
-    const sets = all.map(({ head, declaration }) => ({
-      namespace: head.namespace,
-      stamp: stampOf(head),
-      clusters: clustersOf(declaration),
-      headers: new Map(
-        declaration.services.map(({ name, request_headers }) => [
-          name,
-          hash32(head.cookie_key + canonical(request_headers)),
-        ]),
-      ),
-    }));
+    const sets = all.map(({ set }) => set);
     registry.declared.set(sets, now);
     registry.selfRecords.setDeclaredStamp(registry.declared.stamp, now);
   }
@@ -205,9 +221,23 @@ export function closedServices({ rules }: AllRules): Set<string> {
   return new Set(used(true).filter((service) => !open.has(service)));
 }
 
-function rulesOf(all: readonly Declared[]): AllRules {
-  const stamps = all.map(({ head }) => stampOf(head));
-  const rules = all.map(({ head, declaration }) => ({
+function unpacked(head: Head, parts: readonly string[]): Unpacked {
+  const { namespace, cookie_key } = head;
+  const hash = hash32(namespace);
+  const stored = [JSON.stringify(head), ...parts];
+  // Equal heads have the same number of parts.
+  const known = shared.find(hash, (held) => held.stored.every((text, i) => text === stored[i]));
+  if (known) return known;
+  const declaration = unpack(parts);
+  const headers = new Map(
+    declaration.services.map(({ name, request_headers }) => [name, hash32(cookie_key + canonical(request_headers))]),
+  );
+  const set = { namespace, stamp: stampOf(head), clusters: clustersOf(declaration), headers };
+  return shared.keep(hash, { head, declaration, stored, rules: siteRulesOf(head, declaration), set });
+}
+
+function siteRulesOf(head: Head, declaration: Declaration): SiteRules {
+  return {
     ...atEdges(TOP_LEVEL, declaration),
     version: head.versions[0].version,
     cookie_key: head.cookie_key,
@@ -220,6 +250,11 @@ function rulesOf(all: readonly Declared[]): AllRules {
       ...atEdges(SERVICE, service),
       ...(serviceHostsOf(declaration).get(service.name)?.direct && { host_header: "site" }),
     })),
-  }));
+  };
+}
+
+function rulesOf(all: readonly Unpacked[]): AllRules {
+  const stamps = all.map(({ head }) => stampOf(head));
+  const rules = all.map((each) => each.rules);
   return { digest: `${Math.max(0, ...stamps).toString(36)}-${hash32(stamps.join()).toString(36)}`, rules };
 }

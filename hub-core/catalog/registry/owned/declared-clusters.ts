@@ -142,9 +142,7 @@ export class DeclaredClusters {
     this.#stamp = oldestFirst.at(-1)?.stamp ?? 0;
     this.#stamps = new Map(sets.map(({ namespace, stamp }) => [namespace, stamp]));
     this.#headers = new Map(sets.map(({ namespace, headers }) => [namespace, headers]));
-    this.#wanted = new Map(
-      oldestFirst.flatMap(({ clusters, stamp }) => clusters.map((cluster) => [cluster.clusterId, { cluster, stamp }])),
-    );
+    this.#wanted = wantedIn(oldestFirst);
     this.#startOver(now);
   }
 
@@ -222,7 +220,8 @@ export class DeclaredClusters {
     let hasNews = catalog.roomVersion !== this.#seenHubs;
     this.#seenVersion = catalog.version;
     this.#seenHubs = catalog.roomVersion;
-    for (const id of changed ?? [...this.#wanted.keys(), ...this.#open.keys(), ...catalog.sortedClusterIds()]) {
+    const wanted = this.#isLean ? [] : this.#wanted.keys();
+    for (const id of changed ?? [...wanted, ...this.#open.keys(), ...catalog.sortedClusterIds()]) {
       if (this.#matches(id)) hasNews = this.#open.delete(id) || hasNews;
       else {
         this.#open.set(id, this.#open.get(id) ?? now);
@@ -402,6 +401,21 @@ export class DeclaredClusters {
     }
     return false;
   }
+}
+
+/** The hubs of an isolate share equal sets, and so can share their index. The key is the newest set. */
+const indexes = new WeakMap<DeclaredSet, { sets: readonly DeclaredSet[]; wanted: ReadonlyMap<ClusterId, Wanted> }>();
+
+function wantedIn(sets: readonly DeclaredSet[]): ReadonlyMap<ClusterId, Wanted> {
+  const newest = sets.at(-1);
+  const known = newest && indexes.get(newest);
+  if (known?.sets.every((set, i) => set === sets[i])) return known.wanted;
+  const wanted = new Map<ClusterId, Wanted>();
+  for (const { clusters, stamp } of sets) for (const cluster of clusters) wanted.set(cluster.clusterId, { cluster, stamp });
+  // A namespace that stays unchanged must not keep an outdated index alive.
+  for (const set of sets) indexes.delete(set);
+  if (newest) indexes.set(newest, { sets, wanted });
+  return wanted;
 }
 
 /** The fields that a declaration determines, as text. */
