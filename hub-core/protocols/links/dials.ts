@@ -15,6 +15,8 @@ const REPEAT_AFTER_MS = 1_000;
 const MAX_DIALS = 16;
 /** A live peer sends its hello within a round trip. After this time without one, the peer may be dialled again. */
 const GREETED_WITHIN_MS = 1_000;
+/** TCP, TLS and the WebSocket upgrade take this many round trips, and each of them waits for a hub that lags. */
+const ROUND_TRIPS = 4;
 
 interface Dial {
   readonly repeatAt: Millis;
@@ -60,16 +62,16 @@ export class Dials {
   }
 
   /** Records a new dial, which supersedes any dial in progress to the same peer. */
-  begin(peer: HubId, timeoutMs: DurationMs, now: Millis): void {
+  begin(peer: HubId, timeoutMs: DurationMs, now: Millis, slackMs: DurationMs = 0): void {
     const repeats = (this.#underWay.get(peer)?.repeats ?? -1) + 1;
-    const repeatAt = now + REPEAT_AFTER_MS * 2 ** repeats;
+    const repeatAt = now + slackMs + REPEAT_AFTER_MS * 2 ** repeats;
     this.#underWay.set(peer, { repeatAt, lostAt: now + timeoutMs + LOST_AFTER_MS, repeats });
   }
 
   /** Records that the link has opened. The peer's hello is expected by `until`. */
-  connected(peer: HubId, until: Millis, now: Millis): void {
+  connected(peer: HubId, until: Millis, now: Millis, slackMs: DurationMs = 0): void {
     this.#underWay.delete(peer);
-    this.#ungreeted.set(peer, { repeatAt: now + GREETED_WITHIN_MS, until });
+    this.#ungreeted.set(peer, { repeatAt: now + slackMs + GREETED_WITHIN_MS, until });
   }
 
   greeted(peer: HubId): void {
@@ -140,8 +142,14 @@ export function dial(dials: Dials, o: LinksOptions, peer: HubId, ctx: LinkContex
     o.metrics.count("federation_link_dials_dropped_total", 1, { reason: "address-unknown" });
     return false;
   }
-  dials.begin(peer, o.dialTimeoutMs, now);
+  const timeoutMs = Math.min(o.network.connectionTimeoutMs, o.dialTimeoutMs + slackOf(ctx));
+  dials.begin(peer, timeoutMs, now, slackOf(ctx));
   o.metrics.count("federation_link_dials_total");
-  ctx.openLink(hub, o.dialTimeoutMs);
+  ctx.openLink(hub, timeoutMs);
   return true;
+}
+
+/** The time that this hub's own delay adds to the opening of a link (LOAD-7). */
+export function slackOf({ health, now }: LinkContext): DurationMs {
+  return ROUND_TRIPS * health.lagMs(now);
 }

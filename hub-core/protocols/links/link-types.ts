@@ -1,6 +1,7 @@
 /** Options, outbox and events of `Links`. */
 
 import type { NetworkConfig } from "../../base/config/hub-config.ts";
+import type { LocalHealth } from "../../base/load/local-health.ts";
 import type { DialFailure } from "../../base/machine/outbox.ts";
 import type { Random } from "../../base/random.ts";
 import type { LevelOf, LogEvent, LogFields } from "../../base/telemetry/log-events.ts";
@@ -51,6 +52,7 @@ export interface LinkOutbox {
 
 export interface LinkContext extends LinkOutbox {
   readonly now: Millis;
+  readonly health: LocalHealth;
 }
 
 export interface LinksOptions {
@@ -60,7 +62,7 @@ export interface LinksOptions {
   readonly versions: VersionRange;
   readonly records: readonly RecordKind[];
   readonly network: NetworkConfig;
-  /** Timeout of one dial, at most the connection timeout. */
+  /** Timeout of one dial while this hub is on time, at most the connection timeout. */
   readonly dialTimeoutMs: DurationMs;
   /** How long a peer may be paused without being considered dead. */
   readonly pauseToleranceMs: DurationMs;

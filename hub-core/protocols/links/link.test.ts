@@ -18,6 +18,7 @@ function link(id: number, dialler: "us" | "them", instance: number): Link {
     peer: "b",
     dialler,
     openedAt: id,
+    waitsSince: id,
     candidate: null,
     greeting: { hub, incarnation: 1, instance, standsIn: null, version: 1 },
     retiring: null,

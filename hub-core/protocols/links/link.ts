@@ -15,6 +15,8 @@ export interface Link {
   readonly openedAt: Millis;
   /** The region and tier from the peer's token, if the runner provides them. */
   readonly proof?: PeerProof;
+  /** When the wait for the peer's hello began, or began again. */
+  waitsSince: Millis;
   /** Null until the peer's hello has arrived. */
   greeting: Greeting | null;
   /** The peer's hello, while we wait for its claim to be an acting coordinator. */
@@ -56,6 +58,7 @@ export function newLink(id: LinkId, peer: HubId, direction: "out" | "in", now: M
     peer,
     dialler: direction === "out" ? "us" : "them",
     openedAt: now,
+    waitsSince: now,
     greeting: null,
     candidate: null,
     retiring: null,

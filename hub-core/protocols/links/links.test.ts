@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
@@ -175,6 +175,39 @@ describe("greeting", () => {
     links.opened({ link: 3, peer: "b", direction: "out" }, contextAt(6_000, out));
     links.closed(3, 6_100, news);
     expect(news.at(-1)).toEqual({ kind: "dial-failed", peer: "b", reason: "unreachable" });
+  });
+
+  test("LINK-11: a hub that was late waits again for a hello, but only twice", () => {
+    const links = linksOf("a");
+    links.opened({ link: 1, peer: "b", direction: "out" }, contextAt(0, out));
+    links.opened({ link: 2, peer: "c", direction: "in" }, contextAt(0, out));
+    const tickLate = (): Millis => {
+      const dueAt = links.nextDeadline();
+      const ctx = contextAt(dueAt + 500, out);
+      ctx.health.expect(dueAt, dueAt);
+      ctx.health.notice(ctx.now);
+      links.tick(news, ctx);
+      return ctx.now;
+    };
+    tickLate();
+    hear(links, 1, hello("b"), tickLate());
+    expect([links.connected("b"), out.closed]).toEqual([true, []]);
+    links.want(["b"], 11_000);
+    tickLate();
+    expect(out.closed).toEqual([{ link: 2, reason: "no hello" }]);
+  });
+
+  test("LINK-16: a hub that lags gives its dial more time, and does not replace it meanwhile", () => {
+    const links = linksOf("a");
+    const opened = vi.spyOn(out as LinkOutbox, "openLink");
+    links.request("b", contextAt(0, out));
+    contextAt(0, out).health.delayed(1_000, 0);
+    links.request("c", contextAt(0, out));
+    links.request("c", contextAt(4_000, out));
+    expect(opened.mock.calls.map(([{ hubId }, timeoutMs]) => [hubId, timeoutMs])).toEqual([
+      ["b", 5_000],
+      ["c", 9_000],
+    ]);
   });
 
   test("LINK-12: a hub without a shared group gets a hello and a goodbye, and its answer is reported", () => {

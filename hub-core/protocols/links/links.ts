@@ -10,7 +10,7 @@ import { DecodeError } from "../../base/wire/codec.ts";
 import { decodeFrame, encodeFrames } from "../../base/wire/frame.ts";
 import type { Message, MessageOf } from "../../base/wire/messages.ts";
 import { OLDEST_VERSION } from "../../base/wire/versions.ts";
-import { Dials, dial } from "./dials.ts";
+import { Dials, dial, slackOf } from "./dials.ts";
 import { admitted, credentials, evaluateHello, refuseSilent } from "./handshake.ts";
 import { canRead, type GoodbyeReason, type Greeting, type Link, longestIdle, newLink, survivor } from "./link.ts";
 import { asked, isSilent, ReplyTimeout } from "./link-silence.ts";
@@ -104,7 +104,7 @@ export class Links {
   opened({ link: id, peer, direction, proof }: Opened, ctx: LinkContext): void {
     const { now } = ctx;
     this.#wakeAt = null;
-    if (direction === "out") this.dials.connected(peer, this.#times.greetedBy(now), now);
+    if (direction === "out") this.dials.connected(peer, this.#times.greetedBy(now), now, slackOf(ctx));
     if (this.sockets.used >= this.sockets.max) {
       this.#o.metrics.count("federation_links_refused_total", 1, { reason: "flood" });
       ctx.closeLink(id, 1013, "too many links");
@@ -148,10 +148,8 @@ export class Links {
     const { now } = ctx;
     this.#wakeAt = null;
     for (const link of [...this.#links.values()]) {
-      if (!link.greeting && now >= this.#times.greetedBy(link.openedAt)) {
-        refuseSilent(this.#o, link, ctx);
-        ctx.closeLink(link.id, 1002, "no hello");
-        this.#forget(link, false, now, events, "timeout");
+      if (!link.greeting && now >= this.#times.greetedBy(link.waitsSince)) {
+        this.#closeUngreeted(link, events, ctx);
       } else if (link.retiring !== null && now >= link.retiring) {
         ctx.closeLink(link.id, 1000, "replaced");
         this.#forget(link, true, now, events);
@@ -180,7 +178,7 @@ export class Links {
     for (const link of this.#links.values()) {
       next = Math.min(next, link.retiring ?? Number.POSITIVE_INFINITY);
       next = Math.min(next, link.closeAt);
-      if (!link.greeting) next = Math.min(next, this.#times.greetedBy(link.openedAt));
+      if (!link.greeting) next = Math.min(next, this.#times.greetedBy(link.waitsSince));
       else if (link.dialler === "us" && this.#byPeer.get(link.peer) === link) {
         // While all dial slots are busy, the next dial is started by a result and not by a timer.
         if (!this.#wanted.has(link.peer)) next = Math.min(next, this.#lingerUntil.get(link.peer) ?? 0);
@@ -209,6 +207,20 @@ export class Links {
     link.askedAt = null;
     link.closeAt = Number.POSITIVE_INFINITY;
     link.excused = 0;
+  }
+
+  /** If this hub was late during the wait, the hello may be unread, or its own may have left late (LOAD-7). */
+  #closeUngreeted(link: Link, events: LinkEvent[], ctx: LinkContext): void {
+    const { now } = ctx;
+    if (ctx.health.lateAt > link.waitsSince && link.excused < MAX_EXCUSED) {
+      link.excused += 1;
+      link.waitsSince = now;
+      if (link.dialler === "us") this.dials.connected(link.peer, this.#times.greetedBy(now), now, slackOf(ctx));
+      return;
+    }
+    refuseSilent(this.#o, link, ctx);
+    ctx.closeLink(link.id, 1002, "no hello");
+    this.#forget(link, false, now, events, "timeout");
   }
 
   /** Closes a silent link explicitly, because the peer may not have noticed the fault and would keep using it. */
@@ -329,6 +341,7 @@ export class Links {
     // Flush our hello in the oldest version before switching to the negotiated one.
     sendQueued(link, this.#o, ctx);
     link.greeting = greeting;
+    link.excused = 0;
     this.dials.greeted(link.peer);
     link.queue.push(...credentials(this.#o, greeting));
     const held = this.#byPeer.get(link.peer);
