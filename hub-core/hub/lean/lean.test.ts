@@ -152,6 +152,19 @@ test("LEAN-3: a hub that is cut off from all others ends its wait for the detail
   expect(lean()).toEqual(["w3"]);
 });
 
+test("LEAN-3: a hub replaces no full one until it has been on time for 10 s", () => {
+  const { world, hub } = planet();
+  world.island = new Set(["w4"]);
+  for (let i = 0; i < 12; i++) {
+    world.stepClock(400);
+    world.run(3_000);
+  }
+  expect(hub("w4").lean.fullHubs()).toEqual([]);
+  expect(hub("w4").registry.outlines.isLean).toBe(true);
+  world.run(10_000);
+  expect(hub("w4").registry.outlines.isLean).toBe(false);
+});
+
 test("LEAN-3: a full hub that has only lean peers takes no outline for a whole log", () => {
   const { world, hub, restart, register, clustersAt } = planet();
   register("east", "far");

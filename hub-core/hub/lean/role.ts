@@ -88,6 +88,8 @@ export class LeanRole {
     const waitMs = isToBeLean ? STAY_FULL_MS : need === "replacement" ? REPLACE_AFTER_MS : 0;
     this.#changeAt =
       isToBeLean === registry.outlines.isLean ? Number.POSITIVE_INFINITY : Math.min(this.#changeAt, ctx.now + waitMs);
+    // A hub that lags loses its links, and so takes all others for failed. Fetching the details would add to its load.
+    if (need === "replacement") this.#changeAt = Math.max(this.#changeAt, ctx.health.lateAt + REPLACE_AFTER_MS);
     if (this.#changeAt <= ctx.now) {
       this.#changeAt = Number.POSITIVE_INFINITY;
       registry.outlines.setLean(isToBeLean, ctx.now);
