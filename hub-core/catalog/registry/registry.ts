@@ -40,7 +40,7 @@ import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
 import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
 import { maxRecordsPerOrigin, maxTombstones, maxWithdrawals } from "./limits.ts";
 import { Catalog } from "./merged/catalog.ts";
-import { claimsAbroad, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
+import { claimsAbroad, type Defeat, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
 import { RegionOutlines } from "./merged/outlines.ts";
 import { isChangingOwner } from "./merged/owner-change.ts";
 import { formAt, storeFor } from "./merged/store-view.ts";
@@ -322,27 +322,26 @@ export class Registry {
     return this.#owned.has(id);
   }
 
-  /** Returns what a lean hub of this region lacks about the cluster, and with `withServices` about its services. */
-  lend(id: ClusterId, withServices: boolean): LentClaims {
-    const ids = withServices ? withSameServices(this.#catalog, id) : [id];
-    return claimsAbroad(this.#catalog, ids, (hub) => this.outlines.isAbroad(hub));
+  /** Returns what a lean hub of this region lacks about the clusters, and with `withServices` about their services. */
+  lend(ids: readonly ClusterId[], withServices = false): LentClaims {
+    const all = withServices ? ids.flatMap((id) => [...withSameServices(this.#catalog, id)]) : ids;
+    return claimsAbroad(this.#catalog, all, (hub) => this.outlines.isAbroad(hub));
   }
 
-  /** Returns the claims of other regions that beat records of this region's lean hubs, by the hub that cannot see them. */
-  unseenDefeats(): Map<HubId, LentClaims> {
+  /** Returns the records of this region's lean hubs that have lost to a claim which those hubs cannot see. */
+  unseenDefeats(): Defeat[] {
     const catalog = this.#catalog;
     const isAbroad = (hub: HubId): boolean => this.outlines.isAbroad(hub);
-    const defeats = [...catalog.contested].flatMap((id) =>
+    return [...catalog.contested].flatMap((id) =>
       catalog.claims
         .losers(id)
         .filter((hub) => !isAbroad(hub) && isLean(catalog.hub(hub)) && !catalog.directory.isGone(hub))
-        .map((hub) => ({ hub, id })),
+        .filter(() => catalog.claims.of(id).some(({ origin }) => isAbroad(origin)))
+        .map((hub) => {
+          const key = `${hub} ${catalog.hub(hub)?.incarnation} ${id} ${catalog.claims.highestIncarnation(id)}`;
+          return { hub, id, key };
+        }),
     );
-    const byHub = [...Map.groupBy(defeats, ({ hub }) => hub)].map(([hub, lost]) => {
-      const ids = lost.map(({ id }) => id);
-      return [hub, claimsAbroad(catalog, ids, isAbroad)] as const;
-    });
-    return new Map(byHub.filter(([, claims]) => claims.length > 0));
   }
 
   get hasContests(): boolean {

@@ -4,6 +4,7 @@
  */
 
 import { type Refusal, refused } from "../../base/problem.ts";
+import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { MessageOf } from "../../base/wire/messages.ts";
 import type { claimMessages } from "../../base/wire/registry-messages.ts";
@@ -31,7 +32,8 @@ const RETRY_MS: DurationMs = 400;
 const MAX_TRIES = 5;
 const MAX_LOOKUPS = 1_024;
 const TELL_SPACING_MS: DurationMs = 200;
-const TELL_AGAIN_MS: DurationMs = 2_000;
+/** A lean hub that has not reacted is probably overloaded. */
+const TELL_AGAIN: Backoff = { firstMs: 2_000, longestMs: 16_000 };
 
 export class Claims {
   readonly #hub: Pick<Hub, "catchUp" | "config" | "lean" | "registry" | "self">;
@@ -42,6 +44,8 @@ export class Claims {
   #seenDefeats = -1;
   #toldAt: Millis = Number.NEGATIVE_INFINITY;
   #tellAt: Millis = Number.POSITIVE_INFINITY;
+  /** For each defeat that lasts, how often it was sent, and when it is sent again. */
+  #told = new Map<string, { readonly times: number; readonly againAt: Millis }>();
 
   /** `first` keeps an answer from before a restart from matching a new lookup. */
   constructor(hub: Hub, first: number, answer: (asked: Asked, ctx: StepContext) => void) {
@@ -64,7 +68,7 @@ export class Claims {
     if (message.kind === "claims-wanted") {
       // The lean hub takes the answer for complete, and asks the next hub if none comes.
       if (registry.outlines.lacksDetails || !catchUp.done(ctx.now)) return;
-      const claims = registry.lend(message.clusterId, message.withServices);
+      const claims = registry.lend([message.clusterId], message.withServices);
       return void lean.relay(from, { kind: "claims", lookup: message.lookup, claims }, ctx);
     }
     const lookup = this.#lookups.get(message.lookup);
@@ -119,10 +123,22 @@ export class Claims {
       if (registry.hasContests) this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + TELL_SPACING_MS));
     }
     if (this.#tellAt > now) return;
-    const defeats = registry.unseenDefeats();
+    const before = this.#told;
+    this.#told = new Map();
     this.#toldAt = now;
-    this.#tellAt = defeats.size > 0 ? now + TELL_AGAIN_MS : Number.POSITIVE_INFINITY;
-    for (const [hub, claims] of defeats) lean.relay(hub, { kind: "claims", lookup: 0, claims }, ctx);
+    this.#tellAt = Number.POSITIVE_INFINITY;
+    const due = [];
+    for (const defeat of registry.unseenDefeats()) {
+      let { times, againAt } = before.get(defeat.key) ?? { times: 0, againAt: now };
+      if (againAt <= now) {
+        due.push(defeat);
+        againAt = now + delayOf(TELL_AGAIN, times++);
+      }
+      this.#told.set(defeat.key, { times, againAt });
+      this.#tellAt = Math.min(this.#tellAt, Math.max(againAt, now + TELL_SPACING_MS));
+    }
+    for (const [hub, lost] of Map.groupBy(due, (defeat) => defeat.hub))
+      lean.relay(hub, { kind: "claims", lookup: 0, claims: registry.lend(lost.map(({ id }) => id)) }, ctx);
   }
 
   #refusal(): Refusal {

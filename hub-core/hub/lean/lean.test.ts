@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { leanHubsOf } from "../../base/config/lean-hubs.ts";
 import { hash32 } from "../../base/random.ts";
-import { isDetailKey, recordKeys } from "../../base/wire/catalog.ts";
+import { type ClusterRecord, isDetailKey, recordKeys } from "../../base/wire/catalog.ts";
 import { DecodeError } from "../../base/wire/codec.ts";
 import { decodeFrame } from "../../base/wire/frame.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
@@ -298,6 +298,26 @@ test("LEAN-6: after a partition, a lean hub gives up a cluster that was removed 
   world.run(30_000);
   expect([clustersAt("w4"), clustersAt("east")]).toEqual([["drained"], ["drained"]]);
   expect(hub("east").registry.catalog.cluster("drained")).toMatchObject({ owner: "w4", record: { draining: true } });
+});
+
+test("LEAN-6: a full hub sends a new defeat at once, and repeats older ones less and less often", () => {
+  const { world, hub, register } = planet();
+  const ids = Array.from({ length: 10 }, (_, i) => `c${i}`);
+  for (const id of ids) register("w4", id);
+  world.run(1_000);
+  vi.spyOn(hub("w4").claims, "receive").mockReturnValue();
+  const relay = vi.spyOn(hub("w1").lean, "relay");
+  const sent = () => relay.mock.calls.flatMap(([, message]) => (message.kind === "claims" && message.claims) || []);
+  for (const id of ids) {
+    const record = hub("east").registry.catalog.cluster(id)?.record as ClusterRecord;
+    const body = { ...record, incarnation: record.incarnation + 1 };
+    world.act("east", ({ registry }, ctx) => registry.publish(recordKeys.cluster(id), body, "urgent", null, ctx));
+    world.run(150);
+  }
+  world.run(300);
+  expect(sent().map(({ key }) => key)).toEqual(ids.map(recordKeys.cluster));
+  world.run(20_000);
+  expect(sent()).toHaveLength(4 * ids.length);
 });
 
 test("LEAN-7: a tombstone is confirmed without reaching lean hubs, and only after each has echoed it", () => {

@@ -9,6 +9,14 @@ import type { Catalog } from "./catalog.ts";
 
 export type LentClaims = MessageOf<"claims">["claims"];
 
+/** A lean hub's record that has lost. */
+export interface Defeat {
+  readonly hub: HubId;
+  readonly id: ClusterId;
+  /** Changes when the hub restarts, or the record loses to a higher claim. */
+  readonly key: string;
+}
+
 /** Returns the claims of other regions on these clusters. At the limit of a message, it leaves out the last clusters. */
 export function claimsAbroad(
   catalog: Catalog,
