@@ -75,6 +75,8 @@ export class OwnLog {
   #ceiling: number;
   #floor = 0;
   #evictions = 0;
+  /** The keys of the records of each kind that has a limit, oldest first. */
+  readonly #limited = new Map<RecordBody["kind"], Set<string>>();
 
   constructor(options: OwnLogOptions) {
     this.#o = options;
@@ -138,7 +140,7 @@ export class OwnLog {
     for (const key of unreadable) ctx.log("error", "stored_record_unreadable", { key });
     this.forget(unreadable, ctx);
     this.#o.metrics.count("registry_stored_records_unreadable_total", unreadable.length);
-    for (const rumor of stored) if (rumor.seq !== UNPUBLISHED) this.#o.store.putOwn(rumor, ctx.now);
+    for (const rumor of stored) if (rumor.seq !== UNPUBLISHED) this.#put(rumor, ctx.now);
     for (const rumor of stored) if (rumor.seq === UNPUBLISHED) this.publish({ ...rumor, durable: true }, ctx);
   }
 
@@ -158,7 +160,7 @@ export class OwnLog {
     if (!this.#makeRoom(draft, ctx)) return false;
     if (isStateKey(key) && !this.#o.store.stateQuota.hasRoom(draft, this.newest(key))) return false;
     const rumor: Rumor = { ...draft, seq: this.#next() };
-    this.#o.store.putOwn(rumor, ctx.now);
+    this.#put(rumor, ctx.now);
     if (durable) ctx.persist({ table: "record", key, ...storedForm(rumor) });
     ctx.notify({ kind: "rumor-applied", rumor, from: null, hops: 0 });
     this.#o.metrics.count("registry_records_published_total", 1, { kind: contentOf(body).kind });
@@ -175,13 +177,25 @@ export class OwnLog {
 
   /** Returns the usage figures if these latency records would exceed the limit, otherwise null. */
   latencyShortage(keys: readonly string[]): LatencyShortage | null {
-    const used = this.rumors().filter(({ body }) => body.kind === "latency").length;
+    const used = this.#limited.get("latency")?.size ?? 0;
     const wanted = [...new Set(keys)].filter((key) => this.newest(key)?.body.kind !== "latency").length;
     return used + wanted > MAX_LATENCIES ? { max_latencies: MAX_LATENCIES, used, wanted } : null;
   }
 
+  /** Call for every record that the store has dropped from this log. */
   forget(keys: readonly string[], out: Outbox): void {
-    for (const key of keys) out.persist({ table: "record", key, bytes: null });
+    for (const key of keys) {
+      for (const limited of this.#limited.values()) limited.delete(key);
+      out.persist({ table: "record", key, bytes: null });
+    }
+  }
+
+  #put(rumor: Rumor, now: Millis): void {
+    const kind = limitedKindOf(rumor);
+    for (const limited of this.#limited.values()) limited.delete(rumor.key);
+    if (kind !== null && this.#limitOf(kind) !== null)
+      this.#limited.set(kind, (this.#limited.get(kind) ?? new Set<string>()).add(rumor.key));
+    this.#o.store.putOwn(rumor, now);
   }
 
   #next(): number {
@@ -198,12 +212,12 @@ export class OwnLog {
     const kind = limitedKindOf(draft);
     const limit = kind && this.#limitOf(kind);
     if (kind === null || limit === null || limitedKindOf(this.newest(draft.key)) === kind) return true;
-    const peers = this.rumors().filter((rumor) => limitedKindOf(rumor) === kind);
-    if (peers.length < limit) return true;
+    const keys = this.#limited.get(kind);
+    if (!keys || keys.size < limit) return true;
     if (kind === "latency") return false;
-    const oldest = peers.reduce((first, rumor) => (rumor.seq < first.seq ? rumor : first));
-    this.#o.store.drop(this.#o.self, oldest.key, ctx.now);
-    this.forget([oldest.key], ctx);
+    const [oldest = ""] = keys;
+    this.#o.store.drop(this.#o.self, oldest, ctx.now);
+    this.forget([oldest], ctx);
     this.#o.metrics.count("registry_records_displaced_total", 1, { kind });
     if (kind !== "test" && ++this.#evictions % this.#o.maxTombstones === 0) this.#o.evicted(ctx.now);
     return true;
