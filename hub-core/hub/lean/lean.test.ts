@@ -375,6 +375,17 @@ test("LEAN-8: services keep clusters while more are replaced than one round of a
   expect(counts()).toEqual(names.map(() => 50));
 });
 
+test("LEAN-8: a coordinator builds each record once, although one round of assignments cannot hold them all", () => {
+  const { world, api, hub } = planet(9);
+  for (const id of ["w1", "w2"]) api.ask(id, { kind: "drain" });
+  const built = vi.spyOn(hub("west").registry.declared, "recordFor");
+  const clusters = (name: string) => Array.from({ length: 100 }, (_, i) => cluster(`${name}-${i}`, "west"));
+  api.apply("g", declaration([..."abcde"].map((name) => service(name, clusters(name)))));
+  world.run(3_000);
+  expect([...hub("g").registry.catalog.clusters()]).toHaveLength(500);
+  expect(built).toHaveBeenCalledTimes(500);
+});
+
 test("LEAN-9: a lean hub does not count traffic that another region has spilled as demand", () => {
   const demandAfter = (isSpilling: boolean) => {
     const { world, api, hub, register } = planet();

@@ -58,10 +58,10 @@ interface Wanted {
 /** The state of one pass over the differences. */
 interface Pass {
   readonly placement: PlacementRound;
-  /** The places of missing clusters, by `placeKey` of what they declare. */
-  readonly places: Map<string, ClusterPlace>;
   /** Has an entry for each lean hub that lacks a cluster, even if none can be offered now. */
   readonly offers: Map<HubId, ClusterRecord[]>;
+  /** How many more clusters may be offered. */
+  room: number;
   /** True if a missing cluster may be in a log that is still on its way. */
   readonly awaitsLogs: boolean;
 }
@@ -98,6 +98,9 @@ export class DeclaredClusters {
   #isAssigning = false;
   /** The live hubs whose clusters have all been here once. */
   #received: ReadonlySet<HubId> = new Set();
+  /** The places of missing clusters, by `placeKey` of what they declare. Finding one takes a search among all hubs. */
+  readonly #places = new Map<string, ClusterPlace>();
+  #placesVersion = -1;
   #seenVersion: number | null = null;
   #seenHubs = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
@@ -228,8 +231,10 @@ export class DeclaredClusters {
         hasNews = true;
       }
     }
-    if (this.#open.size === 0) this.#wakeAt = Number.POSITIVE_INFINITY;
-    else if (hasNews) this.#wakeAt = Math.min(this.#wakeAt, Math.max(now, this.#pausedUntil));
+    if (this.#open.size === 0) {
+      this.#wakeAt = Number.POSITIVE_INFINITY;
+      if (this.#places.size > 0) this.#places.clear();
+    } else if (hasNews) this.#wakeAt = Math.min(this.#wakeAt, Math.max(now, this.#pausedUntil));
   }
 
   nextDeadline(): Millis {
@@ -242,8 +247,8 @@ export class DeclaredClusters {
     this.review(now);
     const times = [...new Set(this.#open.values())].flatMap((since) => [since + VANISHED_MS, since + SPREAD_MS]);
     times.push(this.#changedAt + this.#spreadMs);
-    this.#wakeAt = Math.min(now + RETRY_MS, ...times.filter((at) => at > now));
     this.#pausedUntil = now + Math.floor(this.#open.size * PAUSE_PER_CLUSTER_MS);
+    this.#wakeAt = Math.max(this.#pausedUntil, Math.min(now + RETRY_MS, ...times.filter((at) => at > now)));
     // Even a failed hub proves with its stamp that this hub's declarations are outdated.
     if (!this.#isSynced || this.#isBehind(() => true)) return;
     const pass = this.#beginPass(now);
@@ -263,14 +268,15 @@ export class DeclaredClusters {
     }
     const { assignments } = this.#o;
     if (this.#isAssigning || offers.size > 0 || awaitsLogs)
-      this.#wakeAt = Math.min(this.#wakeAt, now + ASSIGN_AGAIN_MS);
+      this.#wakeAt = Math.min(this.#wakeAt, Math.max(this.#pausedUntil, now + ASSIGN_AGAIN_MS));
     this.#isAssigning = offers.size > 0;
-    for (const [hub, records] of offers) assignments.offer("declaration", hub, records.slice(0, assignments.room), ctx);
+    for (const [hub, records] of offers) assignments.offer("declaration", hub, records, ctx);
   }
 
   #startOver(now: Millis): void {
     this.#changedAt = now;
     this.#open.clear();
+    this.#places.clear();
     this.#seenVersion = null;
     this.review(now);
     this.#spreadMs = SPREAD_MS + this.#open.size * SPREAD_PER_CLUSTER_MS;
@@ -294,10 +300,11 @@ export class DeclaredClusters {
     { cluster, stamp }: Wanted,
     view: ClusterView | undefined,
     since: Millis,
-    { placement, places, offers, awaitsLogs }: Pass,
+    pass: Pass,
     ctx: Context,
   ): void {
     const { now } = ctx;
+    const { placement, offers, awaitsLogs } = pass;
     const { self, catalog, owned, assignments } = this.#o;
     const { clusterId } = cluster;
     const isOwn = owned.has(clusterId);
@@ -310,15 +317,14 @@ export class DeclaredClusters {
       return;
     }
     // Every pass meets the thousands of clusters that other hubs have yet to register, so those get no record.
-    const place = present ?? places.get(placeKey(cluster)) ?? this.#placeOf(cluster, undefined);
-    if (!present) places.set(placeKey(cluster), place);
+    const place = present ?? this.#placeOfMissing(cluster);
     const owner = isOwn ? self.hubId : placement.take(place);
     if (owner === undefined || (owner !== self.hubId && !this.#actsFor(owner))) return;
     const offered = owner === self.hubId ? null : (offers.get(owner) ?? []);
     if (offered) {
       offers.set(owner, offered);
-      if (offered.length >= assignments.room || assignments.isPending(clusterId) || assignments.avoids(owner, now))
-        return;
+      if (pass.room === 0 || assignments.isPending(clusterId) || assignments.avoids(owner, now)) return;
+      pass.room -= 1;
     }
     const record = present ?? this.recordFor(cluster, stamp, now, place);
     // After a restart, the record of an owner that is away is missing.
@@ -345,6 +351,15 @@ export class DeclaredClusters {
     ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });
   }
 
+  #placeOfMissing(cluster: ClusterRegistration): ClusterPlace {
+    const { region, coordinates } = cluster;
+    if (region !== undefined && coordinates !== undefined) return { region, coordinates };
+    const key = placeKey(cluster);
+    const place = this.#places.get(key) ?? this.#placeOf(cluster, undefined);
+    this.#places.set(key, place);
+    return place;
+  }
+
   #placeOf(cluster: ClusterRegistration, former: ClusterRecord | undefined): ClusterPlace {
     if (cluster.region !== undefined || cluster.coordinates !== undefined) return placeOf(cluster, former, this.#o);
     // Every hub must arrive at the same region for a cluster without a place, so its own region cannot be the default.
@@ -353,8 +368,11 @@ export class DeclaredClusters {
   }
 
   #beginPass(now: Millis): Pass {
-    const placement = new PlacementRound(this.#informedHubs(now), (hub) => this.#roomAt(hub));
-    return { placement, places: new Map(), offers: new Map(), awaitsLogs: this.#awaitsLogs(now) };
+    const { catalog, assignments } = this.#o;
+    if (this.#placesVersion !== catalog.presenceVersion) this.#places.clear();
+    this.#placesVersion = catalog.presenceVersion;
+    const placement = new PlacementRound(this.#informedHubs(now), this.#o.self.region, (hub) => this.#roomAt(hub));
+    return { placement, offers: new Map(), room: assignments.room, awaitsLogs: this.#awaitsLogs(now) };
   }
 
   /** A published count would not do. It includes clusters that are still missing here, or lacks some that have arrived. */
