@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { DeclaredSet } from "../../catalog/registry/index.ts";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
-import { isClusterKey, recordKeys } from "../../base/wire/catalog.ts";
+import { isClusterKey, type Rumor, recordKeys } from "../../base/wire/catalog.ts";
+import { RecordStore } from "../../catalog/registry/records/record-store.ts";
 import type { Hub } from "../../hub/hub.ts";
 import { HubWorld } from "../../hub/hub-world.test-helper.ts";
 import { Applier, answerOf, cluster, declaration, service } from "./sites.test-helper.ts";
@@ -114,4 +115,23 @@ test("the hubs of an isolate share a declaration, its rules and the index of its
   hub("west").registry.declared.set([set as DeclaredSet], 0);
   expect(read).not.toHaveBeenCalled();
   read.mockRestore();
+});
+
+test("SITE-7: an old cluster stays while new ones keep arriving, and goes when they have stopped", () => {
+  const { world, hub, api, filterAt } = twoRegions();
+  api.apply("g", declaration([service("web", [cluster("old", "east")])]));
+  filterAt("g", () => false);
+  api.apply("g", declaration([service("other", inWest("c", 4)), service("web", inWest("new", 1))]));
+  const store = hub("g").registry.storeFor(null);
+  for (let i = 0; i < 4; i++) {
+    const rumor = hub("west").registry.storeFor(null).newest("west", recordKeys.cluster(`c-${i}`)) as Rumor;
+    world.act("g", ({ registry }, ctx) => {
+      RecordStore.prototype.apply.call(store, rumor, "west", ctx.now);
+      registry.rumorsApplied(ctx);
+    });
+    world.run(3_000);
+    expect(hub("g").registry.owns("old")).toBe(true);
+  }
+  world.run(3_000);
+  expect(hub("g").registry.owns("old")).toBe(false);
 });

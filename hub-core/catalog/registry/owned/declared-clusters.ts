@@ -96,6 +96,8 @@ export class DeclaredClusters {
   #isLean = false;
   /** True if a lean hub still lacked one of its clusters at the last tick. */
   #isAssigning = false;
+  /** The lowest number of missing clusters since `#changedAt`, and when it was reached. */
+  #fewest = { missing: Number.POSITIVE_INFINITY, at: 0 };
   /** The live hubs whose clusters have all been here once. */
   #received: ReadonlySet<HubId> = new Set();
   /** The places of missing clusters, by `placeKey` of what they declare. Finding one takes a search among all hubs. */
@@ -246,7 +248,8 @@ export class DeclaredClusters {
     if (this.#wakeAt > now) return;
     this.review(now);
     const times = [...new Set(this.#open.values())].flatMap((since) => [since + VANISHED_MS, since + SPREAD_MS]);
-    times.push(this.#changedAt + this.#spreadMs);
+    const arrivesUntil = this.#arrivesUntil(now);
+    times.push(this.#changedAt + this.#spreadMs, arrivesUntil);
     this.#pausedUntil = now + Math.floor(this.#open.size * PAUSE_PER_CLUSTER_MS);
     this.#wakeAt = Math.max(this.#pausedUntil, Math.min(now + RETRY_MS, ...times.filter((at) => at > now)));
     // Even a failed hub proves with its stamp that this hub's declarations are outdated.
@@ -254,7 +257,8 @@ export class DeclaredClusters {
     const pass = this.#beginPass(now);
     const { offers, awaitsLogs } = pass;
     // New clusters come before removals, so that a service whose clusters are replaced is never without one.
-    const mayRemove = !this.#isLean && !this.#isAssigning && !awaitsLogs && !this.#awaitsClusters(now);
+    const awaitsNew = this.#isAssigning || awaitsLogs || now < arrivesUntil || this.#awaitsClusters(now);
+    const mayRemove = !this.#isLean && !awaitsNew;
     const lastVersion = this.#o.catalog.version + CHANGES_AT_ONCE;
     for (const [id, since] of this.#open) {
       if (this.#o.catalog.version >= lastVersion) {
@@ -277,6 +281,7 @@ export class DeclaredClusters {
     this.#changedAt = now;
     this.#open.clear();
     this.#places.clear();
+    this.#fewest = { missing: Number.POSITIVE_INFINITY, at: now };
     this.#seenVersion = null;
     this.review(now);
     this.#spreadMs = SPREAD_MS + this.#open.size * SPREAD_PER_CLUSTER_MS;
@@ -409,6 +414,14 @@ export class DeclaredClusters {
     for (const hub of this.#o.catalog.hubs())
       if ((hub.record?.declaredStamp ?? 0) > this.#stamp && counts(hub)) return true;
     return false;
+  }
+
+  /** Returns until when missing clusters are expected. Only their coordinator knows whether they are being assigned. */
+  #arrivesUntil(now: Millis): Millis {
+    let missing = 0;
+    for (const id of this.#open.keys()) if (!this.#o.catalog.cluster(id)) missing += 1;
+    if (missing < this.#fewest.missing) this.#fewest = { missing, at: now };
+    return missing > 0 ? this.#fewest.at + this.#spreadMs : now;
   }
 
   #awaitsClusters(now: Millis): boolean {
