@@ -759,6 +759,6 @@ export const MESSAGES: Samples<Message> = {
   },
   claims: {
     sample: { lookup: 1, claims: [{ origin: "b", key: "c", body: { kind: "withdrawn", incarnation: 2 } }] },
-    bytes: { 12: "370101016201630902" },
+    bytes: { 12: "37010101016201630902" },
   },
 };

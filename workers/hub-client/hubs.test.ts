@@ -44,8 +44,10 @@ function fixture(behaviours: Record<string, Behaviour>) {
     introduce: () => Promise.resolve(answered({})),
     fetch: () => Promise.reject(new Error("not asked for")),
   });
+  const candidates = Object.keys(behaviours);
+  const lean = new Set(candidates.filter((hub) => behaviours[hub] === "is lean"));
   return {
-    hubs: new Hubs({ candidates: Object.keys(behaviours), stubOf, answerWithinMs: 200, telemetry: quiet() }),
+    hubs: new Hubs({ candidates, lean, stubOf, answerWithinMs: 200, telemetry: quiet() }),
     asked,
   };
 }
@@ -83,6 +85,18 @@ test.each(["is behind", "throws"] as const)(
     expect(asked).toEqual(["c", "a", "b"]);
   },
 );
+
+test("LEAN-4: while a region starts, each full hub is asked once, and then a single lean one", async () => {
+  const { hubs, asked } = fixture({ a: "is behind", b: "is behind", c: "is lean", d: "is lean", parent: "is behind" });
+  expect((await hubs.ask({ kind: "registry-status" })).hubId).toBe("a");
+  expect(asked).toEqual(["a", "b", "parent", "c"]);
+});
+
+test("LEAN-4: a lean hub that is named first, as a cluster's owner, is asked first", async () => {
+  const { hubs, asked } = fixture({ c: "is lean", a: "is behind", b: "is behind", d: "is lean", parent: "answers" });
+  expect((await hubs.ask({ kind: "registry-status" })).hubId).toBe("parent");
+  expect(asked).toEqual(["c", "a", "b", "parent"]);
+});
 
 test("when none answers the refusal names them", async () => {
   const { hubs } = fixture({ a: "throws", b: "throws" });

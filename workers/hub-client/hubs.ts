@@ -24,12 +24,17 @@ interface Tried<K extends RequestKind> {
   readonly reply: ReplyTo<K> | null;
 }
 
+/** The replies to one request, by hub. */
+type Replies<K extends RequestKind> = Map<HubId, Promise<ReplyTo<K> | null>>;
+
 /** Timeout before failing over to the next hub. Waking an evicted hub takes only tens of milliseconds. */
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
 
 export interface HubsOptions {
   /** Hubs to try, in order. Contains one hub if the path addresses it. */
   readonly candidates: readonly HubId[];
+  /** The hubs that are lean while all hubs run. */
+  readonly lean?: ReadonlySet<HubId>;
   readonly stubOf: StubOf;
   readonly telemetry: Telemetry;
   readonly answerWithinMs?: DurationMs;
@@ -74,14 +79,21 @@ export class Hubs {
 
   /**
    * Returns the reply of the first hub that is synced and has neither left nor started draining. Falls back to an
-   * unsynced hub, then to any hub that replied, and finally to 503 `hub_unreachable`.
+   * unsynced hub, then to any hub that replied, and finally to 503 `hub_unreachable`. It asks no hub twice.
    */
   async ask<K extends RequestKind>(request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
-    const { candidates } = this.#o;
+    const { candidates, lean } = this.#o;
+    // The first candidate keeps its place, because it may own the cluster.
+    const isLast = (hub: HubId): boolean => hub !== candidates[0] && lean?.has(hub) === true;
+    const replies: Replies<K> = new Map();
+    let hasLeanRefused = false;
     let fallback: Asked<K> | null = null;
     let silent: HubId | null = null;
-    for (const candidate of candidates) {
-      const { hubId, reply } = await this.#ask<K>(candidate, request, withinMs);
+    for (const candidate of lean?.size ? candidates.toSorted((a, b) => +isLast(a) - +isLast(b)) : candidates) {
+      // All lean hubs depend on the same full ones.
+      if (hasLeanRefused && isLast(candidate)) break;
+      const { hubId, reply } = await this.#ask<K>(candidate, request, withinMs, replies);
+      if (reply && lean?.has(candidate) && isIncomplete(reply)) hasLeanRefused = true;
       if (!reply) silent = hubId;
       // The refusal says that nothing was applied, which the silent hub may have done.
       const mayMislead = reply && isShed(reply) && REQUESTS.priorityOf(request) !== "read";
@@ -125,12 +137,22 @@ export class Hubs {
   }
 
   /** Sends a request to one hub. If that is lean and names full ones, the first of those that is synced answers. */
-  async #ask<K extends RequestKind>(hubId: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<Tried<K>> {
-    const reply = await this.#askOnly<K>(hubId, request, withinMs);
+  async #ask<K extends RequestKind>(
+    hubId: HubId,
+    request: RequestOf<K>,
+    withinMs?: DurationMs,
+    replies: Replies<K> = new Map(),
+  ): Promise<Tried<K>> {
+    const once = (hub: HubId): Promise<ReplyTo<K> | null> => {
+      const reply = replies.get(hub) ?? this.#askOnly<K>(hub, request, withinMs);
+      replies.set(hub, reply);
+      return reply;
+    };
+    const reply = await once(hubId);
     const full = reply && !reply.ok ? (reply.problem.extra?.full_hubs as readonly HubId[] | undefined) : undefined;
     for (const other of full ?? []) {
       if (this.#late.has(other)) continue;
-      const theirs = await this.#askOnly<K>(other, request, withinMs);
+      const theirs = await once(other);
       const isFinal = theirs ? !isIncomplete(theirs) && !hasLeft(theirs) : !this.mayPassOn(other);
       if (isFinal) return { hubId: other, reply: theirs };
     }

@@ -135,6 +135,7 @@ class Bindings implements EdgeBindings {
     const { stubOf, telemetry, isolate, waitedMs } = this.#scope;
     this.#hubs ??= new Hubs({
       candidates: this.#candidates(),
+      lean: isolate.deployment.lean,
       stubOf: onBehalfOf(stubOf, () => this.caller),
       telemetry,
       pace: this.session?.pace ?? ((request, ask) => listingsInTurn(request, ask, this.caller)),

@@ -57,7 +57,7 @@ export class HttpScope implements RequestScope {
   }
 
   get hubs(): Hubs {
-    const { widest: candidates, load } = this.isolate;
-    return new Hubs({ candidates, load, stubOf: this.stubOf, telemetry: this.telemetry });
+    const { widest: candidates, load, deployment } = this.isolate;
+    return new Hubs({ candidates, lean: deployment.lean, load, stubOf: this.stubOf, telemetry: this.telemetry });
   }
 }

@@ -49,9 +49,9 @@ export const MAX_CLAIMS = 4_096;
 export const claimMessages = {
   /** With `withServices`, it also asks for the clusters that offer one of this cluster's services. */
   "claims-wanted": variant(54, { lookup: uint, clusterId: id, withServices: bool }),
-  /** `lookup` is 0 if nobody has asked, but a record of the receiver has lost. */
+  /** `lookup` is 0 if nobody has asked, but a record of the receiver has lost. `claims` is null if the sender is not synced. */
   claims: variant(55, {
     lookup: uint,
-    claims: list(struct({ origin: id, key: text(300), body: recordBody }), MAX_CLAIMS),
+    claims: nullable(list(struct({ origin: id, key: text(300), body: recordBody }), MAX_CLAIMS)),
   }),
 } as const;

@@ -23,6 +23,8 @@ export interface Subject {
 interface Lookup {
   readonly asked: Asked;
   readonly subject: Subject;
+  /** The hub that was asked last. */
+  readonly to?: HubId | undefined;
   tries: number;
   sentAt: Millis;
 }
@@ -66,12 +68,15 @@ export class Claims {
   receive(from: HubId, message: ClaimMessage, ctx: StepContext): void {
     const { catchUp, lean, registry } = this.#hub;
     if (message.kind === "claims-wanted") {
-      // The lean hub takes the answer for complete, and asks the next hub if none comes.
-      if (registry.outlines.lacksDetails || !catchUp.done(ctx.now)) return;
-      const claims = registry.lend([message.clusterId], message.withServices);
+      const hasAll = !registry.outlines.lacksDetails && catchUp.done(ctx.now);
+      const claims = hasAll ? registry.lend([message.clusterId], message.withServices) : null;
       return void lean.relay(from, { kind: "claims", lookup: message.lookup, claims }, ctx);
     }
     const lookup = this.#lookups.get(message.lookup);
+    if (message.claims === null) {
+      if (lookup?.to === from) this.#retry(message.lookup, lookup, Math.min(MAX_TRIES, lean.fullHubs().length), ctx);
+      return;
+    }
     if (!lookup && message.lookup !== 0) return;
     this.#lookups.delete(message.lookup);
     registry.borrow(message.claims, ctx, () => lookup && this.#answer(lookup.asked, ctx));
@@ -82,9 +87,7 @@ export class Claims {
     const { now } = ctx;
     for (const [number, lookup] of this.#lookups) {
       if (lookup.sentAt + RETRY_MS > now) break;
-      this.#lookups.delete(number);
-      if (lookup.tries < MAX_TRIES) this.#send(number, lookup, ctx);
-      else ctx.reply(lookup.asked.id, this.#refusal());
+      this.#retry(number, lookup, MAX_TRIES, ctx);
     }
     if (this.#hub.config.hasLeanHubs) this.#tellLosers(ctx);
   }
@@ -104,12 +107,18 @@ export class Claims {
     return Math.min(this.#tellAt, (oldest?.sentAt ?? Number.POSITIVE_INFINITY) + RETRY_MS);
   }
 
+  #retry(number: number, lookup: Lookup, maxTries: number, ctx: StepContext): void {
+    this.#lookups.delete(number);
+    if (lookup.tries < maxTries) this.#send(number, lookup, ctx);
+    else ctx.reply(lookup.asked.id, this.#refusal());
+  }
+
   /** The first try goes to a linked hub if there is one, and the others to each full hub in turn. */
   #send(number: number, lookup: Lookup, ctx: StepContext): void {
     const { lean } = this.#hub;
     const full = lean.fullHubs().sort((a, b) => Number(ctx.connected(b)) - Number(ctx.connected(a)));
     const to = full[lookup.tries % full.length];
-    this.#lookups.set(number, { ...lookup, tries: lookup.tries + 1, sentAt: ctx.now });
+    this.#lookups.set(number, { ...lookup, to, tries: lookup.tries + 1, sentAt: ctx.now });
     const { clusterId, withServices = false } = lookup.subject;
     if (to) lean.relay(to, { kind: "claims-wanted", lookup: number, clusterId, withServices }, ctx);
   }

@@ -275,6 +275,14 @@ test("LEAN-5: a full hub that is starting lends nothing, so no cluster is report
   for (const reply of replies) expect(reply()).toMatchObject({ problem: { code: "redirect" } });
 });
 
+test("LEAN-5: a request is refused at once if no full hub is synced", () => {
+  const { world, api, hub } = planet();
+  for (const id of ["west", "w1", "w2"]) vi.spyOn(hub(id).catchUp, "done").mockReturnValue(false);
+  const reply = api.send("w4", { kind: "cluster-drain", clusterId: "far" });
+  world.run(100);
+  expect(reply()).toMatchObject({ problem: { status: 503, code: "hub_starting" } });
+});
+
 test("LEAN-5: a request that waits for claims is refused when its hub leaves", () => {
   const { world, api } = planet();
   world.island = new Set(["w4"]);

@@ -95,7 +95,8 @@ export class SessionScope implements RequestScope, SessionAccess {
   };
 
   get hubs(): Hubs {
-    return new Hubs({ candidates: this.isolate.widest, stubOf: this.stubOf, telemetry: this.telemetry });
+    const { widest: candidates, deployment } = this.isolate;
+    return new Hubs({ candidates, lean: deployment.lean, stubOf: this.stubOf, telemetry: this.telemetry });
   }
 
   readonly pace: Pace = (request, ask) => {

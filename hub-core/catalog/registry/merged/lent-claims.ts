@@ -7,7 +7,7 @@ import { MAX_LENT_BYTES } from "../limits.ts";
 import { recordSize } from "../records/own-log.ts";
 import type { Catalog } from "./catalog.ts";
 
-export type LentClaims = MessageOf<"claims">["claims"];
+export type LentClaims = NonNullable<MessageOf<"claims">["claims"]>;
 
 /** A lean hub's record that has lost. */
 export interface Defeat {
