@@ -334,6 +334,22 @@ test("REG-24: a burst of registrations is one change of the hub's own record", (
   expect(records.map(({ body }) => body)).toMatchObject([{ clusters: 50, capacity: 100, load: 0.5 }]);
 });
 
+test("REG-24: a count that keeps changing is published every 5 s, and within 500 ms near the capacity", () => {
+  const world = new World({ hubs: [hub("h", "local", "r", null)] });
+  const records = () => world.node("h").published.filter(({ key }) => key === "hub");
+  const before = records().length;
+  for (let i = 0; i < 20; i++) {
+    world.register("h", `c${i}`);
+    world.run(1_000);
+  }
+  const counts = [1, 6, 11, 16].map((clusters) => ({ priority: "bulk", body: { clusters } }));
+  expect(records().slice(before)).toMatchObject(counts);
+  world.run(1_000);
+  for (let i = 20; i < 90; i++) world.register("h", `c${i}`);
+  world.run(500);
+  expect(records().at(-1)).toMatchObject({ priority: "normal", body: { clusters: 90 } });
+});
+
 test("REG-25: links are published with their minimum round trip on every significant change and every hour", () => {
   const world = new World({ hubs: [hub("h", "local", "r", null)] });
   const node = world.node("h");

@@ -13,6 +13,7 @@ import {
   type SummaryRecord,
 } from "../../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../../base/wire/log.ts";
+import type { Priority } from "../../../base/wire/record-kind.ts";
 import { LEAN_SINCE, NEWEST_VERSION } from "../../../base/wire/versions.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import type { OwnLog } from "../records/own-log.ts";
@@ -43,6 +44,9 @@ interface Split {
 
 /** Delay that combines a burst of registrations into one update of the hub record. */
 const COALESCE_MS = 500;
+/** Each hub record is stored and reaches all hubs, while placement needs an exact count only near the capacity. */
+const COUNT_SPACING_MS = 5_000;
+const NEARLY_FULL = 0.9;
 const SUMMARY_SPACING_MS = 5_000;
 /** Minimum interval between republications that correct a peer's outdated replica id for this hub. */
 const CORRECTION_SPACING_MS = 5_000;
@@ -61,6 +65,9 @@ export class SelfRecords {
   #declaredStamp = 0;
   #hubAt: Millis = Number.POSITIVE_INFINITY;
   #hubPublishedAt: Millis = Number.NEGATIVE_INFINITY;
+  /** When the record is published if nothing but the count has changed, and when that was last done. */
+  #countAt: Millis = Number.POSITIVE_INFINITY;
+  #countedAt: Millis = Number.NEGATIVE_INFINITY;
   #summaryAt: Millis = Number.POSITIVE_INFINITY;
   #summarisedAt: Millis = Number.NEGATIVE_INFINITY;
   #seenVersion = -1;
@@ -151,8 +158,11 @@ export class SelfRecords {
    * Schedules an update after the cluster count has changed. Becoming full or no longer full is published immediately.
    */
   counted(now: Millis): void {
-    const turned = this.#o.owned.hasRoom !== this.#publishedHasRoom;
-    this.#hubAt = Math.min(this.#hubAt, turned ? now : now + COALESCE_MS);
+    const { hasRoom, size, capacity } = this.#o.owned;
+    const soon = now + COALESCE_MS;
+    if (hasRoom !== this.#publishedHasRoom) this.#hubAt = Math.min(this.#hubAt, now);
+    else if (this.draining || size >= NEARLY_FULL * capacity) this.#hubAt = Math.min(this.#hubAt, soon);
+    else this.#countAt = Math.min(this.#countAt, Math.max(soon, this.#countedAt + COUNT_SPACING_MS));
   }
 
   /**
@@ -195,15 +205,19 @@ export class SelfRecords {
   }
 
   nextDeadline(): Millis {
-    return Math.min(this.#hubAt, this.#summaryAt);
+    return Math.min(this.#hubAt, this.#countAt, this.#summaryAt);
   }
 
   tick(ctx: Context): void {
     if (this.#hubAt <= ctx.now) this.#publishHub(ctx);
+    if (this.#countAt <= ctx.now) {
+      this.#countedAt = ctx.now;
+      this.#publishHub(ctx, "bulk");
+    }
     if (this.#summaryAt <= ctx.now) this.#publishSummary(ctx);
   }
 
-  #publishHub(ctx: Context): void {
+  #publishHub(ctx: Context, priority: Priority = "normal"): void {
     const { now } = ctx;
     const { self, owned, log, incarnation, softwareVersion } = this.#o;
     // Peers act in place of a hub whose stamp or role is late, so neither may wait behind its clusters.
@@ -213,6 +227,7 @@ export class SelfRecords {
     this.#publishedIsLean = this.#o.lacksDetails();
     this.#hubPublishedAt = now;
     this.#hubAt = Number.POSITIVE_INFINITY;
+    this.#countAt = Number.POSITIVE_INFINITY;
     const body: HubRecord = {
       kind: "hub",
       // Older links would drop `isLean` from the records that this hub relays, so no hub may be lean then.
@@ -239,7 +254,7 @@ export class SelfRecords {
     };
     // Do not store the record while leaving. Otherwise the hub would still be draining after its next start.
     const durable = !this.#leaving;
-    log.publish({ key: recordKeys.hub, body, priority: isUrgent ? "urgent" : "normal", expiresAt: null, durable }, ctx);
+    log.publish({ key: recordKeys.hub, body, priority: isUrgent ? "urgent" : priority, expiresAt: null, durable }, ctx);
   }
 
   #publishSummary(ctx: Context): void {
