@@ -426,6 +426,21 @@ test.each(["east", "w2"])("LEAN-10: every hub is full while %s speaks an older v
   expect([lean(), clustersAt("w4")]).toEqual([["w3", "w4"], []]);
 });
 
+test("LEAN-10: a hub that becomes full logs the reason, and the hub that has caused it", () => {
+  const { world, restart } = planet();
+  world.kill("w1");
+  world.run(15_000);
+  restart("east", { protocolVersion: 11 });
+  world.run(6_000);
+  const logged = world.trace.flatMap(({ hub, effects }) =>
+    effects.flatMap((effect) => (effect.kind === "log" && effect.event === "became_full" ? { hub, ...effect.fields } : [])),
+  );
+  expect(logged).toEqual([
+    { hub: "w3", reason: "replacement", hub_id: "w1" },
+    { hub: "w4", reason: "older_hub", hub_id: "east" },
+  ]);
+});
+
 test("LEAN-11: a lean owner ejects an endpoint whose only peer is in another region", () => {
   const { world, api, hub, register } = planet();
   api.apply("g", declaration([service("web", [])]));

@@ -15,6 +15,12 @@ import type { StepContext } from "../effects.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 
+/** Why a hub must be full. `hub_id` names the older hub, or the one that is replaced. */
+type Need = {
+  readonly reason: "outside" | "coordinator" | "older_hub" | "replacement";
+  readonly hub_id?: HubId;
+};
+
 type RoleParts = Pick<
   Hub,
   | "actingCoordinator"
@@ -85,16 +91,17 @@ export class LeanRole {
     this.#seen = inputs;
     const need = this.#need();
     const isToBeLean = need === null;
-    const waitMs = isToBeLean ? STAY_FULL_MS : need === "replacement" ? REPLACE_AFTER_MS : 0;
+    const isReplacement = need?.reason === "replacement";
+    const waitMs = isToBeLean ? STAY_FULL_MS : isReplacement ? REPLACE_AFTER_MS : 0;
     this.#changeAt =
       isToBeLean === registry.outlines.isLean ? Number.POSITIVE_INFINITY : Math.min(this.#changeAt, ctx.now + waitMs);
     // A hub that lags loses its links, and so takes all others for failed. Fetching the details would add to its load.
-    if (need === "replacement") this.#changeAt = Math.max(this.#changeAt, ctx.health.lateAt + REPLACE_AFTER_MS);
+    if (isReplacement) this.#changeAt = Math.max(this.#changeAt, ctx.health.lateAt + REPLACE_AFTER_MS);
     if (this.#changeAt <= ctx.now) {
       this.#changeAt = Number.POSITIVE_INFINITY;
       registry.outlines.setLean(isToBeLean, ctx.now);
       registry.rumorsApplied(ctx);
-      ctx.log("info", isToBeLean ? "became_lean" : "became_full");
+      ctx.log("info", isToBeLean ? "became_lean" : "became_full", need ?? {});
       this.#ask(ctx);
     }
     const chain = this.neighbours().join();
@@ -165,13 +172,20 @@ export class LeanRole {
   }
 
   /** Returns why this hub must be full, or null if it need not be. */
-  #need(): "at-once" | "replacement" | null {
+  #need(): Need | null {
     const { actingCoordinator, links, registry, self } = this.#hub;
-    // An older hub takes an outline for the whole log, and waits for every hub to confirm its removals.
-    const hasOldLink = links.greeted().some(({ greeting }) => (greeting?.version ?? LEAN_SINCE) < LEAN_SINCE);
-    const hasOldHub = [...registry.catalog.hubs()].some((hub) => hub.state !== "left" && predatesLean(hub));
-    if (!this.#locals.includes(self.hubId) || actingCoordinator.group || hasOldLink || hasOldHub) return "at-once";
-    return this.#wanted().includes(self.hubId) ? "replacement" : null;
+    if (!this.#locals.includes(self.hubId)) return { reason: "outside" };
+    if (actingCoordinator.group) return { reason: "coordinator" };
+    // An older hub takes an outline for the whole log, and waits for every hub to confirm its removals. A failed one may
+    // only be cut off, and all lean hubs would fetch the details again at each of its returns.
+    const older =
+      links.greeted().find(({ greeting }) => (greeting?.version ?? LEAN_SINCE) < LEAN_SINCE)?.peer ??
+      [...registry.catalog.hubs()].find((hub) => hub.state !== "left" && predatesLean(hub))?.hubId;
+    if (older !== undefined) return { reason: "older_hub", hub_id: older };
+    const wanted = this.#wanted();
+    if (!wanted.includes(self.hubId)) return null;
+    const replaced = this.#locals.slice(0, FULL_LOCAL_HUBS).find((id) => !wanted.includes(id));
+    return { reason: "replacement", ...(replaced && { hub_id: replaced }) };
   }
 
   #leader(): HubId | null {
