@@ -53,7 +53,7 @@ test("LEAN-1: only a region with more than eight local hubs, beside another regi
   const leanOf = (locals: number, others: WorldHub[]) =>
     leanHubsOf({ hubs: [...others, WEST[0], ...Array.from({ length: locals }, (_, n) => local(n))] as never }, "west");
   expect(leanOf(8, EAST)).toEqual([]);
-  expect(leanOf(9, EAST)).toEqual(["w2", "w3", "w4", "w5", "w6", "w7", "w8"]);
+  expect(leanOf(9, EAST)).toEqual(["w2", "w3", "w4", "w5", "w8", "w7", "w8"]);
   expect(leanOf(9, EAST.slice(0, 1))).toEqual([]);
 });
 
@@ -92,6 +92,19 @@ test("LEAN-2: anti-entropy finds nothing to compare after a change of details in
   });
   expect(kinds).toContain("gossip-digest");
   expect(kinds).not.toContain("gossip-range");
+});
+
+test("LEAN-2: a node that joins a large region keeps a link to a full hub, although its overlay has none", () => {
+  const { world, hub, restart, register, clustersAt, lean } = planet(9);
+  const { config } = hub("w8");
+  restart("w8", { config: { ...config, hasLeanHubs: false, network: { ...config.network, maxConnections: 4 } } });
+  world.run(45_000);
+  expect(lean()).toEqual(expect.arrayContaining([...(hub("w8").groups[0]?.membership.neighbours() ?? ["none"])]));
+  expect(hub("w8").lean.neighbours()).toEqual(["w2"]);
+  expect(hub("w8").links.connected("w2")).toBe(true);
+  register("east", "far");
+  world.run(1_000);
+  expect(clustersAt("w8")).toEqual(["far"]);
 });
 
 test("LEAN-3: the next hub replaces a full one with all details, and drops them when that has returned", () => {

@@ -4,7 +4,7 @@
  */
 
 import { FULL_LOCAL_HUBS } from "../../base/config/lean-hubs.ts";
-import { isLean, predatesLean } from "../../base/machine/catalog-view.ts";
+import { type HubView, isLean, predatesLean } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { type Refusal, refused } from "../../base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
@@ -83,8 +83,8 @@ export class LeanRole {
 
   /** Returns true if the links that this hub wants may have changed. */
   review(ctx: StepContext): boolean {
-    if (this.#locals.length === 0) return false;
-    const { actingCoordinator, catchUp, registry } = this.#hub;
+    const { actingCoordinator, catchUp, registry, self } = this.#hub;
+    if (this.#locals.length === 0 && self.tier !== "local") return false;
     if (this.#askAt <= ctx.now) this.#ask(ctx);
     const inputs = [registry.catalog.presenceVersion, catchUp.done(ctx.now), actingCoordinator.group];
     if (this.#changeAt > ctx.now && inputs.every((input, index) => input === this.#seen[index])) return false;
@@ -117,7 +117,8 @@ export class LeanRole {
   /** Only full hubs relay the details of other regions, so each keeps a link to the next one. */
   neighbours(): HubId[] {
     const { registry, self } = this.#hub;
-    if (this.#locals.length === 0 || registry.outlines.isLean) return [];
+    if (this.#locals.length === 0) return this.#sourceOfDetails();
+    if (registry.outlines.isLean) return [];
     const full = new Set([self.hubId, ...this.fullHubs()]);
     // The coordinator is linked before it has the details, because all others get theirs through it.
     const first = [this.#leader(), this.group?.parent].flatMap(
@@ -128,13 +129,25 @@ export class LeanRole {
     return at < 0 ? [] : chain.filter((_, index) => Math.abs(index - at) === 1);
   }
 
+  /**
+   * A node that has joined a large region is in no other hub's chain, and its overlay may have only lean hubs. It links to
+   * the full hub before it, so that such nodes do not all need a link to the same one.
+   */
+  #sourceOfDetails(): HubId[] {
+    const { registry, self } = this.#hub;
+    const { catalog } = registry;
+    const siblings = self.tier === "local" ? [...catalog.hubs()].filter(({ parent }) => parent === self.parent) : [];
+    if (!siblings.some(isLean)) return [];
+    const order = new Set([this.#leader() ?? "", self.parent ?? "", ...siblings.map(({ hubId }) => hubId).sort()]);
+    const full = [...order].filter((id) => isFull(catalog.hub(id)));
+    const at = full.indexOf(self.hubId);
+    return at > 0 ? full.slice(at - 1, at) : [];
+  }
+
   /** Returns the region's live hubs that have the whole catalog, local ones first. */
   fullHubs(): HubId[] {
     const { registry, self } = this.#hub;
-    return [...this.#locals, self.parent ?? ""].filter((id) => {
-      const hub = registry.catalog.hub(id);
-      return id !== self.hubId && hub?.record && !isGone(hub.state) && !isLean(hub);
-    });
+    return [...this.#locals, self.parent ?? ""].filter((id) => id !== self.hubId && isFull(registry.catalog.hub(id)));
   }
 
   /**
@@ -203,4 +216,8 @@ export class LeanRole {
     const standbys = this.#locals.filter(isPresent).slice(0, FULL_LOCAL_HUBS);
     return [...new Set([this.#leader(), group.parent, ...standbys].filter(isPresent))];
   }
+}
+
+function isFull(hub: HubView | undefined): boolean {
+  return hub?.record != null && !isGone(hub.state) && !isLean(hub);
 }
