@@ -114,6 +114,10 @@ function accept(hub: Hub, rules: KnownRules, asked: Asked, isSynced: boolean, ct
   }
   const reply = rules.answer(view, request, ctx, asked);
   if (!reply) return null;
+  // A lean hub without a full one cannot know. An agent still needs the 404, because it then registers again.
+  const isUnknown = !reply.ok && reply.problem.code === "cluster_unknown" && request.kind !== "cluster-heartbeat";
+  const referral = isUnknown && hub.lean.referral();
+  if (referral && hub.lean.fullHubs().length === 0) return referral;
   if (isSynced || rules.reads === "this-hub") return reply;
   return reply.ok && rules.reads === "all-hubs" ? { ...reply, synced: false } : asFarAsKnown(hub.self.hubId, reply);
 }

@@ -275,6 +275,20 @@ test("LEAN-5: a request is refused if the full hubs are silent, and applied once
   expect(register("w4", "near")).toMatchObject({ status: 201 });
 });
 
+test("LEAN-5: without a live full hub, a cluster of another region is reported unknown only to its agent", () => {
+  const { world, api, hub, register } = planet();
+  register("east", "far");
+  expect(api.ask("w4", { kind: "cluster-get", clusterId: "none" })).toMatchObject({ problem: { status: 404 } });
+  world.island = new Set(["w4"]);
+  world.run(25_000);
+  expect(hub("w4").lean.fullHubs()).toEqual([]);
+  for (const kind of ["cluster-get", "cluster-drain", "cluster-remove"] as const)
+    expect(api.ask("w4", { kind, clusterId: "far" })).toMatchObject({
+      problem: { code: "hub_starting", extra: { synced: false } },
+    });
+  expect(api.ask("w4", { kind: "cluster-heartbeat", clusterId: "far" })).toMatchObject({ problem: { status: 404 } });
+});
+
 test("LEAN-5: a full hub that is starting lends nothing, so no cluster is reported unknown", () => {
   const { world, api, restart, register } = planet();
   register("east", "far");
