@@ -483,6 +483,27 @@ test("LEAN-11: a lean owner ejects an endpoint whose only peer is in another reg
   expect(answerOf(api.ask("w4", { kind: "cluster-use", clusterId: "far" })).hub_id).toBe("w4");
 });
 
+test("LEAN-11: no lean hub waits for DNS to name an ejected cluster of another region", () => {
+  const { world, api, hub } = planet();
+  const at = (id: string, url: string) => cluster(id, "east", { endpoints: [{ url }] });
+  const check = { path: "/", interval_ms: 2_000, timeout_ms: 1_000 };
+  const web = service("web", [at("far", "https://203.0.113.1"), at("other", "https://203.0.113.2")], { check });
+  const sites = [{ hosts: ["web.example.com"], service: "web", paths: [], delivery: "dns" }] as const;
+  const dns = { provider: "cloudflare", zone: "example.com", token: "token", ttl_ms: 60_000 } as const;
+  api.allow = ["take-over"];
+  api.apply("g", { ...declaration([web]), sites, dns });
+  world.run(10_000);
+  const name = { namespace: "default", service: "web", cluster: "far", endpoint: hash32("https://203.0.113.1") };
+  const times = { since: world.now, changedAt: world.now };
+  const verdicts = [{ ...name, ...times, state: "ejected", ejections: 1, kinds: [], detail: "5xx" }];
+  world.act("west", ({ registry }, ctx) => registry.publishRecord({ kind: "verdicts", verdicts }, ctx));
+  world.run(3_000);
+  expect(hub("g").registry.catalog.cluster("far")?.record.failingEndpoints).toHaveLength(1);
+  const dnsAt = (id: string) => answerOf(api.ask(id, { kind: "cluster-use", clusterId: "far" })).dns;
+  expect(dnsAt("w1")).toMatchObject([{ is_back: true }]);
+  expect(dnsAt("w4")).toEqual([]);
+});
+
 test("REG-24: a hub's new number of clusters makes no other hub review all hubs", () => {
   const { world, hub, register } = planet();
   const { catalog } = hub("w3").registry;

@@ -1,5 +1,6 @@
 /** Reports whether visitors still use a cluster, as far as this hub knows. */
 
+import { isLean } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import type { Reply } from "../../base/problem.ts";
 import type { ClusterId } from "../../base/types.ts";
@@ -24,7 +25,9 @@ export function useOf(
       : [],
   );
   const listed = hub.dns.request({ kind: "dns-list", namespace: record?.namespace }, ctx) as Reply<DnsList>;
-  const dns = (listed.ok ? listed.value.hosts : []).flatMap(({ host, addresses, wanted, published }) =>
+  // A lean hub does not see that a cluster of another region is withheld, and so wants other records than the writer.
+  const hosts = listed.ok && !isLean(hub.registry.catalog.hub(hub.self.hubId)) ? listed.value.hosts : [];
+  const dns = hosts.flatMap(({ host, addresses, wanted, published }) =>
     addresses
       .filter(({ cluster_id }) => cluster_id === id)
       .map(({ value, clear_in_ms, stays }, _, own) => {
