@@ -5,9 +5,13 @@ import { type ClusterRecord, isDetailKey, recordKeys } from "../../base/wire/cat
 import { DecodeError } from "../../base/wire/codec.ts";
 import { decodeFrame } from "../../base/wire/frame.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { COMPACT_EVERY_MS } from "../../catalog/registry/limits.ts";
+import type { Catalog } from "../../catalog/registry/merged/catalog.ts";
+import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
 import { plainQuestion } from "../../catalog/routing/testing/question.ts";
 import { RECORD_KINDS } from "../../features.ts";
 import { Applier, answerOf, cluster, declaration, service } from "../../sites/apply/sites.test-helper.ts";
+import { noFigures } from "../../sites/traffic/figures.ts";
 import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
 import type { Hub } from "../index.ts";
 import { STAY_FULL_MS } from "./role.ts";
@@ -502,6 +506,52 @@ test("LEAN-11: no lean hub waits for DNS to name an ejected cluster of another r
   const dnsAt = (id: string) => answerOf(api.ask(id, { kind: "cluster-use", clusterId: "far" })).dns;
   expect(dnsAt("w1")).toMatchObject([{ is_back: true }]);
   expect(dnsAt("w4")).toEqual([]);
+});
+
+test("LEAN-11: a canary takes its steps although the lean hubs do not see its clusters", () => {
+  const { world, api, register } = planet();
+  for (const version of ["1", "2"]) register("east", `web-${version}`, { services: [{ name: "web", version }] });
+  world.run(1_000);
+  const web = { namespace: "default", service: "web" };
+  const plan = { steps: [10, 100], everyMs: 3_000, minRequests: 20, slowMs: null };
+  answerOf(api.ask("east", { kind: "canary-start", id: "run", version: "2", ...web, ...plan }));
+  const empty = { counts: { counters: [], histograms: [] }, decisions: [], mirror: null, revokedDigest: null };
+  for (let number = 1; number <= 8; number++) {
+    const served = { ...noFigures(), ...web, site: "", statuses: [0, 50, 0, 0, 0], at: world.now };
+    const rows = ["web-1", "web-2"].map((cluster) => ({ ...served, cluster }));
+    api.send("east", { kind: "edge-sync", ...empty, traffic: { sender: "edge", number, rows } });
+    world.run(1_000);
+  }
+  expect(answerOf(api.ask("east", { kind: "canary-list" })).canaries).toMatchObject([{ state: "promoted" }]);
+});
+
+test("LEAN-11: no lean hub is asked for a second opinion", () => {
+  const { world, hub, register } = planet();
+  register("east", "far");
+  const { self, metrics, registry } = hub("east");
+  const catalog = registry.catalog as Catalog;
+  // Without a next hop, the exchange tries every candidate.
+  const nextHop = vi.fn((_to: string) => null);
+  const exchange = new OpinionExchange({ self, catalog, metrics, nextHop });
+  const record = catalog.cluster("far")?.record as ClusterRecord;
+  world.act("east", (_, ctx) => exchange.ask(record, { url: "https://far.example.com", timeoutMs: 1_000 }, null, ctx));
+  expect(nextHop.mock.calls.flat()).toEqual(["west", "w1", "w2"]);
+});
+
+test("LEAN-2: a lean hub forgets a hub that has left, although it never saw another region adopt its cluster", () => {
+  const { world, api, hub, register, clustersAt } = planet();
+  register("w3", "near");
+  world.run(1_000);
+  for (const id of ["west", "w1", "w2", "w4"]) api.ask(id, { kind: "drain" });
+  world.kill("w3");
+  world.run(30_000);
+  expect(hub(hub("g").registry.catalog.cluster("near")?.owner as string).self.region).toBe("east");
+  answerOf(api.ask("west", { kind: "hub-remove", hubId: "w3" }));
+  world.run(1_000);
+  expect(clustersAt("w4")).toEqual(["near"]);
+  world.stepClock(Math.max(COMPACT_EVERY_MS, hub("w4").config.registry.tombstoneTtlMs));
+  world.run(10_000);
+  expect([hub("w4").registry.outlines.isLean, clustersAt("w4")]).toEqual([true, []]);
 });
 
 test("REG-24: a hub's new number of clusters makes no other hub review all hubs", () => {
