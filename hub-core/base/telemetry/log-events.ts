@@ -84,7 +84,9 @@ const CONSENSUS = {
   two_leaders_in_a_term: error("Two hubs were reported as leaders of the same group and term"),
   stands_in: info("This hub became acting coordinator in place of its parent"),
   stands_in_no_more: info("This hub is no longer acting coordinator"),
-  became_full: info("This local hub fetches the clusters of other regions. The reason is replacement, coordinator or older_hub"),
+  became_full: info(
+    "This local hub fetches the clusters of other regions. The reason is replacement, coordinator or older_hub",
+  ),
   became_lean: info("This local hub has dropped the clusters of other regions"),
 } as const;
 

@@ -464,7 +464,9 @@ test("LEAN-10: a hub that becomes full logs the reason, and the hub that has cau
   restart("east", { protocolVersion: 11 });
   world.run(6_000);
   const logged = world.trace.flatMap(({ hub, effects }) =>
-    effects.flatMap((effect) => (effect.kind === "log" && effect.event === "became_full" ? { hub, ...effect.fields } : [])),
+    effects.flatMap((effect) =>
+      effect.kind === "log" && effect.event === "became_full" ? { hub, ...effect.fields } : [],
+    ),
   );
   expect(logged).toEqual([
     { hub: "w3", reason: "replacement", hub_id: "w1" },

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
+import { isClusterKey, type Rumor, recordKeys } from "../../base/wire/catalog.ts";
 import type { DeclaredSet } from "../../catalog/registry/index.ts";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
-import { isClusterKey, type Rumor, recordKeys } from "../../base/wire/catalog.ts";
 import { RecordStore } from "../../catalog/registry/records/record-store.ts";
 import type { Hub } from "../../hub/hub.ts";
 import { HubWorld } from "../../hub/hub-world.test-helper.ts";
@@ -124,7 +124,9 @@ test("SITE-7: an old cluster stays while new ones keep arriving, and goes when t
   api.apply("g", declaration([service("other", inWest("c", 4)), service("web", inWest("new", 1))]));
   const store = hub("g").registry.storeFor(null);
   for (let i = 0; i < 4; i++) {
-    const rumor = hub("west").registry.storeFor(null).newest("west", recordKeys.cluster(`c-${i}`)) as Rumor;
+    const rumor = hub("west")
+      .registry.storeFor(null)
+      .newest("west", recordKeys.cluster(`c-${i}`)) as Rumor;
     world.act("g", ({ registry }, ctx) => {
       RecordStore.prototype.apply.call(store, rumor, "west", ctx.now);
       registry.rumorsApplied(ctx);

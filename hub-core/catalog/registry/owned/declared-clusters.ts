@@ -301,13 +301,7 @@ export class DeclaredClusters {
     return record && record.namespace !== wanted?.cluster.namespace ? undefined : wanted;
   }
 
-  #register(
-    { cluster, stamp }: Wanted,
-    view: ClusterView | undefined,
-    since: Millis,
-    pass: Pass,
-    ctx: Context,
-  ): void {
+  #register({ cluster, stamp }: Wanted, view: ClusterView | undefined, since: Millis, pass: Pass, ctx: Context): void {
     const { now } = ctx;
     const { placement, offers, awaitsLogs } = pass;
     const { self, catalog, owned, assignments } = this.#o;
@@ -442,7 +436,8 @@ function wantedIn(sets: readonly DeclaredSet[]): ReadonlyMap<ClusterId, Wanted> 
   const known = newest && indexes.get(newest);
   if (known?.sets.every((set, i) => set === sets[i])) return known.wanted;
   const wanted = new Map<ClusterId, Wanted>();
-  for (const { clusters, stamp } of sets) for (const cluster of clusters) wanted.set(cluster.clusterId, { cluster, stamp });
+  for (const { clusters, stamp } of sets)
+    for (const cluster of clusters) wanted.set(cluster.clusterId, { cluster, stamp });
   // A namespace that stays unchanged must not keep an outdated index alive.
   for (const set of sets) indexes.delete(set);
   if (newest) indexes.set(newest, { sets, wanted });

@@ -11,7 +11,13 @@ test("a withdrawal at the limit evicts the oldest one that is left, without a sc
   const store = node.registry.storeFor(null) as RecordStore;
   const withdraw = (id: string, forMs = 1e6) => {
     const ctx = contextAt(world.now, world.outbox(node));
-    node.registry.publish(recordKeys.cluster(id), { kind: "withdrawn", incarnation: 1 }, "normal", ctx.now + forMs, ctx);
+    node.registry.publish(
+      recordKeys.cluster(id),
+      { kind: "withdrawn", incarnation: 1 },
+      "normal",
+      ctx.now + forMs,
+      ctx,
+    );
   };
   const kept = () => [..."abcde"].filter((id) => store.newest("h", recordKeys.cluster(id))).join("");
   withdraw("a");
