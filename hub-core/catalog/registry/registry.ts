@@ -295,7 +295,7 @@ export class Registry {
     [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId, store.kinds);
   }
 
-  get catalog(): CatalogView & Pick<Catalog, "hubsVersion" | "presenceVersion"> {
+  get catalog(): CatalogView & Pick<Catalog, "contested" | "hubsVersion" | "presenceVersion"> {
     return this.#catalog;
   }
 
