@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { overloaded } from "../../hub-core/base/load/priorities.ts";
 import { answered, refused } from "../../hub-core/base/problem.ts";
 import { quiet } from "../base/telemetry/quiet.test-helper.ts";
 import type { HubStub } from "./hub-stub.ts";
@@ -8,6 +9,7 @@ type Behaviour =
   | "is lean"
   | "is restarted"
   | "answers"
+  | "sheds"
   | "throws"
   | "hangs"
   | "has left"
@@ -25,6 +27,8 @@ function fixture(behaviours: Record<string, Behaviour>) {
           return Promise.reject(Object.assign(new Error("code was updated"), { retryable: true }));
         case "is lean":
           return Promise.resolve(refused(503, "hub_starting", "lean", { synced: false, full_hubs: ["a", "b"] }));
+        case "sheds":
+          return Promise.resolve(overloaded("hub", "write"));
         case "throws":
           return Promise.reject(new Error("the object was reset"));
         case "hangs":
@@ -85,6 +89,13 @@ test.each(["is behind", "throws"] as const)(
     expect(asked).toEqual(["c", "a", "b"]);
   },
 );
+
+test("LOAD-3: no full hub says that nothing was applied after the other has left a referred write unanswered", async () => {
+  const { hubs } = fixture({ c: "is lean", a: "throws", b: "sheds" });
+  const write = { kind: "cluster-drain", clusterId: "x" } as const;
+  for (const { hubId, reply } of [await hubs.ask(write), await hubs.askAt("c", write)])
+    expect([hubId, !reply.ok && reply.problem.code]).toEqual(["a", "hub_unreachable"]);
+});
 
 test("LEAN-4: while a region starts, each full hub is asked once, and then a single lean one", async () => {
   const { hubs, asked } = fixture({ a: "is behind", b: "is behind", c: "is lean", d: "is lean", parent: "is behind" });

@@ -24,8 +24,8 @@ interface Tried<K extends RequestKind> {
   readonly reply: ReplyTo<K> | null;
 }
 
-/** The replies to one request, by hub. */
-type Replies<K extends RequestKind> = Map<HubId, Promise<ReplyTo<K> | null>>;
+/** The replies to one request, by hub. Null means that the hub was silent. */
+type Replies<K extends RequestKind> = Map<HubId, ReplyTo<K> | null>;
 
 /** Timeout before failing over to the next hub. Waking an evicted hub takes only tens of milliseconds. */
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
@@ -88,17 +88,12 @@ export class Hubs {
     const replies: Replies<K> = new Map();
     let hasLeanRefused = false;
     let fallback: Asked<K> | null = null;
-    let silent: HubId | null = null;
     for (const candidate of lean?.size ? candidates.toSorted((a, b) => +isLast(a) - +isLast(b)) : candidates) {
       // All lean hubs depend on the same full ones.
       if (hasLeanRefused && isLast(candidate)) break;
       const { hubId, reply } = await this.#ask<K>(candidate, request, withinMs, replies);
       if (reply && lean?.has(candidate) && isIncomplete(reply)) hasLeanRefused = true;
-      if (!reply) silent = hubId;
-      // The refusal says that nothing was applied, which the silent hub may have done.
-      const mayMislead = reply && isShed(reply) && REQUESTS.priorityOf(request) !== "read";
-      if (silent !== null && (reply ? mayMislead : !this.mayPassOn(silent)))
-        return { hubId: silent, reply: tooSlow(silent) };
+      if (!reply && !this.mayPassOn(hubId)) return { hubId, reply: tooSlow(hubId) };
       if (reply && !hasLeft(reply) && !isIncomplete(reply)) return { hubId, reply };
       if (reply && (fallback === null || hasLeft(fallback.reply))) fallback = { hubId, reply };
     }
@@ -143,20 +138,24 @@ export class Hubs {
     withinMs?: DurationMs,
     replies: Replies<K> = new Map(),
   ): Promise<Tried<K>> {
-    const once = (hub: HubId): Promise<ReplyTo<K> | null> => {
-      const reply = replies.get(hub) ?? this.#askOnly<K>(hub, request, withinMs);
-      replies.set(hub, reply);
-      return reply;
+    const once = async (hub: HubId): Promise<Tried<K>> => {
+      if (!replies.has(hub)) replies.set(hub, await this.#askOnly<K>(hub, request, withinMs));
+      const reply = replies.get(hub) ?? null;
+      // The refusal says that nothing was applied, which a silent hub may have done.
+      const mayMislead = reply && isShed(reply) && REQUESTS.priorityOf(request) !== "read";
+      const silent = mayMislead ? [...replies.keys()].findLast((other) => replies.get(other) === null) : undefined;
+      return silent === undefined ? { hubId: hub, reply } : { hubId: silent, reply: tooSlow(silent) };
     };
-    const reply = await once(hubId);
+    const first = await once(hubId);
+    const { reply } = first;
     const full = reply && !reply.ok ? (reply.problem.extra?.full_hubs as readonly HubId[] | undefined) : undefined;
     for (const other of full ?? []) {
       if (this.#late.has(other)) continue;
-      const theirs = await once(other);
-      const isFinal = theirs ? !isIncomplete(theirs) && !hasLeft(theirs) : !this.mayPassOn(other);
-      if (isFinal) return { hubId: other, reply: theirs };
+      const tried = await once(other);
+      const isFinal = tried.reply ? !isIncomplete(tried.reply) && !hasLeft(tried.reply) : !this.mayPassOn(other);
+      if (isFinal) return tried;
     }
-    return { hubId, reply };
+    return first;
   }
 
   /**
