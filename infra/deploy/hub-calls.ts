@@ -1,5 +1,6 @@
 /** Models the calls per second that edges make to each hub. Traffic is assumed to be equal in all regions. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
+import { leanHubsOf } from "../../hub-core/base/config/lean-hubs.ts";
 import {
   CROWDED_WAIT_MS,
   MAX_SYNC_WAIT_MS,
@@ -57,7 +58,7 @@ export function isolatesOf(federation: Federation, { isolates, rps, siteRps = 0 
 /** Returns the regions whose hubs have too few slots to bring a change to half of the isolates within a second. */
 export function hubShortages(calls: readonly HubCalls[], isolates: number): HubShortage[] {
   const needed = Math.ceil((isolates * 1_000) / LONGEST_GOOD_INTERVAL_MS / SYNCS_PER_SECOND);
-  const slow = calls.filter(({ sync_interval_ms }) => sync_interval_ms > LONGEST_GOOD_INTERVAL_MS);
+  const slow = calls.filter((hub) => hub.syncs_per_second > 0 && hub.sync_interval_ms > LONGEST_GOOD_INTERVAL_MS);
   return [...Map.groupBy(slow, ({ region }) => region)].map(([region, { length }]) => ({
     region,
     hubs: length,
@@ -72,19 +73,23 @@ export function hubCalls(federation: Federation, traffic: ClientTraffic): HubCal
     (SYNCS_PER_REQUEST * traffic.rps + siteWork(federation, traffic.siteRps ?? 0).calls) / regions.length,
     (isolates * 1_000) / MIN_SYNC_INTERVAL_MS,
   );
-  const forHubs = (traffic.hubRps ?? 0) + (traffic.heartbeatRps ?? 0);
+  const { hubRps = 0, heartbeatRps = 0 } = traffic;
   const isCrowded = (isolates * 1_000) / SYNCS_PER_SECOND > CROWDED_WAIT_MS;
   return regions.flatMap(({ id: region }) => {
     const hubs = federation.hubs.filter((hub) => hub.region === region).sort((a, b) => RANK[a.tier] - RANK[b.tier]);
-    const slots = Math.max(SYNCS_PER_SECOND, (isolates * 1_000) / MAX_SYNC_WAIT_MS / hubs.length);
-    const total = Math.min(wanted, slots * (isCrowded ? hubs.length : 1));
+    const lean = hubs.flatMap(({ id }) => leanHubsOf(federation, id));
+    const full = hubs.filter(({ id }) => !lean.includes(id));
+    const slots = Math.max(SYNCS_PER_SECOND, (isolates * 1_000) / MAX_SYNC_WAIT_MS / full.length);
+    const total = Math.min(wanted, slots * (isCrowded ? full.length : 1));
     const atFirst = Math.min(total, slots);
     const intervalMs = total < wanted ? Math.round((isolates * 1_000) / total) : MIN_SYNC_INTERVAL_MS;
-    // Heartbeats and catalog reads go to the nearest hub of the lowest tier.
-    const nearest = hubs.filter(({ tier }) => tier === hubs.at(-1)?.tier);
+    // A heartbeat goes to its cluster's owner, in the lowest tier. Other requests go to the nearest full hub of that tier.
+    const owners = hubs.filter(({ tier }) => tier === hubs.at(-1)?.tier);
+    const nearest = owners.filter((hub) => full.includes(hub));
     return hubs.map((hub, i) => {
-      const syncs = i === 0 ? atFirst : (total - atFirst) / (hubs.length - 1);
-      const direct = nearest.includes(hub) ? forHubs / regions.length / nearest.length : 0;
+      const shareAmong = (some: typeof hubs): number => (some.includes(hub) ? 1 / some.length : 0);
+      const syncs = i === 0 ? atFirst : (total - atFirst) * shareAmong(full.slice(1));
+      const direct = (heartbeatRps * shareAmong(owners) + hubRps * shareAmong(nearest)) / regions.length;
       return {
         hub: hub.id,
         region,
