@@ -54,6 +54,7 @@ interface DeployOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Secrets to set even if the region already has them. */
   readonly renewSecrets: readonly string[];
+  readonly uploaded: (region: string, secrets: Readonly<Record<string, string>>) => Promise<void>;
   readonly progress: (doing: string) => void;
   /** Resolves when the host may be looked up. */
   readonly awaitHost: (host: string) => Promise<unknown>;
@@ -66,6 +67,7 @@ async function deployRegion(region: RegionStep, options: DeployOptions): Promise
   const names = Object.keys(secrets);
   progress(names.length === 0 ? "deploying" : `deploying with ${names.join(", ")}`);
   await wrangler(options.wrangler, region.id, DEPLOY, secrets);
+  await options.uploaded(region.id, secrets);
   await options.awaitHost(new URL(region.url).hostname);
   await awaitRegion(region, wanted, {
     withinMs,

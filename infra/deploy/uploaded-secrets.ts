@@ -31,11 +31,12 @@ const ONLY_VARIABLE = /^\$(?:(\w+)|\{(\w+)\})$/;
  * `stateDir`, because Cloudflare never returns the value of a secret.
  */
 export async function secretsRefusal(
-  { federation, secrets, keys }: Deployable,
+  deployable: Deployable,
   args: readonly string[],
   env: Values,
   stateDir: string,
 ): Promise<string | null> {
+  const { federation, secrets, keys } = deployable;
   const upload = await uploadOf(args, env);
   if (upload === null) return null;
   const { region, file, isDryRun } = upload;
@@ -52,21 +53,36 @@ export async function secretsRefusal(
     return `${subject(unusable.name)} ${fault}. Set it to ${remedy}`;
   }
 
-  const record = join(stateDir, "deploy", federation.name, "uploaded-keys.json");
+  const record = recordOf(deployable, stateDir);
   const earlier = (await readDisposableJson<Fingerprints>(record)) ?? {};
   const others = federation.regions.map(({ id }) => id).filter((id) => id !== region);
-  const givenKeys = keys.filter((name) => given.includes(name));
-  for (const name of givenKeys) {
+  for (const name of keys.filter((key) => given.includes(key))) {
     // During a rotation, a region also accepts the previous keys.
     const accepted = [values[name], ...(values[previousOf(name)]?.split("\n") ?? [])].map(markOf);
     const other = others.find((id) => earlier[id]?.[name] !== undefined && !accepted.includes(earlier[id][name]));
     if (other)
       return `${subject(name)} differs from the value that ${other} got, but all regions need the same one. Use that value, or delete ${record} and upload every region with the new one.`;
   }
-  const marks = Object.fromEntries(givenKeys.map((name) => [name, markOf(values[name])]));
-  if (!isDryRun) await writeJson(record, { ...earlier, [region]: { ...earlier[region], ...marks } });
+  if (!isDryRun) await recordKeys(deployable, region, values, stateDir);
   return null;
 }
+
+/** `mpreg deploy` calls this too. Otherwise the record would still demand a key that it has replaced. */
+export async function recordKeys(
+  deployable: Deployable,
+  region: string,
+  values: Values,
+  stateDir: string,
+): Promise<void> {
+  const marks = deployable.keys.filter((name) => values[name]).map((name) => [name, markOf(values[name])]);
+  if (marks.length === 0) return;
+  const record = recordOf(deployable, stateDir);
+  const earlier = (await readDisposableJson<Fingerprints>(record)) ?? {};
+  await writeJson(record, { ...earlier, [region]: { ...earlier[region], ...Object.fromEntries(marks) } });
+}
+
+const recordOf = ({ federation }: Deployable, stateDir: string): string =>
+  join(stateDir, "deploy", federation.name, "uploaded-keys.json");
 
 const markOf = (key: string | undefined): string => fingerprintOf(bareKey(key ?? ""));
 

@@ -1,6 +1,8 @@
 /** Tests `mpreg deploy` against a fake platform. These tests never contact Cloudflare. */
 import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
+import { readDeployable } from "../../infra/deploy/deployable.ts";
+import { secretsRefusal } from "../../infra/deploy/uploaded-secrets.ts";
 import { ALL_OLD, deploy, did, KEYS, pathOf, run, state, TOPOLOGY, useFakePlatform } from "./command.ts";
 import type { PlatformState } from "./fake-platform.ts";
 import { ACCOUNT } from "./stand-in/api.ts";
@@ -60,6 +62,20 @@ test("one region alone, and its secrets anew", async () => {
   const { code, calls } = await deploy({ regions: ALL_OLD }, KEYS, "--yes", "--region", "large", "--renew-secrets");
   expect([code, did(calls)]).toEqual([0, ["deploy large"]]);
   expect(JSON.parse(calls.at(-1)?.input ?? "")).toEqual(KEYS);
+});
+
+test("after a rotation, the user's own wrangler command may upload the new key and not the old one", async () => {
+  const deployable = await readDeployable(pathOf("topology.yaml"));
+  const refusalOf = async (region: string, secrets: object): Promise<string | null> => {
+    await writeFile(pathOf("secrets.json"), JSON.stringify(secrets));
+    const args = ["deploy", "--env", region, "--secrets-file", pathOf("secrets.json")];
+    return secretsRefusal(deployable, args, {}, pathOf("state"));
+  };
+  expect(await refusalOf("large", KEYS)).toBeNull();
+  const rotated = { ...KEYS, MPREG_PEER_KEY: "the new key of the hubs" };
+  expect((await deploy({ regions: ALL_OLD }, rotated, "--yes", "--renew-secrets")).code).toBe(0);
+  expect(await refusalOf("small", KEYS)).toMatch(/^MPREG_PEER_KEY in .* differs from the value that/);
+  expect(await refusalOf("small", rotated)).toBeNull();
 });
 
 test("where /health is closed it is asked with a token, signed with the key that the regions have", async () => {

@@ -36,6 +36,7 @@ import { type SiteStep, SitesNotReady, servesUnrouted } from "../../deploy/site-
 import { isFounded, type RegionStep, type SurveyOptions, survey } from "../../deploy/survey.ts";
 import { takeOverHosts } from "../../deploy/take-over.ts";
 import { uploadSize } from "../../deploy/upload-size.ts";
+import { recordKeys } from "../../deploy/uploaded-secrets.ts";
 import { type Workspace, writeWorkspace } from "../../deploy/workspace.ts";
 import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../deploy/wrangler.ts";
 import { confirm } from "../confirm.ts";
@@ -188,6 +189,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
     awaitHost,
     env: process.env,
     renewSecrets: options.renewSecrets ? deployable.secrets : [],
+    uploaded: (region, secrets) => recordKeys(deployable, region, secrets, stateDir),
     withinMs,
     progress: (region, doing) => step(`${region}: ${doing}`),
     done: (region) => progress(`${region}: runs build ${workspace.build}`),
