@@ -21,7 +21,8 @@ const NOTED_WAIT_MS = 100;
 const MAX_HELD_BYTES = 16_384;
 /** A read can be a visit or a proxied request, whose refusal comes from an application and concerns only that one. */
 const THROTTLED: ReadonlySet<Priority> = new Set(["urgent", "write"]);
-const SHED = new RegExp(`"code":"(?:${SHED_CODES.join("|")})"`);
+/** A visitor's POST can be a write too, and an application may use the same codes. It does not use our problem types. */
+const SHED = new RegExp(`"type":"urn:mpreg:problem:(?:${SHED_CODES.join("|")})"`);
 
 export interface Call extends Pick<Ticket, "priority" | "flow"> {
   readonly request: Head;
@@ -71,7 +72,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   #heldBytes = 0;
   #repeats = 0;
   #isOver = false;
-  /** True from the head of a response that may be a refusal for overload until its body, which has the code. */
+  /** True from the head of a response that may be a refusal for overload until its body, which has the type. */
   #mayBeShed = false;
   readonly #partOfHead: Buffer[] = [];
 

@@ -1,5 +1,6 @@
 /** The queue before a runtime that is too slow, seen through sockets. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { problemBody } from "../../../lib/http/problem.ts";
 import { WAITS_AT_MOST_MS } from "./exchange.ts";
 import { type End, type Lab, lab, type Upstream, upstream } from "./lab.test-helper.ts";
 import { MAX_UNREAD, nextWindow, PROBE } from "./upstream.ts";
@@ -85,18 +86,26 @@ test("LOAD-3: a refusal says that nothing was applied, keeps the connection, and
   await expect.poll(() => open().at(-1)?.text).toMatch("/api/route");
 });
 
-test.each([
+const ours = (code: string): string => JSON.stringify(problemBody({ status: 503, code, detail: "" }));
+const REFUSALS = {
+  overloaded: ours("overloaded"),
+  no_quorum: ours("no_quorum"),
+  "an application's own code overloaded": '{"code":"overloaded"}',
+};
+
+test.each<[string, keyof typeof REFUSALS, number]>([
   ["PUT /api/state/a", "overloaded", 1],
   ["PUT /api/clusters/a/heartbeat", "overloaded", 1],
   ["PUT /api/state/a", "no_quorum", 3],
   ["PUT /proxy/shop/", "overloaded", 3],
+  ["POST /basket", "an application's own code overloaded", 3],
 ])("LOAD-6: after the runtime has answered %s with %s, it gets %i of three more", async (line, code, passed) => {
   vi.mocked(performance.now).mockReturnValue(performance.now());
   const like = (token: string): End[] => open().filter(({ text }) => text.startsWith(call(line, token).slice(0, -2)));
   for (const end of open()) await answer(end);
   const first = await door.client(call(line));
   await expect.poll(() => like("a").length).toBe(1);
-  const [refused, body] = [like("a")[0], JSON.stringify({ code })];
+  const [refused, body] = [like("a")[0], REFUSALS[code]];
   await refused?.take(refused.received.length);
   refused?.send(`HTTP/1.1 503 Service Unavailable\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
   await first.until(({ text }) => text.endsWith(body));
