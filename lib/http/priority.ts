@@ -44,6 +44,14 @@ export function priorityOfCall(method: string, target: string): CallPriority {
   return { priority: isRead || LIKE_READS.test(path) ? "read" : "write", subject: "" };
 }
 
+/**
+ * A registration and an agent's connection do not name their cluster in the path. A throttle could not tell them apart, so
+ * the refusal of one cluster would hold back the signs of life of all others that have the same token (LOAD-7).
+ */
+export function mayThrottle({ subject }: CallPriority): boolean {
+  return subject !== "/api/clusters" && subject !== "/api/agent";
+}
+
 export function priorityOfUrl({ method, url }: { readonly method: string; readonly url: string }): CallPriority {
   return priorityOfCall(method, url.slice(url.indexOf("/", "https://".length)));
 }

@@ -36,3 +36,13 @@ test("LOAD-2: a throttle holds back neither another token, nor another class, no
   );
   expect(passes).toEqual([1, 1, 3, 3, 3]);
 });
+
+test.each([
+  ["POST", "/api/clusters"],
+  ["GET", "/hubs/local-1/api/agent?lat=1&lon=2"],
+])("LOAD-7: after one refusal of %s %s, 2,000 other clusters with the same token still pass", (method, path) => {
+  const throttles = edgeThrottles();
+  const head = { ...put("shared", path), method };
+  throttles.answered(head, true, 0);
+  expect(Array.from({ length: 2_000 }).filter(() => throttles.admits(head, 0))).toHaveLength(2_000);
+});

@@ -21,11 +21,12 @@ interface Throttle {
 }
 
 export class Throttles<Work> {
-  readonly #flowOf: (work: Work) => string;
+  readonly #flowOf: (work: Work) => string | null;
   /** In the order of their last refusal. It is empty unless something is overloaded. */
-  readonly #throttles = new Map<string, Throttle>();
+  readonly #throttles = new Map<string | null, Throttle>();
 
-  constructor(flowOf: (work: Work) => string) {
+  /** `flowOf` returns null for work that is never throttled. */
+  constructor(flowOf: (work: Work) => string | null) {
     this.#flowOf = flowOf;
   }
 
@@ -45,7 +46,7 @@ export class Throttles<Work> {
     const budget = this.#throttles.get(flow)?.budget;
     if (!wasShed) return budget?.earn(SENT_PER_ANSWER);
     this.#throttles.delete(flow);
-    if (this.#throttles.size < MAX_THROTTLES)
+    if (flow !== null && this.#throttles.size < MAX_THROTTLES)
       this.#throttles.set(flow, { budget: budget ?? new Budget(THROTTLE, 1), refusedAt: now });
   }
 }

@@ -2,6 +2,7 @@
 import type { Socket } from "node:net";
 import type { Ticket } from "../../../hub-core/base/load/admission.ts";
 import { type Priority, SHED_CODES } from "../../../hub-core/base/load/priorities.ts";
+import { mayThrottle, priorityOfCall } from "../../../lib/http/priority.ts";
 import { breakOff } from "../http/break-off.ts";
 import type { Head, MessageReceiver } from "../http/message-reader.ts";
 import type { Connection, ConnectionUser } from "../http/pool.ts";
@@ -208,7 +209,9 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   body(bytes: Buffer): void {
     if (!this.#mayBeShed) return;
     this.#mayBeShed = false;
-    this.#upstream?.throttles.answered(this.#call, SHED.test(bytes.toString("latin1")), performance.now());
+    const { method, target } = this.#call.request;
+    const isShed = SHED.test(bytes.toString("latin1")) && mayThrottle(priorityOfCall(method, target));
+    this.#upstream?.throttles.answered(this.#call, isShed, performance.now());
   }
 
   #answered(connection: Connection, isExact: boolean): void {

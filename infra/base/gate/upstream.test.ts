@@ -96,6 +96,8 @@ const REFUSALS = {
 test.each<[string, keyof typeof REFUSALS, number]>([
   ["PUT /api/state/a", "overloaded", 1],
   ["PUT /api/clusters/a/heartbeat", "overloaded", 1],
+  ["POST /api/clusters", "overloaded", 3],
+  ["GET /api/agent", "overloaded", 3],
   ["PUT /api/state/a", "no_quorum", 3],
   ["PUT /proxy/shop/", "overloaded", 3],
   ["POST /basket", "an application's own code overloaded", 3],
