@@ -1,5 +1,5 @@
 /** The parts of answers that these tests look at. */
-import { call, eventually, type Region } from "./region.ts";
+import { call, eventually, type Region, served } from "./region.ts";
 
 export interface HubLine {
   readonly hub_id: string;
@@ -49,7 +49,7 @@ export interface TestReport {
 
 export async function startTestMessage(region: Region, by?: string): Promise<string> {
   const path = `${by === undefined ? "" : `/hubs/${by}`}/api/gossip/test-message`;
-  const { status, body } = await call(region, path, { method: "POST", role: "operator", body: {} });
+  const { status, body } = await served(path, () => call(region, path, { method: "POST", role: "operator", body: {} }));
   if (status !== 202) throw new Error(`no test message from ${region.id}: ${status} ${JSON.stringify(body)}`);
   return (body as { message_id: string }).message_id;
 }

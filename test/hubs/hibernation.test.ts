@@ -10,7 +10,7 @@ import {
   scraped,
   startTestMessage,
 } from "./answers.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, eventually, type Planet, type Region, served } from "./region.ts";
 import { startTwoRegions } from "./two-regions.ts";
 
 /**
@@ -19,7 +19,8 @@ import { startTwoRegions } from "./two-regions.ts";
  * process.
  */
 const SLEEPER = "zz-regional";
-const HUBS = ["aa-global", "bb-regional", SLEEPER];
+const DIALLERS = ["aa-global", "bb-regional"];
+const HUBS = [...DIALLERS, SLEEPER];
 
 const FEDERATION = `
 federation: { name: test-planet, profile: economy }
@@ -40,10 +41,6 @@ let eu: Region;
 beforeAll(async () => {
   ({ planet, us, eu } = await startTwoRegions({ federation: FEDERATION }));
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);
-  // Gossip can report a hub as alive before its links are open.
-  await eventually("both links, at both ends", async () => {
-    return ((await openedAt()).every(Boolean) && (await linksOf(SLEEPER)).length === 2) || undefined;
-  });
 });
 
 afterAll(() => planet?.stop());
@@ -54,20 +51,22 @@ interface LinkLine {
   readonly opened_at: string;
 }
 
+const read = (path: string) => served(path, () => call(us, path, { role: "viewer" }));
+
 async function linksOf(hub: string): Promise<LinkLine[]> {
-  const { body } = await call(us, `/hubs/${hub}/api/status`, { role: "viewer" });
+  const { body } = await read(`/hubs/${hub}/api/status`);
   return (body as { links: LinkLine[] }).links;
 }
 
 /** When each of the others opened its link to the sleeper. */
 async function openedAt(): Promise<(string | undefined)[]> {
-  const lines = await Promise.all(["aa-global", "bb-regional"].map(linksOf));
+  const lines = await Promise.all(DIALLERS.map(linksOf));
   return lines.map((links) => links.find(({ peer }) => peer === SLEEPER)?.opened_at);
 }
 
 /** Reads the incarnation from the parent, because asking the hub would wake it. */
-async function incarnation(): Promise<number> {
-  return (await hubsSeenFrom(us, "aa-global")).get(SLEEPER)?.incarnation ?? Number.NaN;
+function incarnation(): Promise<number> {
+  return eventually("the incarnation", async () => (await hubsSeenFrom(us, "aa-global")).get(SLEEPER)?.incarnation);
 }
 
 /** Hibernates the hub as soon as it is idle. Its sockets stay open. */
@@ -83,9 +82,14 @@ async function wokenSince(before: number): Promise<void> {
 }
 
 test("only the dialled end of a link hibernates, and the lower id dials", async () => {
-  const links = await linksOf(SLEEPER);
-  expect(links.map(({ peer }) => peer).sort()).toEqual(["aa-global", "bb-regional"]);
-  for (const { peer, dialled_by } of links) expect(dialled_by).toBe(peer);
+  const diallers = async (): Promise<string[]> => {
+    const theirs = (await Promise.all(DIALLERS.map(linksOf))).flat().filter(({ peer }) => peer === SLEEPER);
+    const found = [...theirs, ...(await linksOf(SLEEPER))].map(({ dialled_by }) => dialled_by);
+    // The higher id dials if the lower one is slow, and that link stays (LINK-5). Once it breaks, both hubs start again.
+    if (found.includes(SLEEPER)) await us.wire.cut().then(() => us.wire.heal());
+    return found.sort();
+  };
+  await expect.poll(diallers, { timeout: 60_000, interval: 250 }).toEqual([...DIALLERS, ...DIALLERS].sort());
 });
 
 test("a rumor wakes a hibernating hub, which repeats the handshake on its open sockets and sends a receipt", async () => {
@@ -103,7 +107,9 @@ test("a request wakes a hibernating hub, which publishes over its open sockets",
   const before = await sleep();
   const body = registration("woken-1", "eu-west", "checkout");
   const path = `/hubs/${SLEEPER}/api/clusters`;
-  expect((await call(eu, path, { method: "POST", role: "operator", body })).status).toBe(201);
+  const { status } = await served(path, () => call(eu, path, { method: "POST", role: "operator", body }));
+  // An attempt that timed out may have registered the cluster.
+  expect([200, 201]).toContain(status);
   await eventually("the cluster as the other region sees it", async () => {
     const seen = await call(us, "/api/clusters/woken-1", { role: "viewer" });
     return seen.status === 200 ? true : undefined;
@@ -113,11 +119,12 @@ test("a request wakes a hibernating hub, which publishes over its open sockets",
 });
 
 test("AGENT-6: an agent's socket and registration survive hibernation", async () => {
-  const agent = await openAgent(eu);
-  await agent.ask("register", { cluster: registration("sleeps-1", "eu-west", "checkout") });
+  const agent = await eventually("an agent's socket", () => openAgent(eu).catch(() => undefined));
+  const message = { cluster: registration("sleeps-1", "eu-west", "checkout") };
+  expect((await served("the registration", () => agent.ask("register", message))).status).toBeLessThan(300);
   const before = await sleep();
   await agent.ping();
-  expect(await agent.ask("heartbeat", { load: 0.5 })).toMatchObject({ status: 200 });
+  expect(await served("the heartbeat", () => agent.ask("heartbeat", { load: 0.5 }))).toMatchObject({ status: 200 });
   await wokenSince(before);
   // Until the woken hub has caught up, another region answers, and gossip has to bring the load there first.
   const cluster = async () => (await call(eu, "/api/clusters/sleeps-1", { role: "viewer" })).body;
@@ -127,7 +134,7 @@ test("AGENT-6: an agent's socket and registration survive hibernation", async ()
 
 test("an idle hibernating hub is woken by its alarm or a probe, and is never declared failed", async () => {
   const failures = async () => {
-    const { body } = await call(us, "/hubs/aa-global/metrics", { role: "viewer" });
+    const { body } = await read("/hubs/aa-global/metrics");
     return /^membership_failures_total\{[^}]*\} (\d+)/m.exec(String(body))?.[1] ?? "0";
   };
   const [failed, opened] = [await failures(), await openedAt()];

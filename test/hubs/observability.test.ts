@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { counters, everyoneAlive, fallen, scraped } from "./answers.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, eventually, type Planet, type Region, served } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 let planet: Planet;
@@ -27,17 +27,19 @@ test("no scraped counter decreases when its region restarts", async () => {
 test("a crash caused by storage is counted after the restart", async () => {
   await us.sql(
     "local-nyc",
-    "CREATE TRIGGER full BEFORE INSERT ON records WHEN NEW.key = 'cluster/c' BEGIN SELECT RAISE(ABORT, 'full'); END",
+    "CREATE TRIGGER full BEFORE INSERT ON records WHEN NEW.key LIKE 'cluster/c-%' BEGIN SELECT RAISE(ABORT, 'full'); END",
   );
-  const body = { cluster_id: "c", services: [{ name: "s" }], endpoints: [{ url: "http://127.0.0.1:9" }] };
-  await call(us, "/hubs/local-nyc/api/clusters", { method: "POST", role: "operator", body }).catch(() => null);
+  let attempts = 0;
+  // A busy hub may refuse a registration before it writes anything.
+  const series = await eventually("the hub reports a crash", async () => {
+    const body = { cluster_id: `c-${attempts++}`, services: [{ name: "s" }], endpoints: [{ url: "http://127.0.0.1:9" }] };
+    await call(us, "/hubs/local-nyc/api/clusters", { method: "POST", role: "operator", body }).catch(() => null);
+    const told = await scraped(us, "/hubs/local-nyc/metrics");
+    return [...told.keys()].some((name) => name.startsWith("federation_crashes_total")) ? told : undefined;
+  });
   await eventually("storage that works again", () =>
     us.sql("local-nyc", "DROP TRIGGER IF EXISTS full").catch(() => undefined),
   );
-  const series = await eventually("the hub tells of it", async () => {
-    const told = await counters(us, "/hubs/local-nyc/metrics");
-    return [...told.keys()].some((name) => name.startsWith("federation_crashes_total")) ? told : undefined;
-  });
   const of = (name: string) => [...series].find(([key]) => key.startsWith(name));
   expect(of("federation_crashes_total")?.[0]).toContain('cause="storage"');
   expect(of("storage_errors_total")?.[1]).toBeGreaterThan(0);
@@ -45,7 +47,8 @@ test("a crash caused by storage is counted after the restart", async () => {
 
 test("the hubs of a region report the counters of its edge isolates", async () => {
   const asked = 5;
-  for (let i = 0; i < asked; i++) await call(us, "/api/route?service=nobody-offers-it");
+  for (let i = 0; i < asked; i++)
+    expect((await served("a route", () => call(us, "/api/route?service=nobody-offers-it"))).status).toBe(404);
   const counted = async (): Promise<number> =>
     [...(await counters(us, "/metrics"))]
       .filter(([name]) => /^edge_requests_total(?=.*route="\/api\/route")(?=.*4xx)/.test(name))

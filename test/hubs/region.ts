@@ -251,3 +251,11 @@ export async function eventually<T>(what: string, look: () => Promise<T | undefi
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }
+
+/** Repeats a request while it gets 503, which a busy or starting hub may answer. Returns the first other answer. */
+export function served<T extends { readonly status: number }>(what: string, ask: () => Promise<T>): Promise<T> {
+  return eventually(`${what} is served`, async () => {
+    const answer = await ask();
+    return answer.status === 503 ? undefined : answer;
+  });
+}

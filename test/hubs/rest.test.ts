@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openAgent } from "./agent-socket.ts";
 import { allReceipts, everyoneAlive, registration, startTestMessage } from "./answers.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, eventually, type Planet, type Region, served } from "./region.ts";
 import { startTwoRegions } from "./two-regions.ts";
 
 const HUBS = ["global-hub", "regional-us", "regional-eu"];
@@ -33,7 +33,8 @@ beforeAll(async () => {
 afterAll(() => planet?.stop());
 
 async function countOf(hub: string, metric: string): Promise<number> {
-  const { body } = await call(us, `/hubs/${hub}/metrics`, { role: "viewer" });
+  // A refused scrape would read as 0.
+  const { body } = await served(`${metric} of ${hub}`, () => call(us, `/hubs/${hub}/metrics`, { role: "viewer" }));
   return Number(new RegExp(`^${metric}(?:\\{[^}]*\\})? (\\S+)`, "m").exec(String(body))?.[1] ?? 0);
 }
 
@@ -49,7 +50,7 @@ test("REST-5: hubs use sockets during a series of writes, and release them after
   const before = await sumOf("federation_socket_messages_total");
   await eventually("messages on a socket", async () => {
     for (let body = 0; body < 10; body++) {
-      const { status } = await call(eu, "/api/state/busy", { method: "PUT", role: "operator", body });
+      const { status } = await served("a write", () => call(eu, "/api/state/busy", { method: "PUT", role: "operator", body }));
       expect(status).toBeLessThan(300);
     }
     return (await sumOf("federation_socket_messages_total")) > before || undefined;
