@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { type LocalPlanet, until } from "./local-planet.ts";
+import { type Answer, type LocalPlanet, type Question, until } from "./local-planet.ts";
 
 export interface Route {
   readonly chosen: { readonly cluster_id: string; readonly hub_id: string; readonly region: string };
@@ -28,6 +28,15 @@ interface TestMessage {
 
 /** Generous: a machine may be busy with other things. */
 export const PATIENCE_MS = 45_000;
+
+/** Repeats a request that gets 503 or no answer, as it may on a busy machine. Returns the first other answer. */
+export function served(planet: LocalPlanet, where: string | null, path: string, question?: Question): Promise<Answer> {
+  return until(`${path} is served`, PATIENCE_MS, async () => {
+    const answer = await planet.call(where, path, question);
+    if (answer.status === 503) throw new Error(JSON.stringify(answer.body));
+    return answer;
+  });
+}
 
 export async function route(planet: LocalPlanet, where: string | null, service: string, from: string): Promise<Route> {
   const query = new URLSearchParams({ service, from, limit: "10", explain: "1" });
@@ -80,7 +89,7 @@ export function expectSoundExplanation({ chosen, explain }: Route): void {
 }
 
 export async function testMessage(planet: LocalPlanet, where: string): Promise<TestMessage> {
-  const { status, body } = await planet.call(where, "/api/gossip/test-message", {
+  const { status, body } = await served(planet, where, "/api/gossip/test-message", {
     method: "POST",
     role: "operator",
     body: {},

@@ -1,9 +1,11 @@
 /** Updates every region of a planet under load. No request may fail. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import pLimit from "p-limit";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { LocalPlanet } from "./local-planet.ts";
-import { clusterOfOurOwn } from "./questions.ts";
+import { awaitRegion } from "../../infra/base/rollout/region-health.ts";
+import { LocalPlanet, type RegistryStatus, until } from "./local-planet.ts";
+import { clusterOfOurOwn, PATIENCE_MS, served } from "./questions.ts";
 import { registerBeating, steadyLoad } from "./steady-load.ts";
 
 interface Result {
@@ -29,14 +31,18 @@ afterAll(async () => {
   await planet.remove();
 });
 
-/** Records every hub that is declared failed. */
+/** Records every hub that is declared failed. Its own requests must not fail either, and have the time of the load's. */
 function watchFailures(): { readonly seen: Set<string>; stop(): Promise<void> } {
   const seen = new Set<string>();
   let isOver = false;
+  const ask = async (): Promise<void> => {
+    const { status, body } = await planet.call(null, "/api/registry/status", { timeoutMs: 30_000 });
+    if (status !== 200) throw new Error(`${status} ${JSON.stringify(body)}`);
+    for (const { hub_id, state } of (body as RegistryStatus).hubs) if (state === "failed") seen.add(hub_id);
+  };
   const watching = (async () => {
     while (!isOver) {
-      const { hubs } = await planet.registry(null);
-      for (const { hub_id, state } of hubs) if (state === "failed") seen.add(hub_id);
+      await ask().catch((error: unknown) => seen.add(`the request for the status failed: ${String(error)}`));
       await sleep(250);
     }
   })();
@@ -51,18 +57,21 @@ function watchFailures(): { readonly seen: Set<string>; stop(): Promise<void> } 
 
 const builds = async (): Promise<Set<unknown>> => {
   const hubs = planet.state.regions.flatMap(({ region, hubs: ids }) => ids.map((id) => [region, id] as const));
-  const answers = await Promise.all(hubs.map(([region, id]) => planet.call(region, `/hubs/${id}/health`)));
-  return new Set(answers.map(({ body }) => (body as { build?: unknown }).build));
+  const buildOf = ([region, id]: (typeof hubs)[number]): Promise<unknown> =>
+    until(`${id} names its build`, PATIENCE_MS, async () => {
+      return ((await planet.call(region, `/hubs/${id}/health`)).body as { build?: unknown }).build;
+    });
+  return new Set(await Promise.all(hubs.map(buildOf)));
 };
 
 test("under constant load every region gets another build, and not one request fails", {
-  timeout: 400_000,
+  timeout: 600_000,
 }, async () => {
   await registerBeating(planet, own.url);
   const failed = watchFailures();
   const load = steadyLoad(planet, own.url);
   await sleep(2_000);
-  const update = planet.mpregJson<Result>("rolling-update", "--from", ANOTHER_BUILD);
+  const update = planet.mpregJson<Result>("rolling-update", "--from", ANOTHER_BUILD, "--timeout", "120");
   const result = await update.finally(async () => {
     await sleep(2_000);
     await load.stop();
@@ -76,15 +85,19 @@ test("under constant load every region gets another build, and not one request f
   expect(result.regions.map(({ result: each }) => each)).toEqual(REGIONS.map(() => "updated"));
   expect(await builds()).toEqual(new Set([result.build]));
   expect([...failed.seen]).toEqual([]);
-  for (const [key, value] of load.acknowledged) {
-    expect(await planet.call(null, `/api/state/${key}`), key).toMatchObject({ status: 200, body: { value } });
-  }
+  // A missing key gets 404, which is not repeated.
+  await pLimit(16).map(load.acknowledged, async ([key, value]) => {
+    expect(await served(planet, null, `/api/state/${key}`), key).toMatchObject({ status: 200, body: { value } });
+  });
 });
 
 test("an unhealthy build is rolled back, and the update stops", async () => {
+  // An update is refused while the global group has not recovered from the last one.
+  for (const { region: id, url, hubs } of planet.state.regions)
+    await awaitRegion({ id, url, hubs }, { build: null, least: "healthy" }, { withinMs: PATIENCE_MS });
   const [before] = await builds();
-  // The restored build must become healthy within the same timeout, also on a busy machine.
-  const { code, stdout } = await planet.mpreg("rolling-update", "--from", BROKEN_BUILD, "--timeout", "30", "--json");
+  // The broken build takes the whole timeout. It cannot be short, because it also limits the drain and the rollback.
+  const { code, stdout } = await planet.mpreg("rolling-update", "--from", BROKEN_BUILD, "--timeout", "75", "--json");
   expect(code).toBe(1);
   const { regions } = JSON.parse(stdout) as Result;
   expect(

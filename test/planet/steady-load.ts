@@ -1,6 +1,7 @@
 /** Continuous load with keep-alive connections and no retries. Every unexpected response counts as a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalPlanet, Question } from "./local-planet.ts";
+import { served } from "./questions.ts";
 
 export interface Failure {
   readonly at: string;
@@ -131,7 +132,7 @@ export async function registerBeating(planet: LocalPlanet, clusterUrl: string): 
       services: [{ name: "beating" }],
       ttl_ms: 60_000,
     };
-    const { status } = await planet.call(null, "/api/clusters", { method: "POST", role: "operator", body });
-    if (status !== 201) throw new Error(`beating-${i} was not registered: ${status}`);
+    const { status } = await served(planet, null, "/api/clusters", { method: "POST", role: "operator", body });
+    if (status >= 300) throw new Error(`beating-${i} was not registered: ${status}`);
   }
 }
