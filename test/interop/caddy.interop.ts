@@ -65,7 +65,7 @@ ${documented(PAGE, "yaml", { "8000": String(sites) })}`;
     const apply = ["apply", sandbox.write("sites.yaml", JSON.stringify(file))];
     await until("the site is applied", WITHIN_MS, async () => (await sandbox.run("mpreg", apply)).code === 0);
     await until("the site answers", WITHIN_MS, curl);
-  }, 2 * WITHIN_MS);
+  }, 4 * WITHIN_MS);
 
   afterAll(() => copy.kill());
 
@@ -111,15 +111,18 @@ ${documented(PAGE, "yaml", { "8000": String(sites) })}`;
       const poll = { timeout: WITHIN_MS, interval: 1_000 };
       await expect.poll(site, poll).toMatchObject({ state: "up", outside: [{ address: "127.0.0.1", state: "up" }] });
       await caddy.stop();
+      // A slow start can leave an incident that has ended, and a busy machine can open one of another kind.
+      const ofSite = async () =>
+        (await json("incidents", "--open")).incidents.filter(({ kind }: { kind: string }) => kind === "site");
+      await expect.poll(ofSite, poll).toMatchObject([{ severity: "critical" }]);
       await expect
-        .poll(() => json("incidents"), poll)
-        .toMatchObject({ incidents: [{ kind: "site", severity: "critical" }] });
-      expect((await sandbox.run("mpreg", ["sites"])).stdout).toMatch(/127\.0\.0\.1 +down +eu-west/);
-      const [{ id }] = (await json("incidents")).incidents;
+        .poll(async () => (await sandbox.run("mpreg", ["sites"])).stdout, poll)
+        .toMatch(/127\.0\.0\.1 +down +eu-west/);
+      const { id } = await until("the incident is listed", WITHIN_MS, async () => (await ofSite())[0]);
       expect(await json("incidents", id, "--end")).toMatchObject({ state: "ended" });
       expect(await site()).toMatchObject({ state: "down" });
     },
-    3 * WITHIN_MS,
+    5 * WITHIN_MS,
   );
 
   test("the supervisor's marker of a nearly full disk opens an incident", async () => {

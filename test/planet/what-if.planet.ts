@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { LocalPlanet, until } from "./local-planet.ts";
-import { PATIENCE_MS, route } from "./questions.ts";
+import { PATIENCE_MS, route, served } from "./questions.ts";
 
 const CLUSTERS = ["ashburn-1", "newark-1", "london-1", "frankfurt-1", "stockholm-1", "singapore-1", "jakarta-1"];
 const SERVICE = "checkout";
@@ -37,12 +37,12 @@ afterAll(() => planet.remove());
 test("ROUTE-53: the clients of a failed region move as predicted, within 10 percentage points", async () => {
   for (const id of CLUSTERS) {
     const beat = { method: "PUT", role: "operator", body: { load: LOAD } } as const;
-    expect((await planet.call(null, `/api/clusters/${id}/heartbeat`, beat)).status).toBe(200);
+    expect((await served(planet, null, `/api/clusters/${id}/heartbeat`, beat)).status).toBe(200);
   }
   const london = { latitude: 51.51, longitude: -0.13 };
   const observations = Object.entries(ROUND_TRIPS_MS).map(([to, rtt_ms]) => ({ from: london, to, rtt_ms }));
   const report = { method: "POST", role: "operator", body: observations } as const;
-  expect((await planet.call(null, "/api/latency", report)).body).toMatchObject({ accepted: observations.length });
+  expect((await served(planet, null, "/api/latency", report)).body).toMatchObject({ accepted: observations.length });
   await until("us-east knows every load and round trip", PATIENCE_MS, async () => {
     const { explain } = await route(planet, "us-east", SERVICE, "London");
     return (explain?.candidates ?? []).every(({ cluster_id, load, terms }) => {
@@ -50,7 +50,7 @@ test("ROUTE-53: the clients of a failed region move as predicted, within 10 perc
       return load === LOAD && (expected === undefined || Math.abs((terms?.latency ?? 0) - expected) < 1);
     });
   });
-  const asked = await planet.call("us-east", "/api/simulate", { method: "POST", body: { fail: [LOST] } });
+  const asked = await served(planet, "us-east", "/api/simulate", { method: "POST", body: { fail: [LOST] } });
   const { moves } = asked.body as Consequences;
 
   await planet.kill(LOST);
