@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Traffic } from "../../hub-core/sites/traffic/answers.ts";
+import { messageOf } from "../../infra/base/errors.ts";
 import { isPrinted } from "../docs/printed.ts";
 import { shellSteps } from "../docs/shell-steps.ts";
 import { LocalPlanet } from "./local-planet.ts";
@@ -33,8 +34,11 @@ async function traffic(query = "", region: string | null = null): Promise<Traffi
 const eventually = (query = "", region: string | null = null) =>
   expect.poll(() => traffic(query, region), { timeout: PATIENCE_MS, interval: 250 });
 
+/** A visit is not repeated, because a failed one may have been counted. */
 async function visit(region: string, path: string, times: number): Promise<void> {
-  await Promise.all(Array.from({ length: times }, () => pageOf(planet.region(region).url, { path }).catch(String)));
+  const outcomeOf = (): Promise<string> => pageOf(planet.region(region).url, { path }).then(() => "200 ", messageOf);
+  const outcomes = await Promise.all(Array.from({ length: times }, outcomeOf));
+  expect(outcomes).toEqual(Array(times).fill(`${Number(path.slice(1)) || 200} `));
 }
 
 beforeAll(async () => {
@@ -63,7 +67,7 @@ test("every edge reports exactly the requests that the clusters received, from s
   for (const region of REGIONS) {
     for (let round = 0; round < 8; round++) await visit(region, "/", 10);
     await Promise.all([visit(region, "/slow", 10), visit(region, "/404", 3), visit(region, "/500", 2)]);
-    for (let i = 0; i < 5; i++) await fetch(`${planet.region(region).url}/proxy/web/`);
+    for (let i = 0; i < 5; i++) expect((await fetch(`${planet.region(region).url}/proxy/web/`)).status).toBe(200);
   }
   const statuses = { "2xx": 190, "4xx": 6, "5xx": 4 };
   for (const region of REGIONS) await eventually("", region).toMatchObject({ missing: [], total: { statuses } });
