@@ -32,7 +32,11 @@ test("a crash caused by storage is counted after the restart", async () => {
   let attempts = 0;
   // A busy hub may refuse a registration before it writes anything.
   const series = await eventually("the hub reports a crash", async () => {
-    const body = { cluster_id: `c-${attempts++}`, services: [{ name: "s" }], endpoints: [{ url: "http://127.0.0.1:9" }] };
+    const body = {
+      cluster_id: `c-${attempts++}`,
+      services: [{ name: "s" }],
+      endpoints: [{ url: "http://127.0.0.1:9" }],
+    };
     await call(us, "/hubs/local-nyc/api/clusters", { method: "POST", role: "operator", body }).catch(() => null);
     const told = await scraped(us, "/hubs/local-nyc/metrics");
     return [...told.keys()].some((name) => name.startsWith("federation_crashes_total")) ? told : undefined;

@@ -50,7 +50,9 @@ test("REST-5: hubs use sockets during a series of writes, and release them after
   const before = await sumOf("federation_socket_messages_total");
   await eventually("messages on a socket", async () => {
     for (let body = 0; body < 10; body++) {
-      const { status } = await served("a write", () => call(eu, "/api/state/busy", { method: "PUT", role: "operator", body }));
+      const { status } = await served("a write", () =>
+        call(eu, "/api/state/busy", { method: "PUT", role: "operator", body }),
+      );
       expect(status).toBeLessThan(300);
     }
     return (await sumOf("federation_socket_messages_total")) > before || undefined;

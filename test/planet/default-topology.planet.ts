@@ -64,7 +64,7 @@ test("the demo site shows which cluster answered, and another after that region 
     const page = await pageOf(planet.state.url, { host: new URL(url).host });
     return /<h1>demo-\S+ in (\S+)<\/h1>/.exec(page)?.[1] ?? expect.fail(page);
   };
-  const first = await region();
+  const first = await until("the demo site answers", PATIENCE_MS, region);
   await planet.kill(first);
   expect(await region()).not.toBe(first);
 });

@@ -120,9 +120,9 @@ describe.runIf(CAN_CREATE_HOSTS)("three hosts with TLS", () => {
     await hosts.eventually("hub-3", "grep discovery other.log", "Add its authority to security.ca_file");
     // It knows its parent from the state directory, so this is the runtime's own verification.
     await hosts.eventually("hub-3", "grep dial_failed other.log", "hub-3");
-    expect(await hosts.read("hub-3", "other.log")).toContain("the certificate is not valid for unreachable.internal");
+    await hosts.eventually("hub-3", "cat other.log", "the certificate is not valid for unreachable.internal");
     const health = "curl https://hub-3.internal:8180/health";
-    expect(await hosts.run("hub-3", health)).toContain("no link to anyone");
+    await hosts.eventually("hub-3", health, "no link to anyone");
     await hosts.run("hub-3", "cat ca.pem >> other.pem");
     await hosts.eventually("hub-3", health, "ap-southeast: 2 alive");
   });

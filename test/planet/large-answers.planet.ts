@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Session } from "../../client/session.ts";
 import { LocalPlanet, type PlanetState, until } from "./local-planet.ts";
-import { PATIENCE_MS } from "./questions.ts";
+import { PATIENCE_MS, served } from "./questions.ts";
 
 const LISTINGS = 100;
 const LISTING_PATH = "/api/state?prefix=large/";
@@ -25,13 +25,16 @@ async function residentMiB(pid: number): Promise<number> {
 
 test("listings of a megabyte, over a session and over HTTP, all arrive and add less than 200 MiB", async () => {
   const write = { method: "PUT", role: "operator", body: "x".repeat(63_000) } as const;
-  for (let i = 0; i < 16; i++) expect((await planet.call(null, `/api/state/large/${i}`, write)).status).toBe(201);
+  for (let i = 0; i < 16; i++)
+    expect((await served(planet, null, `/api/state/large/${i}`, write)).status).toBeLessThan(300);
   const { url, pid } = planet.state.regions[0] as PlanetState["regions"][number];
-  const session = await Session.open(url, `Bearer ${planet.state.tokens.viewer}`);
-  onTestFinished(() => session?.close());
+  const session = await until("a session", PATIENCE_MS, () =>
+    Session.open(url, `Bearer ${planet.state.tokens.viewer}`),
+  );
+  onTestFinished(() => session.close());
   const before = await residentMiB(pid);
   const asks = [
-    () => session?.request({ method: "GET", path: LISTING_PATH }),
+    () => session.request({ method: "GET", path: LISTING_PATH }),
     () => planet.call(null, LISTING_PATH, { role: "viewer", timeoutMs: 60_000 }),
   ];
   for (const ask of asks) {

@@ -80,8 +80,9 @@ afterAll(async () => {
 test("WHATIF-7: visitors alone make a weak spot, which is sent once and shown by status", async () => {
   await until("the weak spot is sent", 2 * PATIENCE_MS, async () => weakSpotsSent().length > 0);
   expect(weakSpotsSent()).toEqual([expect.stringMatching(OVERLOAD)]);
-  expect((await mpreg("status")).stdout).toMatch(OVERLOAD);
-  expect(await client().weakSpots({ service: "web" })).toMatchObject({ total: 1 });
+  // The message can arrive before gossip has brought its figures to the hub that is asked.
+  await expect.poll(async () => (await mpreg("status")).stdout).toMatch(OVERLOAD);
+  await expect.poll(() => client().weakSpots({ service: "web" })).toMatchObject({ total: 1 });
 });
 
 test("WHATIF-1: the guide's dry runs predict the visitors' moves, and change nothing", async () => {
@@ -110,7 +111,9 @@ test("WHATIF-3: an unsafe drain is carried out with a warning, and the visitors 
   const { stdout, stderr } = await mpreg("clusters", "drain", "web-london", "--json");
   expect(stderr).toContain("warning: web: no healthy cluster would be left");
   expect(JSON.parse(stdout)).toMatchObject({ cluster_id: "web-london", draining: true });
-  expect(await planet.mpregJson("audit", "--action", "cluster.drain")).toMatchObject({ entries: { length: 2 } });
+  await expect
+    .poll(() => planet.mpregJson("audit", "--action", "cluster.drain"))
+    .toMatchObject({ entries: { length: 2 } });
   await mpreg("clusters", "undrain", "web-london");
 });
 

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { CheckName, Report } from "../../infra/cli/verify/verify.ts";
 import type { Fault } from "./builds/faulty-platform.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
+import { served } from "./questions.ts";
 
 let planet: LocalPlanet;
 
@@ -18,7 +19,7 @@ afterAll(() => planet.remove());
 const reportFile = (): string => join(planet.stateDir, "report.json");
 
 async function verify(fault: Fault, ...args: string[]) {
-  await Promise.all(planet.state.regions.map(({ region }) => planet.call(region, `/fault/${fault}`)));
+  await Promise.all(planet.state.regions.map(({ region }) => served(planet, region, `/fault/${fault}`)));
   const outcome = await planet.mpreg("verify", ...args, "--report", reportFile());
   return { ...outcome, report: JSON.parse(await readFile(reportFile(), "utf8")) as Report };
 }
@@ -26,7 +27,7 @@ async function verify(fault: Fault, ...args: string[]) {
 async function isClean(): Promise<boolean> {
   const scopes = ["global", ...planet.state.regions.map(({ region }) => `region:${region}`)];
   const paths = ["clusters", ...scopes.flatMap((scope) => [`state?scope=${scope}`, `leases?scope=${scope}`])];
-  const answers = await Promise.all(paths.map((path) => planet.call(null, `/api/${path}`)));
+  const answers = await Promise.all(paths.map((path) => served(planet, null, `/api/${path}`)));
   return answers.every(({ status }) => status === 200) && !/mpreg-verify|lease_id/.test(JSON.stringify(answers));
 }
 
