@@ -2,6 +2,7 @@
 import type { Socket } from "node:net";
 import type { Ticket } from "../../../hub-core/base/load/admission.ts";
 import { type Priority, SHED_CODES } from "../../../hub-core/base/load/priorities.ts";
+import { mayThrottle, priorityOfCall } from "../../../lib/http/priority.ts";
 import { breakOff } from "../http/break-off.ts";
 import type { Head, MessageReceiver } from "../http/message-reader.ts";
 import type { Connection, ConnectionUser } from "../http/pool.ts";
@@ -21,7 +22,8 @@ const NOTED_WAIT_MS = 100;
 const MAX_HELD_BYTES = 16_384;
 /** A read can be a visit or a proxied request, whose refusal comes from an application and concerns only that one. */
 const THROTTLED: ReadonlySet<Priority> = new Set(["urgent", "write"]);
-const SHED = new RegExp(`"code":"(?:${SHED_CODES.join("|")})"`);
+/** A visitor's POST can be a write too, and an application may use the same codes. It does not use our problem types. */
+const SHED = new RegExp(`"type":"urn:mpreg:problem:(?:${SHED_CODES.join("|")})"`);
 
 export interface Call extends Pick<Ticket, "priority" | "flow"> {
   readonly request: Head;
@@ -71,7 +73,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   #heldBytes = 0;
   #repeats = 0;
   #isOver = false;
-  /** True from the head of a response that may be a refusal for overload until its body, which has the code. */
+  /** True from the head of a response that may be a refusal for overload until its body, which has the type. */
   #mayBeShed = false;
   readonly #partOfHead: Buffer[] = [];
 
@@ -207,7 +209,9 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   body(bytes: Buffer): void {
     if (!this.#mayBeShed) return;
     this.#mayBeShed = false;
-    this.#upstream?.throttles.answered(this.#call, SHED.test(bytes.toString("latin1")), performance.now());
+    const { method, target } = this.#call.request;
+    const isShed = SHED.test(bytes.toString("latin1")) && mayThrottle(priorityOfCall(method, target));
+    this.#upstream?.throttles.answered(this.#call, isShed, performance.now());
   }
 
   #answered(connection: Connection, isExact: boolean): void {
