@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { Session } from "../../client/session.ts";
 import { LocalPlanet, type PlanetState, until } from "./local-planet.ts";
 import { PATIENCE_MS, served } from "./questions.ts";
@@ -13,11 +13,16 @@ const LISTING_PATH = "/api/state?prefix=large/";
 let planet: LocalPlanet;
 
 beforeAll(async () => {
+  // The heap of an isolate at Cloudflare. Without a limit, V8 leaves 50 to 100 MiB more of garbage, by chance.
+  vi.stubEnv("MPREG_V8_FLAGS", "--max-old-space-size=128");
   planet = await LocalPlanet.at(join(import.meta.dirname, "../../infra/topologies/smallest.yaml"));
   await planet.start();
 });
 
-afterAll(() => planet.remove());
+afterAll(async () => {
+  vi.unstubAllEnvs();
+  await planet.remove();
+});
 
 async function residentMiB(pid: number): Promise<number> {
   return Number((await promisify(execFile)("ps", ["-o", "rss=", "-p", String(pid)])).stdout) / 1_024;
