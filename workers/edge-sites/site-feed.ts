@@ -1,6 +1,6 @@
 /** Gives site Workers their rules and clusters from the isolate's mirror, so that their number adds no load to a hub. */
 
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import type { MiddlewareHandler } from "hono";
 import { reachOf } from "../../durable-objects/deployment/index.ts";
 import { bearerToken } from "../../durable-objects/links/index.ts";
@@ -29,7 +29,8 @@ import type { Held } from "../hub-client/sync/index.ts";
 import { meet } from "../peers/links.ts";
 import { forPeers } from "../pipeline/auth/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../pipeline/edge-env.ts";
-import { body, idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../pipeline/http/index.ts";
+import { body, idSchema, jsonOf, problems, sendProblem } from "../pipeline/http/index.ts";
+import { newRoutes, sendReply } from "./route-parts.ts";
 import { siteStateOf } from "./state.ts";
 import { troubledRequestSchema } from "./traffic/schemas.ts";
 
@@ -157,7 +158,7 @@ const INCOMPLETE: Problem = {
   detail: "This edge has no complete and current catalog of sites. Retry, or ask the edge of another region.",
 };
 
-export const siteFeedRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postFeed, async (c) => {
+export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
   const asked: FeedRequest = c.req.valid("json");
   const { sync, client, deployment, reporter } = c.env;
   const state = siteStateOf(c.env);
@@ -207,12 +208,12 @@ export const siteFeedRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
 
 siteFeedRoutes.openapi(getHosts, async (c) => {
   const { reply } = await c.env.hubs.ask({ kind: "site-hosts" });
-  return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+  return sendReply(c, reply);
 });
 
 siteFeedRoutes.openapi(postEntrance, async (c) => {
   const { reply } = await c.env.hubs.ask({ kind: "dns-entrance", ...c.req.valid("json") });
-  return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+  return sendReply(c, reply);
 });
 
 siteFeedRoutes.openapi(postLeases, async (c) => {

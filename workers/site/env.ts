@@ -2,6 +2,7 @@
 import type { Env } from "../../durable-objects/deployment/env.ts";
 import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
+import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import type { TextFetch } from "../../lib/http/text-fetch.ts";
 
 type Shared =
@@ -15,7 +16,7 @@ type Shared =
   | "TUNNEL_UPGRADES";
 
 export interface SiteEnv extends Pick<Env, Shared> {
-  /** The JSON of a list of `Region`. Visitors whose position is unknown count as being at the first. */
+  /** The JSON of a list of `SiteRegion`. Visitors whose position is unknown count as being at the first. */
   readonly MPREG_SITE_REGIONS: string;
   /** Set in the second script with this code, which only relays checks. */
   readonly MPREG_RELAYS_CHECKS?: string;
@@ -27,14 +28,7 @@ export interface SiteEnv extends Pick<Env, Shared> {
   readonly SITE_COPY: Pick<KVNamespace, "get" | "put">;
 }
 
-export interface Region {
-  readonly id: string;
-  /** The address of the region's edge. */
-  readonly url: string;
-  readonly coordinates: Coordinates;
-}
-
-export type Regions = readonly [Region, ...Region[]];
+export type Regions = readonly [SiteRegion, ...SiteRegion[]];
 
 let parsed: { readonly text: string; readonly regions: Regions } | null = null;
 
@@ -47,12 +41,12 @@ export function regionsOf({ MPREG_SITE_REGIONS: text }: SiteEnv): Regions {
   return regions;
 }
 
-export function nearestRegions(env: SiteEnv, from: Coordinates): Region[] {
-  const km = ({ coordinates }: Region): number => greatCircleKm(from, coordinates);
+export function nearestRegions(env: SiteEnv, from: Coordinates): SiteRegion[] {
+  const km = ({ coordinates }: SiteRegion): number => greatCircleKm(from, coordinates);
   return regionsOf(env).toSorted((a, b) => km(a) - km(b));
 }
 
 /** The order in which a Worker calls the regions. A site process is in the first one, wherever its visitor is. */
-export function regionsToCall(env: SiteEnv, visitor: Coordinates | null): Region[] {
+export function regionsToCall(env: SiteEnv, visitor: Coordinates | null): SiteRegion[] {
   return nearestRegions(env, env.MPREG_SELF_HOSTED || !visitor ? regionsOf(env)[0].coordinates : visitor);
 }

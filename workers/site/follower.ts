@@ -13,6 +13,7 @@ import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { maxCatalogAgeMs } from "../../hub-core/sites/edges/feed-pace.ts";
+import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
@@ -20,7 +21,7 @@ import type { Target } from "../../lib/proxy/candidates.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
 import { sleep, within } from "../../lib/waits.ts";
 import { type ServedSite, SiteCatalog } from "./catalog.ts";
-import { type Region, regionsToCall, type SiteEnv } from "./env.ts";
+import { regionsToCall, type SiteEnv } from "./env.ts";
 import { maxAgeOf, Pace, type Reason } from "./pace.ts";
 import { completed, isBehind, type Snapshot } from "./snapshot.ts";
 import { SharedCopy, StoredCopy } from "./stored-copy.ts";
@@ -199,7 +200,7 @@ export class Follower {
     if (this.#unreachable.size < MAX_REPORTS) this.#unreachable.set(cluster_id, hub_id);
   }
 
-  async #update(regions: readonly Region[], from: Coordinates | null, scope: Scope): Promise<void> {
+  async #update(regions: readonly SiteRegion[], from: Coordinates | null, scope: Scope): Promise<void> {
     const number = ++this.#started;
     const { env } = scope;
     if (!this.#catalog && (await within(READ_TIMEOUT_MS, this.#restore(scope)))) {
@@ -256,12 +257,12 @@ export class Follower {
     return (await logged(reading, scope)) ?? false;
   }
 
-  async #askInTurn(regions: readonly Region[], { env, ctx, log }: Scope): Promise<SiteCatalog | null> {
+  async #askInTurn(regions: readonly SiteRegion[], { env, ctx, log }: Scope): Promise<SiteCatalog | null> {
     const hedgeMs = this.#mustWait() ? HEDGE_MS : Infinity;
     const answered = Promise.withResolvers<void>();
     let taken: SiteCatalog | null = null;
     let running = 0;
-    const call = async (region: Region): Promise<void> => {
+    const call = async (region: SiteRegion): Promise<void> => {
       try {
         const held = this.#catalog?.snapshot ?? null;
         const askedAt = Date.now();
@@ -289,7 +290,7 @@ export class Follower {
     return taken;
   }
 
-  async #ask({ url }: Region, held: Snapshot | null, env: SiteEnv, withTraffic: boolean): Promise<FeedAnswer> {
+  async #ask({ url }: SiteRegion, held: Snapshot | null, env: SiteEnv, withTraffic: boolean): Promise<FeedAnswer> {
     const unreachable = Array.from(this.#unreachable, ([cluster_id, hub_id]) => ({ cluster_id, hub_id }));
     const request: FeedRequest = {
       protocol_version: NEWEST_VERSION,
@@ -326,9 +327,9 @@ export class Follower {
   }
 
   /** The nearest regions first, and then those that have failed, starting with the one that failed longest ago. */
-  #inOrder(env: SiteEnv, from: Coordinates | null, now: Millis): Region[] {
+  #inOrder(env: SiteEnv, from: Coordinates | null, now: Millis): SiteRegion[] {
     this.#failedAt = new Map([...this.#failedAt].filter(([, at]) => now - at < AVOID_MS));
-    const failedAt = ({ url }: Region): Millis => this.#failedAt.get(url) ?? 0;
+    const failedAt = ({ url }: SiteRegion): Millis => this.#failedAt.get(url) ?? 0;
     return regionsToCall(env, from)
       .sort((a, b) => failedAt(a) - failedAt(b))
       .slice(0, REGIONS_PER_UPDATE);

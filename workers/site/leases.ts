@@ -3,10 +3,11 @@ import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
 import { USER_AGENT } from "../../durable-objects/version.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
+import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import { fetchLeases } from "../../lib/single-active/lease-call.ts";
 import type { LeaseSource } from "../../lib/single-active/lease-keeper.ts";
 import type { Service } from "./catalog.ts";
-import { type Region, regionsToCall } from "./env.ts";
+import { regionsToCall } from "./env.ts";
 import type { Scope } from "./follower.ts";
 
 export function leaseSourceOf({ namespace, rules }: Service, from: Coordinates, { env, ctx }: Scope): LeaseSource {
@@ -15,7 +16,7 @@ export function leaseSourceOf({ namespace, rules }: Service, from: Coordinates, 
     ...name,
     ask: (turn) => {
       const regions = regionsToCall(env, from);
-      const { url } = regions[turn % regions.length] as Region;
+      const { url } = regions[turn % regions.length] as SiteRegion;
       return fetchLeases(
         edgeUrl(url) ?? url,
         name,

@@ -71,7 +71,11 @@ export class Pace {
   follow(snapshot: Snapshot, env: SiteEnv): void {
     this.#askedAt = snapshot.asked_at ?? 0;
     this.#freshnessMs = freshnessOf(snapshot, env);
-    this.#earlyEveryMs = Math.min(this.#freshnessMs, bounded(snapshot.wait_ms, MAX_SYNC_WAIT_MS));
+    this.#earlyEveryMs = Math.min(
+      this.#freshnessMs,
+      MAX_SYNC_WAIT_MS,
+      Math.max(MIN_FEED_INTERVAL_MS, snapshot.wait_ms),
+    );
     this.#isShared = !env.MPREG_SELF_HOSTED && this.#freshnessMs >= MIN_SHARED_FRESHNESS_MS;
   }
 
@@ -106,8 +110,4 @@ export function freshnessOf({ freshness_ms: chosenMs, wait_ms: waitMs }: Snapsho
 
 export function maxAgeOf(snapshot: Snapshot, env: SiteEnv): DurationMs {
   return maxCatalogAgeMs(freshnessOf(snapshot, env));
-}
-
-function bounded(ms: DurationMs, mostMs: DurationMs): DurationMs {
-  return Math.min(mostMs, Math.max(MIN_FEED_INTERVAL_MS, ms));
 }

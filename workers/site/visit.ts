@@ -3,12 +3,13 @@
 import type { Millis } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import { countryOf } from "../../hub-core/sites/traffic/figures.ts";
 import { HeaderCopy, type NamedHeaders } from "../../lib/http/request-head.ts";
 import { requestIdOf } from "../../lib/http/request-id.ts";
 import { peerOf } from "../../lib/proxy/upstream-request.ts";
 import { coordinatesOf } from "../base/position/network-position.ts";
-import { nearestRegions, type Region, regionsOf, type SiteEnv } from "./env.ts";
+import { nearestRegions, regionsOf, type SiteEnv } from "./env.ts";
 
 export interface Visit {
   readonly id: string;
@@ -63,7 +64,7 @@ export function visitFrom(
     // Only Cloudflare keeps visitors from setting `cf-connecting-ip`.
     address: env.MPREG_SELF_HOSTED ? peerOf(cf) : headers.get("cf-connecting-ip"),
     position,
-    origin: countryOf(cf?.country) ?? position.place ?? (nearestRegions(env, position)[0] as Region).id,
+    origin: countryOf(cf?.country) ?? position.place ?? (nearestRegions(env, position)[0] as SiteRegion).id,
   };
 }
 

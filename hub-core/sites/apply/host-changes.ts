@@ -1,9 +1,8 @@
 /** Finds the requests that would reach a service's copies under another `Host` after an apply. */
 import { isHttp } from "../../base/network/endpoint-address.ts";
-import type { ClusterRecord } from "../../base/wire/catalog.ts";
-import type { Declaration } from "../declaration/declaration.ts";
 import { sentHost } from "../declaration/host-header.ts";
 import type { HomePage } from "./home-pages.ts";
+import type { Version as DeclaredVersion } from "./risks.ts";
 
 /** One request at each copy, as it is sent now and as it would be. */
 export interface HostChange {
@@ -15,9 +14,7 @@ export interface HostChange {
   readonly after: readonly HomePage[];
 }
 
-interface Version {
-  readonly declaration: Declaration;
-  readonly records: readonly ClusterRecord[];
+interface Version extends DeclaredVersion {
   readonly pages: readonly HomePage[];
 }
 

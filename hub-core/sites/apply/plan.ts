@@ -10,16 +10,13 @@ import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import type { KeyValues } from "../../base/wire/key-values.ts";
 import type { TransactionWrite } from "../../base/wire/log.ts";
 import { definitionOf } from "../../catalog/registry/index.ts";
-import type { Host } from "../../hub/feature.ts";
-import type { ActiveClusters } from "../active/active-clusters.ts";
+import type { Host, States } from "../../hub/feature.ts";
 import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { serviceKey } from "../active/lease.ts";
-import type { Canaries } from "../canary/index.ts";
 import { type Declaration, emptyDeclaration, type Revived, singleActiveIn } from "../declaration/declaration.ts";
 import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
 import type { TakeOver } from "../dns/answers.ts";
-import type { Dns } from "../dns/dns.ts";
-import { clustersOf, type Declarations } from "../store/declarations.ts";
+import { clustersOf, nextStamp } from "../store/declarations.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "../store/stored-form.ts";
 import { OWN_ANSWERS_SINCE } from "../versions.ts";
 import type { Active, Supposition } from "../what-if/index.ts";
@@ -102,12 +99,8 @@ const KEY_REUSED = refused(
   "This Idempotency-Key was already used for a different change. Use a new key for a new change.",
 );
 
-export type PlanParts = Pick<Host, "known" | "links" | "registry" | "self"> & {
-  readonly active: ActiveClusters;
-  readonly canaries: Canaries;
-  readonly declarations: Declarations;
-  readonly dns: Pick<Dns, "hostsIn" | "pauseOf" | "takeOver">;
-};
+export type PlanParts = Pick<Host, "known" | "links" | "registry" | "self"> &
+  States<"active" | "canaries" | "declarations" | "dns">;
 
 /** `keyValues` is this hub's replica of the global group, which must be confirmed as current. */
 export function planOf(
@@ -365,12 +358,6 @@ function nextHead(
     cookie_key: head?.cookie_key ?? saved?.cookie_key ?? cookieKey,
     versions: keptVersions(current, earlier),
   };
-}
-
-/** The clock keeps stamps rising when the global group is founded again, while a region still has its copies. */
-function nextStamp(registry: PlanParts["registry"], now: Millis): number {
-  const stamps = [...registry.catalog.hubs()].map(({ record }) => record?.declaredStamp ?? 0);
-  return Math.max(Math.floor(now), Math.max(registry.declared.stamp, ...stamps) + 1);
 }
 
 function fingerprintOf({ wanted }: PlanRequest): number {

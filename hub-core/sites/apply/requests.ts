@@ -2,19 +2,17 @@
 
 import type { Caller } from "../../base/caller.ts";
 import type { ReplyContext } from "../../base/machine/outbox.ts";
-import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { answered, type Reply } from "../../base/problem.ts";
 import { type ClusterId, unreachable } from "../../base/types.ts";
 import { type GroupRevision, SECRET_PREFIX } from "../../base/wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
-import type { Host } from "../../hub/feature.ts";
+import type { Host, States } from "../../hub/feature.ts";
 import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { emptyDeclaration } from "../declaration/declaration.ts";
 import { type ServiceHost, serviceHostsOf } from "../declaration/service-hosts.ts";
 import { keptHostsOf } from "../dns/targets.ts";
 import type { SiteHosts } from "../edges/site-hosts.ts";
-import type { Incidents } from "../incidents/index.ts";
-import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import { isListed, type NamespaceFilter } from "../namespace-filter.ts";
 import type { Declared } from "../store/declarations.ts";
 import { closureOf } from "../store/stored-form.ts";
 import type { Exported, SiteList, SiteVersions } from "./answers.ts";
@@ -35,7 +33,7 @@ import { withoutSecrets } from "./secrets.ts";
 
 /** Any hub answers these from what it knows, also without a quorum. */
 type LocalRequest =
-  | { readonly kind: "sites-list"; readonly namespace?: string | undefined; readonly within?: Namespaces }
+  | ({ readonly kind: "sites-list" } & NamespaceFilter)
   | {
       readonly kind: "site-hosts";
       /** The namespace in which the caller wants to open a tunnel. */
@@ -74,11 +72,7 @@ export interface SitesAnswers {
   "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
 }
 
-type SitesParts = PlanParts &
-  Pick<Host, "agreement" | "catchUp" | "now"> & {
-    readonly passiveHealth: { readonly sick: readonly SickEndpoint[] };
-    readonly incidents: Pick<Incidents, "addresses" | "hasErrors" | "isAnswering">;
-  };
+type SitesParts = PlanParts & Pick<Host, "agreement" | "catchUp" | "now"> & States<"incidents" | "passiveHealth">;
 
 /** Replies now or in a later step. */
 export function askGlobalGroup(
@@ -126,17 +120,14 @@ function savedForm({ dns }: PlanParts, { head, declaration }: Declared): SavedDe
 
 export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<SitesAnswers[LocalRequest["kind"]]> {
   const { catchUp, declarations, now, registry } = hub;
-  const visible = declarations
-    .all()
-    .map(({ declaration }) => declaration)
-    .filter(({ namespace }) => covers("within" in request ? (request.within ?? null) : null, namespace));
+  const all = declarations.all().map(({ declaration }) => declaration);
   if (request.kind === "site-hosts") {
-    const hosts = Object.fromEntries(visible.map((declaration) => [declaration.namespace, hostsOf(declaration)]));
+    const hosts = Object.fromEntries(all.map((declaration) => [declaration.namespace, hostsOf(declaration)]));
     const hubs = hub.known().map(({ hubId, address, coordinates }) => ({ id: hubId, url: address, coordinates }));
     return answered({ hosts, origins: [], hubs, synced: catchUp.done(now) });
   }
   if (request.kind === "sites-list") {
-    const asked = visible.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
+    const asked = all.filter(({ namespace }) => isListed(namespace, request));
     const list = listSites(asked, {
       catalog: registry.catalog,
       splits: hub.canaries.splits,

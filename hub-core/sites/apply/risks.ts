@@ -26,7 +26,7 @@ export interface Risk extends Unserved {
 }
 
 /** A declaration, with the records of its clusters. */
-interface Version {
+export interface Version {
   readonly declaration: Declaration;
   readonly records: readonly ClusterRecord[];
 }

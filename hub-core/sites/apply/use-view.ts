@@ -2,10 +2,8 @@
 
 import { isLean } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
-import type { Reply } from "../../base/problem.ts";
 import type { ClusterId } from "../../base/types.ts";
 import type { Host, States } from "../../hub/feature.ts";
-import type { DnsList } from "../dns/answers.ts";
 import type { UseView } from "../traffic/cluster-use.ts";
 
 export function useOf(
@@ -24,9 +22,9 @@ export function useOf(
       ? record.stateSince + drain_time_ms
       : [],
   );
-  const listed = hub.dns.request({ kind: "dns-list", namespace: record?.namespace }, ctx) as Reply<DnsList>;
+  const listed = hub.dns.list({ namespace: record?.namespace }, ctx);
   // A lean hub does not see that a cluster of another region is withheld, and so wants other records than the writer.
-  const hosts = listed.ok && !isLean(hub.registry.catalog.hub(hub.self.hubId)) ? listed.value.hosts : [];
+  const hosts = isLean(hub.registry.catalog.hub(hub.self.hubId)) ? [] : listed;
   const dns = hosts.flatMap(({ host, addresses, wanted, published }) =>
     addresses
       .filter(({ cluster_id }) => cluster_id === id)

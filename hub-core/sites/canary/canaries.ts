@@ -3,11 +3,11 @@ import type { Splits } from "../../base/config/hub-config.ts";
 import type { Announcement } from "../../base/machine/announcement.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
-import { covers } from "../../base/namespaces.ts";
 import { answered, type Reply } from "../../base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { slotKey } from "../../base/wire/record-kind.ts";
 import { hasVersion, splitKey } from "../../catalog/routing/index.ts";
+import { isListed } from "../namespace-filter.ts";
 import { isCurrent } from "../traffic/figures.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
 import type { Sample } from "../traffic/samples.ts";
@@ -155,9 +155,7 @@ export class Canaries {
     if (request.kind === "canary-export") return answered({ runs: inForce.map(({ run }) => run) });
     if (request.kind === "canary-list") {
       const isAsked = ({ run: { namespace, service } }: Entry): boolean =>
-        covers(request.within ?? null, namespace) &&
-        namespace === (request.namespace ?? namespace) &&
-        service === (request.service ?? service);
+        isListed(namespace, request) && service === (request.service ?? service);
       const canaries = inForce.filter(isAsked).map((entry) => this.#describe(entry));
       return answered({ canaries: canaries.sort((a, b) => b.started_at.localeCompare(a.started_at)) });
     }

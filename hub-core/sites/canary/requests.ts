@@ -1,12 +1,12 @@
 /** An operator's requests about canaries. Each change is a function from the service's current run to its next one. */
 import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
-import type { Namespaces } from "../../base/namespaces.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { hasVersion } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
+import type { NamespaceFilter } from "../namespace-filter.ts";
 import { CANARIES_SINCE } from "../versions.ts";
 import type { Canary } from "./answers.ts";
 import { CANARY_SLOTS, type Compared, MAX_BARRED, type Run } from "./records.ts";
@@ -28,12 +28,7 @@ export type CanaryChange = Start | Stop | Clear | Restore;
 export type CanaryRequest =
   | CanaryChange
   | { readonly kind: "canary-export" }
-  | {
-      readonly kind: "canary-list";
-      readonly namespace?: string | undefined;
-      readonly service?: string | undefined;
-      readonly within?: Namespaces;
-    };
+  | ({ readonly kind: "canary-list"; readonly service?: string | undefined } & NamespaceFilter);
 
 export interface CanaryAnswers {
   "canary-start": Canary;

@@ -4,16 +4,11 @@ import type { HubId } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { isConclusive } from "../traffic/evidence.ts";
 import { addFindings, type Findings, NO_FINDINGS } from "./comparison.ts";
-import type { Report, Run } from "./records.ts";
+import type { CanaryRecord, Run } from "./records.ts";
 import { clustersOn, isDeployed, isSameRun, isSameStep } from "./run.ts";
 
-export interface Copy {
-  readonly run: Run;
-  readonly report: Report;
-}
-
 /** The copies of one service's canary, by the hub that has published them. */
-export type Copies = ReadonlyMap<HubId, Copy>;
+export type Copies = ReadonlyMap<HubId, Pick<CanaryRecord, "run" | "report">>;
 
 export const WAIT_REASONS = ["clusters", "hubs", "traffic", "time"] as const;
 

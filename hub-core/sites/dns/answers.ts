@@ -1,26 +1,26 @@
-/** The requests about DNS, and their answers. Any hub answers them, also without a quorum. No answer has a secret. */
-import type { Namespaces } from "../../base/namespaces.ts";
 import type { ClusterId, DurationMs, HubId } from "../../base/types.ts";
 import type { DnsSettings } from "../declaration/declaration.ts";
+import type { NamespaceFilter } from "../namespace-filter.ts";
 import type { DnsRecord } from "./calls.ts";
 
-export type DnsRequest =
-  | { readonly kind: "dns-list"; readonly namespace?: string | undefined; readonly within?: Namespaces }
-  | {
-      readonly kind: "dns-pause";
-      readonly namespace: string;
-      /** Default: all hosts of the namespace. */
-      readonly host?: string | undefined;
-      readonly paused: boolean;
-    }
-  /** A node describes its public entrance to its own hub. Repeating it costs nothing. */
-  | {
-      readonly kind: "dns-entrance";
-      readonly addresses: readonly string[];
-      /** The hosts for which it has a certificate. */
-      readonly ready: readonly string[];
-      readonly leaving: boolean;
-    };
+export type DnsRequest = ({ readonly kind: "dns-list" } & NamespaceFilter) | DnsPause | DnsEntrance;
+
+export interface DnsPause {
+  readonly kind: "dns-pause";
+  readonly namespace: string;
+  /** Default: all hosts of the namespace. */
+  readonly host?: string | undefined;
+  readonly paused: boolean;
+}
+
+/** A node describes its public entrance to its own hub. Repeating it costs nothing. */
+export interface DnsEntrance {
+  readonly kind: "dns-entrance";
+  readonly addresses: readonly string[];
+  /** The hosts for which it has a certificate. */
+  readonly ready: readonly string[];
+  readonly leaving: boolean;
+}
 
 export interface DnsAnswers {
   "dns-list": DnsList;

@@ -1,26 +1,25 @@
 /** Keeps the public records of the sites' hosts equal to their healthy addresses. README.md has the idea. */
 
 import type { CheckOutcome } from "../../base/checks/outcome.ts";
-import type { HubConfig } from "../../base/config/hub-config.ts";
 import { canonical } from "../../base/json/canonical-json.ts";
-import type { Announcement } from "../../base/machine/announcement.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context, ReplyContext } from "../../base/machine/outbox.ts";
-import { covers } from "../../base/namespaces.ts";
 import { isPublicHost } from "../../base/network/public-host.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { Host, States } from "../../hub/feature.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { recordValue, typeOf } from "../declaration/dns-values.ts";
 import { hostName } from "../declaration/hosts.ts";
+import { isListed, type NamespaceFilter } from "../namespace-filter.ts";
 import type { OutsideResult } from "../outside/check.ts";
-import type { Declarations } from "../store/declarations.ts";
-import type { Clearance, DnsList, DnsRequest, TakeOver } from "./answers.ts";
+import { withheldOf } from "../serving/serving.ts";
+import type { Clearance, DnsEntrance, DnsHost, DnsList, DnsPause, TakeOver } from "./answers.ts";
 import type { DnsCall, DnsChange, DnsOutcome } from "./calls.ts";
 import { decide, sorted } from "./decision.ts";
 import { ALERTS, type Alert, alertOf, noticeOf } from "./messages.ts";
-import type { Observers } from "./observers.ts";
+import { followObservers, type Observers } from "./observers.ts";
 import { paceOf } from "./pace.ts";
 import { Probes } from "./probes.ts";
 import {
@@ -32,8 +31,8 @@ import {
   type HostReport,
   MAX_NODE_ADDRESSES,
 } from "./records.ts";
-import { type HostName, keyOf, newestFlag, nextRevision, type Publish, publishedAfter, Reports } from "./reports.ts";
-import { type Peers, RollCall } from "./roll-call.ts";
+import { type HostName, keyOf, newestFlag, nextRevision, publishedAfter, Reports } from "./reports.ts";
+import { RollCall } from "./roll-call.ts";
 import {
   DRAINED,
   type KeptHost,
@@ -49,21 +48,7 @@ import { UNSHARED } from "./text.ts";
 import { clearanceOfAll, type HostState, hostView, shown } from "./view.ts";
 import { type Found, type Turn, Writer } from "./writer.ts";
 
-interface DnsOptions {
-  readonly self: HubId;
-  readonly config: HubConfig;
-  readonly catalog: CatalogView;
-  readonly declarations: Pick<Declarations, "all" | "of" | "rules">;
-  readonly isNode: boolean;
-  /** Stores and gossips a record, and passes it to `changed`. */
-  readonly publish: Publish;
-  readonly peers: Peers;
-  observers(): Observers;
-  /** The clusters whose version a canary has stopped or replaced, before the delivery was changed. */
-  withheld(namespace: string, service: string): readonly string[];
-  isSynced(now: Millis): boolean;
-  announce(announcement: Announcement, ctx: Context): void;
-}
+export type DnsHub = Host & States<"canaries" | "declarations">;
 
 const NEVER: Millis = Number.POSITIVE_INFINITY;
 const CALL_TIMEOUT_MS: DurationMs = 5_000;
@@ -75,7 +60,11 @@ const BUDGET = { burst: 4 * DNS_SLOTS, everyMs: 3_000 };
 const MAX_RETRY_AFTER_MS: DurationMs = 600_000;
 
 export class Dns {
-  readonly #o: DnsOptions;
+  readonly #hub: DnsHub;
+  readonly #self: HubId;
+  readonly #catalog: CatalogView;
+  readonly #isNode: boolean;
+  readonly #observers: () => Observers;
   readonly #reports: Reports;
   readonly #probes: Probes;
   readonly #rollCall: RollCall;
@@ -88,18 +77,22 @@ export class Dns {
   readonly #budgets = new Map<string, { fullAt: Millis; limitedUntil: Millis }>();
   /** When each alert whose cause has appeared or gone will open or end. */
   #alertsAt = new Map<string, Millis>();
-  #stated: Extract<DnsRequest, { kind: "dns-entrance" }> | null = null;
+  #stated: DnsEntrance | null = null;
   #rules: unknown;
   #catalogVersion = 0;
   #reached = 0;
   #isStale = false;
   #nextAt: Millis = NEVER;
 
-  constructor(options: DnsOptions) {
-    this.#o = options;
-    this.#reports = new Reports(options.self, options.publish);
-    this.#probes = new Probes(() => paceOf(options.config));
-    this.#rollCall = new RollCall(options.config.hub, options.peers);
+  constructor(hub: DnsHub, isNode: boolean) {
+    this.#hub = hub;
+    this.#self = hub.self.hubId;
+    this.#catalog = hub.registry.catalog;
+    this.#isNode = isNode;
+    this.#observers = followObservers(hub);
+    this.#reports = new Reports(this.#self, hub.registry);
+    this.#probes = new Probes(() => paceOf(hub.config));
+    this.#rollCall = new RollCall(hub.config.hub, hub.peers);
   }
 
   changed(origin: HubId, key: string, body: DnsRecord | null): void {
@@ -131,18 +124,17 @@ export class Dns {
 
   /** Runs in every step, and costs a few comparisons while nothing changes. */
   review(ctx: ReplyContext): void {
-    const { catalog, isSynced } = this.#o;
     this.#readDeclarations(ctx);
     const answers = this.#rollCall.close(ctx.now);
     if (answers) this.#isStale = true;
     if (answers === "late") this.#checkAgain(ctx.now);
-    const hasNews = this.#isStale || (this.#hosts.size > 0 && catalog.version !== this.#catalogVersion);
-    if ((hasNews || ctx.now >= this.#nextAt) && isSynced(ctx.now)) {
+    const hasNews = this.#isStale || (this.#hosts.size > 0 && this.#catalog.version !== this.#catalogVersion);
+    if ((hasNews || ctx.now >= this.#nextAt) && this.#hub.catchUp.done(ctx.now)) {
       this.#nextAt = NEVER;
       this.#forgetRemoved(ctx);
       this.#adoptPauses(ctx);
       this.#observe(ctx);
-      this.#catalogVersion = catalog.version;
+      this.#catalogVersion = this.#catalog.version;
       this.#isStale = false;
     }
     if (this.#probes.nextDeadline() <= ctx.now) this.#probes.tick(ctx);
@@ -162,7 +154,7 @@ export class Dns {
       if (writer.fault === null) ctx.log("warn", "dns_call_failed", { host: kept.host, detail });
       return writer.failed(detail, retryAfterMs > READ_EVERY.leastMs, now);
     }
-    const before = this.#stateOf(kept, this.#o.observers(), now);
+    const before = this.#stateOf(kept, this.#observers(), now);
     const { published } = before.report;
     const turn = this.#turnIn(before);
     if (call.change) return this.#record(writer.changed(call.change, published, turn.pace, now), before, ctx);
@@ -178,23 +170,21 @@ export class Dns {
     if (change) this.#call(state, change, ctx);
   }
 
-  request(request: DnsRequest, ctx: Context): Reply<DnsList | Clearance> {
-    if (request.kind === "dns-entrance" && JSON.stringify(request) !== JSON.stringify(this.#stated)) {
+  list(filter: NamespaceFilter, ctx: Context): DnsHost[] {
+    return this.#hostsFor(filter, ctx).map((kept) => this.#viewOf(kept, ctx.now));
+  }
+
+  stateEntrance(request: DnsEntrance, ctx: Context): Clearance {
+    if (JSON.stringify(request) !== JSON.stringify(this.#stated)) {
       this.#stated = request;
       this.#rules = null;
     }
-    this.#readDeclarations(ctx);
-    const all = [...this.#hosts.values()];
-    const list = (hosts: readonly KeptHost[]): DnsList => ({
-      hosts: hosts.map((kept) => hostView(this.#stateOf(kept, this.#o.observers(), ctx.now), ctx.now)),
-    });
-    if (request.kind === "dns-entrance") {
-      const addresses = list(all).hosts.flatMap((host) => host.addresses);
-      return answered(clearanceOfAll(addresses.filter(({ hub_id }) => hub_id === this.#o.self)));
-    }
-    const own = all.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
-    if (request.kind === "dns-list")
-      return answered(list(own.filter(({ namespace }) => covers(request.within ?? null, namespace))));
+    const addresses = this.list({}, ctx).flatMap((host) => host.addresses);
+    return clearanceOfAll(addresses.filter(({ hub_id }) => hub_id === this.#self));
+  }
+
+  pause(request: DnsPause, ctx: Context): Reply<DnsList> {
+    const own = this.#hostsFor(request, ctx);
     const meant = own.filter(({ host }) => request.host === undefined || host === hostName(request.host));
     if (meant.length === 0) {
       const known = own.map(({ host }) => host).join(", ");
@@ -207,19 +197,20 @@ export class Dns {
       const revision = nextRevision(this.pauseOf(kept), ctx.now);
       this.#reports.update(kept, { pause: { revision, isOn: request.paused } }, ctx);
     }
-    const { side, mayWrite } = this.#o.observers();
-    if (side === "majority" && mayWrite) return answered(list(meant));
-    return answered({ hosts: list(meant).hosts.map((host) => ({ ...host, detail: UNSHARED })) });
+    const { side, mayWrite } = this.#observers();
+    const hosts = meant.map((kept) => this.#viewOf(kept, ctx.now));
+    if (side === "majority" && mayWrite) return answered({ hosts });
+    return answered({ hosts: hosts.map((host) => ({ ...host, detail: UNSHARED })) });
   }
 
   /** It includes the hosts that are kept as soon as a node has stated its entrance. */
   hostsIn(declaration: Declaration): KeptHost[] {
-    return keptHostsOf(declaration, this.#o.isNode || this.#entrances.size > 0);
+    return keptHostsOf(declaration, this.#isNode || this.#entrances.size > 0);
   }
 
   pauseOf(name: HostName): Flag {
     const { pause } = this.#reports.merged(name);
-    const saved = this.#o.declarations.of(name.namespace)?.head.pauses?.find(({ host }) => host === name.host);
+    const saved = this.#hub.declarations.of(name.namespace)?.head.pauses?.find(({ host }) => host === name.host);
     return saved && saved.revision > pause.revision ? { revision: saved.revision, isOn: true } : pause;
   }
 
@@ -255,8 +246,17 @@ export class Dns {
     return added[0] && { settings: added[0].settings, hosts, uncertified };
   }
 
+  #hostsFor(filter: NamespaceFilter, ctx: Context): KeptHost[] {
+    this.#readDeclarations(ctx);
+    return [...this.#hosts.values()].filter(({ namespace }) => isListed(namespace, filter));
+  }
+
+  #viewOf(kept: KeptHost, now: Millis): DnsHost {
+    return hostView(this.#stateOf(kept, this.#observers(), now), now);
+  }
+
   #readDeclarations(ctx: Context): void {
-    const { declarations } = this.#o;
+    const { declarations } = this.#hub;
     if (this.#rules === declarations.rules) return;
     const possible = declarations.all().flatMap(({ declaration }) => keptHostsOf(declaration, true));
     this.#publishEntrance(possible, ctx);
@@ -278,12 +278,13 @@ export class Dns {
       ready: served.slice(0, DNS_SLOTS).map(({ host }) => hash32(host)),
       leaving: leaving && hosts.length > 0,
     } as const;
-    const known = this.#entrances.get(this.#o.self);
-    if (known ? canonical(known) !== canonical(entrance) : values.length > 0) this.#o.publish(entrance, ctx);
+    const known = this.#entrances.get(this.#self);
+    if (known ? canonical(known) !== canonical(entrance) : values.length > 0)
+      this.#hub.registry.publishRecord(entrance, ctx);
   }
 
   #forgetRemoved(ctx: Context): void {
-    const { declarations, announce } = this.#o;
+    const { declarations, announce } = this.#hub;
     const namespaces = new Set(Array.from(this.#hosts.values(), ({ namespace }) => namespace));
     for (const key of this.#writers.keys()) if (!this.#hosts.has(key)) this.#writers.delete(key);
     for (const namespace of this.#budgets.keys()) if (!namespaces.has(namespace)) this.#budgets.delete(namespace);
@@ -307,7 +308,7 @@ export class Dns {
   /** Copies the pauses of a restore into the reports, because the next version lacks them. */
   #adoptPauses(ctx: Context): void {
     for (const kept of this.#hosts.values()) {
-      if (!this.#o.declarations.of(kept.namespace)?.head.pauses) continue;
+      if (!this.#hub.declarations.of(kept.namespace)?.head.pauses) continue;
       const pause = this.pauseOf(kept);
       if (pause.revision > this.#reports.merged(kept).pause.revision) this.#reports.update(kept, { pause }, ctx);
     }
@@ -315,9 +316,9 @@ export class Dns {
 
   #observe(ctx: ReplyContext): void {
     const { now } = ctx;
-    const { self } = this.#o;
+    const self = this.#self;
     const hosts = [...this.#hosts.values()];
-    const observers = hosts.length > 0 ? this.#o.observers() : null;
+    const observers = hosts.length > 0 ? this.#observers() : null;
     if (!observers?.hubs.some(({ hubId }) => hubId === self)) {
       this.#writers.clear();
       this.#alertsAt.clear();
@@ -340,7 +341,7 @@ export class Dns {
   /** A region that returns brings findings from the time when it could reach nothing. */
   #checkAgain(now: Millis): void {
     this.#probes.repeatAll();
-    for (const writer of this.#writers.values()) writer.settle(paceOf(this.#o.config), now);
+    for (const writer of this.#writers.values()) writer.settle(paceOf(this.#hub.config), now);
   }
 
   #shareFindings(hosts: readonly KeptHost[], ctx: Context): void {
@@ -378,7 +379,7 @@ export class Dns {
       if (this.#calls.has(keyOf(state.kept)) || this.#calls.size >= MAX_CALLS_AT_ONCE) continue;
       if (!state.observers.mayWrite) {
         // The end of a silence changes nothing in the catalog.
-        this.#nextAt = Math.min(this.#nextAt, paceOf(this.#o.config).beat.from(now + RECONSIDER_MS));
+        this.#nextAt = Math.min(this.#nextAt, paceOf(this.#hub.config).beat.from(now + RECONSIDER_MS));
         continue;
       }
       const { fullAt, limitedUntil } = this.#budgetOf(state.kept);
@@ -397,7 +398,7 @@ export class Dns {
     pending: ReadonlyMap<string, Millis>,
     ctx: Context,
   ): void {
-    const cause = states.map((state) => alert.causeIn(state, this.#o.catalog)).find(Boolean);
+    const cause = states.map((state) => alert.causeIn(state, this.#catalog)).find(Boolean);
     const last = newestFlag(states.map(({ report }) => report[alert.flag]));
     if (last.isOn === (cause !== undefined)) return;
     const key = `${namespace} ${alert.flag}`;
@@ -409,7 +410,7 @@ export class Dns {
     }
     const next = { revision: nextRevision(last, ctx.now), isOn: !last.isOn };
     for (const { kept } of states) this.#reports.update(kept, { [alert.flag]: next }, ctx);
-    this.#o.announce(alertOf(alert, namespace, next.isOn ? next : last, cause), ctx);
+    this.#hub.announce(alertOf(alert, namespace, next.isOn ? next : last, cause), ctx);
   }
 
   #call({ kept, report }: HostState, change: DnsChange | null, ctx: ReplyContext): void {
@@ -423,17 +424,18 @@ export class Dns {
   #record(found: Found | null, state: HostState, ctx: Context): void {
     if (!found) return;
     const { kept, report } = state;
-    const published = publishedAfter(report.published, { ...found, hubId: this.#o.self }, ctx.now);
+    const published = publishedAfter(report.published, { ...found, hubId: this.#self }, ctx.now);
     this.#reports.update(kept, { published }, ctx);
     ctx.log("info", "dns_records_changed", { host: kept.host, records: found.values.join(), reason: found.reason });
     const notice = noticeOf(found, state, ctx.now);
-    if (notice) this.#o.announce(notice, ctx);
+    if (notice) this.#hub.announce(notice, ctx);
   }
 
   #targetsOf(kept: KeptHost, report: HostReport, now: Millis): Target[] {
-    const clusters = kept.clusters?.map((each) => withDrain(each, report, this.#o.catalog, kept.settings.ttl_ms, now));
-    if (!clusters) return nodesOf(kept, this.#entrances, this.#o, report);
-    const withheld = this.#o.withheld(kept.namespace, kept.service);
+    const clusters = kept.clusters?.map((each) => withDrain(each, report, this.#catalog, kept.settings.ttl_ms, now));
+    if (!clusters) return nodesOf(kept, this.#entrances, { catalog: this.#catalog, self: this.#self }, report);
+    // A canary may have stopped or replaced a version before the delivery was changed.
+    const withheld = withheldOf(this.#catalog, this.#hub.canaries.splits, kept.namespace, kept.service);
     return clusters.map((each) =>
       withheld.includes(each.server) ? { ...each, priority: Number.POSITIVE_INFINITY } : each,
     );
@@ -451,7 +453,7 @@ export class Dns {
         return finding ? { ...finding, from: name } : [];
       }),
     }));
-    const running = runningAmong(this.#entrances, this.#o.catalog);
+    const running = runningAmong(this.#entrances, this.#catalog);
     const decision = decide({
       candidates,
       published,
@@ -466,12 +468,12 @@ export class Dns {
   }
 
   #turnIn({ observers, faults }: HostState): Turn {
-    const { self, config, catalog } = this.#o;
+    const self = this.#self;
     const fails = (id: HubId): number => Number(faults.some(({ hubId }) => hubId === id));
     const order = observers.hubs.map(({ hubId }) => hubId).sort((a, b) => fails(a) - fails(b));
-    const stampAt = (id: HubId): number => catalog.hub(id)?.record?.declaredStamp ?? 0;
+    const stampAt = (id: HubId): number => this.#catalog.hub(id)?.record?.declaredStamp ?? 0;
     return {
-      pace: paceOf(config),
+      pace: paceOf(this.#hub.config),
       rank: order.indexOf(self) + Number(observers.yields),
       readEveryMs: Math.max(READ_EVERY.leastMs, this.#hosts.size * READ_EVERY.perHostMs),
       // A newer declaration may no longer have the host.
@@ -480,7 +482,7 @@ export class Dns {
   }
 
   #writerOf(kept: KeptHost): Writer {
-    const writer = this.#writers.get(keyOf(kept)) ?? new Writer(this.#reports.of(kept, this.#o.self)?.fault ?? null);
+    const writer = this.#writers.get(keyOf(kept)) ?? new Writer(this.#reports.of(kept, this.#self)?.fault ?? null);
     this.#writers.set(keyOf(kept), writer);
     return writer;
   }

@@ -3,6 +3,7 @@ import type { HubView } from "../../base/machine/catalog-view.ts";
 import type { HubId, HubIdentity } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
+import type { Host } from "../../hub/feature.ts";
 import { MAX_OBSERVERS } from "../declaration/observed.ts";
 import { DNS_SINCE } from "../versions.ts";
 
@@ -18,6 +19,26 @@ export interface Observers {
   readonly mayWrite: boolean;
   /** True for the half that lets the other one write first. */
   readonly yields: boolean;
+}
+
+/** Returns a function that gives the present observers. */
+export function followObservers(hub: Pick<Host, "config" | "decisions" | "known" | "peers" | "registry">) {
+  const { config, registry } = hub;
+  const isMissing = ({ hubId }: HubIdentity): boolean => !registry.catalog.hub(hubId);
+  // After a restart, the catalog lacks a peer until it answers or is declared failed. It must count all the same.
+  let unseen = hub.known().map((peer): HubView => ({ ...peer, state: "failed", incarnation: 0, record: null }));
+  return (): Observers => {
+    unseen = unseen.filter(isMissing);
+    // The catalog forgets a hub some time after it has left, but one that is still configured may return.
+    const forgotten = hub
+      .known()
+      .filter(isMissing)
+      .filter(({ hubId, address }) => config.named.includes(hubId) || config.seedUrls?.includes(address))
+      .map((peer): HubView => ({ ...peer, state: "left", incarnation: 0, record: null }));
+    const all = [...registry.catalog.hubs(), ...unseen, ...forgotten];
+    const members = all.filter(({ region }) => !hub.decisions.removed.has(region));
+    return observersAmong(members, !hub.peers.hearsOtherRegions());
+  };
 }
 
 /** `isSilent` means that messages from other regions are overdue. Unlike a suspicion, this has a fixed delay. */

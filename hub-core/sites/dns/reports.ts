@@ -5,6 +5,7 @@ import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { slotKey } from "../../base/wire/record-kind.ts";
+import type { Host } from "../../hub/feature.ts";
 import {
   DNS_SLOTS,
   type DnsRecord,
@@ -17,7 +18,6 @@ import {
   REASON_BYTES,
 } from "./records.ts";
 
-export type Publish = (body: DnsRecord, ctx: Context) => void;
 export type HostName = Pick<HostReport, "namespace" | "host">;
 
 interface Entry {
@@ -32,14 +32,14 @@ export const keyOf = ({ namespace, host }: HostName): string => `${namespace} ${
 
 export class Reports {
   readonly #self: HubId;
-  readonly #publish: Publish;
+  readonly #registry: Host["registry"];
   /** By origin and record key. */
   readonly #all = new Map<string, Entry>();
   #byHost: Map<string, Entry[]> | null = null;
 
-  constructor(self: HubId, publish: Publish) {
+  constructor(self: HubId, registry: Host["registry"]) {
     this.#self = self;
-    this.#publish = publish;
+    this.#registry = registry;
   }
 
   changed(origin: HubId, key: string, body: DnsRecord | null): void {
@@ -83,13 +83,13 @@ export class Reports {
     if (own && canonical(own.report) === canonical(report)) return;
     let slot = own?.slot ?? 0;
     while (!own && this.#all.has(`${this.#self} ${slotKey(dnsRecord, slot)}`)) slot += 1;
-    if (slot < DNS_SLOTS) this.#publish({ kind: "dns", slot, report }, ctx);
+    if (slot < DNS_SLOTS) this.#registry.publishRecord({ kind: "dns", slot, report }, ctx);
   }
 
   /** Frees the slots of all other hosts, and returns their last reports. */
   keepOnly(isKept: (name: HostName) => boolean, ctx: Context): HostReport[] {
     const surplus = [...this.#all.values()].filter(({ origin, report }) => origin === this.#self && !isKept(report));
-    for (const { slot } of surplus) this.#publish({ kind: "dns", slot, report: null }, ctx);
+    for (const { slot } of surplus) this.#registry.publishRecord({ kind: "dns", slot, report: null }, ctx);
     return surplus.map(({ report }) => report);
   }
 

@@ -3,19 +3,12 @@
  * partition, which can be minutes.
  */
 import type { Context } from "../../base/machine/outbox.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
+import type { DurationMs, HubIdentity, Millis } from "../../base/types.ts";
+import type { Host } from "../../hub/feature.ts";
 import type { Observers } from "./observers.ts";
 
-interface Peer {
-  readonly identity: HubIdentity;
-  /** When the last ping that it answered was sent. */
-  readonly reachedAt: Millis;
-}
-
-export interface Peers {
-  linked(): readonly Peer[];
-  ping(id: HubId, ctx: Context): void;
-}
+type Peers = Host["peers"];
+type Peer = ReturnType<Peers["linked"]>[number];
 
 const VALID_FOR_MS: DurationMs = 3_000;
 const REPEAT_MS: DurationMs = 1_000;

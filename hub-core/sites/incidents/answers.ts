@@ -4,6 +4,7 @@ import { answered, type Reply, refused } from "../../base/problem.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { ClusterId, HubId, Millis } from "../../base/types.ts";
 import type { MadeDecision } from "../../catalog/replay/index.ts";
+import { isListed } from "../namespace-filter.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
 import { type Incident, type Ledger, newestFirst } from "./ledger.ts";
 import type { Fault, Report, TallyRow } from "./records.ts";
@@ -106,11 +107,9 @@ export function answerIncidents(ledger: Ledger, request: IncidentRequest): Reply
     return refused(400, "cursor_invalid", "Invalid cursor. Omit it to start from the first page.");
   const isAfterCursor = ({ id: other, report: { beganAt } }: Incident): boolean =>
     id === undefined || beganAt < Number(at) || (beganAt === Number(at) && other > id);
-  const mayRead = (namespace: string): boolean =>
-    covers(within, namespace) && namespace === (request.namespace ?? namespace);
   const matching = [...ledger.all()]
     .filter((incident) => isAfterCursor(incident) && isInTime(incident.report, request))
-    .flatMap((incident) => visibleTo(incident, mayRead) ?? [])
+    .flatMap((incident) => visibleTo(incident, (namespace) => isListed(namespace, request)) ?? [])
     .filter((incident) => concerns(incident, request) && !incident.report.faults.every(isMerged))
     .sort(newestFirst);
   const last = matching.length > request.limit ? matching[request.limit - 1] : undefined;

@@ -2,32 +2,20 @@
 
 import type { Splits } from "../../base/config/hub-config.ts";
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
-import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
-import type { DurationMs, HubId, Millis } from "../../base/types.ts";
-import type { AuditRecord } from "../../base/wire/audit-records.ts";
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { MadeDecision } from "../../catalog/replay/index.ts";
 import { onItsSide } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
-import type { ActiveService } from "../active/answers.ts";
-import { type Declaration, singleActiveIn } from "../declaration/declaration.ts";
-import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import type { Host, States } from "../../hub/feature.ts";
+import { singleActiveIn } from "../declaration/declaration.ts";
 import { isSick } from "../passive-health/sick-endpoint.ts";
 import { type ServingState, serversOf } from "../serving/serving.ts";
 import { type AffectedService, DETAIL_BYTES, FALLBACK_OF, type Fault, type PriorChange } from "./records.ts";
 import type { Serving } from "./scene.ts";
 
-export interface Sources {
-  readonly catalog: CatalogView;
-  /** The latest audit records of all hubs. */
-  audited(): Iterable<readonly [HubId, AuditRecord]>;
-  splits(): Splits;
-  sick(): readonly SickEndpoint[];
-  declarations(): readonly Declaration[];
-  /** Undefined unless the service is `single_active`. */
-  active(namespace: string, service: string): ActiveService | undefined;
-  isPausedInDns?(namespace: string, service: string): boolean;
-}
+export type Sources = Pick<Host, "registry"> & States<"active" | "canaries" | "declarations" | "dns" | "passiveHealth">;
 
 type Service = Pick<AffectedService, "namespace" | "name">;
 
@@ -56,7 +44,7 @@ const OF_SITES: Readonly<Record<string, string>> = {
 };
 
 /** Returns the services that the faults name, followed by those that need a lost quorum or have a cluster in a lost region. */
-export function servicesOf(faults: readonly Fault[], { catalog, declarations }: Sources): Service[] {
+export function servicesOf(faults: readonly Fault[], { registry: { catalog }, declarations }: Sources): Service[] {
   const named = faults.flatMap(({ namespace, services }) =>
     services.map((name) => ({ namespace: namespace ?? "", name })),
   );
@@ -65,7 +53,7 @@ export function servicesOf(faults: readonly Fault[], { catalog, declarations }: 
     regions.length === 0 ? [] : [...catalog.clusters()].filter(({ record }) => regions.includes(record.region));
   return [
     ...named,
-    ...(lacksQuorum(faults) ? declarations() : []).flatMap((file) =>
+    ...(lacksQuorum(faults) ? declarations.all() : []).flatMap(({ declaration: file }) =>
       singleActiveIn(file).map(({ name }) => ({ namespace: file.namespace, name })),
     ),
     ...clusters.flatMap(({ record: { namespace, services } }) => services.map(({ name }) => ({ namespace, name }))),
@@ -77,12 +65,12 @@ function lacksQuorum(faults: readonly Fault[]): boolean {
 }
 
 /** A change of the active cluster counts as done unless its promotion fails, because requests wait for it. */
-export function servingIn({ catalog, splits, active, sick }: Sources): Serving {
+export function servingIn({ registry, canaries, active, passiveHealth }: Sources): Serving {
   const activeOf: ServingState["activeOf"] = (namespace, service) => {
-    const { change, cluster_id } = active(namespace, service) ?? {};
+    const { change, cluster_id } = active.of(namespace, service) ?? {};
     return change?.error === null ? change.to : cluster_id;
   };
-  return { catalog, splits: splits(), activeOf, sick: sick() };
+  return { catalog: registry.catalog, splits: canaries.splits, activeOf, sick: passiveHealth.sick };
 }
 
 export function withRemaining(
@@ -90,8 +78,8 @@ export function withRemaining(
   faults: readonly Fault[],
   sources: Sources,
 ): AffectedService {
-  if (sources.isPausedInDns?.(namespace, name)) return { namespace, name, remaining: [] };
-  const isAutomatic = sources.active(namespace, name)?.automatic_failover;
+  if (sources.dns.isPaused(namespace, name)) return { namespace, name, remaining: [] };
+  const isAutomatic = sources.active.of(namespace, name)?.automatic_failover;
   // Without a quorum, no lease for an active cluster is renewed.
   if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };
   const serving = servingIn(sources);
@@ -102,23 +90,23 @@ export function withRemaining(
     )
     .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
     .map(({ id }) => id);
-  const servers = remaining.length > 0 ? remaining : fallbacksOf({ namespace, name }, sources.declarations());
+  const servers = remaining.length > 0 ? remaining : fallbacksOf({ namespace, name }, sources);
   return { namespace, name, remaining: servers.sort().slice(0, 3) };
 }
 
 /** The fallback of another site replaces the nodes, which stay in DNS without a cluster. */
-function fallbacksOf({ namespace, name }: Service, declarations: readonly Declaration[]): string[] {
-  const { sites = [] } = declarations.find((each) => each.namespace === namespace) ?? {};
-  return sites
+function fallbacksOf({ namespace, name }: Service, { declarations }: Sources): string[] {
+  return (declarations.of(namespace)?.declaration.sites ?? [])
     .filter(({ service, delivery, fallback }) => service === name && delivery === "dns" && fallback)
     .map(({ hosts, fallback }) => cutToBytes(`${FALLBACK_OF}${hosts[0]} (${fallback})`, 128));
 }
 
 /** Returns the changes before `beganAt` that concern these services or the whole federation, newest first. */
 export function changesBefore(beganAt: Millis, services: readonly Service[], sources: Sources): PriorChange[] {
+  const { catalog, audits } = sources.registry;
   const clusters = new Map(
     services
-      .flatMap(({ namespace, name }) => clustersServing(sources.catalog, namespace, name))
+      .flatMap(({ namespace, name }) => clustersServing(catalog, namespace, name))
       .map(({ record }) => [record.clusterId, record]),
   );
   const changes: PriorChange[] = [];
@@ -127,17 +115,18 @@ export function changesBefore(beganAt: Millis, services: readonly Service[], sou
     const [target, summary] = [cutToBytes(change.target, DETAIL_BYTES), cutToBytes(change.summary, DETAIL_BYTES)];
     changes.push({ ...change, target, summary });
   };
-  for (const [hubId, { action, target, subject, at, until, count }] of sources.audited()) {
+  const audited = [...audits.hubs()].flatMap((hubId) => Array.from(audits.of(hubId), (each) => [hubId, each] as const));
+  for (const [hubId, { action, target, subject, at, until, count }] of audited) {
     if (count === 0) continue;
     const change = { at: until <= beganAt ? until : at, action, target: target || hubId, by: subject, namespace: null };
     const cluster = clusters.get(target);
-    if (Object.hasOwn(OF_CLUSTER, action) && (cluster || !sources.catalog.cluster(target)))
+    if (Object.hasOwn(OF_CLUSTER, action) && (cluster || !catalog.cluster(target)))
       add({ ...change, namespace: cluster?.namespace ?? "", summary: `Cluster ${target} ${OF_CLUSTER[action]}.` });
     else if (Object.hasOwn(OF_HUB, action)) add({ ...change, summary: `Hub ${change.target} ${OF_HUB[action]}.` });
     else if (Object.hasOwn(OF_SITES, action) && services.some(({ namespace }) => namespace === target))
       add({ ...change, namespace: target, summary: `${OF_SITES[action]} in the namespace ${target}.` });
     else if (action === "proposal.create" && target === "mpreg/config")
-      for (const described of configChanges(services, sources.splits()))
+      for (const described of configChanges(services, sources.canaries.splits))
         add({ ...change, action: "config.set", ...described });
   }
   for (const { clusterId, namespace, registeredAt, services: offered } of clusters.values()) {
@@ -169,9 +158,9 @@ export function sampleQuestions(
   sources: Sources,
 ): MadeDecision["question"][] {
   // The router does not choose the cluster of a `single_active` service.
-  const routed = services.filter(({ namespace, name }) => !sources.active(namespace, name));
+  const routed = services.filter(({ namespace, name }) => !sources.active.of(namespace, name));
   const clients = routed.flatMap(({ namespace, name }) =>
-    clustersServing(sources.catalog, namespace, name)
+    clustersServing(sources.registry.catalog, namespace, name)
       .filter((cluster) => isTouched(cluster, faults))
       .map(({ record }) => ({ namespace, service: name, record })),
   );
@@ -187,7 +176,7 @@ export function sampleQuestions(
       strategy: "best",
       decisionId,
     } as const;
-    return { ...onItsSide(question, sources.splits()), decisionId };
+    return { ...onItsSide(question, sources.canaries.splits), decisionId };
   });
 }
 

@@ -51,11 +51,7 @@ export const incidents: Feature<"incidents", Needs> = {
     for (const machine of [hub.incidents, hub.incidents.outside])
       if (machine.nextDeadline() <= ctx.now) machine.tick(ctx);
   },
-  review: (hub) => {
-    hub.incidents.declared(hub.declarations.rules);
-    if (hub.active.services.size > 0) hub.incidents.decided(hub.active.store.all);
-    hub.incidents.judged(hub.passiveHealth.sick);
-  },
+  review: (hub) => hub.incidents.review(),
   save: (hub, ctx) => hub.departure.state !== "running" && hub.incidents.tallies.review(ctx, true),
   nextDeadline: (hub) => Math.min(hub.incidents.nextDeadline(), hub.incidents.outside.nextDeadline()),
   started: (hub) => hub.incidents.start(hub.now),
@@ -97,34 +93,9 @@ function asReader<R extends IncidentEnd | IncidentRequest>(request: R, { caller 
 }
 
 function open(hub: Host & States<Needs>, { outside, stored }: HubOptions): Incidents {
-  const { self, startedAt, config, registry } = hub;
-  const { catalog, audits } = registry;
-  const opened = new Incidents({
-    self,
-    startedAt,
-    config,
-    outside,
-    store: {
-      publish: (record, ctx) => registry.publishRecord(record, ctx),
-      fullness: (kind) => registry.fullness(kind),
-    },
-    sources: {
-      catalog,
-      audited: () =>
-        [...audits.hubs()].flatMap((hubId) => [...audits.of(hubId)].map((record) => [hubId, record] as const)),
-      splits: () => hub.canaries.splits,
-      isPausedInDns: (namespace, service) => hub.dns.isPaused(namespace, service),
-      sick: () => hub.passiveHealth.sick,
-      declarations: () => hub.declarations.all().map(({ declaration }) => declaration),
-      active: (namespace, service) => hub.active.of(namespace, service),
-    },
-    isSynced: (now) => hub.catchUp.done(now),
-    hubsVersion: () => catalog.hubsVersion,
-    groups: (now) => hub.agreement.all().map((consensus) => ({ group: consensus.group, ...consensus.status(now) })),
-    announce: hub.announce,
-  });
+  const opened = new Incidents(hub, outside);
   hub.traffic.ledger.listeners.push((rows, _, now) => opened.counted(countedOf(rows, now), now));
-  if (stored.identity !== null) opened.wasAbsent(startedAt, startedAt);
+  if (stored.identity !== null) opened.wasAbsent(hub.startedAt, hub.startedAt);
   return opened;
 }
 

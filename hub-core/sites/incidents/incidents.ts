@@ -1,23 +1,21 @@
 /** The state machine of incidents. Every hub raises alarms, counts requests and answers. One hub also records. */
 
-import type { HubConfig } from "../../base/config/hub-config.ts";
-import type { Announcement } from "../../base/machine/announcement.ts";
 import type { Context, Notice } from "../../base/machine/outbox.ts";
 import { covers } from "../../base/namespaces.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
-import type { DurationMs, GroupId, HubId, HubIdentity, Millis } from "../../base/types.ts";
+import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { encode } from "../../base/wire/codec.ts";
 import type { RecordOf } from "../../base/wire/record-kind.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
-import { servicesOf } from "../declaration/service-hosts.ts";
+import type { HubOptions } from "../../hub/contract.ts";
+import type { Host } from "../../hub/feature.ts";
 import { expiresSoon, type OutsideResult, type Validity } from "../outside/check.ts";
 import { OutsideChecks } from "../outside/outside-checks.ts";
 import { observersOf, type Target, targetsOf } from "../outside/targets.ts";
 import { type AddressVerdict, verdictsOf } from "../outside/verdict.ts";
 import { type OutsideView, outsideView } from "../outside/views.ts";
-import { type AllRules, closedServices } from "../store/declarations.ts";
 import { INCIDENTS_SINCE, OUTSIDE_SINCE } from "../versions.ts";
 import type { Absence } from "./absence.ts";
 import { announcementsOf } from "./announcements.ts";
@@ -27,7 +25,7 @@ import { type Sources, servingIn } from "./evidence.ts";
 import { downServices, isAnswering, isTroubled } from "./faults.ts";
 import { describeKept, replayKept } from "./kept-decisions.ts";
 import { type Doubt, LatestAnswers } from "./latest-answers.ts";
-import { Ledger, type LedgerStore } from "./ledger.ts";
+import { Ledger } from "./ledger.ts";
 import { expiryText } from "./outside-faults.ts";
 import { fitting, Recorder, type Revision } from "./recorder.ts";
 import { alarmsRecord, type ErrorAlarm, type LedgerRecord, type MachineWarning, type QuorumAlarm } from "./records.ts";
@@ -42,39 +40,16 @@ export interface MachineState {
   readonly certificate: Validity | null;
 }
 
-export interface IncidentsOptions {
-  readonly self: HubIdentity;
-  readonly startedAt: Millis;
-  readonly config: HubConfig;
-  /** See `HubOptions.outside`. */
-  readonly outside: "by-name" | "by-address" | undefined;
-  readonly store: LedgerStore;
-  readonly sources: Sources;
-  isSynced(now: Millis): boolean;
-  /** Stays the same if a hub's record changes only its number of clusters. */
-  hubsVersion?(): number;
-  /** Returns the voters of each of this hub's groups. */
-  groups(now: Millis): readonly Voters[];
-  announce(announcement: Announcement, ctx: Context): void;
-}
-
-interface Voters {
-  readonly group: GroupId;
-  readonly term: number;
-  readonly voters: readonly HubId[];
-  readonly required_votes: number;
-}
-
 /** A review reads the whole catalog, so a burst of records causes only one. */
 const REVIEW_EVERY_MS: DurationMs = 200;
-const LEAST_WINDOW_MS: DurationMs = 10_000;
 const SYNC_POLL_MS: DurationMs = 1_000;
 /** The results of checks from outside fill the record of alarms up to this size, so that it fits into a frame. */
 const ALARMS_BYTES = 22_000;
 
 export class Incidents {
   readonly outside: OutsideChecks;
-  readonly #o: IncidentsOptions;
+  readonly #hub: Host & Sources;
+  readonly #checksOutside: boolean;
   readonly #ledger: Ledger;
   readonly #errors: ErrorRates;
   readonly tallies: Tallies;
@@ -86,79 +61,61 @@ export class Incidents {
   #machine: readonly MachineWarning[] = [];
   #rules: unknown;
   #sick: unknown;
-  #hasDeclarations = false;
   #targets: ReadonlyMap<string, Target> = new Map();
-  /** Each `namespace/service` to which a site sends visitors. */
-  #visited: ReadonlySet<string> = new Set();
-  /** Those of them whose sites are all in maintenance. */
-  #closed: ReadonlySet<string> = new Set();
   #isRecorder = false;
   #absence: Absence | null = null;
   #seenHubs = -1;
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
-  constructor(options: IncidentsOptions) {
-    this.#o = options;
-    const { self, store, sources, config } = options;
-    this.#ledger = new Ledger(self.hubId, store);
-    this.#errors = new ErrorRates(sources.catalog, () => servingIn(sources));
-    this.tallies = new Tallies(sources.catalog, this.#ledger);
-    // Checks of clusters that fail together are up to an interval apart, and each is repeated.
-    const windowMs = (): DurationMs => Math.max(LEAST_WINDOW_MS, 2 * config.registry.healthCheckIntervalMs);
-    this.#recorder = new Recorder({
-      ledger: this.#ledger,
-      sources,
-      windowMs,
-      onOwnServers: options.outside === "by-address",
+  constructor(hub: Host & Sources, outside: HubOptions["outside"]) {
+    const { self, registry, config } = hub;
+    this.#hub = hub;
+    this.#checksOutside = outside !== undefined;
+    this.#ledger = new Ledger(self.hubId, {
+      publish: (record, ctx) => registry.publishRecord(record, ctx),
+      fullness: (kind) => registry.fullness(kind),
     });
+    this.#errors = new ErrorRates(registry.catalog, () => servingIn(hub));
+    this.tallies = new Tallies(registry.catalog, this.#ledger);
+    this.#recorder = new Recorder(hub, this.#ledger, outside === "by-address");
     this.outside = new OutsideChecks(config);
   }
 
   /** Call after the registry has restored this hub's records. */
   start(now: Millis): void {
-    this.#errors.restore(this.#ledger.alarms.get(this.#o.self.hubId)?.errors ?? [], now);
-    this.#machine = this.#ledger.alarms.get(this.#o.self.hubId)?.machine ?? [];
+    this.#errors.restore(this.#ledger.alarms.get(this.#hub.self.hubId)?.errors ?? [], now);
+    this.#machine = this.#ledger.alarms.get(this.#hub.self.hubId)?.machine ?? [];
   }
 
   wasAbsent(from: Millis, until: Millis): void {
-    this.#absence = { hubId: this.#o.self.hubId, from, until };
+    this.#absence = { hubId: this.#hub.self.hubId, from, until };
   }
 
   /** Receives every change of a record of incidents or alarms. */
   changed(origin: HubId, key: string, body: LedgerRecord | null): void {
     this.#ledger.changed(origin, key, body);
-    this.#isStale ||= origin !== this.#o.self.hubId;
+    this.#isStale ||= origin !== this.#hub.self.hubId;
   }
 
   noticed(notice: Notice): void {
     this.#isStale ||= this.#mayChangeFaults(notice);
   }
 
-  /** A change of an active cluster can begin or end an outage without any new record. */
-  decided(decisions: ReadonlyMap<string, unknown>): void {
-    this.#isStale ||= decisions !== this.#decisions && this.#ledger.hasOpen;
-    this.#decisions = decisions;
-  }
-
-  /** `rules` stays the same until a declaration changes. */
-  declared(rules: AllRules): void {
-    if (rules === this.#rules) return;
-    this.#rules = rules;
-    const all = this.#o.sources.declarations();
-    this.#hasDeclarations = all.length > 0;
-    this.#targets = targetsOf(all);
-    this.#closed = closedServices(rules);
-    this.#visited = new Set(
-      rules.rules.flatMap(({ namespace, sites }) => sites.flatMap(servicesOf).map((name) => `${namespace}/${name}`)),
-    );
+  /** Notes the changes of other features. Each of their values stays the same object until it changes. */
+  review(): void {
+    const { active, declarations, passiveHealth } = this.#hub;
+    if (active.services.size > 0) {
+      // A change of an active cluster can begin or end an outage without any new record.
+      this.#isStale ||= active.store.all !== this.#decisions && this.#ledger.hasOpen;
+      this.#decisions = active.store.all;
+    }
+    this.#isStale ||= passiveHealth.sick !== this.#sick;
+    this.#sick = passiveHealth.sick;
+    if (declarations.rules === this.#rules) return;
+    this.#rules = declarations.rules;
+    this.#targets = targetsOf(declarations.all().map(({ declaration }) => declaration));
     this.#isStale = true;
-  }
-
-  /** `sick` stays the same until a verdict changes. */
-  judged(sick: unknown): void {
-    this.#isStale ||= sick !== this.#sick;
-    this.#sick = sick;
   }
 
   checkedOutside(url: string, results: readonly OutsideResult[], now: Millis): void {
@@ -179,7 +136,7 @@ export class Incidents {
 
   /** The results of all regions' checks from outside, for each address. */
   addresses(): AddressVerdict[] {
-    return verdictsOf(this.#targets, this.#ledger.alarms, this.#o.sources.catalog);
+    return verdictsOf(this.#targets, this.#ledger.alarms, this.#hub.registry.catalog);
   }
 
   /** Whether an open incident says that visitors of the service get errors. */
@@ -195,7 +152,7 @@ export class Incidents {
 
   /** Whether visitors are served although the checks of the service fail. */
   isAnswering(namespace: string, name: string): boolean {
-    return isAnswering({ namespace, name }, { alarms: this.#ledger.alarms, catalog: this.#o.sources.catalog });
+    return isAnswering({ namespace, name }, { alarms: this.#ledger.alarms, catalog: this.#hub.registry.catalog });
   }
 
   counted(rows: readonly Counted[], now: Millis): void {
@@ -256,17 +213,17 @@ export class Incidents {
   }
 
   tick(ctx: Context): void {
-    const { self, startedAt, sources, isSynced } = this.#o;
+    const { self, startedAt, catchUp, declarations, registry } = this.#hub;
     const { now } = ctx;
     // The hub reads its declarations later in its first step.
     if (this.#rules === undefined) return;
     // An incomplete catalog would end incidents that go on.
-    this.#isStale = !isSynced(now);
+    this.#isStale = !catchUp.done(now);
     this.#nextReviewAt = now + (this.#isStale ? SYNC_POLL_MS : REVIEW_EVERY_MS);
     if (this.#isStale) return;
     const isSettled = (alarm: ErrorAlarm): boolean => this.#ledger.isSettled(alarm, now);
     this.#errors.withdraw(isSettled);
-    const { catalog } = sources;
+    const { catalog } = registry;
     const recorders = bySeniority(catalog.hubs(), INCIDENTS_SINCE);
     this.#isRecorder = recorders[0]?.hubId === self.hubId;
     if (!this.#isRecorder) this.#recorder.rest();
@@ -276,14 +233,14 @@ export class Incidents {
       absence: this.#absence,
       now,
       catalog,
-      serving: servingIn(sources),
+      serving: servingIn(this.#hub),
       alarms: this.#ledger.alarms,
       isSettled,
       targets: this.#targets,
       outside: [],
       hasOldHub: this.#hasOldHub,
-      isClosed: (namespace, service) => this.#closed.has(`${namespace}/${service}`),
-      hasSite: (namespace, service) => this.#visited.has(`${namespace}/${service}`),
+      isClosed: (namespace, service) => declarations.closed.has(`${namespace}/${service}`),
+      hasSite: (namespace, service) => declarations.visited.has(`${namespace}/${service}`),
     };
     this.#publishAlarms(scene, ctx);
     const revisions = this.#isRecorder ? this.#recorder.review({ ...scene, outside: this.addresses() }, ctx) : [];
@@ -295,7 +252,7 @@ export class Incidents {
   }
 
   get #hasOldHub(): boolean {
-    const hubs = [...this.#o.sources.catalog.hubs()];
+    const hubs = [...this.#hub.registry.catalog.hubs()];
     return hubs.some(({ state, record }) => !isGone(state) && record !== null && record.protocol < OUTSIDE_SINCE);
   }
 
@@ -305,12 +262,13 @@ export class Incidents {
     const { body } = notice.rumor;
     if (body.kind === "hub-state") return true;
     if (body.kind === "hub" && notice.from !== null) {
+      // The version stays the same if a hub's record changes only its number of clusters.
       const seen = this.#seenHubs;
-      this.#seenHubs = this.#o.hubsVersion?.() ?? seen + 1;
+      this.#seenHubs = this.#hub.registry.catalog.hubsVersion;
       return this.#seenHubs !== seen;
     }
     // The other hubs read clusters only for their alarms about visitors.
-    if (!this.#isRecorder && this.#visited.size === 0 && !this.#errors.isRaised) return false;
+    if (!this.#isRecorder && this.#hub.declarations.visited.size === 0 && !this.#errors.isRaised) return false;
     if (body.kind === "cluster" && (isTroubled(body) || body.failingEndpoints.length > 0)) return true;
     const isAboutCluster = body.kind === "cluster" || body.kind === "tombstone" || body.kind === "withdrawn";
     return (
@@ -328,12 +286,12 @@ export class Incidents {
       encode(alarmsRecord.codec, body, NEWEST_VERSION);
     const alarms = { ...rest, outside: fitting(this.#views(scene), outsideView, ALARMS_BYTES - bytesOf(rest).length) };
     const published = { ...none, ...scene.alarms.get(scene.self.hubId) };
-    if (bytesOf(alarms).join() !== bytesOf(published).join()) this.#o.store.publish(alarms, ctx);
+    if (bytesOf(alarms).join() !== bytesOf(published).join()) this.#hub.registry.publishRecord(alarms, ctx);
   }
 
   /** The services whose checks fail although they may answer, and those whose errors no hub reports any more. */
   #doubts(scene: Scene): Doubt[] {
-    if (this.#visited.size === 0) return [];
+    if (this.#hub.declarations.visited.size === 0) return [];
     const { catalog, alarms } = scene;
     const raised = [...alarms].flatMap(([hubId, { errors }]) =>
       isGone(catalog.hub(hubId)?.state ?? "left") ? [] : errors,
@@ -349,7 +307,7 @@ export class Incidents {
   #views({ self, catalog, alarms, targets }: Scene): readonly OutsideView[] {
     const viewsOf = (hubId: HubId): readonly OutsideView[] => alarms.get(hubId)?.outside ?? [];
     // A hub that has not read its declarations yet must not forget which sites have served.
-    if (!this.#o.outside || !this.#hasDeclarations) return viewsOf(self.hubId);
+    if (!this.#checksOutside || this.#hub.declarations.all().length === 0) return viewsOf(self.hubId);
     const isObserver = observersOf(catalog.hubs()).some(({ hubId }) => hubId === self.hubId);
     const neighbours = (): HubId[] => [...alarms.keys()].filter((hubId) => catalog.hub(hubId)?.region === self.region);
     this.outside.follow(targets, isObserver, () => [self.hubId, ...(isObserver ? neighbours() : [])].flatMap(viewsOf));
@@ -358,11 +316,12 @@ export class Incidents {
 
   /** Only voters raise this alarm, which limits the number of records in a large group. */
   #lostQuorums(now: Millis): QuorumAlarm[] {
-    const { self, sources, groups } = this.#o;
-    return groups(now).flatMap(({ group, term, voters, required_votes: need }) => {
-      const missing = voters.filter((hubId) => isGone(sources.catalog.hub(hubId)?.state ?? "failed"));
+    const { self, agreement, registry } = this.#hub;
+    return agreement.all().flatMap((consensus) => {
+      const { term, voters, required_votes: need } = consensus.status(now);
+      const missing = voters.filter((hubId) => isGone(registry.catalog.hub(hubId)?.state ?? "failed"));
       const have = voters.length - missing.length;
-      return have < need && voters.includes(self.hubId) ? [{ group, term, have, need, missing }] : [];
+      return have < need && voters.includes(self.hubId) ? [{ group: consensus.group, term, have, need, missing }] : [];
     });
   }
 
@@ -372,7 +331,7 @@ export class Incidents {
     const fields = { incident_id: id, summary: summaryOf(incident.report) };
     if (before === null) ctx.log("info", "incident_opened", fields);
     else if (incident.report.endedAt !== null) ctx.log("info", "incident_ended", fields);
-    for (const announcement of announcementsOf(incident, before)) this.#o.announce(announcement, ctx);
+    for (const announcement of announcementsOf(incident, before)) this.#hub.announce(announcement, ctx);
   }
 
   /**
@@ -380,7 +339,7 @@ export class Incidents {
    * replaces its open report, which would otherwise return when the final one is evicted.
    */
   #copyEnded(recorders: readonly HubIdentity[], ctx: Context): void {
-    const { self, sources } = this.#o;
+    const { self, registry } = this.#hub;
     const ledger = this.#ledger;
     for (const { id, report, recorder } of ledger.all()) {
       const own = ledger.own(id)?.report;
@@ -388,7 +347,7 @@ export class Incidents {
       // The other hub may not have known of the alert that this one has opened.
       if (own && severityOf(own) === "critical" && severityOf(report) !== "critical")
         this.#announce({ id, before: own }, ctx);
-      const deputy = recorders.find(({ region }) => region !== sources.catalog.hub(recorder)?.region);
+      const deputy = recorders.find(({ region }) => region !== registry.catalog.hub(recorder)?.region);
       // The lower revision leaves the incident with the hub that ended it.
       if (own || deputy?.hubId === self.hubId)
         ledger.write(id, { report: { ...report, revision: report.revision - 1 } }, ctx);

@@ -1,3 +1,2 @@
 /** Public API of incidents. Other modules import only this file. */
 export type { IncidentAnswer } from "./answers.ts";
-export { Incidents } from "./incidents.ts";

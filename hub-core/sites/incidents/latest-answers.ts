@@ -5,13 +5,12 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
+import { type ServiceName, serviceKey } from "../active/lease.ts";
 import { type Counted, MAX_SERIES, QUIET_MS } from "./error-rates.ts";
 import { type Answering, MAX_ERROR_ALARMS } from "./records.ts";
 
 /** A service whose visitors may be harmed since that time. */
-export interface Doubt {
-  readonly namespace: string;
-  readonly service: string;
+export interface Doubt extends ServiceName {
   readonly since: Millis;
 }
 
@@ -19,8 +18,6 @@ export interface Doubt {
 const REPORTED_WITHIN_MS: DurationMs = 15_000;
 /** Each request halves the weight of the earlier ones. Two failures in a row exceed this share, and one does not. */
 const MOST_FAILED = 0.55;
-
-const keyOf = ({ namespace, service }: Omit<Doubt, "since">): string => `${namespace}/${service}`;
 
 export class LatestAnswers {
   readonly #latest = new BoundedMap<string, { readonly at: Millis; readonly failed: number }>(MAX_SERIES);
@@ -31,7 +28,7 @@ export class LatestAnswers {
   /** Returns true if a review is needed. */
   count(rows: readonly Counted[], now: Millis): boolean {
     let hasChanged = false;
-    for (const [key, own] of Map.groupBy(rows, keyOf)) {
+    for (const [key, own] of Map.groupBy(rows, serviceKey)) {
       const requests = own.reduce((sum, row) => sum + row.requests, 0);
       if (requests === 0) continue;
       const share = own.reduce((sum, row) => sum + row.failed + (row.abandoned ?? 0), 0) / requests;
@@ -54,11 +51,11 @@ export class LatestAnswers {
     this.#dueAt = Number.POSITIVE_INFINITY;
     this.#reviewed = new Map();
     const known = doubts.flatMap(({ since, ...name }) => {
-      if (this.#reviewed.has(keyOf(name))) return [];
-      const { at, failed } = this.#latest.get(keyOf(name)) ?? { at: Number.NEGATIVE_INFINITY, failed: 1 };
+      if (this.#reviewed.has(serviceKey(name))) return [];
+      const { at, failed } = this.#latest.get(serviceKey(name)) ?? { at: Number.NEGATIVE_INFINITY, failed: 1 };
       const isServed = failed <= MOST_FAILED;
       const until = at + (at > since + REPORTED_WITHIN_MS ? QUIET_MS : REPORTED_WITHIN_MS);
-      this.#reviewed.set(keyOf(name), now < until ? isServed : null);
+      this.#reviewed.set(serviceKey(name), now < until ? isServed : null);
       if (now >= until) return [];
       this.#dueAt = Math.min(this.#dueAt, until);
       return [{ ...name, isServed }];

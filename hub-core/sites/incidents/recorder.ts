@@ -8,6 +8,7 @@ import { hash32 } from "../../base/random.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Codec, encode } from "../../base/wire/codec.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import type { Host } from "../../hub/feature.ts";
 import { returnNear } from "./absence.ts";
 import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemaining } from "./evidence.ts";
 import { causesFirst, findFaults, hurtsVisitors, outcomeOf, subjectOf } from "./faults.ts";
@@ -16,14 +17,6 @@ import { keepDecisions } from "./kept-decisions.ts";
 import type { Ledger } from "./ledger.ts";
 import { affectedService, type Fault, fault as faultCodec, priorChange, type Report } from "./records.ts";
 import type { Found, Scene } from "./scene.ts";
-
-export interface RecorderOptions {
-  readonly ledger: Ledger;
-  readonly sources: Sources;
-  readonly onOwnServers: boolean;
-  /** Faults that begin within this time of each other count as simultaneous. */
-  windowMs(): DurationMs;
-}
 
 /** A report that was written in this step. `before` is null if it opened the incident. */
 export interface Revision {
@@ -39,6 +32,7 @@ interface Draft extends Revision {
   readonly current: Set<string>;
 }
 
+const LEAST_WINDOW_MS: DurationMs = 10_000;
 /** A new fault waits this long for others with the same cause. */
 const GATHER_MS: DurationMs = 300;
 /** It waits longer while hubs are failing, because their region may turn out to be the cause. */
@@ -57,7 +51,9 @@ const BYTES = { faults: 6_144, services: 2_048, changes: 2_048 };
 const MAX_DRAFTED = 256;
 
 export class Recorder {
-  readonly #o: RecorderOptions;
+  readonly #hub: Sources & Pick<Host, "config">;
+  readonly #ledger: Ledger;
+  readonly #onOwnServers: boolean;
   /** Since when a fault has belonged to no incident. */
   #gatheringSince: Millis | null = null;
   /** Since when each open incident has had no fault. */
@@ -66,8 +62,10 @@ export class Recorder {
   #endpointsSince = new Map<string, Millis>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(options: RecorderOptions) {
-    this.#o = options;
+  constructor(hub: Sources & Pick<Host, "config">, ledger: Ledger, onOwnServers: boolean) {
+    this.#hub = hub;
+    this.#ledger = ledger;
+    this.#onOwnServers = onOwnServers;
   }
 
   /** True while a review must see the recovery of an endpoint, even if its incident was dismissed. */
@@ -96,14 +94,14 @@ export class Recorder {
     return drafts.filter((draft) => {
       const report = this.#reportOf(draft, lasting, faultlessSince.get(draft.id) ?? scene.now, scene);
       if (draft.before && changingPartOf(report) === changingPartOf(draft.before)) return false;
-      this.#o.ledger.write(draft.id, { report: { ...report, revision: report.revision + 1 } }, ctx);
+      this.#ledger.write(draft.id, { report: { ...report, revision: report.revision + 1 } }, ctx);
       return true;
     });
   }
 
   /** Leaves out the faults that have lasted since a person ended their incident (INC-15). */
   #find(scene: Scene): Found[] {
-    const recorded = this.#o.ledger.open().flatMap(({ report }) => report.faults);
+    const recorded = this.#ledger.open().flatMap(({ report }) => report.faults);
     const found = findFaults(scene, recorded).map((fault) => ({
       ...fault,
       since: this.#endpointsSince.get(subjectOf(fault)) ?? fault.since,
@@ -112,7 +110,7 @@ export class Recorder {
       found.filter(({ kind }) => kind === "endpoint").map((fault) => [subjectOf(fault), fault.since]),
     );
     if (found.length === 0) return found;
-    const dismissed = this.#o.ledger.dismissed();
+    const dismissed = this.#ledger.dismissed();
     // An end in the future is from a wrong clock, and would hide new faults.
     const covers = ({ since, end }: Fault, fault: Fault): boolean =>
       fault.since === since || (end !== null && fault.since <= end.at && end.at <= scene.now);
@@ -122,8 +120,7 @@ export class Recorder {
   /** Assigns each fault to an open incident, or to a new one once the faults are gathered. */
   #draft(found: readonly Found[], scene: Scene): Draft[] {
     const { now } = scene;
-    const windowMs = this.#o.windowMs();
-    const drafts: Draft[] = this.#o.ledger.open().map(({ id, report }) => ({
+    const drafts: Draft[] = this.#ledger.open().map(({ id, report }) => ({
       id,
       before: report,
       beganAt: report.beganAt,
@@ -149,7 +146,7 @@ export class Recorder {
       // The hub that recorded this region's absence may have announced its end just before it was lost itself.
       const candidates = fault.kind === "region" ? drafts.filter(({ faults }) => !faults.some(isOwnRegion)) : drafts;
       draft ??=
-        candidates.find((each) => belongsTo(fault, each, windowMs)) ??
+        candidates.find((each) => belongsTo(fault, each, this.#windowMs)) ??
         (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
       if (!draft) {
         isGathering = !this.#isGathered(fault, scene);
@@ -188,14 +185,14 @@ export class Recorder {
         .map((each) => hash32(name, each).toString(16).padStart(8, "0"))
         .join("")
         .slice(0, 12);
-      if (!this.#o.ledger.get(id)) return id;
+      if (!this.#ledger.get(id)) return id;
     }
   }
 
   #reportOf(draft: Draft, lasting: ReadonlySet<string>, faultlessSince: Millis, scene: Scene): Report {
     const { catalog, now, self, absence } = scene;
     const { id, before, beganAt, current } = draft;
-    const { sources } = this.#o;
+    const sources = this.#hub;
     const at = Math.max(now, beganAt);
     const all = draft.faults.map((fault): Fault => {
       if (fault.end || current.has(subjectOf(fault))) return fault;
@@ -220,12 +217,12 @@ export class Recorder {
     // The evidence is collected once, because later changes replace it.
     const evidence = before ?? {
       revision: 0,
-      onOwnServers: this.#o.onOwnServers,
+      onOwnServers: this.#onOwnServers,
       changes: changesBefore(beganAt, services, sources),
       kept: keepDecisions(catalog, self.hubId, sampleQuestions(id, faults, services, sources), now),
     };
     const times = { beganAt, endedAt: isOver ? Math.max(faultlessSince, beganAt) : null };
-    const noticeMs = CATCH_UP_MS + 2 * this.#o.windowMs();
+    const noticeMs = CATCH_UP_MS + 2 * this.#windowMs;
     const returns = absence && (!before || isOver) ? returnNear(times, absence, noticeMs) : [];
     return {
       ...evidence,
@@ -235,6 +232,11 @@ export class Recorder {
       unlisted,
       services,
     };
+  }
+
+  /** Checks of clusters that fail together are up to an interval apart, and each is repeated. */
+  get #windowMs(): DurationMs {
+    return Math.max(LEAST_WINDOW_MS, 2 * this.#hub.config.registry.healthCheckIntervalMs);
   }
 
   #wakeAt(at: Millis): void {

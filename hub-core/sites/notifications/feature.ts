@@ -1,3 +1,4 @@
+import { answered } from "../../base/problem.ts";
 import type { Feature } from "../../hub/feature.ts";
 import { forCaller, inNamespace, LISTING, WRITE } from "../../hub/requests/rules.ts";
 import { NOTIFICATION_METRICS } from "../telemetry.ts";
@@ -26,15 +27,7 @@ export const notifications: Feature<"notifications", "declarations"> = {
   needs: ["declarations"],
   records: NOTIFICATION_RECORDS,
   keptMetrics: NOTIFICATION_METRICS,
-  open: ({ self, catchUp, declarations, metrics, registry }) =>
-    new Notifications({
-      self,
-      catalog: registry.catalog,
-      publish: (record, ctx) => registry.publishRecord(record, ctx),
-      metrics,
-      audiences: () => declarations.audiences,
-      isSynced: (now) => catchUp.done(now),
-    }),
+  open: (hub) => new Notifications(hub),
   isUsed: (hub) => hub.declarations.hasReceivers || hub.notifications.hasRecords,
   review: (hub, ctx) => hub.notifications.review(ctx),
   nextDeadline: (hub) => hub.notifications.nextDeadline(),
@@ -45,13 +38,13 @@ export const notifications: Feature<"notifications", "declarations"> = {
     "notifications-list": {
       ...LISTING,
       access: inNamespace,
-      answer: (hub, request, ctx, asked) => hub.notifications.request(forCaller(request, asked), ctx),
+      answer: (hub, request, _, asked) => answered(hub.notifications.list(forCaller(request, asked))),
     },
     "notifications-test": {
       ...WRITE,
       audit: ({ namespace }) => ({ action: "notifications.test", target: namespace }),
       access: inNamespace,
-      answer: (hub, request, ctx) => hub.notifications.request(request, ctx),
+      answer: (hub, request, ctx) => hub.notifications.test(request, ctx),
     },
   },
 };

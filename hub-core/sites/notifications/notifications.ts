@@ -1,13 +1,12 @@
 /** Publishes announced notifications, sends those for which it is this hub's turn, and publishes the results. */
 
 import type { Announcement } from "../../base/machine/announcement.ts";
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context, ReplyContext } from "../../base/machine/outbox.ts";
-import { covers } from "../../base/namespaces.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
-import type { Metrics } from "../../base/telemetry/metrics.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { Host } from "../../hub/feature.ts";
 import type { Receiver } from "../declaration/declaration.ts";
+import { isListed, type NamespaceFilter } from "../namespace-filter.ts";
 import { announced, eventsFor } from "./announce.ts";
 import type { NotificationList, NotificationTest } from "./answers.ts";
 import { Copies, type Copy, queueOf } from "./copies.ts";
@@ -15,7 +14,8 @@ import { FORMATS, postOf } from "./formats.ts";
 import { sendersOf, turnOf } from "./queue.ts";
 import { deferredFor, recipientIn, recipientsOf } from "./recipients.ts";
 import type { Notification, NotificationRecord } from "./records.ts";
-import { deliveryOf, type NotificationRequest, receiverOf } from "./requests.ts";
+import type { TestRequest } from "./requests.ts";
+import { deliveryOf, receiverOf } from "./requests.ts";
 import { afterAttempt, type PostOutcome } from "./responses.ts";
 import { TokenWatch } from "./token-watch.ts";
 
@@ -26,15 +26,10 @@ export interface Audience {
   readonly receivers: readonly Receiver[];
 }
 
-export interface NotificationsOptions {
-  readonly self: HubIdentity;
-  readonly catalog: CatalogView;
-  publish(record: NotificationRecord, ctx: Context): void;
-  readonly metrics: Metrics;
-  /** Returns the same array until a declaration changes. */
-  audiences(): readonly Audience[];
-  isSynced(now: Millis): boolean;
-}
+export type NotifyingHub = Pick<Host, "announce" | "catchUp" | "metrics" | "registry" | "self"> & {
+  /** `audiences` is the same array until a declaration changes. */
+  readonly declarations: { readonly audiences: readonly Audience[] };
+};
 
 /** The time that a hub waits for a declaration that it lacks, before it passes the turn to another region. */
 const DECLARATION_WITHIN_MS: DurationMs = 2_000;
@@ -44,41 +39,35 @@ const MAX_LISTED = 500;
 const NEVER: Millis = Number.POSITIVE_INFINITY;
 
 export class Notifications {
-  readonly #o: NotificationsOptions;
+  readonly #hub: NotifyingHub;
   readonly #tokens: TokenWatch;
   readonly #held = new Map<string, Copy>();
-  /** Rises with every change of `#held`. */
-  #version = 0;
-  #merged: { readonly version: number; readonly copies: Copies } | null = null;
+  /** Null after a change of `#held`. */
+  #merged: Copies | null = null;
   /** When this hub first saw the current revision of each pending notification. */
   #seen = new Map<string, { readonly revision: number; readonly at: Millis }>();
   /** The unanswered posts, by notification id. A restart forgets them, so they are sent again. */
   readonly #posts = new Map<string, Readonly<{ sent: Notification; receiver: Receiver; behind: readonly string[] }>>();
   /** The earliest time for the next post to each receiver that was used recently. */
   readonly #freeAt = new Map<string, Millis>();
-  #reviewed: { readonly log: number; readonly catalog: number; readonly audiences: unknown } | null = null;
+  #reviewed: { readonly copies: Copies; readonly catalog: number; readonly audiences: unknown } | null = null;
   #nextAt: Millis = NEVER;
 
-  constructor(options: NotificationsOptions) {
-    this.#o = options;
-    this.#tokens = new TokenWatch({
-      ...options,
-      self: options.self.hubId,
-      announced: () => this.#copies.newest.values(),
-      announce: (event, ctx) => this.announce(event, ctx),
-    });
+  constructor(hub: NotifyingHub) {
+    this.#hub = hub;
+    this.#tokens = new TokenWatch(hub, () => this.#copies.newest.values());
   }
 
   /** Follows the record store. `body` is null if the record was dropped. */
   changed(origin: HubId, key: string, body: NotificationRecord | null): void {
-    this.#version += 1;
+    this.#merged = null;
     if (body) this.#held.set(`${origin} ${key}`, { origin, ...body });
     else this.#held.delete(`${origin} ${key}`);
   }
 
   /** Any number of hubs may announce the same event, also repeatedly. */
   announce(event: Announcement, ctx: Context): void {
-    for (const audience of this.#o.audiences())
+    for (const audience of this.#hub.declarations.audiences)
       if (audience.namespace === (event.namespace ?? audience.namespace)) this.#announceTo(audience, event, ctx);
   }
 
@@ -92,21 +81,22 @@ export class Notifications {
 
   /** Runs in every step, and costs a few comparisons while nothing is pending. */
   review(ctx: ReplyContext): void {
-    const { catalog, audiences, isSynced } = this.#o;
+    const { catalog } = this.#hub.registry;
+    const { audiences } = this.#hub.declarations;
     this.#tokens.review(ctx);
     const last = this.#reviewed;
-    const isSame = last?.catalog === catalog.version && last.audiences === audiences() && ctx.now < this.#nextAt;
-    if (last?.log === this.#version && (isSame || this.#seen.size === 0)) return;
+    const isSame = last?.catalog === catalog.version && last.audiences === audiences && ctx.now < this.#nextAt;
+    if (last?.copies === this.#merged && (isSame || this.#seen.size === 0)) return;
     this.#nextAt = NEVER;
     // A hub that has just started may not know yet that another has delivered a notification.
-    if (!isSynced(ctx.now)) return;
+    if (!this.#hub.catchUp.done(ctx.now)) return;
     this.#settleOwnCopies(ctx);
     const senders = sendersOf(catalog.hubs());
     this.#noteArrivals(ctx.now);
     for (const [queue, at] of this.#freeAt) if (at <= ctx.now) this.#freeAt.delete(queue);
     const waiting = new Set([...this.#copies.newest.values()].filter(({ id }) => this.#seen.has(id)).map(queueOf));
     // A change that serving publishes leads to another review.
-    this.#reviewed = { log: this.#version, catalog: catalog.version, audiences: audiences() };
+    this.#reviewed = { copies: this.#copies, catalog: catalog.version, audiences };
     for (const queue of waiting) this.#nextAt = Math.min(this.#nextAt, this.#serve(queue, senders, ctx));
   }
 
@@ -128,18 +118,16 @@ export class Notifications {
       for (const each of announced(end, { namespace, receiver, stamp: sent.stamp }, [], ctx.now))
         this.#publish(each, ctx);
     }
-    this.#o.metrics.count("notifications_attempts_total", 1, { result: state === "pending" ? "retried" : state });
+    this.#hub.metrics.count("notifications_attempts_total", 1, { result: state === "pending" ? "retried" : state });
     if (state === "delivered") ctx.log("info", "notification_delivered", { id, namespace, receiver });
     else ctx.log("warn", "notification_failed", { id, namespace, receiver, detail, is_retried: state === "pending" });
   }
 
-  request(request: NotificationRequest, ctx: Context): Reply<NotificationList | NotificationTest> {
-    const asked = this.#o.audiences().filter(({ namespace }) => namespace === (request.namespace ?? namespace));
-    if (request.kind === "notifications-test") return this.#test(asked[0], request, ctx);
-    const visible = asked.filter(({ namespace }) => covers(request.within ?? null, namespace));
+  list(filter: NamespaceFilter): NotificationList {
+    const visible = this.#hub.declarations.audiences.filter(({ namespace }) => isListed(namespace, filter));
     const names = new Set(visible.map(({ namespace }) => namespace));
     const deliveries = [...this.#copies.newest.values()].filter(({ namespace }) => names.has(namespace));
-    return answered({
+    return {
       receivers: visible.flatMap(({ namespace, receivers }) =>
         receivers.map((each) => receiverOf(namespace, each, this.#allFor(namespace, each.name))),
       ),
@@ -147,14 +135,11 @@ export class Notifications {
         .sort((a, b) => b.at - a.at)
         .slice(0, MAX_LISTED)
         .map(deliveryOf),
-    });
+    };
   }
 
-  #test(
-    audience: Audience | undefined,
-    { namespace, name, eventId }: Extract<NotificationRequest, { kind: "notifications-test" }>,
-    ctx: Context,
-  ): Reply<NotificationTest> {
+  test({ namespace, name, eventId }: TestRequest, ctx: Context): Reply<NotificationTest> {
+    const audience = this.#hub.declarations.audiences.find((each) => each.namespace === namespace);
     const declared = audience?.receivers ?? [];
     const receivers = declared.filter((each) => each.name === (name ?? each.name));
     if (!audience || receivers.length === 0) {
@@ -176,10 +161,8 @@ export class Notifications {
   }
 
   get #copies(): Copies {
-    const { self } = this.#o;
-    if (this.#merged?.version !== this.#version)
-      this.#merged = { version: this.#version, copies: new Copies(this.#held.values(), self.hubId) };
-    return this.#merged.copies;
+    this.#merged ??= new Copies(this.#held.values(), this.#hub.self.hubId);
+    return this.#merged;
   }
 
   #queue(namespace: string, { name }: Receiver): readonly Notification[] {
@@ -204,8 +187,8 @@ export class Notifications {
 
   #publish(changed: Notification, ctx: Context): void {
     const { slot, displaced } = this.#copies.slotFor(changed.id);
-    if (displaced?.state === "pending") this.#o.metrics.count("notifications_dropped_total");
-    this.#o.publish(
+    if (displaced?.state === "pending") this.#hub.metrics.count("notifications_dropped_total");
+    this.#hub.registry.publishRecord(
       { kind: "notification", slot, notification: { ...changed, revision: changed.revision + 1, updatedAt: ctx.now } },
       ctx,
     );
@@ -217,7 +200,7 @@ export class Notifications {
     for (const { slot, notification } of own) {
       const result = newest.get(notification.id) ?? notification;
       if (notification.state === "pending" && result.state !== "pending")
-        this.#o.publish({ kind: "notification", slot, notification: result }, ctx);
+        this.#hub.registry.publishRecord({ kind: "notification", slot, notification: result }, ctx);
     }
   }
 
@@ -234,7 +217,7 @@ export class Notifications {
   /** Takes one step for a receiver if it is this hub's turn. Returns when to look again. */
   #serve(queue: string, senders: readonly HubId[], ctx: ReplyContext): Millis {
     const { now } = ctx;
-    const { self, audiences, metrics } = this.#o;
+    const { self, declarations, metrics } = this.#hub;
     const isBusy = [...this.#posts.values()].some(({ sent }) => queueOf(sent) === queue);
     if (isBusy || !senders.includes(self.hubId)) return NEVER;
     const seenAt = ({ id }: Notification): Millis => this.#seen.get(id)?.at ?? now;
@@ -242,7 +225,7 @@ export class Notifications {
     if (turn.kind === "wait") return turn.until;
     const next = turn.notification;
     if (senders[next.unanswered % senders.length] !== self.hubId) return NEVER;
-    const audience = audiences().find(({ namespace }) => namespace === next.namespace);
+    const audience = declarations.audiences.find(({ namespace }) => namespace === next.namespace);
     const receiver = audience?.receivers.find(({ name }) => name === next.receiver);
     const { to, behind } = recipientsOf(next, receiver?.to ?? [], this.#allFor(next.namespace, next.receiver));
     if (turn.kind === "close") {

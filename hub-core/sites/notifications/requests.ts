@@ -1,20 +1,19 @@
-/** The requests about notifications, and how their answers are made. */
-import type { Namespaces } from "../../base/namespaces.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { Receiver } from "../declaration/declaration.ts";
+import type { NamespaceFilter } from "../namespace-filter.ts";
 import type { Delivery, ListedReceiver, NotificationList, NotificationTest } from "./answers.ts";
 import type { Notification } from "./records.ts";
 
-export type NotificationRequest =
-  | { readonly kind: "notifications-list"; readonly namespace?: string | undefined; readonly within?: Namespaces }
-  | {
-      readonly kind: "notifications-test";
-      readonly namespace: string;
-      /** Default: all receivers of the namespace. */
-      readonly name?: string | undefined;
-      /** The same in every retry of a call. */
-      readonly eventId: string;
-    };
+export type NotificationRequest = ({ readonly kind: "notifications-list" } & NamespaceFilter) | TestRequest;
+
+export interface TestRequest {
+  readonly kind: "notifications-test";
+  readonly namespace: string;
+  /** Default: all receivers of the namespace. */
+  readonly name?: string | undefined;
+  /** The same in every retry of a call. */
+  readonly eventId: string;
+}
 
 export interface NotificationAnswers {
   "notifications-list": NotificationList;

@@ -1,24 +1,14 @@
 /** Announces agents' tokens that are about to expire, and their renewal (NOTIFY-10). */
 
 import type { Announcement } from "../../base/machine/announcement.ts";
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
-import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { AGENT_TOKENS_SINCE } from "../../base/wire/versions.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
+import type { NotifyingHub } from "./notifications.ts";
 import type { Notification } from "./records.ts";
-
-interface TokenWatchOptions {
-  readonly self: HubId;
-  readonly catalog: CatalogView;
-  /** Returns the same array until a declaration changes. */
-  audiences(): readonly unknown[];
-  isSynced(now: Millis): boolean;
-  announced(): Iterable<Notification>;
-  announce(event: Announcement, ctx: Context): void;
-}
 
 /** The id is `token/EXPIRY/FINGERPRINT`, and the subject `token/CLUSTER`, so any hub can end a warning. */
 type Warning = Pick<Announcement, "id" | "namespace" | "subject">;
@@ -33,7 +23,8 @@ const keyOf = ({ namespace, id }: Warning): string => `${namespace} ${id}`;
 const expiryOf = ({ id }: Warning): Millis => Number(id.split("/")[1]);
 
 export class TokenWatch {
-  readonly #o: TokenWatchOptions;
+  readonly #hub: NotifyingHub;
+  readonly #announced: () => Iterable<Notification>;
   /** The open warnings. They are kept here too, because a token may be renewed after their records have expired. */
   readonly #open = new Map<string, Warning>();
   /** The warnings whose token was unused at the last review. A registration clears the token for a moment. */
@@ -41,21 +32,22 @@ export class TokenWatch {
   #audiences: unknown = null;
   #nextAt: Millis = 0;
 
-  constructor(options: TokenWatchOptions) {
-    this.#o = options;
+  constructor(hub: NotifyingHub, announced: () => Iterable<Notification>) {
+    this.#hub = hub;
+    this.#announced = announced;
   }
 
   review(ctx: Context): void {
-    const { self, catalog, audiences, isSynced } = this.#o;
+    const { self, catchUp, declarations, registry } = this.#hub;
     if (ctx.now < this.#nextAt) return;
     this.#nextAt = ctx.now + REVIEW_EVERY_MS;
-    if (audiences().length === 0 || !isSynced(ctx.now)) return;
-    if (bySeniority(catalog.hubs(), AGENT_TOKENS_SINCE)[0]?.hubId !== self) return this.#open.clear();
+    if (declarations.audiences.length === 0 || !catchUp.done(ctx.now)) return;
+    if (bySeniority(registry.catalog.hubs(), AGENT_TOKENS_SINCE)[0]?.hubId !== self.hubId) return this.#open.clear();
     this.#recall();
-    const expiring = [...catalog.clusters()].flatMap(({ record }) => (record.expiringToken ? [record] : []));
+    const expiring = [...registry.catalog.clusters()].flatMap(({ record }) => (record.expiringToken ? [record] : []));
     const users = Map.groupBy(expiring, (record) => keyOf(warningOf(record)));
     for (const [first, ...others] of users.values()) if (first) this.#warn(first, others.length, ctx);
-    this.#audiences = audiences();
+    this.#audiences = declarations.audiences;
     const unused = [...this.#open].filter(([key]) => !users.has(key));
     for (const [key, warning] of unused) if (this.#unused.has(key)) this.#end(warning, ctx);
     this.#unused = new Set(unused.map(([key]) => key));
@@ -63,7 +55,7 @@ export class TokenWatch {
 
   /** Takes over the warnings of another hub, or of this one before a restart. */
   #recall(): void {
-    const own = [...this.#o.announced()].filter(({ eventId }) => eventId.startsWith(PREFIX));
+    const own = [...this.#announced()].filter(({ eventId }) => eventId.startsWith(PREFIX));
     for (const [key, all] of Map.groupBy(own, (each) => keyOf({ ...each, id: each.eventId }))) {
       const { eventId: id, namespace, subject } = all[0] as Notification;
       if (all.some(({ phase }) => phase === "ended")) this.#open.delete(key);
@@ -75,7 +67,7 @@ export class TokenWatch {
     const warning = warningOf(record);
     if (this.#open.has(keyOf(warning))) {
       // Only a receiver that was added since then gets a message.
-      if (this.#audiences === this.#o.audiences()) return;
+      if (this.#audiences === this.#hub.declarations.audiences) return;
     } else if (this.#open.size < MAX_OPEN) this.#open.set(keyOf(warning), warning);
     else return;
     // From the expiry on, an incident reports the cluster.
@@ -84,19 +76,20 @@ export class TokenWatch {
     const summary = `The agent's token for ${clusters} expires at ${isoTime(expiryOf(warning))}.`;
     const effect = record.declaredIn > 0 ? "Its promotions then fail" : "Its clusters then lose their traffic";
     const impact = `${effect}. Issue a new token with mpreg token --role agent --cluster ID --service NAME.`;
-    this.#o.announce({ ...warning, ...COMMON, phase: "opened", summary, impact }, ctx);
+    this.#hub.announce({ ...warning, ...COMMON, phase: "opened", summary, impact }, ctx);
   }
 
   #end(warning: Warning, ctx: Context): void {
     const clusterId = warning.subject.slice(PREFIX.length);
-    const isRenewed = this.#o.catalog.cluster(clusterId) !== undefined;
+    const isRenewed = this.#hub.registry.catalog.cluster(clusterId) !== undefined;
     // An agent that has stopped may start again with the same token.
     if (!isRenewed && ctx.now < expiryOf(warning)) return;
     this.#open.delete(keyOf(warning));
     const summary = isRenewed
       ? `The agent's token for ${clusterId} was renewed.`
       : `The agent's token for ${clusterId} has expired, and the cluster is no longer registered.`;
-    this.#o.announce({ ...warning, ...COMMON, phase: "ended", summary, impact: "No cluster uses the old token." }, ctx);
+    const impact = "No cluster uses the old token.";
+    this.#hub.announce({ ...warning, ...COMMON, phase: "ended", summary, impact }, ctx);
   }
 }
 

@@ -9,7 +9,6 @@ import type { SecretKeys } from "../../base/wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import { type ClusterRegistration, type DeclaredSet, registrationOf } from "../../catalog/registry/index.ts";
 import type { Host } from "../../hub/feature.ts";
-import type { Consensus } from "../../protocols/consensus/index.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { atEdges } from "../declaration/key.ts";
 import { SERVICE, SITE, TOP_LEVEL } from "../declaration/keys.ts";
@@ -20,14 +19,13 @@ import type { SiteRules } from "./feed.ts";
 import {
   closureOf,
   type Head,
-  headKey,
   headsIn,
   MAX_DECLARED_BYTES,
   MAX_NAMESPACES,
   partsIn,
+  replacement,
   stampOf,
   unpack,
-  writesOf,
 } from "./stored-form.ts";
 
 export interface Declared {
@@ -66,13 +64,17 @@ const COPY_WITHIN_MS: DurationMs = 10_000;
 export class Declarations {
   hasDns = false;
   hasReceivers = false;
+  // Each of the next four is the same object until a declaration changes.
+  rules: AllRules = rulesOf([]);
+  audiences: readonly Audience[] = [];
+  /** Each `namespace/service` to which a site sends visitors. */
+  visited: ReadonlySet<string> = new Set();
+  /** Those of them whose sites are all in maintenance. Their applications may be stopped on purpose. */
+  closed: ReadonlySet<string> = new Set();
   readonly #hub: Pick<Host, "agreement" | "registry">;
   readonly #replicas = new Map<GroupId, Replica>();
   readonly #declared = new Map<string, Unpacked>();
   #all: readonly Declared[] = [];
-  #rules: AllRules = rulesOf([]);
-  #closed: ReadonlySet<string> = new Set();
-  #audiences: readonly Audience[] = [];
   /** Groups whose stored commit index may not cover their newest declaration. */
   readonly #unsealed = new Set<GroupId>();
   /** The earliest time for the next copy, or Infinity while the region has everything. */
@@ -80,19 +82,6 @@ export class Declarations {
 
   constructor(hub: Pick<Host, "agreement" | "registry">) {
     this.#hub = hub;
-  }
-
-  get rules(): AllRules {
-    return this.#rules;
-  }
-
-  /** The result of `closedServices`. It is the same set until a declaration changes. */
-  get closed(): ReadonlySet<string> {
-    return this.#closed;
-  }
-
-  get audiences(): readonly Audience[] {
-    return this.#audiences;
   }
 
   of(namespace: string): Declared | undefined {
@@ -149,9 +138,11 @@ export class Declarations {
     this.#all = all;
     this.hasDns = all.some(({ declaration }) => declaration.dns);
     this.hasReceivers = all.some(({ declaration }) => declaration.notifications?.length);
-    this.#rules = rulesOf(all);
-    this.#closed = closedServices(this.#rules);
-    this.#audiences = all.map(({ head, declaration: { namespace, notifications = [] } }) => ({
+    this.rules = rulesOf(all);
+    this.visited = servicesAt(this.rules, () => true);
+    const open = servicesAt(this.rules, ({ pass }) => !pass);
+    this.closed = new Set([...this.visited].filter((service) => !open.has(service)));
+    this.audiences = all.map(({ head, declaration: { namespace, notifications = [] } }) => ({
       namespace,
       stamp: stampOf(head),
       receivers: notifications,
@@ -188,37 +179,31 @@ export class Declarations {
       .sort((a, b) => stampOf(a) - stampOf(b));
     const parts = head && partsIn(source.keys, head.namespace, head.versions[0]);
     this.#copyAt = parts ? now + COPY_WITHIN_MS : Number.POSITIVE_INFINITY;
-    if (head && parts) copyInto(target, copy.keys, head, parts, this.#copyAt);
-    return Boolean(parts);
+    if (!head || !parts) return false;
+    const change = replacement(copy.keys, head, parts, []);
+    target.propose({ kind: "transaction", ...change }, this.#copyAt, () => undefined);
+    return true;
   }
 }
 
-/** The condition keeps a delayed copy from replacing a newer one. */
-function copyInto(target: Consensus, keys: SecretKeys, head: Head, parts: readonly string[], deadline: Millis): void {
-  const key = headKey(head.namespace);
-  const conditions = [{ kind: "version", key, version: keys.get(key)?.version ?? 0 } as const];
-  target.propose(
-    { kind: "transaction", conditions, writes: writesOf(keys, head, parts, []) },
-    deadline,
-    () => undefined,
-  );
+/** The clock keeps stamps rising when the global group is founded again, while a region still has its copies. */
+export function nextStamp(registry: Host["registry"], now: Millis): number {
+  const stamps = [...registry.catalog.hubs()].map(({ record }) => record?.declaredStamp ?? 0);
+  return Math.max(Math.floor(now), Math.max(registry.declared.stamp, ...stamps) + 1);
 }
 
 export function clustersOf(declaration: Declaration): ClusterRegistration[] {
   return registrationsOf(declaration).map((body) => registrationOf(body as Parameters<typeof registrationOf>[0]));
 }
 
-/** Each `namespace/service` whose sites are all in maintenance. Its application may be stopped on purpose. */
-export function closedServices({ rules }: AllRules): Set<string> {
-  const used = (isClosed: boolean): string[] =>
-    rules.flatMap(({ namespace, sites }) =>
-      sites
-        .filter(({ pass }) => Boolean(pass) === isClosed)
-        .flatMap(servicesOf)
-        .map((service) => `${namespace}/${service}`),
-    );
-  const open = new Set(used(false));
-  return new Set(used(true).filter((service) => !open.has(service)));
+function servicesAt({ rules }: AllRules, isMeant: (site: SiteRules["sites"][number]) => boolean): Set<string> {
+  const used = rules.flatMap(({ namespace, sites }) =>
+    sites
+      .filter(isMeant)
+      .flatMap(servicesOf)
+      .map((service) => `${namespace}/${service}`),
+  );
+  return new Set(used);
 }
 
 function unpacked(head: Head, parts: readonly string[]): Unpacked {

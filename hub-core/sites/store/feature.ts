@@ -6,8 +6,8 @@ import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { Feature, Host } from "../../hub/feature.ts";
 import { extended } from "../../hub/requests/rules.ts";
 import type { Consensus } from "../../protocols/consensus/index.ts";
-import { type AllRules, Declarations } from "./declarations.ts";
-import { headKey, headsIn, partsIn, unpack, writesOf } from "./stored-form.ts";
+import { type AllRules, Declarations, nextStamp } from "./declarations.ts";
+import { headsIn, partsIn, replacement, unpack } from "./stored-form.ts";
 
 declare module "../../base/machine/feature-types.ts" {
   interface FeatureTypes {
@@ -90,11 +90,8 @@ function republish({ agreement, registry }: Host, id: string, namespace: string,
   const head = headsIn(keys).get(namespace);
   const parts = head && partsIn(keys, namespace, head.versions[0]);
   if (!head || !parts) return ctx.reply(id, answered(null));
-  const stamps = [...registry.catalog.hubs()].map(({ record }) => record?.declaredStamp ?? 0);
-  const stamp = Math.max(Math.floor(ctx.now), Math.max(registry.declared.stamp, ...stamps) + 1);
   const [current, ...earlier] = head.versions;
-  const writes = writesOf(keys, { ...head, versions: [{ ...current, stamp }, ...earlier] }, parts, earlier);
-  const key = headKey(namespace);
-  const conditions = [{ kind: "version", key, version: keys.get(key)?.version ?? 0 } as const];
-  agreement.writeSecrets(id, { kind: "state-transaction", group: GLOBAL_GROUP, conditions, writes }, ctx);
+  const versions = [{ ...current, stamp: nextStamp(registry, ctx.now) }, ...earlier] as const;
+  const change = replacement(keys, { ...head, versions }, parts, earlier);
+  agreement.writeSecrets(id, { kind: "state-transaction", group: GLOBAL_GROUP, ...change }, ctx);
 }

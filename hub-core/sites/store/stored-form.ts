@@ -151,6 +151,13 @@ export function writesOf(
   ];
 }
 
+/** `writesOf` with a condition, which keeps a delayed transaction from replacing a newer head. */
+export function replacement(keys: SecretKeys, head: Head, parts: readonly string[], kept: readonly StoredVersion[]) {
+  const key = headKey(head.namespace);
+  const conditions = [{ kind: "version", key, version: keys.get(key)?.version ?? 0 } as const];
+  return { conditions, writes: writesOf(keys, head, parts, kept) };
+}
+
 function partKeys(namespace: string, { stamp, packed_bytes }: StoredVersion): string[] {
   const length = Math.ceil(packed_bytes / PART_BYTES);
   return Array.from({ length }, (_, i) => `${SECRET_PREFIX}${namespace}/${stamp}/${i}`);

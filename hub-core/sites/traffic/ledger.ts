@@ -8,7 +8,7 @@ import type { Context } from "../../base/machine/outbox.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { Host } from "../../hub/feature.ts";
 import type { Declaration } from "../declaration/declaration.ts";
-import { HostTable } from "../declaration/hosts.ts";
+import { sitesByHost } from "../declaration/hosts.ts";
 import { MAX_BUSY, type TrafficBatch, TrafficInbox } from "./batches.ts";
 import { STEP_MS, startOf } from "./figures.ts";
 import { isOfferOf, type TrafficQuery, type Unstored } from "./parts.ts";
@@ -140,7 +140,6 @@ export class Ledger {
   /** A site that has been removed is still found by its first host. */
   #hostsOf(host: string): readonly string[] {
     const sites = this.#hub.declarations.rules.rules.flatMap((rules) => rules.sites);
-    const table = new HostTable(sites.flatMap(({ hosts }) => hosts.map((each) => [each, hosts] as const)));
-    return [host, ...(table.find(host) ?? [])];
+    return [host, ...(sitesByHost(sites).find(host)?.hosts ?? [])];
   }
 }

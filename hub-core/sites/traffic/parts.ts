@@ -1,23 +1,21 @@
 /** The question about traffic, and the part of the answer that one hub has. Parts are combined by concatenation. */
 
-import { covers, type Namespaces } from "../../base/namespaces.ts";
 import type { ClusterId, HubId, Millis } from "../../base/types.ts";
 import type { Declaration } from "../declaration/declaration.ts";
+import { isListed, type NamespaceFilter } from "../namespace-filter.ts";
 import { errorsOf, requestsOf, type Step, startOf, sumOf } from "./figures.ts";
 import type { Figures, Offer, Series, Span, TrafficRow } from "./rows.ts";
 import { keyOf } from "./table.ts";
 import { type Uptime, uptimeOf } from "./uptime.ts";
 
-export interface TrafficQuery {
+export interface TrafficQuery extends NamespaceFilter {
   /** Both are the start of a step, and `until` is excluded. */
   readonly since: Millis;
   readonly until: Millis;
   readonly step: Step;
-  readonly namespace?: string | undefined;
   readonly service?: string | undefined;
   readonly site?: string | undefined;
   readonly cluster?: ClusterId | undefined;
-  readonly within?: Namespaces | undefined;
   /** Shortens the list of clusters. With `failing`, hubs read no uptime. */
   readonly clusters?: "failing" | "totals" | undefined;
   readonly clusters_after?: ClusterId | undefined;
@@ -50,13 +48,8 @@ export interface TrafficPart {
 /** A hub serves nothing else while it reads, so it refuses a query for more rows. */
 export const MAX_ROWS_READ = 10_000;
 
-export function isOfferOf({ namespace, service, cluster, within = null }: TrafficQuery, offer: Offer): boolean {
-  return (
-    (namespace ?? offer.namespace) === offer.namespace &&
-    (service ?? offer.service) === offer.service &&
-    (cluster ?? offer.cluster) === offer.cluster &&
-    covers(within, offer.namespace)
-  );
+export function isOfferOf(query: TrafficQuery, { namespace, service, cluster }: Offer): boolean {
+  return isListed(namespace, query) && service === (query.service ?? service) && cluster === (query.cluster ?? cluster);
 }
 
 export function uncountedIn({ namespace, sites, services }: Declaration, query: TrafficQuery): string[] {

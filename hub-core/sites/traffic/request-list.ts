@@ -1,6 +1,6 @@
 /** The recent requests that failed, were retried or were slow, in an isolate or a hub (TRAFFIC-20). */
 
-import { covers } from "../../base/namespaces.ts";
+import { isListed } from "../namespace-filter.ts";
 import type { TrafficPart, TrafficQuery } from "./parts.ts";
 import type { TroubledRequest } from "./rows.ts";
 
@@ -80,13 +80,13 @@ export function selected(requests: readonly TroubledRequest[], query: RequestQue
 }
 
 function matches(request: TroubledRequest, query: RequestQuery): boolean {
-  const { site = request.host, cluster, id = "", since = 0, within = null } = query;
+  const { site = request.host, cluster, id = "", since = 0 } = query;
   return (
-    (["namespace", "service", "kind"] as const).every((name) => (query[name] ?? request[name]) === request[name]) &&
+    (["service", "kind"] as const).every((name) => (query[name] ?? request[name]) === request[name]) &&
     (site.startsWith("*.") ? request.host.endsWith(site.slice(1)) : site === request.host) &&
     (cluster === undefined || request.attempts.some(({ cluster_id }) => cluster_id === cluster)) &&
     request.id.toLowerCase().startsWith(id.toLowerCase()) &&
     Date.parse(request.at) >= since &&
-    covers(within, request.namespace)
+    isListed(request.namespace, query)
   );
 }

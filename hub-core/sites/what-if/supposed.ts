@@ -7,6 +7,7 @@ import { answered, type Reply, refused } from "../../base/problem.ts";
 import { type ClusterId, type Coordinates, DEFAULT_NAMESPACE, type HubId, type Json } from "../../base/types.ts";
 import { CLUSTER_DEFAULTS, type ClusterRecord, type ClusterState } from "../../base/wire/catalog.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
+import type { ServiceName } from "../active/lease.ts";
 import { serviceKey } from "../active/lease.ts";
 import type { CatalogCopy } from "./copy.ts";
 import { type Active, type Policy, policyOf } from "./policy.ts";
@@ -46,9 +47,7 @@ export interface Supposition {
   readonly singleActive?: { readonly namespace: string; readonly services: readonly Active[] };
 }
 
-interface Promotion {
-  readonly namespace: string;
-  readonly service: string;
+interface Promotion extends ServiceName {
   readonly clusterId: ClusterId;
 }
 

@@ -24,11 +24,7 @@ export interface Counted extends Stream {
   readonly clusterId: ClusterId;
 }
 
-export interface Demand {
-  readonly from: string;
-  readonly position: Position;
-  readonly service: string;
-  readonly namespace: string | null;
+export interface Demand extends Pick<Stream, "from" | "position" | "service" | "namespace"> {
   readonly rps: number;
 }
 

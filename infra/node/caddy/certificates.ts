@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
+import pLimit from "p-limit";
 import { delayOf } from "../../../hub-core/base/time/backoff.ts";
 import { makeDirectory, readDisposableJson, writeJson, writeWhole } from "../../base/runtime/files.ts";
 import { CERTIFICATES, type Certificate, certificateIn, fileOf, OWN, storedPem } from "./store.ts";
@@ -88,7 +89,7 @@ export class HostCertificates {
   #orderedAt: number[] = [];
   #prunedAt = performance.now();
   #steps = 0;
-  #writing: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
 
   static async open(options: CertificatesOptions): Promise<HostCertificates> {
     await makeDirectory(join(options.home, CERTIFICATES));
@@ -297,11 +298,5 @@ export class HostCertificates {
     else this.#attempts.delete(name);
     for (const [other, { at }] of this.#attempts) if (Date.now() - at > 2 * REISSUE_MS) this.#attempts.delete(other);
     return this.#inTurn(() => writeJson(attemptsFile(this.#options.home), [...this.#attempts]));
-  }
-
-  #inTurn(write: () => Promise<void>): Promise<void> {
-    const done = this.#writing.then(write);
-    this.#writing = done.catch(() => undefined);
-    return done;
   }
 }

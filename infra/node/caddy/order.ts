@@ -7,6 +7,7 @@ import { type IncomingMessage, get as plainGet } from "node:http";
 import { get as secureGet } from "node:https";
 import { createServer, isIPv6 } from "node:net";
 import { join } from "node:path";
+import pLimit from "p-limit";
 import { USER_AGENT } from "../../../client/user-agent.ts";
 import { type CaddySettings, LETS_ENCRYPT } from "../../../hub-core/base/config/caddy.ts";
 import { makeDirectory } from "../../base/runtime/files.ts";
@@ -36,7 +37,7 @@ export class Orders implements Authority {
   /** A challenge of our own, which shows whether the authority's would arrive. */
   readonly #trial = { token: randomBytes(16).toString("hex"), answer: randomBytes(16).toString("hex") };
   /** Orders run one at a time, because they share an account and a directory. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = pLimit(1);
   #port: number | null = null;
 
   constructor(options: OrdersOptions) {
@@ -64,9 +65,7 @@ export class Orders implements Authority {
   }
 
   order(host: string): Promise<string> {
-    const done = this.#queue.then(() => this.#order(host));
-    this.#queue = done.catch(() => undefined);
-    return done;
+    return this.#inTurn(() => this.#order(host));
   }
 
   /** Caddy is stopped after its first attempt, so that all servers together keep to one schedule of retries. */

@@ -1,5 +1,5 @@
 /** Routes that list and choose the active clusters of services with `failover: single_active`. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import {
@@ -10,16 +10,8 @@ import {
 } from "../../../hub-core/sites/active/answers.ts";
 import { askBroadest, askGroup, hostedMembers, writeKey } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import {
-  body,
-  idempotencyHeader,
-  idSchema,
-  jsonOf,
-  problems,
-  refuseInvalid,
-  sendProblem,
-} from "../../pipeline/http/index.ts";
+import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../../pipeline/http/index.ts";
+import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { sitesQuerySchema } from "./schemas.ts";
 
 const MAX_ERROR_CHARACTERS = 300;
@@ -83,14 +75,12 @@ const listQuerySchema = sitesQuerySchema.extend({
 
 const listSchema = z.object({ services: z.array(activeServiceSchema), poll_ms: z.number() }).openapi("ActiveServices");
 
-const writing = { method: "post" as const, tags: ["Sites"], middleware: requires("operator", "namespace") };
 const written = { 200: jsonOf<ActiveService>()(activeServiceSchema, "The service after this call"), ...problems };
 
 const getActive = createRoute({
+  ...reading,
   operationId: "listActiveServices",
-  method: "get",
   path: "/api/active",
-  tags: ["Sites"],
   summary: "List the services with a single active cluster, and the changes that are under way",
   middleware: requires("viewer", "agent"),
   request: { query: listQuerySchema },
@@ -116,7 +106,7 @@ const postReport = createRoute({
   responses: written,
 });
 
-export const activeRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
+export const activeRoutes = newRoutes()
   .openapi(getActive, async (c) => {
     const { namespace, promotes } = c.req.valid("query");
     const mayPromote = promotes !== "false" && c.env.caller.role !== "viewer";
@@ -126,23 +116,21 @@ export const activeRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const isAwaited = mayPromote && reply.ok && reply.value.services.some(awaitsReadiness);
     if (isAwaited && hostedMembers(GLOBAL_GROUP, c.env.deployment).length === 0)
       await askGroup(c, GLOBAL_GROUP, question, { effect: "read" });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, reply);
   })
   .openapi(postPromote, async (c) => {
     const { namespace, cluster_id: clusterId, force, skip_promotion: skipPromotion } = c.req.valid("json");
     const idempotencyKey = writeKey(c);
     const asked = { namespace, service: c.req.valid("param").name, clusterId, force, skipPromotion, idempotencyKey };
     const options = { effect: "write", idempotencyKey } as const;
-    const reply = await askGroup(c, GLOBAL_GROUP, { kind: "active-promote", ...asked }, options);
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, askGroup(c, GLOBAL_GROUP, { kind: "active-promote", ...asked }, options));
   })
   .openapi(postReport, async (c) => {
     const { error, ...result } = c.req.valid("json");
     const report = { ...result, service: c.req.valid("param").name, error: error === null ? null : oneLine(error) };
     // The epoch and the attempt make a repetition harmless.
     const options = { effect: "write", idempotencyKey: writeKey(c) } as const;
-    const reply = await askGroup(c, GLOBAL_GROUP, { kind: "active-report", ...report }, options);
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, askGroup(c, GLOBAL_GROUP, { kind: "active-report", ...report }, options));
   });
 
 /** The text comes from a command's output, and goes to terminals and chats. */

@@ -3,6 +3,7 @@
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { ClusterId, DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
+import type { RequestOf } from "../../../hub-core/hub/index.ts";
 import type { Applied, Maintenance, Unserved } from "../../../hub-core/sites/apply/answers.ts";
 import type { Plan, PlanRequest } from "../../../hub-core/sites/apply/plan.ts";
 import type { Revived } from "../../../hub-core/sites/declaration/declaration.ts";
@@ -54,30 +55,18 @@ export function switchMaintenance(
   c: HubContext,
   asked: { readonly namespace: string; readonly host: string; readonly on: boolean },
 ): Promise<Reply<Maintenance>> {
-  return atGlobalGroup(c, async (request) => {
-    const members = membersHere(c);
-    const withinMs = agreementWithin(c.env.deployment.federation.settings.consensus);
-    const question = { kind: "sites-switch", ...asked, pass: crypto.randomUUID().replaceAll("-", "") } as const;
-    const action = asked.on ? "maintenance_on" : "maintenance_off";
-    for (let plans = 1; plans <= MAX_PLANS; plans++) {
-      const planned = await onceStarted(() => askInTurn(c, members, question, { withinMs, effect: "read" }));
+  const { host, on } = asked;
+  const question = { kind: "sites-switch", ...asked, pass: crypto.randomUUID().replaceAll("-", "") } as const;
+  const change = { action: on ? "maintenance_on" : "maintenance_off", host } as const;
+  return atGlobalGroup(c, (request) =>
+    untilUncontended(async () => {
+      const planned = await plan(c, question);
       if (!planned.ok) return planned;
       const { shown, write } = planned.value;
-      if (write === null) return answered(shown);
-      const storing = {
-        kind: "sites-write",
-        action,
-        host: asked.host,
-        idempotencyKey: crypto.randomUUID(),
-        ...write,
-      } as const;
-      const written = await askInTurn(c, members, storing, { withinMs, effect: "write", idempotencyKey: request });
-      if (written.ok) return answered(shown);
-      if (written.problem.code !== "prefix_changed") return written;
-      await sleep(Math.random() * plans * POLL_MS);
-    }
-    return CONTENDED;
-  });
+      const written = write && (await store(c, { ...change, ...write }, request));
+      return written && !written.ok ? written : answered(shown);
+    }),
+  );
 }
 
 /** Runs `here`, or hands the call to the nearest edge that has a working hub of the global group. */
@@ -99,33 +88,31 @@ async function atGlobalGroup<T>(c: HubContext, here: (request: string) => Promis
 }
 
 /** `request` makes a repetition harmless, also after another apply. */
-export async function applyHere(c: HubContext, intent: Intent, request: string): Promise<Reply<Applied>> {
+export function applyHere(c: HubContext, intent: Intent, request: string): Promise<Reply<Applied>> {
   const { namespace, wanted, allow, seen, isAlone, dryRun, force } = intent;
-  const { deployment } = c.env;
-  const members = membersHere(c);
-  const withinMs = agreementWithin(deployment.federation.settings.consensus);
-  const edges = [c.req.url, ...deployment.regionUrls.values()];
+  const isRestore = wanted.kind === "restore";
+  const edges = [c.req.url, ...c.env.deployment.regionUrls.values()];
   const cookieKey = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(33))));
   const question = { kind: "sites-plan", namespace, wanted, allow, seen, isAlone, edges, cookieKey, request } as const;
   const tunnels = c.env.tunnels && { env: c.env.tunnels, namespace };
   const trials = new Trials(c.env.checkEnv);
-  for (let plans = 1; plans <= MAX_PLANS; plans++) {
-    const planned = await onceStarted(() => askInTurn(c, members, question, { withinMs, effect: "read" }));
+  return untilUncontended<Applied>(async () => {
+    const planned = await plan(c, question);
     if (!planned.ok) return planned;
     const { version, changes, risks, typos, newChecks, write } = planned.value;
     trials.hosts = new Map(planned.value.hosts?.map((host) => [host.service, host]));
-    const broken = wanted.kind === "restore" ? [] : await trials.unserved(risks);
-    const refusing = wanted.kind === "restore" ? [] : await trials.refusing(planned.value.hostChanges ?? [], tunnels);
+    const broken = isRestore ? [] : await trials.unserved(risks);
+    const refusing = isRestore ? [] : await trials.refusing(planned.value.hostChanges ?? [], tunnels);
     const lost = [...Map.groupBy([...broken, ...refusing], ({ service }) => service).values()].flatMap(
       ([first]) => first ?? [],
     );
-    const unserved = wanted.kind === "restore" ? [] : [...lost, ...(await withVisitors(c, namespace, typos))];
-    const failing = wanted.kind === "restore" ? [] : await trials.failing(newChecks);
+    const unserved = isRestore ? [] : [...lost, ...(await withVisitors(c, namespace, typos))];
+    const failing = isRestore ? [] : await trials.failing(newChecks);
     const failed = risks.filter((risk) => broken.some(({ service }) => service === risk.service));
     const revived = [...planned.value.revived, ...failed.flatMap(({ fallback }) => fallback)];
     const unasked = revived.filter(({ allowed }) => !allowed);
     // A restore shows the records only to ask, and must not wait for a provider otherwise.
-    const isSettled = wanted.kind === "restore" && intent.takeOver;
+    const isSettled = isRestore && intent.takeOver;
     const taken = planned.value.takeOver && !isSettled ? await readTakeOver(c, planned.value.takeOver, force) : null;
     if (taken && !taken.ok) return taken;
     const found = {
@@ -144,25 +131,32 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
       ...(taken && { take_over: taken.value }),
       pending: [],
     };
-    if (dryRun && wanted.kind === "restore") return unasked.length > 0 ? withheld(unasked, intent) : answered(found);
+    if (dryRun && isRestore) return unasked.length > 0 ? withheld(unasked, intent) : answered(found);
     if (dryRun) return answered({ ...found, moves: await movesOf(c, planned.value) });
-    if (write === null) return answered({ ...found, pending: await pendingAt(c, members, namespace, version) });
+    if (write === null) return answered({ ...found, pending: await pendingAt(c, namespace, version) });
     if (unserved.length > 0 && !force) return unsafe(unserved);
     if (unasked.length > 0) return withheld(unasked, intent);
     if (taken && needsConfirmation(taken.value) && !intent.takeOver) return unconfirmed(taken.value);
-    const idempotencyKey = crypto.randomUUID();
-    const storing = { kind: "sites-write", action: wanted.kind, idempotencyKey, ...write } as const;
-    const written = await askInTurn(c, members, storing, { withinMs, effect: "write", idempotencyKey: request });
-    if (written.ok)
-      return answered({
-        ...found,
-        version: write.version,
-        pending: await pendingAt(c, members, namespace, write.version),
-      });
-    if (written.problem.code !== "prefix_changed") return written;
+    const written = await store(c, { action: wanted.kind, ...write }, request);
+    if (!written.ok) return written;
+    return answered({ ...found, version: write.version, pending: await pendingAt(c, namespace, write.version) });
+  });
+}
+
+/** `attempt` plans and writes. It runs again if another change has come between the two. */
+async function untilUncontended<T>(attempt: () => Promise<Reply<T>>): Promise<Reply<T>> {
+  for (let plans = 1; plans <= MAX_PLANS; plans++) {
+    const reply = await attempt();
+    if (reply.ok || reply.problem.code !== "prefix_changed") return reply;
     await sleep(Math.random() * plans * POLL_MS);
   }
   return CONTENDED;
+}
+
+function store(c: HubContext, write: Omit<RequestOf<"sites-write">, "kind" | "idempotencyKey">, request: string) {
+  const withinMs = agreementWithin(c.env.deployment.federation.settings.consensus);
+  const storing = { kind: "sites-write", idempotencyKey: crypto.randomUUID(), ...write } as const;
+  return askInTurn(c, membersHere(c), storing, { withinMs, effect: "write", idempotencyKey: request });
 }
 
 function membersHere({ env }: HubContext): HubId[] {
@@ -176,9 +170,10 @@ function mayWorkElsewhere(reply: Reply): boolean {
 }
 
 /** An apply often follows the start of a federation at once. */
-async function onceStarted<T>(ask: () => Promise<Reply<T>>): Promise<Reply<T>> {
+async function plan<K extends "sites-plan" | "sites-switch">(c: HubContext, question: RequestOf<K>) {
+  const withinMs = agreementWithin(c.env.deployment.federation.settings.consensus);
   for (const deadline = Date.now() + STARTED_WITHIN_MS; ; await sleep(5 * POLL_MS)) {
-    const reply = await ask();
+    const reply = await askInTurn(c, membersHere(c), question, { withinMs, effect: "read" });
     if (reply.ok || reply.problem.extra?.synced !== false || Date.now() >= deadline) return reply;
   }
 }
@@ -201,14 +196,9 @@ async function movesOf(c: HubContext, { supposition, write }: Plan): Promise<App
 }
 
 /** Waits until the catalog matches the version, so that the caller's next request finds its clusters. */
-async function pendingAt(
-  { env }: HubContext,
-  members: readonly HubId[],
-  namespace: string,
-  version: number,
-): Promise<readonly ClusterId[]> {
+async function pendingAt(c: HubContext, namespace: string, version: number): Promise<readonly ClusterId[]> {
   for (const deadline = Date.now() + REGISTERED_WITHIN_MS; ; await sleep(POLL_MS)) {
-    const replies = await env.hubs.among(members).askEach({ kind: "sites-progress", namespace });
+    const replies = await c.env.hubs.among(membersHere(c)).askEach({ kind: "sites-progress", namespace });
     const progress = replies.flatMap(({ reply }) => (reply.ok ? [reply.value] : []));
     const pending = [...new Set(progress.flatMap((each) => each.pending))];
     const isDone = pending.length === 0 && progress.every((each) => each.version >= version);

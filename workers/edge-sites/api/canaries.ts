@@ -1,5 +1,5 @@
 /** Routes that start, list, stop and clear canaries. Any one hub can carry them out. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { hash32 } from "../../../hub-core/base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
@@ -7,17 +7,8 @@ import { CANARY_STATES, MAX_STEPS, STOP_CAUSES } from "../../../hub-core/sites/c
 import { DEFAULT_PLAN } from "../../../hub-core/sites/canary/requests.ts";
 import { WAIT_REASONS } from "../../../hub-core/sites/canary/verdict.ts";
 import { askBroadest, writeKey } from "../../hub-client/index.ts";
-import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import {
-  body,
-  idempotencyHeader,
-  idSchema,
-  jsonOf,
-  problems,
-  refuseInvalid,
-  sendProblem,
-} from "../../pipeline/http/index.ts";
+import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../../pipeline/http/index.ts";
+import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { sitesQuerySchema } from "./schemas.ts";
 
 const DAY_MS = 86_400_000;
@@ -88,14 +79,11 @@ const stopSchema = z
   .strictObject({ namespace, version: version.optional().openapi({ description: "Needed if it has no canary" }) })
   .openapi("StopCanary");
 
-const write = { tags: ["Sites"], middleware: requires("operator", "namespace") };
 const named = { headers: idempotencyHeader, params: z.object({ service: idSchema }) };
 const responses = { 200: jsonOf<AnswerTo<"canary-start">>()(canarySchema, "The canary afterwards"), ...problems };
 
 const getCanaries = createRoute({
-  method: "get",
-  tags: ["Sites"],
-  middleware: requires("viewer"),
+  ...reading,
   operationId: "listCanaries",
   path: "/api/canaries",
   summary: "List the canaries that are running, promoted or stopped",
@@ -107,8 +95,7 @@ const getCanaries = createRoute({
 });
 
 const postStart = createRoute({
-  ...write,
-  method: "post",
+  ...writing,
   operationId: "startCanary",
   path: "/api/canaries/{service}/start",
   summary: "Move a service's clients to a version step by step",
@@ -117,8 +104,7 @@ const postStart = createRoute({
 });
 
 const postStop = createRoute({
-  ...write,
-  method: "post",
+  ...writing,
   operationId: "stopCanary",
   path: "/api/canaries/{service}/stop",
   summary: "Take all clients from a version. It needs no quorum",
@@ -127,7 +113,7 @@ const postStop = createRoute({
 });
 
 const deleteCanary = createRoute({
-  ...write,
+  ...writing,
   method: "delete",
   operationId: "clearCanary",
   path: "/api/canaries/{service}",
@@ -136,11 +122,8 @@ const deleteCanary = createRoute({
   responses,
 });
 
-export const canaryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
-  .openapi(getCanaries, async (c) => {
-    const reply = await askBroadest(c, { kind: "canary-list", ...c.req.valid("query") });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
+export const canaryRoutes = newRoutes()
+  .openapi(getCanaries, (c) => sendReply(c, askBroadest(c, { kind: "canary-list", ...c.req.valid("query") })))
   .openapi(postStart, async (c) => {
     const plan = c.req.valid("json");
     const reply = await askBroadest(c, {
@@ -154,17 +137,15 @@ export const canaryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
       minRequests: plan.min_requests,
       slowMs: plan.slow_ms ?? null,
     });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, reply);
   })
   .openapi(postStop, async (c) => {
     const asked = { ...c.req.valid("param"), ...c.req.valid("json") };
-    const reply = await askBroadest(c, { kind: "canary-stop", id: idOf(writeKey(c), asked), ...asked });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, askBroadest(c, { kind: "canary-stop", id: idOf(writeKey(c), asked), ...asked }));
   })
-  .openapi(deleteCanary, async (c) => {
-    const reply = await askBroadest(c, { kind: "canary-clear", ...c.req.valid("param"), ...c.req.valid("query") });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  });
+  .openapi(deleteCanary, (c) =>
+    sendReply(c, askBroadest(c, { kind: "canary-clear", ...c.req.valid("param"), ...c.req.valid("query") })),
+  );
 
 /** A repeated request names the same run, also at another hub. A key that is reused for another plan does not. */
 function idOf(key: string, asked: object): string {

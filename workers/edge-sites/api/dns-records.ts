@@ -1,11 +1,10 @@
 /** Routes that show the public DNS records that the hubs keep, and pause their changes. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { PROVIDER_NAMES } from "../../../hub-core/sites/declaration/dns-providers.ts";
 import { ADDRESS_STATES, DNS_STATES, type DnsList } from "../../../hub-core/sites/dns/answers.ts";
 import { askBroadest } from "../../hub-client/index.ts";
-import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
+import { body, idempotencyHeader, jsonOf, problems } from "../../pipeline/http/index.ts";
+import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { dnsRecordSchema, namespaceQuerySchema, sitesQuerySchema } from "./schemas.ts";
 
 const records = z.array(dnsRecordSchema);
@@ -46,18 +45,10 @@ const hostsSchema = z
   .openapi("DnsHosts");
 
 const responses = { 200: jsonOf<DnsList>()(listSchema, "The hosts and their records"), ...problems };
-const writing = {
-  method: "post" as const,
-  tags: ["Sites"],
-  middleware: requires("operator", "namespace"),
-  request: { headers: idempotencyHeader, body: body(hostsSchema) },
-  responses,
-};
+const pausing = { ...writing, request: { headers: idempotencyHeader, body: body(hostsSchema) }, responses };
 
 const getRecords = createRoute({
-  method: "get",
-  tags: ["Sites"],
-  middleware: requires("viewer"),
+  ...reading,
   operationId: "listDnsRecords",
   path: "/api/dns-records",
   summary: "List the wanted and the published DNS records of sites, with the reason for each change",
@@ -66,29 +57,22 @@ const getRecords = createRoute({
 });
 
 const postPause = createRoute({
-  ...writing,
+  ...pausing,
   operationId: "pauseDns",
   path: "/api/dns-records/pause",
   summary: "Stop changing DNS records, so that a person can edit them",
 });
 
 const postResume = createRoute({
-  ...writing,
+  ...pausing,
   operationId: "resumeDns",
   path: "/api/dns-records/resume",
   summary: "Let the hubs change DNS records again",
 });
 
-export const dnsRecordRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
-  .openapi(getRecords, async (c) => {
-    const reply = await askBroadest(c, { kind: "dns-list", ...c.req.valid("query") });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
-  .openapi(postPause, async (c) => {
-    const reply = await askBroadest(c, { kind: "dns-pause", ...c.req.valid("json"), paused: true });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
-  .openapi(postResume, async (c) => {
-    const reply = await askBroadest(c, { kind: "dns-pause", ...c.req.valid("json"), paused: false });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  });
+export const dnsRecordRoutes = newRoutes()
+  .openapi(getRecords, (c) => sendReply(c, askBroadest(c, { kind: "dns-list", ...c.req.valid("query") })))
+  .openapi(postPause, (c) => sendReply(c, askBroadest(c, { kind: "dns-pause", ...c.req.valid("json"), paused: true })))
+  .openapi(postResume, (c) =>
+    sendReply(c, askBroadest(c, { kind: "dns-pause", ...c.req.valid("json"), paused: false })),
+  );

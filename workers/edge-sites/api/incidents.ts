@@ -1,10 +1,8 @@
 /** Routes that list and end incidents. Every hub has all of them, so no other region is asked. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { FAULT_KINDS, FAULT_OUTCOMES } from "../../../hub-core/sites/incidents/records.ts";
 import { askSynced } from "../../hub-client/index.ts";
-import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
   cursorSchema,
   idempotencyHeader,
@@ -13,9 +11,8 @@ import {
   limitSchema,
   pastTimeSchema,
   problems,
-  refuseInvalid,
-  sendProblem,
 } from "../../pipeline/http/index.ts";
+import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 
 const stateSchema = z.enum(["open", "ended"]);
 const described = (description: string) => z.string().openapi({ description });
@@ -85,12 +82,10 @@ const incidentSchema = z
   .openapi("Incident");
 
 const listIncidents = createRoute({
+  ...reading,
   operationId: "listIncidents",
-  method: "get",
   path: "/api/incidents",
-  tags: ["Sites"],
   summary: "List incidents, newest first",
-  middleware: requires("viewer"),
   request: {
     query: z.object({
       since: pastTimeSchema(
@@ -114,38 +109,31 @@ const listIncidents = createRoute({
 });
 
 const getIncident = createRoute({
+  ...reading,
   operationId: "getIncident",
-  method: "get",
   path: "/api/incidents/{id}",
-  tags: ["Sites"],
   summary: "Get an incident",
-  middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
   responses: { 200: jsonOf<AnswerTo<"incident-get">>()(incidentSchema, "The incident"), ...problems },
 });
 
 const endIncident = createRoute({
+  ...writing,
   operationId: "endIncident",
-  method: "post",
   path: "/api/incidents/{id}/end",
-  tags: ["Sites"],
   summary: "End an incident and its alerts, although its faults may last",
-  middleware: requires("operator", "namespace"),
   request: { headers: idempotencyHeader, params: z.object({ id: idSchema }) },
   responses: { 200: jsonOf<AnswerTo<"incident-end">>()(incidentSchema, "The ended incident"), ...problems },
 });
 
-export const incidentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
+export const incidentRoutes = newRoutes()
   .openapi(listIncidents, async (c) => {
     const { cluster_id: clusterId, ...filter } = c.req.valid("query");
-    const reply = await askSynced(c, { kind: "incident-list", ...filter, clusterId });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, askSynced(c, { kind: "incident-list", ...filter, clusterId }));
   })
-  .openapi(endIncident, async (c) => {
-    const reply = await askSynced(c, { kind: "incident-end", incidentId: c.req.valid("param").id.toLowerCase() });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
-  .openapi(getIncident, async (c) => {
-    const reply = await askSynced(c, { kind: "incident-get", incidentId: c.req.valid("param").id.toLowerCase() });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  });
+  .openapi(endIncident, (c) =>
+    sendReply(c, askSynced(c, { kind: "incident-end", incidentId: c.req.valid("param").id.toLowerCase() })),
+  )
+  .openapi(getIncident, (c) =>
+    sendReply(c, askSynced(c, { kind: "incident-get", incidentId: c.req.valid("param").id.toLowerCase() })),
+  );

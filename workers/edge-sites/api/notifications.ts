@@ -1,22 +1,13 @@
 /** Routes that list the deliveries of notifications, and send a test message. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { RECEIVER_TYPES } from "../../../hub-core/sites/declaration/declaration.ts";
 import { DELIVERY_STATES, PHASES } from "../../../hub-core/sites/notifications/records.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { askBroadest, writeKey } from "../../hub-client/index.ts";
-import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import {
-  body,
-  idempotencyHeader,
-  idSchema,
-  jsonOf,
-  problems,
-  refuseInvalid,
-  sendProblem,
-} from "../../pipeline/http/index.ts";
+import { body, idempotencyHeader, idSchema, jsonOf, problems, sendProblem } from "../../pipeline/http/index.ts";
+import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { sitesQuerySchema } from "./schemas.ts";
 
 /** A receiver has 15 s to respond. */
@@ -58,9 +49,7 @@ const testSchema = z
   .openapi("TestNotifications");
 
 const getNotifications = createRoute({
-  method: "get",
-  tags: ["Sites"],
-  middleware: requires("viewer"),
+  ...reading,
   operationId: "listNotifications",
   path: "/api/notifications",
   summary: "List the receivers of notifications, and the latest 500 deliveries",
@@ -69,9 +58,7 @@ const getNotifications = createRoute({
 });
 
 const postTest = createRoute({
-  method: "post",
-  tags: ["Sites"],
-  middleware: requires("operator", "namespace"),
+  ...writing,
   operationId: "testNotifications",
   path: "/api/notifications/test",
   summary: "Send a test message, and wait for the receivers' responses",
@@ -82,11 +69,10 @@ const postTest = createRoute({
   },
 });
 
-export const notificationRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
-  .openapi(getNotifications, async (c) => {
-    const reply = await askBroadest(c, { kind: "notifications-list", ...c.req.valid("query") });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
+export const notificationRoutes = newRoutes()
+  .openapi(getNotifications, (c) =>
+    sendReply(c, askBroadest(c, { kind: "notifications-list", ...c.req.valid("query") })),
+  )
   .openapi(postTest, async (c) => {
     const { namespace, name } = c.req.valid("json");
     const started = await askBroadest(c, {

@@ -1,11 +1,11 @@
 /** Routes that apply, export, list and roll back the declarations of sites. */
-import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
+import { createRoute } from "@hono/zod-openapi";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import type { Applied, Maintenance } from "../../../hub-core/sites/apply/answers.ts";
 import { askBroadest } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
+import { body, idempotencyHeader, jsonOf, problems, sendProblem } from "../../pipeline/http/index.ts";
+import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { delaysAt } from "../traffic/cluster-use.ts";
 import { apply, switchMaintenance } from "./apply.ts";
 import { withCounts } from "./counted-list.ts";
@@ -24,9 +24,6 @@ import {
   switchSchema,
   versionsSchema,
 } from "./schemas.ts";
-
-const reading = { method: "get" as const, tags: ["Sites"], middleware: requires("viewer") };
-const writing = { method: "post" as const, tags: ["Sites"], middleware: requires("operator", "namespace") };
 
 const postApply = createRoute({
   ...writing,
@@ -95,7 +92,7 @@ const getHosts = createRoute({
   responses: { 200: jsonOf<AnswerTo<"service-hosts">>()(serviceHostsSchema, "The services"), ...problems },
 });
 
-export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
+export const siteRoutes = newRoutes()
   .openapi(postApply, async (c) => {
     const { declaration, dry_run: dryRun, force, allow, take_over: takeOver } = c.req.valid("json");
     const reply = await apply(c, {
@@ -108,14 +105,13 @@ export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid 
       allow,
       takeOver,
     });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, reply);
   })
   .openapi(postRollback, async (c) => {
     const { namespace, version, dry_run: dryRun, force, allow, take_over: takeOver } = c.req.valid("json");
     const seen = c.req.header("x-mpreg-seen")?.split(/[ ,]+/);
     const wanted = { kind: "rollback", version } as const;
-    const reply = await apply(c, { namespace, wanted, seen, dryRun, force, allow, takeOver });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    return sendReply(c, apply(c, { namespace, wanted, seen, dryRun, force, allow, takeOver }));
   })
   .openapi(postMaintenance, async (c) => {
     const reply = await switchMaintenance(c, c.req.valid("json"));
@@ -127,15 +123,6 @@ export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid 
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(clusters === "count" ? withCounts(reply.value) : reply.value, 200);
   })
-  .openapi(getExport, async (c) => {
-    const reply = await askBroadest(c, { kind: "sites-export", ...c.req.valid("query") });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
-  .openapi(getHosts, async (c) => {
-    const reply = await askBroadest(c, { kind: "service-hosts", ...c.req.valid("query") });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
-  .openapi(getVersions, async (c) => {
-    const reply = await askBroadest(c, { kind: "sites-versions", ...c.req.valid("query") });
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  });
+  .openapi(getExport, (c) => sendReply(c, askBroadest(c, { kind: "sites-export", ...c.req.valid("query") })))
+  .openapi(getHosts, (c) => sendReply(c, askBroadest(c, { kind: "service-hosts", ...c.req.valid("query") })))
+  .openapi(getVersions, (c) => sendReply(c, askBroadest(c, { kind: "sites-versions", ...c.req.valid("query") })));

@@ -1,10 +1,10 @@
 /** Runs simulations at the edge on a copy of the catalog, so that they do not block a hub. Nothing here needs a quorum. */
 import { largestCitiesOf } from "../../../hub-core/base/config/index.ts";
-import { covers } from "../../../hub-core/base/namespaces.ts";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import { type Coordinates, type DurationMs, invariant, type RegionId } from "../../../hub-core/base/types.ts";
 import { Follower, type Mirror } from "../../../hub-core/catalog/mirror/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
+import { isListed } from "../../../hub-core/sites/namespace-filter.ts";
 import { countryOf } from "../../../hub-core/sites/traffic/figures.ts";
 import {
   type Consequences,
@@ -75,9 +75,7 @@ export function findWeakSpots(
   only: { readonly namespace?: string | undefined; readonly service?: string | undefined },
 ): Promise<Reply<WeakSpots>> {
   const isAsked = ({ namespace, service }: { namespace: string; service: string }): boolean =>
-    covers(c.env.caller.namespaces ?? null, namespace) &&
-    namespace === (only.namespace ?? namespace) &&
-    service === (only.service ?? service);
+    isListed(namespace, { ...only, within: c.env.caller.namespaces }) && service === (only.service ?? service);
   return onCopy(c, function* (present, usages) {
     return answered(yield* weakSpots(present, usages, isAsked));
   });

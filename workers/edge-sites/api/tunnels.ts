@@ -1,14 +1,14 @@
 /** Returns the gateway at which an agent opens its tunnel. Tunnel objects make the same call to check the agent's token. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { edgeUrl } from "../../../durable-objects/links/peer-address.ts";
 import { covers, foreignName } from "../../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/base/types.ts";
 import { MISSED_PINGS, type TunnelAccess } from "../../../lib/tunnel/protocol.ts";
 import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
+import { idSchema, jsonOf, problems, sendProblem } from "../../pipeline/http/index.ts";
 import { signGrant } from "../../tunnel/grant.ts";
+import { newRoutes } from "../route-parts.ts";
 
 const GRANT_MS: DurationMs = 30 * 86_400_000;
 const LEAST_PING_MS: DurationMs = 1_000;
@@ -48,7 +48,7 @@ const TUNNELS_OFF: Problem = {
   detail: "This edge has no gateway for tunnels. See docs/guides/PRIVATE-NETWORKS.md for how to start one.",
 };
 
-export const tunnelRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getTunnel, async (c) => {
+export const tunnelRoutes = newRoutes().openapi(getTunnel, async (c) => {
   const { id: clusterId } = c.req.valid("param");
   const { namespace = DEFAULT_NAMESPACE } = c.req.valid("query");
   const { caller, deployment, hubs, peerKeys, tunnelUrl, clusters } = c.env;

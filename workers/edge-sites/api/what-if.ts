@@ -1,5 +1,5 @@
 /** The routes that simulate a change, and that list what a loss would do. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { hotSettings, resolveRouting } from "../../../hub-core/base/config/index.ts";
 import { DEFAULT_NAMESPACE, type Json } from "../../../hub-core/base/types.ts";
 import { registrationSchema } from "../../../hub-core/catalog/registry/index.ts";
@@ -16,9 +16,9 @@ import {
   jsonOf,
   limitSchema,
   problems,
-  refuseInvalid,
   sendProblem,
 } from "../../pipeline/http/index.ts";
+import { newRoutes } from "../route-parts.ts";
 import { findWeakSpots, type Simulated, simulate } from "./simulation.ts";
 
 const MAX_IDS = 1_000;
@@ -189,7 +189,7 @@ const MOST_SUGGESTIONS = 5;
 
 type Supposed = z.output<typeof suppositionSchema>;
 
-export const whatIfRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
+export const whatIfRoutes = newRoutes()
   .openapi(postSimulate, async (c) => {
     const supposed = c.req.valid("json");
     const { add, demand, services, limit, request_ms: requestMs } = supposed;

@@ -1,14 +1,13 @@
 /** The route that `mpreg clusters drain --wait` and `undrain --wait` follow. */
-import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { createRoute, z } from "@hono/zod-openapi";
 import { answered } from "../../../hub-core/base/problem.ts";
 import type { ClusterId, HubId } from "../../../hub-core/base/types.ts";
 import { feedWaitMs } from "../../../hub-core/sites/edges/feed-pace.ts";
 import { type ClusterUse, type Delays, delaysOf, type UseView } from "../../../hub-core/sites/traffic/cluster-use.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { HubContext } from "../../hub-client/index.ts";
-import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
+import { idSchema, jsonOf, problems, sendProblem } from "../../pipeline/http/index.ts";
+import { newRoutes, reading } from "../route-parts.ts";
 import { gather, HUB_WITHIN_MS, holdersOf, hostedPart, type Question } from "./gather.ts";
 
 const PATH = "/api/traffic/use";
@@ -21,12 +20,10 @@ const useSchema = z.looseObject({
 });
 
 const getUse = createRoute({
+  ...reading,
   operationId: "getClusterUse",
-  method: "get",
   path: PATH,
-  tags: ["Sites"],
   summary: "Ask every hub whether visitors still use a drained cluster",
-  middleware: requires("viewer"),
   request: {
     query: z.object({
       cluster: idSchema,
@@ -56,7 +53,7 @@ function aboutUse(clusterId: ClusterId): Question<Part> {
   };
 }
 
-export const useRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getUse, async (c) => {
+export const useRoutes = newRoutes().openapi(getUse, async (c) => {
   const { cluster, hubs } = c.req.valid("query");
   const reply = await (hubs === "own" ? hostedPart(c, aboutUse(cluster)) : gather(c, aboutUse(cluster)));
   if (!reply.ok) return sendProblem(c, reply.problem);

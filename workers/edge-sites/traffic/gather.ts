@@ -4,7 +4,7 @@ import pLimit from "p-limit";
 import { answered, type Reply } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../../hub-core/base/types.ts";
 import { isGone } from "../../../hub-core/base/wire/catalog.ts";
-import { type Traffic, trafficOf } from "../../../hub-core/sites/traffic/answers.ts";
+import type { Traffic } from "../../../hub-core/sites/traffic/answers.ts";
 import { combined, grouped, type TrafficPart, type TrafficQuery } from "../../../hub-core/sites/traffic/parts.ts";
 import { type RequestQuery, type RequestsPart, selected } from "../../../hub-core/sites/traffic/request-list.ts";
 import { type HubContext, handOn, reading, replyOf } from "../../hub-client/index.ts";
@@ -60,11 +60,6 @@ export function aboutRequests(query: RequestQuery): Question<RequestsPart> {
       ),
     }),
   };
-}
-
-export async function gatherTraffic(c: HubContext, query: TrafficQuery): Promise<Reply<Traffic>> {
-  const reply = await gatherParts(c, query);
-  return reply.ok ? answered(trafficOf(query, reply.value.all, reply.value.missing)) : reply;
 }
 
 export function gatherParts(c: HubContext, query: TrafficQuery, edgeWithinMs?: DurationMs): Gathered<TrafficPart> {

@@ -1,23 +1,24 @@
 /** Routes that report the traffic and the uptime of sites, services and clusters. */
 
-import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
+import { createRoute } from "@hono/zod-openapi";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import { isoTime } from "../../../hub-core/base/time/iso-time.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { RecentRequests, Traffic } from "../../../hub-core/sites/traffic/answers.ts";
+import { trafficOf } from "../../../hub-core/sites/traffic/answers.ts";
 import { KEPT_MS, STEP_MS, STEPS, type Step, startOf } from "../../../hub-core/sites/traffic/figures.ts";
 import type { TrafficPart, TrafficQuery } from "../../../hub-core/sites/traffic/parts.ts";
 import type { RequestsPart } from "../../../hub-core/sites/traffic/request-list.ts";
 import type { HubContext } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import { jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
+import { jsonOf, problems, sendProblem } from "../../pipeline/http/index.ts";
+import { newRoutes, reading, sendReply } from "../route-parts.ts";
 import { useRoutes } from "./cluster-use.ts";
 import {
   aboutRequests,
   aboutTraffic,
   gather,
-  gatherTraffic,
+  gatherParts,
   hostedPart,
   PART_PATH,
   REQUESTS_PART_PATH,
@@ -33,12 +34,10 @@ import {
 } from "./schemas.ts";
 
 const getTraffic = createRoute({
+  ...reading,
   operationId: "getTraffic",
-  method: "get",
   path: "/api/traffic",
-  tags: ["Sites"],
   summary: "Get the requests, errors, latency and uptime of sites, services and clusters, from all regions",
-  middleware: requires("viewer"),
   request: { query: trafficQuerySchema },
   responses: { 200: jsonOf<Traffic>()(trafficSchema, "The figures of the period"), ...problems },
 });
@@ -55,12 +54,10 @@ const getPart = createRoute({
 });
 
 const getRequests = createRoute({
+  ...reading,
   operationId: "listRequests",
-  method: "get",
   path: "/api/requests",
-  tags: ["Sites"],
   summary: "List recent requests that failed, were retried or were slow, from all regions",
-  middleware: requires("viewer"),
   request: { query: requestsQuerySchema },
   responses: { 200: jsonOf<RecentRequests>()(requestsSchema, "The newest requests first"), ...problems },
 });
@@ -76,37 +73,28 @@ const getRequestsPart = createRoute({
   responses: { 200: jsonOf<RequestsPart>()(partSchema, "The requests, and the hubs that have answered"), ...problems },
 });
 
-export const trafficRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
+export const trafficRoutes = newRoutes()
   .openapi(getTraffic, async (c) => {
     const now = Date.now();
     const { until = now, since = Math.max(0, until - STEP_MS.hour), step, ...selection } = c.req.valid("query");
     const windows = windowsOf(since, until, step, now);
     if (!windows.ok) return sendProblem(c, windows.problem);
-    const reply = await finestAnswer(
-      c,
-      windows.value.map((window) => ({ ...selection, ...window })),
-    );
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+    const queries = windows.value.map((window) => ({ ...selection, ...window }));
+    return sendReply(c, finestAnswer(c, queries));
   })
   .openapi(getRequests, async (c) => {
     const reply = await gather(c, aboutRequests(c.req.valid("query")));
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json({ requests: reply.value.all.requests, missing: reply.value.missing }, 200);
   })
-  .openapi(getRequestsPart, async (c) => {
-    const reply = await hostedPart(c, aboutRequests(c.req.valid("query")));
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
-  .openapi(getPart, async (c) => {
-    const reply = await hostedPart(c, aboutTraffic(c.req.valid("query")));
-    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
-  })
+  .openapi(getRequestsPart, (c) => sendReply(c, hostedPart(c, aboutRequests(c.req.valid("query")))))
+  .openapi(getPart, (c) => sendReply(c, hostedPart(c, aboutTraffic(c.req.valid("query")))))
   .route("/", useRoutes);
 
 async function finestAnswer(c: HubContext, [query, ...coarser]: readonly TrafficQuery[]): Promise<Reply<Traffic>> {
-  const reply = await gatherTraffic(c, query as TrafficQuery);
-  const isTooFine = !reply.ok && reply.problem.code === "too_many_rows" && coarser.length > 0;
-  return isTooFine ? finestAnswer(c, coarser) : reply;
+  const reply = await gatherParts(c, query as TrafficQuery);
+  if (reply.ok) return answered(trafficOf(query as TrafficQuery, reply.value.all, reply.value.missing));
+  return reply.problem.code === "too_many_rows" && coarser.length > 0 ? finestAnswer(c, coarser) : reply;
 }
 
 type Window = Pick<TrafficQuery, "since" | "until" | "step">;
