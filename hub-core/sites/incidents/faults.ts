@@ -37,6 +37,10 @@ export function subjectOf({ kind, namespace, name, clusterId }: Fault): string {
   return kind === "service" ? `service/${namespace}/${name}` : `${kind}/${name}`;
 }
 
+export function isAbout(alarm: ErrorAlarm, { kind, namespace, name, clusterId }: Fault): boolean {
+  return kind === "errors" && namespace === alarm.namespace && name === alarm.service && clusterId === alarm.clusterId;
+}
+
 export function causesFirst(a: Fault, b: Fault): number {
   const byKind = FAULT_KINDS.indexOf(a.kind) - FAULT_KINDS.indexOf(b.kind);
   return byKind || a.since - b.since || (subjectOf(a) < subjectOf(b) ? -1 : 1);

@@ -173,6 +173,29 @@ test("INC-13: a site is degraded for as long as its errors are critical", () => 
   expect([state(), lab.list()[0]?.state]).toEqual(["up", "ended"]);
 });
 
+test("INC-14: an incident about errors ends while a service of the same name fails in another namespace", () => {
+  const lab = new Lab();
+  lab.api.apply("east", declaration([service("web", [])], "other"), ADMIN);
+  lab.register("east", "web-other", { namespace: "other" });
+  lab.world.run(1_500);
+  const serve = (seconds: number, failedInDefault: number): void => {
+    const row = { service: "web", clusterId: null, requests: 10, failovers: 0 };
+    const rows = [
+      { ...row, namespace: "default", failed: failedInDefault },
+      { ...row, namespace: "other", failed: 10 },
+    ];
+    for (let second = 0; second < seconds; second++) {
+      lab.world.act("east", (hub, { now }) => hub.features.view.incidents.counted(rows, now));
+      lab.world.run(1_000);
+    }
+  };
+  const states = () => Object.fromEntries(lab.list().map(({ faults, state }) => [faults[0]?.namespace, state]));
+  serve(4, 10);
+  expect(states()).toEqual({ default: "open", other: "open" });
+  serve(45, 0);
+  expect(states()).toEqual({ default: "ended", other: "open" });
+});
+
 test("INC-3: a hub that returns with an old alarm opens no second incident, but new errors do", () => {
   const lab = new Lab();
   const errors = () => lab.list().filter(({ kind }) => kind === "errors");

@@ -22,7 +22,7 @@ import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
 import { type Sources, servingIn } from "./evidence.ts";
-import { downServices, isAnswering, isTroubled } from "./faults.ts";
+import { downServices, isAbout, isAnswering, isTroubled } from "./faults.ts";
 import { describeKept, replayKept } from "./kept-decisions.ts";
 import { type Doubt, LatestAnswers } from "./latest-answers.ts";
 import { Ledger } from "./ledger.ts";
@@ -299,7 +299,7 @@ export class Incidents {
     const silent = this.#ledger
       .open()
       .flatMap(({ report }) => report.faults.filter(({ kind, end }) => kind === "errors" && !end))
-      .filter(({ name, clusterId }) => !raised.some((each) => each.service === name && each.clusterId === clusterId));
+      .filter((fault) => !raised.some((alarm) => isAbout(alarm, fault)));
     const doubted = [...[...downServices(scene, true)].filter(({ mayServe }) => mayServe), ...silent];
     return doubted.map(({ namespace, name, since }) => ({ namespace: namespace ?? "", service: name, since }));
   }

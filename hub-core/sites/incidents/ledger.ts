@@ -2,7 +2,7 @@
 import type { Context } from "../../base/machine/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type RecordKind, slotKey } from "../../base/wire/record-kind.ts";
-import { subjectOf } from "./faults.ts";
+import { isAbout, subjectOf } from "./faults.ts";
 import {
   type Alarms,
   alarmsRecord,
@@ -72,10 +72,9 @@ export class Ledger {
    * wrong clock, and would hide new alarms.
    */
   isSettled(alarm: ErrorAlarm, now: Millis): boolean {
-    const settles = ({ kind, namespace, name, clusterId, end }: Fault): boolean => {
-      const isSame = namespace === alarm.namespace && name === alarm.service && clusterId === alarm.clusterId;
-      const isOver = end !== null && end.outcome !== "merged";
-      return kind === "errors" && isSame && isOver && alarm.since < end.at && end.at <= now;
+    const settles = (fault: Fault): boolean => {
+      const { end } = fault;
+      return isAbout(alarm, fault) && end !== null && end.outcome !== "merged" && alarm.since < end.at && end.at <= now;
     };
     return [...this.all()].some(({ report }) => report.faults.some(settles));
   }

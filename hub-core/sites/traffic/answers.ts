@@ -81,7 +81,10 @@ function shortened(all: Traffic["clusters"], { clusters, clusters_after = "" }: 
     clusters === "failing"
       ? later.filter((one) => errors(one) > 0).sort((a, b) => errors(b) - errors(a))
       : later.sort((a, b) => (a.cluster_id < b.cluster_id ? -1 : 1));
-  return sorted.slice(0, MOST_CLUSTERS[clusters]).map((one) => ({ ...one, trend: [] }));
+  const most = MOST_CLUSTERS[clusters];
+  // The next page begins after the last id, so this one needs all services of that cluster.
+  const lastId = clusters === "totals" ? sorted[most - 1]?.cluster_id : undefined;
+  return sorted.filter((one, at) => at < most || one.cluster_id === lastId).map((one) => ({ ...one, trend: [] }));
 }
 
 /** Lists the clusters that had requests. Unless the query is about one site, it also lists those that were only watched. */

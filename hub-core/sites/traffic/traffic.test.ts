@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { trafficOf } from "./answers.ts";
+import { MOST_CLUSTERS, trafficOf } from "./answers.ts";
 import { MAX_BATCH_BYTES, type Served, TrafficInbox, TrafficOutbox } from "./batches.ts";
 import { countryOf, requestsOf, sumOf } from "./figures.ts";
 import { combined, partOf } from "./parts.ts";
@@ -107,4 +107,15 @@ test("a shortened list of clusters has the failing ones or a page, and changes n
   });
   const { clusters } = trafficOf({ ...QUERY, clusters: "totals", clusters_after: "b" }, part, []);
   expect(clusters).toMatchObject([{ cluster_id: "c", requests: 2, trend: [] }]);
+});
+
+test("the pages of clusters have every service of a cluster at the end of a page", () => {
+  const outbox = new TrafficOutbox(() => "id");
+  const ids = Array.from({ length: MOST_CLUSTERS.totals + 1 }, (_, i) => `c${1_000 + i}`);
+  for (const id of ids) outbox.count({ ...SERVED, tried: [id] }, 0);
+  outbox.count({ ...SERVED, service: "second", tried: ids.slice(-2, -1) }, 0);
+  const part = partOf("hub", { query: QUERY, rows: drained(outbox), departed: [] }, [], 0);
+  const pageAfter = (id?: string) => trafficOf({ ...QUERY, clusters: "totals", clusters_after: id }, part, []).clusters;
+  const first = pageAfter();
+  expect([first.length, pageAfter(first.at(-1)?.cluster_id).length]).toEqual([MOST_CLUSTERS.totals + 1, 1]);
 });

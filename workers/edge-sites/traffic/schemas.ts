@@ -8,7 +8,8 @@ import { idSchema, pastTimeSchema } from "../../pipeline/http/index.ts";
 
 /** Accepts a host as a browser shows it, with a scheme, a port or letters beyond ASCII. */
 function hostOf(text: string): string {
-  const url = text.includes("://") ? text : `http://${text}`;
+  // Under an unknown scheme, a URL's host may have an escape that cannot be decoded.
+  const url = `http://${text.replace(/^[^/]*:\/\//, "")}`;
   return URL.canParse(url) ? decodeURIComponent(hostName(new URL(url).hostname)) : text;
 }
 

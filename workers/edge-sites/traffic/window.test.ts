@@ -34,3 +34,7 @@ test("times and hosts are accepted as people write them, and other text is refus
   expect(read({ since: "2 H" })?.since).toBeLessThanOrEqual(Date.now() - 2 * HOUR);
   for (const since of ["5", "yesterday", "1 constructor", ""]) expect(read({ since })).toBeUndefined();
 });
+
+test("a site with an unknown scheme and a broken escape is looked up as it was written", () => {
+  expect(trafficQuerySchema.parse({ site: "shop://a%zz" }).site).toBe("shop://a%zz");
+});
