@@ -57,7 +57,7 @@ test("LEAN-1: only a region with more than eight local hubs, beside another regi
   const leanOf = (locals: number, others: WorldHub[]) =>
     leanHubsOf({ hubs: [...others, WEST[0], ...Array.from({ length: locals }, (_, n) => local(n))] as never }, "west");
   expect(leanOf(8, EAST)).toEqual([]);
-  expect(leanOf(9, EAST)).toEqual(["w2", "w3", "w4", "w5", "w8", "w7", "w8"]);
+  expect(leanOf(9, EAST)).toEqual(["w2", "w3", "w4", "w5", "w6", "w7", "w8"]);
   expect(leanOf(9, EAST.slice(0, 1))).toEqual([]);
 });
 
