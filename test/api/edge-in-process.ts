@@ -152,8 +152,8 @@ export async function startEdge(
       return apps.fetch(request, asking, OUTLIVED);
     },
     catalog: () => {
-      // Let open ballots finish now, so that they do not affect the next request.
-      lone.rest(3_000);
+      // Let open ballots finish now, and the hub publish its count and summary, so that they do not affect the next request.
+      lone.rest(11_000);
       const { catalog } = hub.registry;
       const clusters = [...catalog.clusters()].map(({ record }) => record);
       const groups = hub.agreement
