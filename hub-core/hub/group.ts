@@ -27,6 +27,7 @@ export interface GroupParts {
   readonly instance: number;
   /** Returns the view of the replicated store for gossip in `group`. */
   readonly storeFor: (group: GroupId) => RumorStore;
+  readonly isSource: (peer: HubId, origin: HubId, group: GroupId) => boolean;
   readonly outlines: Outlines;
   readonly raiseIncarnation: (atLeast: number) => number;
   readonly random: Random;
@@ -85,6 +86,7 @@ export function openGroup(
       beat,
       maxQueued: config.limits.maxGossipMessages,
       store: parts.storeFor(id),
+      isSource: (peer, origin) => parts.isSource(peer, origin, id),
       outlines: id === "global" ? undefined : parts.outlines,
       random,
       metrics,

@@ -113,6 +113,7 @@ export function groupPartsOf(hub: Hub, { instance, random }: Setup): GroupParts 
     incarnation: () => identity.incarnation,
     instance,
     storeFor: (group) => hub.registry.storeFor(group),
+    isSource: (peer, origin, group) => hub.registry.isSource(peer, origin, group),
     outlines: hub.registry.outlines,
     raiseIncarnation: (atLeast) => identity.raiseIncarnation(atLeast),
     random,

@@ -47,7 +47,7 @@ export interface Edge {
     init?: { method?: string; role?: Role; body?: string; headers?: Record<string, string> },
   ): Promise<Response>;
   /** Everything that a request could have changed. */
-  catalog(): unknown;
+  catalog(restMs?: number): unknown;
 }
 
 /** `security`, `limits`, `proxy`: those sections of the federation file. */
@@ -151,9 +151,9 @@ export async function startEdge(
       };
       return apps.fetch(request, asking, OUTLIVED);
     },
-    catalog: () => {
-      // Let open ballots finish now, and the hub publish its count and summary, so that they do not affect the next request.
-      lone.rest(11_000);
+    catalog: (restMs = 3_000) => {
+      // Let open ballots finish now, so that they do not affect the next request.
+      lone.rest(restMs);
       const { catalog } = hub.registry;
       const clusters = [...catalog.clusters()].map(({ record }) => record);
       const groups = hub.agreement

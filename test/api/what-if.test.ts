@@ -13,7 +13,8 @@ test("POST /api/simulate predicts the effect without changing anything", async (
   await register("far", 10);
   const suppose = (body: object) =>
     edge.send("/api/simulate", { method: "POST", role: "viewer", body: JSON.stringify(body) });
-  const before = edge.catalog();
+  // The hub publishes its new count of clusters within 5 s, and then its summary.
+  const before = edge.catalog(11_000);
   const answer = await suppose({ drain: ["near"], demand: [{ from: "IAD", service: "checkout", rps: 50 }] });
   expect(answer.status).toBe(200);
   expect(await answer.json()).toMatchObject({

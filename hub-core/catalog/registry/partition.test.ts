@@ -162,16 +162,16 @@ test("REG-74: a cluster drained before its maintenance is drained after it, acro
 
 const REFUSED = { kind: "refused" } as const;
 const CHECKED = { healthCheck: { url: "http://a/health", intervalMs: 1_000, timeoutMs: 500 } };
+const SIGNS_OF_LIFE = { checks: CHECKED, heartbeats: { ttlMs: 3_000 }, endpoints: {} };
 
 /** Both regions have a cluster that only its own side of the partition reaches. Each side has adopted the other's. */
-function blindlyDivided(signOfLife: "checks" | "heartbeats"): { world: World; run(ms: number): Set<string> } {
+function blindlyDivided(signOfLife: keyof typeof SIGNS_OF_LIFE): { world: World; run(ms: number): Set<string> } {
   const world = new World({ hubs: planet(2, 1) });
   const homes = { a: "r2-l1", b: "r1-l1" } as const;
   const passes = world.outcome;
   world.outcome = (id, url, by) => (by.startsWith("r2") === (id === "a") ? passes(id, url, by) : REFUSED);
   world.run(100);
-  for (const [id, home] of Object.entries(homes))
-    world.register(home, id, signOfLife === "checks" ? CHECKED : { ttlMs: 3_000 });
+  for (const [id, home] of Object.entries(homes)) world.register(home, id, SIGNS_OF_LIFE[signOfLife]);
   /** Returns the views that each side has had of its own cluster. */
   const run = (ms: number): Set<string> => {
     const seen = new Set<string>();
@@ -189,12 +189,15 @@ function blindlyDivided(signOfLife: "checks" | "heartbeats"): { world: World; ru
   };
   run(1_000);
   world.cut(ISLAND);
-  run(20_000);
+  run(15_000);
+  // An edge reports that it cannot reach the cluster.
+  ask(world, "r1-l1", { kind: "cluster-check", clusterId: "a" });
+  run(5_000);
   expect(world.registry("g").catalog.cluster("a")).toMatchObject({ owner: "r1-l1", record: { state: "critical" } });
   return { world, run };
 }
 
-test.each(["checks", "heartbeats"] as const)(
+test.each(["checks", "heartbeats", "endpoints"] as const)(
   "REG-151: the end of a partition takes no cluster with working %s out of service, and both sides get the other's back",
   (signOfLife) => {
     const { world, run } = blindlyDivided(signOfLife);
@@ -207,17 +210,28 @@ test.each(["checks", "heartbeats"] as const)(
   },
 );
 
-test.each(["restart", "pause"])("REG-151: an owner does not revive a dead cluster from before its %s", (absence) => {
+test.each([
+  ["restart", { ttlMs: 60_000 }],
+  ["pause", { ttlMs: 60_000 }],
+  ["restart", {}],
+  ["pause", {}],
+])("REG-151: an owner does not revive a dead cluster from before its %s (%j)", (absence, signOfLife) => {
   const world = new World({ hubs: planet(2, 1) });
   world.run(100);
-  world.register("r2-l1", "a", { ttlMs: 3_000 });
+  world.register("r2-l1", "a", signOfLife);
   ask(world, "r2-l1", { kind: "cluster-heartbeat", clusterId: "a" });
   world.run(100);
   if (absence === "restart") world.kill("r2-l1");
   else world.freeze("r2-l1");
-  world.run(20_000);
+  world.outcome = () => REFUSED;
+  world.run(15_000);
+  ask(world, "r2", { kind: "cluster-check", clusterId: "a" });
+  world.run(5_000);
   if (absence === "restart") world.start("r2-l1");
-  else world.thaw("r2-l1");
+  else {
+    world.health.delayed(20_000, world.now);
+    world.thaw("r2-l1");
+  }
   const states = new Set<unknown>();
   for (let passed = 0; passed < 3_000; passed++) {
     world.run(1);

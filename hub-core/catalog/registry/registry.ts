@@ -43,7 +43,7 @@ import { Catalog } from "./merged/catalog.ts";
 import { claimsAbroad, type Defeat, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
 import { RegionOutlines } from "./merged/outlines.ts";
 import { isChangingOwner } from "./merged/owner-change.ts";
-import { formAt, storeFor } from "./merged/store-view.ts";
+import { formAt, isSource, storeFor } from "./merged/store-view.ts";
 import { Upkeep } from "./merged/upkeep.ts";
 import { type Assign, type Assigned, Assignments, type Relayed } from "./owned/assignments.ts";
 import { ClusterTombstones } from "./owned/cluster-tombstones.ts";
@@ -302,6 +302,10 @@ export class Registry {
   /** Returns the view of the store for gossip in `group`. */
   storeFor(group: GroupId | null): RumorStore {
     return storeFor(group, this.#o.self, this.#store, this.#catalog);
+  }
+
+  isSource(peer: HubId, origin: HubId, group: GroupId): boolean {
+    return isSource(peer, origin, group, this.#o.self, this.#catalog);
   }
 
   /** True if we have the log of `hub` at least up to its latest record under `key`. */
@@ -723,7 +727,7 @@ export class Registry {
     for (const clusterId of this.#catalog.takeLost()) {
       const rival = claims.winner(clusterId)?.origin ?? null;
       const better = claims.shouldReclaim(hubId, clusterId);
-      const keeps = better || (claims.isAdoptedBlindly(clusterId) && this.#owned.isSeenWorking(clusterId, ctx.now));
+      const keeps = better || this.#owned.knowsBetter(clusterId, ctx);
       if (keeps) this.#owned.reclaim(clusterId, ctx);
       else this.#owned.release(clusterId, ctx);
       ctx.log("info", keeps ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });

@@ -61,6 +61,25 @@ test("LEAN-1: only a region with more than eight local hubs, beside another regi
   expect(leanOf(9, EAST.slice(0, 1))).toEqual([]);
 });
 
+test("GOSSIP-38: a regional hub that restarts requests no foreign log from its local hubs, and passes on what they lack", () => {
+  const { world, hub, restart, register, clustersAt } = planet();
+  for (let n = 0; n < 40; n++) register("east", `early-${n}`);
+  world.run(2_000);
+  world.island = new Set(WEST.map(({ id }) => id));
+  for (let n = 0; n < 40; n++) register("east", `late-${n}`);
+  world.run(1_000);
+  restart("west");
+  world.island = new Set();
+  world.run(8_000);
+  for (const id of ["west", "w1", "w2"]) expect(clustersAt(id)).toHaveLength(80);
+  const { rejected } =
+    hub("west")
+      .groups.find(({ id }) => id === "west")
+      ?.gossip.stats() ?? {};
+  // Local hubs send the short logs unasked.
+  expect(rejected).toBeLessThan(40);
+});
+
 test("LEAN-2: a lean hub holds its region's clusters and every hub, and no detail of another region reaches it", () => {
   const { world, api, hub, register, clustersAt, lean } = planet();
   register("w4", "near");

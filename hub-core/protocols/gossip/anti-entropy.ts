@@ -5,6 +5,7 @@
  */
 import type { Context, Outbox } from "../../base/machine/outbox.ts";
 import type { HubId, Millis } from "../../base/types.ts";
+import { isDetailKey, type Rumor } from "../../base/wire/catalog.ts";
 import { Backlogs } from "./backlogs.ts";
 import type { GroupState } from "./group-state.ts";
 import type { Sent } from "./lean-links.ts";
@@ -23,8 +24,8 @@ export class AntiEntropy {
   readonly #transmitter: Transmitter;
   readonly #plumtree: Plumtree;
   readonly #backlogs: Backlogs;
-  /** The logs that have grown by a backlog since the peers were last told. */
-  readonly #grown = new Set<HubId>();
+  /** The logs that have grown by a backlog since the peers were last told. The value is true if the outline has too. */
+  readonly #grown = new Map<HubId, boolean>();
   #tellAt: Millis = Number.POSITIVE_INFINITY;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #lastAt: Millis | null = null;
@@ -54,28 +55,36 @@ export class AntiEntropy {
     if (this.#state.self.hubId < peer.hubId || this.#state.lean.isLean) this.#begin(peer, ctx);
   }
 
-  peerLeft(): void {
+  peerLeft(now: Millis): void {
+    this.#backlogs.peerLeft(now);
     if (this.#state.peers.size === 0) this.#nextAt = Number.POSITIVE_INFINITY;
   }
 
   /** Call when a log has grown by a backlog. The peers fetch it if they lack it. */
-  grown(origin: HubId, now: Millis): void {
-    this.#grown.add(origin);
+  grown({ origin, key }: Rumor, now: Millis): void {
+    this.#grown.set(origin, this.#grown.get(origin) || !isDetailKey(key));
     this.#tellAt = Math.min(this.#tellAt, now + this.#state.pacing.backlogDelayMs);
   }
 
   tick(ctx: Context): void {
     for (const offer of this.#backlogs.tick(ctx.now)) this.#want(offer.peer, [offer], ctx);
-    if (this.#tellAt <= ctx.now) {
-      for (const peer of this.#state.peers.values())
-        this.#transmitter.sendPositions(peer, "gossip-advance", [...this.#grown], ctx);
-      this.#grown.clear();
-      this.#tellAt = Number.POSITIVE_INFINITY;
-    }
+    if (this.#tellAt <= ctx.now) this.#tell(ctx);
     if (this.#nextAt > ctx.now) return;
     const { random, config, beat } = this.#state;
     this.#nextAt = beat.from(ctx.now + random.jitter(config.antiEntropyIntervalMs, JITTER));
     this.compare(ctx);
+  }
+
+  #tell(out: Outbox): void {
+    const { lean, peers } = this.#state;
+    for (const peer of peers.values()) {
+      const origins = [...this.#grown.keys()].filter(
+        (origin) => this.#grown.get(origin) || !lean.isOutline(origin, peer),
+      );
+      this.#transmitter.sendPositions(peer, "gossip-advance", origins, out);
+    }
+    this.#grown.clear();
+    this.#tellAt = Number.POSITIVE_INFINITY;
   }
 
   /** Starts an exchange with the preferred hub if it is a peer, and otherwise with a random peer. */
@@ -149,7 +158,7 @@ export class AntiEntropy {
       const outcome = this.#plumtree.accept(peer, arrival, ctx);
       if (outcome === "rejected") rejected = true;
       else this.#state.counters.add("anti_entropy_rumors");
-      if (outcome === "applied" && isBacklog) this.grown(origin, ctx.now);
+      if (outcome === "applied" && isBacklog) this.grown(rumor, ctx.now);
       previous = rumor.seq;
     }
     if (!rejected) this.#state.lean.advance(origin, after, upTo, isOutline);

@@ -41,7 +41,7 @@ test.each(["falls silent", "closes its link"])("GOSSIP-38: another peer continue
   expect(group.hub(4).store.completeTo("hub-00")).toBeLessThan(RUMORS / 2);
   if (end === "falls silent") isSilent = true;
   else group.cut(4, 1);
-  group.run(5_000);
+  group.run(end === "falls silent" ? 2_200 : 200);
   expect(group.hub(4).store.completeTo("hub-00")).toBe(RUMORS);
   expect(rumorsTo("hub-04", traffic)).toBeLessThan(1.3 * RUMORS);
 });

@@ -40,16 +40,18 @@ export class Backlogs {
 
   /** Returns true if the peer should be asked now. Otherwise `received` or `tick` may return the offer later. */
   accepts(offer: Offer, now: Millis): boolean {
-    const { config, lean, self, store } = this.#state;
+    const { config, isSource, lean, self, store } = this.#state;
     const { peer, origin, upTo } = offer;
     // A hub that has lost its storage needs each peer's copy of its own log (REG-12).
     if (origin === self.hubId) return true;
+    if (isSource?.(peer.hubId, origin) === false) return false;
     const fetch = this.#fetches.get(origin);
     // An outline does not complete a full hub's log.
     if (lean.isOutline(origin, peer) && !lean.isLean) return !fetch || this.#isOver(fetch, now);
     if (fetch && !this.#isOver(fetch, now)) {
-      if (upTo >= (fetch.next?.upTo ?? 0)) fetch.next = offer;
-      this.#reviewAt = Math.min(this.#reviewAt, now + STALLED_MS);
+      // The source itself is no replacement if it stalls.
+      if (upTo > (fetch.next?.upTo ?? 0) || (upTo === fetch.next?.upTo && peer !== fetch.peer)) fetch.next = offer;
+      this.#reviewAt = Math.min(this.#reviewAt, stallsAt(fetch));
       return false;
     }
     this.#fetches.delete(origin);
@@ -73,26 +75,34 @@ export class Backlogs {
     return fetch?.peer === peer && (wasRejected || this.#isOver(fetch, now)) ? this.#end(fetch) : [];
   }
 
+  peerLeft(now: Millis): void {
+    if (this.#fetches.size > 0) this.#reviewAt = now;
+  }
+
   /** Returns the offers that replace stalled sources. */
   tick(now: Millis): Offer[] {
     if (now < this.#reviewAt) return [];
     const offers = [...this.#fetches.values()].flatMap((fetch) => (this.#isOver(fetch, now) ? this.#end(fetch) : []));
-    const isAwaited = [...this.#fetches.values()].some(({ next }) => next !== null);
-    this.#reviewAt = isAwaited ? now + STALLED_MS : Number.POSITIVE_INFINITY;
+    this.#reviewAt = Math.min(...[...this.#fetches.values()].filter(({ next }) => next).map(stallsAt));
     return offers;
   }
 
   #end({ origin, next }: Fetch): Offer[] {
     this.#fetches.delete(origin);
+    if (this.#fetches.size === 0) this.#reviewAt = Number.POSITIVE_INFINITY;
     return next && this.#isOpen(next) ? [next] : [];
   }
 
   #isOver(fetch: Fetch, now: Millis): boolean {
-    return !this.#isOpen(fetch) || now >= Math.max(fetch.askedAt, fetch.peer.rangeAt) + STALLED_MS;
+    return !this.#isOpen(fetch) || now >= stallsAt(fetch);
   }
 
   #isOpen({ peer, origin, upTo }: Offer): boolean {
     const { peers, store } = this.#state;
     return peers.get(peer.hubId) === peer && store.completeTo(origin) < upTo;
   }
+}
+
+function stallsAt({ askedAt, peer }: Fetch): Millis {
+  return Math.max(askedAt, peer.rangeAt) + STALLED_MS;
 }

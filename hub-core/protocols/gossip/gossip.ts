@@ -45,7 +45,7 @@ export class Gossip {
     this.#transmitter.peersChanged();
     this.#state.missing.peerGone(hubId);
     this.#plumtree.peerLeft(hubId, ctx);
-    this.#antiEntropy.peerLeft();
+    this.#antiEntropy.peerLeft(ctx.now);
     this.#repair.arm(ctx.now);
   }
 
@@ -64,9 +64,9 @@ export class Gossip {
   }
 
   /** Call instead of `publish` for a rumor that this hub's other group has received in a backlog. */
-  offer({ origin, seq }: Rumor, now: Millis): void {
-    this.#state.order.passed(origin, seq);
-    this.#antiEntropy.grown(origin, now);
+  offer(rumor: Rumor, now: Millis): void {
+    this.#state.order.passed(rumor.origin, rumor.seq);
+    this.#antiEntropy.grown(rumor, now);
   }
 
   receive(from: HubId, message: GossipMessage, ctx: Context): void {

@@ -24,6 +24,8 @@ export interface GossipOptions {
   readonly maxQueued: number;
   /** This group's view of the hub's records. */
   readonly store: RumorStore;
+  /** Returns false if it is useless to request this log from this peer. Absent if every peer can send every log. */
+  readonly isSource?: (peer: HubId, origin: HubId) => boolean;
   /** Absent in a group that never has lean hubs. */
   readonly outlines?: Outlines | undefined;
   readonly random: Random;

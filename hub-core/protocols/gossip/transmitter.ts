@@ -229,7 +229,8 @@ export class Transmitter {
 
   /** True if the peer lacks more of this log than one range holds. */
   isBacklog(peer: Peer, { origin, upTo }: VectorEntry): boolean {
-    return this.#changesFor(peer, origin, upTo).rumors.length > this.batchSize;
+    const { rumors, more } = this.#changesFor(peer, origin, upTo);
+    return more || rumors.length > this.batchSize;
   }
 
   /** One rumor beyond the batch shows whether the log continues. */

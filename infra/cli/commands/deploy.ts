@@ -92,7 +92,7 @@ export function deployCommand(command: Command): Command {
     .option("--canary <region>", "the region to deploy first (default: the smallest)")
     .addOption(
       sitesOption(
-        "sites files of all namespaces, whose hosts the site script gets (default: that of mpreg init, or else it keeps its hosts)",
+        "the sites files of all namespaces. The site script serves their hosts (default: the file of mpreg init, or else the current hosts)",
       ),
     )
     .addOption(new Option("--sites-only", "deploy the site script and no region").conflicts(["region", "canary"]))

@@ -33,7 +33,9 @@ export const REGISTRY_METRICS = {
     "Timestamps of eventual keys that were too far ahead for this hub's clock to follow",
   ),
   state_words_taken_over_total: counter("Writes to eventual keys that this hub republished for departed hubs"),
-  state_words_too_large_total: counter("Writes to eventual keys that were too large to republish"),
+  state_words_too_large_total: counter(
+    "Writes of departed hubs that this hub could not republish, because they were too large",
+  ),
   state_keys_forgotten_total: counter("Deleted eventual keys whose tombstones were garbage-collected"),
 } as const;
 

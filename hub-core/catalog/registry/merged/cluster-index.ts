@@ -65,10 +65,11 @@ export class ClusterIndex {
     return claims.find((claim) => claim.origin === held.owner && isBlindTo(best, claim));
   }
 
-  /** True if the winning claim is a blind adoption of a cluster that is in service at this hub. */
-  isAdoptedBlindly(clusterId: ClusterId): boolean {
-    const claims = this.of(clusterId);
-    return claims.some((claim) => claim.origin === this.#self && isBlindTo(claims[0], claim));
+  /** Returns the winning record, if it is a blind adoption of a cluster that is in service at this hub. */
+  blindAdoption(clusterId: ClusterId): ClusterRecord | undefined {
+    const [best, ...beaten] = this.of(clusterId);
+    const isBlind = beaten.some((claim) => claim.origin === this.#self && isBlindTo(best, claim));
+    return isBlind && best?.body.kind === "cluster" ? best.body : undefined;
   }
 
   winner(clusterId: ClusterId): Claim | undefined {

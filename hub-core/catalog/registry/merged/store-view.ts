@@ -167,3 +167,10 @@ export function storeFor(group: GroupId | null, self: HubIdentity, store: Record
   if (self.tier === "regional" && group === downGroupOf(self)) return new RegionalStore(store, self.region, provenance);
   return self.tier === "local" && group !== upGroupOf(self) ? new UpwardStore(store, provenance) : store;
 }
+
+/** False if one of the views above keeps this log from travelling from `peer` to this hub, although the peer has it. */
+export function isSource(peer: HubId, origin: HubId, group: GroupId, self: HubIdentity, catalog: Catalog): boolean {
+  const other = catalog.hub(peer);
+  if (other?.tier !== "local" || (self.tier !== "regional" && group === upGroupOf(other))) return true;
+  return provenanceOf(origin, catalog.hub(origin), other) !== "foreign";
+}

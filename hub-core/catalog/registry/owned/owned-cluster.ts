@@ -76,8 +76,9 @@ export class OwnedCluster {
   #maintenance: Maintenance | null;
   #directedAt: Millis;
   #heartbeat: HeartbeatWait;
-  /** The time of the last heartbeat that this hub has received since its start. */
-  #heardAt: Millis = Number.NEGATIVE_INFINITY;
+  /** The time of the last heartbeat or repeated registration that this hub has received since its start. */
+  #heardAt: Millis | null = null;
+  readonly #heldSince: Millis;
   readonly #downtime: Downtime;
   #settledAt: Millis;
   #verified: boolean;
@@ -128,6 +129,7 @@ export class OwnedCluster {
     this.#maintenance = record.maintenance;
     this.#directedAt = record.directedAt;
     this.#downtime = new Downtime(record.downMs);
+    this.#heldSince = now;
     this.#settledAt = now;
     this.#publishedAt = now;
     this.#heartbeat = new HeartbeatWait(record.ttlMs, now);
@@ -181,6 +183,7 @@ export class OwnedCluster {
       if (checker.probe?.heartbeat() ?? true) checker.checkBy(now);
     }
     this.#downtime.reset();
+    if (record.declaredIn === 0) this.#heardAt = now;
     this.#missedHeartbeat = null;
     this.#heartbeat = new HeartbeatWait(this.record.ttlMs, now);
   }
@@ -218,13 +221,17 @@ export class OwnedCluster {
     return { fault: null, age_ms: now - Math.min(now, ...(passed as Millis[])) };
   }
 
-  /** True if its heartbeats and checks are up to date. After a restart or a pause of the hub, the record is only a memory. */
-  isSeenWorking(now: Millis): boolean {
+  /**
+   * True if this hub knows the cluster better than an adopter, whose state for it began at `theirsSince`. After a restart or a
+   * pause of this hub, the record is only a memory.
+   */
+  knowsBetter(theirsSince: Millis, now: Millis, { deafAt }: LocalHealth): boolean {
     const { ttlMs, healthCheck } = this.record;
-    if (ttlMs !== null && now - this.#heardAt > ttlMs) return false;
-    if (!healthCheck) return ttlMs !== null;
-    const sinceAt = now - 2 * healthCheck.intervalMs - healthCheck.timeoutMs;
-    return this.checkers.some(({ passedAt }) => passedAt !== null && passedAt >= sinceAt);
+    const isRecent = (at: Millis | null, ms: DurationMs): boolean => at !== null && at >= Math.max(now - ms, deafAt);
+    if (isStatic(this.record)) return Math.max(this.#heldSince, deafAt) < theirsSince;
+    if (ttlMs !== null && !isRecent(this.#heardAt, ttlMs)) return false;
+    if (!healthCheck) return true;
+    return this.checkers.some(({ passedAt }) => isRecent(passedAt, 2 * healthCheck.intervalMs + healthCheck.timeoutMs));
   }
 
   setDraining(draining: boolean, directedAt: Millis, byAgent: boolean): void {
@@ -246,8 +253,10 @@ export class OwnedCluster {
   }
 
   /** Republishes the record with a higher incarnation, so that the client requests in it prevail. */
-  reclaim(incarnation: number, now: Millis): Announcement {
+  reclaim(incarnation: number, isDoubted: boolean, now: Millis): Announcement {
     this.record = { ...this.record, incarnation };
+    // Nothing else would test what the other hub has found.
+    if (isStatic(this.record) && isDoubted) this.suspect(now);
     return { ...this.current(now), priority: "urgent" };
   }
 

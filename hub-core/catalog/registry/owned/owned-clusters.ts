@@ -89,8 +89,10 @@ export class OwnedClusters {
     return this.#clusters.get(id)?.readiness(now);
   }
 
-  isSeenWorking(id: ClusterId, now: Millis): boolean {
-    return this.#clusters.get(id)?.isSeenWorking(now) ?? false;
+  /** True if another hub has adopted the cluster blindly, and this one has reason to say that it works (REG-151). */
+  knowsBetter(id: ClusterId, { now, health }: Context): boolean {
+    const adopted = this.#o.catalog.claims.blindAdoption(id);
+    return adopted !== undefined && this.#clusters.get(id)?.knowsBetter(adopted.stateSince, now, health) === true;
   }
 
   inFlight(id: ClusterId): number | undefined {
@@ -202,7 +204,9 @@ export class OwnedClusters {
   reclaim(id: ClusterId, ctx: Context): void {
     const cluster = this.#clusters.get(id);
     invariant(cluster !== undefined, "only an owned cluster is claimed again");
-    this.#publish(cluster.reclaim(this.#o.catalog.claims.highestIncarnation(id) + 1, ctx.now), ctx);
+    const { claims } = this.#o.catalog;
+    const isDoubted = claims.blindAdoption(id) !== undefined;
+    this.#publish(cluster.reclaim(claims.highestIncarnation(id) + 1, isDoubted, ctx.now), ctx);
   }
 
   /** Withdraws our record, because another hub's claim has won. */
