@@ -61,7 +61,7 @@ test("LEAN-1: only a region with more than eight local hubs, beside another regi
   expect(leanOf(9, EAST.slice(0, 1))).toEqual([]);
 });
 
-test("GOSSIP-38: a regional hub that restarts requests no foreign log from its local hubs, and passes on what they lack", () => {
+test("GOSSIP-38: a regional hub passes a backlog on to its local hubs, and takes no foreign log from them", () => {
   const { world, hub, restart, register, clustersAt } = planet();
   for (let n = 0; n < 40; n++) register("east", `early-${n}`);
   world.run(2_000);
@@ -72,12 +72,9 @@ test("GOSSIP-38: a regional hub that restarts requests no foreign log from its l
   world.island = new Set();
   world.run(8_000);
   for (const id of ["west", "w1", "w2"]) expect(clustersAt(id)).toHaveLength(80);
-  const { rejected } =
-    hub("west")
-      .groups.find(({ id }) => id === "west")
-      ?.gossip.stats() ?? {};
-  // Local hubs send the short logs unasked.
-  expect(rejected).toBeLessThan(40);
+  const isSource = (at: string, origin: string, group: string) => hub(at).registry.isSource("w1", origin, group);
+  expect([isSource("west", "east", "west"), isSource("east", "g", "global")]).toEqual([false, false]);
+  expect([isSource("west", "w2", "west"), isSource("w2", "east", "west")]).toEqual([true, true]);
 });
 
 test("LEAN-2: a lean hub holds its region's clusters and every hub, and no detail of another region reaches it", () => {

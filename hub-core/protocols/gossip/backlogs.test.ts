@@ -45,3 +45,13 @@ test.each(["falls silent", "closes its link"])("GOSSIP-38: another peer continue
   expect(group.hub(4).store.completeTo("hub-00")).toBe(RUMORS);
   expect(rumorsTo("hub-04", traffic)).toBeLessThan(1.3 * RUMORS);
 });
+
+test("GOSSIP-38: a peer that cannot supply a log is not asked for it", () => {
+  const { group, traffic } = withBacklog({ size: 5, isSource: (peer) => peer !== "hub-01" });
+  group.link(4, 1);
+  group.run(100);
+  expect(rumorsTo("hub-04", traffic)).toBe(0);
+  group.link(4, 2);
+  group.run(100);
+  expect(group.hub(4).store.completeTo("hub-00")).toBe(RUMORS);
+});

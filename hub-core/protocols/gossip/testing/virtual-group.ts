@@ -64,6 +64,7 @@ export interface GroupOptions {
   readonly restMs?: DurationMs;
   readonly conditions?: Partial<NetworkConditions>;
   readonly onSent?: (traffic: Traffic) => void;
+  readonly isSource?: (peer: HubId) => boolean;
 }
 
 export function hubName(index: number): HubId {
@@ -98,14 +99,14 @@ export class VirtualHub implements Outbox {
     index: number,
     seed: number,
     config: GossipConfig,
-    { maxQueued = 10_000, restMs = 0 }: GroupOptions,
+    { maxQueued = 10_000, restMs = 0, isSource = () => true }: GroupOptions,
   ) {
     this.group = group;
     this.self = identity(hubName(index), index);
     const random = new Random(seed + index);
     const { self, store, metrics } = this;
     const beat = new Beat(restMs);
-    this.gossip = new Gossip({ group: "group", self, config, beat, maxQueued, store, random, metrics });
+    this.gossip = new Gossip({ group: "group", self, config, beat, maxQueued, store, isSource, random, metrics });
     this.tests = new TestMessages({ self, random, limit: 100, resendMs: config.intervalMs });
   }
 
