@@ -137,3 +137,15 @@ test("SITE-7: an old cluster stays while new ones keep arriving, and goes when t
   world.run(3_000);
   expect(hub("g").registry.owns("old")).toBe(false);
 });
+
+test("SITE-7: the clusters of a hub that fails during a large apply go to another hub only after a wait", () => {
+  const { world, hub, api } = twoRegions(2_000);
+  vi.spyOn(hub("west").registry.declared, "set").mockReturnValue();
+  api.apply("g", hundreds("c", 20));
+  world.kill("west");
+  world.run(6_000);
+  expect(hub("g").registry.catalog.hub("west")?.state).not.toBe("alive");
+  expect(hub("g").registry.clustersOwned).toBe(0);
+  world.run(3_000);
+  expect(hub("g").registry.clustersOwned).toBe(2_000);
+});

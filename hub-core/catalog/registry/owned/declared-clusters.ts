@@ -92,6 +92,8 @@ export class DeclaredClusters {
   /** When the declarations last changed, or this hub became synced. */
   #changedAt: Millis = Number.NEGATIVE_INFINITY;
   #spreadMs: DurationMs = SPREAD_MS;
+  /** The hubs that were alive at `#changedAt`. */
+  #wereAlive: ReadonlySet<HubId> = new Set();
   #isSynced = false;
   #isLean = false;
   /** True if a lean hub still lacked one of its clusters at the last tick. */
@@ -249,7 +251,7 @@ export class DeclaredClusters {
     this.review(now);
     const times = [...new Set(this.#open.values())].flatMap((since) => [since + VANISHED_MS, since + SPREAD_MS]);
     const arrivesUntil = this.#arrivesUntil(now);
-    times.push(this.#changedAt + this.#spreadMs, arrivesUntil);
+    times.push(this.#changedAt + this.#spreadMs, this.#busyUntil, arrivesUntil);
     this.#pausedUntil = now + Math.floor(this.#open.size * PAUSE_PER_CLUSTER_MS);
     this.#wakeAt = Math.max(this.#pausedUntil, Math.min(now + RETRY_MS, ...times.filter((at) => at > now)));
     // Even a failed hub proves with its stamp that this hub's declarations are outdated.
@@ -279,6 +281,7 @@ export class DeclaredClusters {
 
   #startOver(now: Millis): void {
     this.#changedAt = now;
+    this.#wereAlive = new Set(this.#informedHubs(now).map(({ hubId }) => hubId));
     this.#open.clear();
     this.#places.clear();
     this.#fewest = { missing: Number.POSITIVE_INFINITY, at: now };
@@ -370,7 +373,7 @@ export class DeclaredClusters {
     const { catalog, assignments } = this.#o;
     if (this.#placesVersion !== catalog.presenceVersion) this.#places.clear();
     this.#placesVersion = catalog.presenceVersion;
-    const placement = new PlacementRound(this.#informedHubs(now), this.#o.self.region, (hub) => this.#roomAt(hub));
+    const placement = new PlacementRound(this.#owners(now), this.#o.self.region, (hub) => this.#roomAt(hub));
     return { placement, offers: new Map(), room: assignments.room, awaitsLogs: this.#awaitsLogs(now) };
   }
 
@@ -390,6 +393,19 @@ export class DeclaredClusters {
       (record !== null && (hasLogOf(hubId) || record.clusters <= catalog.claims.ownedBy(hubId).length));
     this.#received = new Set(live.filter(hasArrived).map(({ hubId }) => hubId));
     return this.#received.size < live.length && now < this.#changedAt + LONGEST_PATIENCE_MS;
+  }
+
+  /** Until this time, a hub that seems to have failed may only be busy with the declaration. */
+  get #busyUntil(): Millis {
+    return this.#changedAt + this.#spreadMs - SPREAD_MS;
+  }
+
+  /** Taking over from a busy hub would register its clusters twice, and handing them back takes minutes. */
+  #owners(now: Millis): HubView[] {
+    if (now >= this.#busyUntil) return this.#informedHubs(now);
+    return [...this.#o.catalog.hubs()].filter(
+      ({ hubId, state }) => state === "alive" || (state !== "left" && this.#wereAlive.has(hubId)),
+    );
   }
 
   #informedHubs(now: Millis): HubView[] {
