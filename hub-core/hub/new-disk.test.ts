@@ -1,9 +1,10 @@
 /** What a hub gets back from its peers after its disk was replaced. */
 import { expect, test } from "vitest";
 import { readStored } from "../catalog/registry/index.ts";
-import { answerOf, cluster, declaration, service } from "../sites/apply/sites.test-helper.ts";
+import { Applier, answerOf, cluster, declaration, service } from "../sites/apply/sites.test-helper.ts";
 import { CANARY_RECORDS, type CanaryRecord } from "../sites/canary/records.ts";
 import type { Hub } from "./hub.ts";
+import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
 
 const WEB = { namespace: "default", service: "web" } as const;
@@ -253,3 +254,30 @@ test.each([
   world.run(50_000);
   expect(incidents()).toHaveLength(count);
 });
+
+test.each([
+  ["the other regions", 0, "l-west-1"],
+  ["its child", 1_000, undefined],
+])(
+  "REG-12: all hubs agree after a whole region has lost its disks, if the parent hears %s first",
+  (_, cutMs, owner) => {
+    const world = new HubWorld(TWO_REGIONS);
+    world.run(6_000);
+    const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
+    const manual = { clusterId: "manual", region: "west", ...offer };
+    answerOf(new Applier(world).ask("l-west-1", { kind: "cluster-register", cluster: manual, assigned: true }));
+    // Hubs that drain adopt nothing, so only the owner can save the cluster.
+    for (const { id, region } of TWO_REGIONS) if (region === "east") world.ask(id, `drain ${id}`, { kind: "drain" });
+    world.run(1_000);
+    const west = ["r-west", "l-west-1"];
+    for (const id of west) world.kill(id);
+    world.run(1_000);
+    if (cutMs > 0) world.island = new Set(west);
+    for (const id of west) world.boot(id, EMPTY, 99);
+    world.run(cutMs);
+    world.island = new Set();
+    world.run(120_000);
+    const owners = [...world.hubs.values()].map(({ registry }) => registry.catalog.cluster("manual")?.owner);
+    expect(owners).toEqual(Array(6).fill(owner));
+  },
+);

@@ -689,6 +689,9 @@ export class Registry {
     else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
     if (key === recordKeys.hub && body) this.outlines.hubChanged(origin, now);
     if (key === recordKeys.regions) this.regions.received(body);
+    const { tier, parent } = this.#o.self;
+    if (body?.kind === "compaction" && body.upTo === 0 && origin === parent && tier === "local")
+      this.#recovery.parentRecovers(body.at, now);
     if (isClusterKey(key) || isStateKey(key)) this.#spares.changed(origin, key);
     if (isClusterKey(key)) this.#tombstones.changed(origin, key, this.#store.newest(origin, key), now);
   }

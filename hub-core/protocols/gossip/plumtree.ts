@@ -65,8 +65,10 @@ export class Plumtree {
     counters.add("rumors_received");
     const announcers = missing.arrived(rumor);
     const known = recent.get(rumor);
+    // A hub that fetches its lost log (REG-12) has ignored the records that reached it before it knew of the loss.
+    const isFetched = rumor.origin === this.#state.self.hubId && rumor.seq > store.completeTo(rumor.origin);
     // A hub that has been lean in between has dropped details that it still remembers.
-    if (known && (!known.isDetail || store.covers(rumor.origin, rumor.seq, rumor.key))) {
+    if (known && !isFetched && (!known.isDetail || store.covers(rumor.origin, rumor.seq, rumor.key))) {
       recent.heldBy(known.key, peer.hubId);
       counters.add("duplicates");
       return "duplicate";

@@ -19,6 +19,7 @@ export interface LogRecoveryOptions {
   readonly metrics: Metrics;
   /** Stays the same across restarts, and changes when the hub loses its storage. */
   readonly replica: number;
+  readonly firstStartedAt: Millis;
   readonly withdrawnTtlMs: DurationMs;
   /** How long the hub requests its own log from its peers. */
   readonly recoveryMs: DurationMs;
@@ -32,6 +33,8 @@ const GATHER_MS = 500;
 const CORRECTED_WITHIN_MS: DurationMs = 10_000;
 /** Peers may have no record to send, so the wait for the first batch is short. */
 const FIRST_BATCH_WITHIN_MS: DurationMs = 10_000;
+/** A hub whose storage is older than this when its parent begins a recovery did not lose it in the same event. */
+const SAME_LOSS_MS: DurationMs = 300_000;
 /**
  * A sentinel deadline that makes the next tick start the recovery. The callback that detects the loss does not know the
  * current time.
@@ -65,6 +68,14 @@ export class LogRecovery {
    */
   mistaken(now: Millis): void {
     this.#startAt = Math.min(this.#startAt, now + CORRECTED_WITHIN_MS);
+  }
+
+  /**
+   * Called when the parent has begun to recover its log. If a whole region has lost its storage, no peer of a local hub
+   * shows that its log is lost, and other regions would keep that log's clusters.
+   */
+  parentRecovers(since: Millis, now: Millis): void {
+    if (since < this.#o.firstStartedAt + SAME_LOSS_MS) this.mistaken(now);
   }
 
   /** Until this time, a cluster that is missing may be about to return from the lost log, with its drain. */
