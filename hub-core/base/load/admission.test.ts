@@ -13,10 +13,11 @@ interface Source {
 const CAPACITY = 1_000;
 
 /** Offers work to a server that does one piece in each millisecond. Returns what became of each source's work. */
-function serve(sources: readonly Source[], forMs = 5_000) {
+function serve(sources: readonly Source[], forMs = 5_000, { pauseMs = 0, harmlessQueue = 0 } = {}) {
   const results = sources.map(() => ({ waits: [] as number[], refusedAt: [] as number[] }));
   let [now, room] = [0, 0];
   const admission = new Admission<Ticket & { source: number }>({
+    harmlessQueue,
     hasRoom: () => room > 0,
     start: ({ source, since }) => {
       room -= 1;
@@ -25,7 +26,7 @@ function serve(sources: readonly Source[], forMs = 5_000) {
     refuse: ({ source }) => results[source]?.refusedAt.push(now),
   });
   for (; now < forMs; now++) {
-    room = 1;
+    room = now < pauseMs ? 0 : 1;
     admission.resume(now);
     for (const [source, { perSecond, priority = "write", flow = ["", "", ""], untilMs = forMs }] of sources.entries()) {
       const due = Math.floor(((now + 1) * perSecond) / 1_000) - Math.floor((now * perSecond) / 1_000);
@@ -53,6 +54,12 @@ test.each([2, 5, 50])("LOAD-3: at %i times the capacity, the server stays busy a
 test("LOAD-3: a burst is served completely, however long it takes", () => {
   const [burst] = serve([{ perSecond: 2_000 * CAPACITY, untilMs: 1 }]);
   expect(burst).toMatchObject({ served: 2_000, refused: 0 });
+});
+
+test("LOAD-3: a short queue survives a pause of two seconds, and a flood is still refused", () => {
+  const options = { pauseMs: 2_000, harmlessQueue: 128 };
+  expect(serve([{ perSecond: 50 }], 5_000, options)).toMatchObject([{ served: 250, refused: 0 }]);
+  expect(serve([{ perSecond: 2 * CAPACITY }], 5_000, options)[0]?.worstMs).toBeLessThan(1_000);
 });
 
 test("LOAD-3: within a second after the load has ended, nothing waits and nothing is refused", () => {

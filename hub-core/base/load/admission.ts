@@ -17,6 +17,8 @@ export interface Ticket {
 }
 
 export interface Server<T> {
+  /** A class with less waiting work begins no shedding, because the server has only paused and will soon have done it all. */
+  readonly harmlessQueue?: number;
   /** Call `resume` when this may have become true. */
   hasRoom(priority: Priority): boolean;
   start(work: T): void;
@@ -76,8 +78,8 @@ class Lane<T extends Ticket> {
   }
 
   /** Notes how long the oldest work has waited when new work arrives. */
-  observe(waitedMs: DurationMs, now: Millis): void {
-    if (waitedMs <= this.rule.patienceMs) {
+  observe(waitedMs: DurationMs, harmless: number, now: Millis): void {
+    if (waitedMs <= this.rule.patienceMs || (this.waiting.size < harmless && now >= this.#shedsUntil)) {
       this.#lateAt = NEVER;
       return;
     }
@@ -180,7 +182,7 @@ export class Admission<T extends Ticket> {
   /** Starts, queues or refuses the work. */
   submit(work: T, now: Millis): void {
     const lane = this.#laneOf(work);
-    lane.observe(now - (lane.oldest ?? work).since, now);
+    lane.observe(now - (lane.oldest ?? work).since, this.#server.harmlessQueue ?? 0, now);
     if (lane.waiting.size === 0 && this.#server.hasRoom(work.priority))
       return lane.isOverdue(work, now) ? this.#server.refuse(work) : this.#server.start(work);
     if (lane.isClosedTo(work.flow, now)) return this.#server.refuse(work);

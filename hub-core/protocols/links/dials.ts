@@ -62,16 +62,16 @@ export class Dials {
   }
 
   /** Records a new dial, which supersedes any dial in progress to the same peer. */
-  begin(peer: HubId, timeoutMs: DurationMs, now: Millis, slackMs: DurationMs = 0): void {
+  begin(peer: HubId, timeoutMs: DurationMs, now: Millis): void {
     const repeats = (this.#underWay.get(peer)?.repeats ?? -1) + 1;
-    const repeatAt = now + slackMs + REPEAT_AFTER_MS * 2 ** repeats;
+    const repeatAt = now + REPEAT_AFTER_MS * 2 ** repeats;
     this.#underWay.set(peer, { repeatAt, lostAt: now + timeoutMs + LOST_AFTER_MS, repeats });
   }
 
   /** Records that the link has opened. The peer's hello is expected by `until`. */
-  connected(peer: HubId, until: Millis, now: Millis, slackMs: DurationMs = 0): void {
+  connected(peer: HubId, until: Millis, now: Millis): void {
     this.#underWay.delete(peer);
-    this.#ungreeted.set(peer, { repeatAt: now + slackMs + GREETED_WITHIN_MS, until });
+    this.#ungreeted.set(peer, { repeatAt: now + GREETED_WITHIN_MS, until });
   }
 
   greeted(peer: HubId): void {
@@ -130,7 +130,7 @@ export function dial(dials: Dials, o: LinksOptions, peer: HubId, ctx: LinkContex
   const { now } = ctx;
   if (peer === o.self.hubId) return false;
   const underWay = dials.underWay(peer);
-  if (underWay && !dials.mayRepeat(peer, now)) return true;
+  if (underWay && !dials.mayRepeat(peer, now - slackOf(ctx))) return true;
   if (!underWay && dials.full) {
     // Our own limit is not the peer's fault, so do not back off.
     o.metrics.count("federation_link_dials_dropped_total", 1, { reason: "limit" });
@@ -143,13 +143,13 @@ export function dial(dials: Dials, o: LinksOptions, peer: HubId, ctx: LinkContex
     return false;
   }
   const timeoutMs = Math.min(o.network.connectionTimeoutMs, o.dialTimeoutMs + slackOf(ctx));
-  dials.begin(peer, timeoutMs, now, slackOf(ctx));
+  dials.begin(peer, timeoutMs, now);
   o.metrics.count("federation_link_dials_total");
   ctx.openLink(hub, timeoutMs);
   return true;
 }
 
 /** The time that this hub's own delay adds to the opening of a link (LOAD-7). */
-export function slackOf({ health, now }: LinkContext): DurationMs {
+function slackOf({ health, now }: LinkContext): DurationMs {
   return ROUND_TRIPS * health.lagMs(now);
 }

@@ -197,16 +197,19 @@ describe("greeting", () => {
     expect(out.closed).toEqual([{ link: 2, reason: "no hello" }]);
   });
 
-  test("LINK-16: a hub that lags gives its dial more time, and does not replace it meanwhile", () => {
+  test("LINK-16: a hub that lags gives its dial more time, and replaces it only when the lag has ended", () => {
     const links = linksOf("a");
     const opened = vi.spyOn(out as LinkOutbox, "openLink");
     links.request("b", contextAt(0, out));
     contextAt(0, out).health.delayed(1_000, 0);
     links.request("c", contextAt(0, out));
-    links.request("c", contextAt(4_000, out));
+    contextAt(0, out).health.delayed(1_000, 1_500);
+    links.request("c", contextAt(2_000, out));
+    links.request("c", contextAt(3_000, out));
     expect(opened.mock.calls.map(([{ hubId }, timeoutMs]) => [hubId, timeoutMs])).toEqual([
       ["b", 5_000],
       ["c", 9_000],
+      ["c", 5_000],
     ]);
   });
 

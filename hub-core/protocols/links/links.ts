@@ -10,7 +10,7 @@ import { DecodeError } from "../../base/wire/codec.ts";
 import { decodeFrame, encodeFrames } from "../../base/wire/frame.ts";
 import type { Message, MessageOf } from "../../base/wire/messages.ts";
 import { OLDEST_VERSION } from "../../base/wire/versions.ts";
-import { Dials, dial, slackOf } from "./dials.ts";
+import { Dials, dial } from "./dials.ts";
 import { admitted, credentials, evaluateHello, refuseSilent } from "./handshake.ts";
 import { canRead, type GoodbyeReason, type Greeting, type Link, longestIdle, newLink, survivor } from "./link.ts";
 import { asked, isSilent, ReplyTimeout } from "./link-silence.ts";
@@ -104,7 +104,7 @@ export class Links {
   opened({ link: id, peer, direction, proof }: Opened, ctx: LinkContext): void {
     const { now } = ctx;
     this.#wakeAt = null;
-    if (direction === "out") this.dials.connected(peer, this.#times.greetedBy(now), now, slackOf(ctx));
+    if (direction === "out") this.dials.connected(peer, this.#times.greetedBy(now), now);
     if (this.sockets.used >= this.sockets.max) {
       this.#o.metrics.count("federation_links_refused_total", 1, { reason: "flood" });
       ctx.closeLink(id, 1013, "too many links");
@@ -215,7 +215,7 @@ export class Links {
     if (ctx.health.lateAt > link.waitsSince && link.excused < MAX_EXCUSED) {
       link.excused += 1;
       link.waitsSince = now;
-      if (link.dialler === "us") this.dials.connected(link.peer, this.#times.greetedBy(now), now, slackOf(ctx));
+      if (link.dialler === "us") this.dials.connected(link.peer, this.#times.greetedBy(now), now);
       return;
     }
     refuseSilent(this.#o, link, ctx);

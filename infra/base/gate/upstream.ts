@@ -23,6 +23,8 @@ const MIN_UNREAD = 4;
  * runtime whose turns take longer than this therefore gets fewer requests at a time.
  */
 const TURN_MS = 40;
+/** A runtime that has just started reads nothing for a second or two, and then serves this many in a fraction of that. */
+const HARMLESS_QUEUE = 128;
 /** A listing can take as long as hundreds of other requests. */
 const UNREAD_PER_LISTING = 8;
 /** workerd answers a request without `Host` in its turn, but runs no script for it. */
@@ -67,6 +69,7 @@ export class Upstream {
   /** The edge would refuse the same requests, at a much higher cost. */
   readonly throttles = new Throttles<Pick<Ticket, "priority" | "flow">>(({ priority, flow }) => `${priority} ${flow}`);
   readonly #admission = new Admission<Waiting>({
+    harmlessQueue: HARMLESS_QUEUE,
     hasRoom: () => this.#unread.beforeProbe + this.#unread.sinceProbe < this.#window && accepts.mayStart(this.#resume),
     start: (request) => {
       accepts.started();

@@ -98,7 +98,7 @@ async function undrainAll(name: string, options: TargetOptions): Promise<void> {
   print(
     options.json,
     { hubs: answers },
-    () => `${name} is back in service; its clusters are handed back within seconds`,
+    () => `${name} is back in service; its clusters are being handed back`,
   );
 }
 
