@@ -11,6 +11,8 @@ const SAMPLES = { perSecond: () => 4, burstMs: 5_000 };
 /** How long and how often an endpoint is avoided before a visitor tries it. */
 const SUSPECT = { trialAfterMs: 2_000, avoided: 3 };
 const SICK = { trialAfterMs: 40_000, avoided: 5 };
+/** Each failed trial harms a visitor, and an endpoint that has failed one seldom recovers soon. */
+const STILL_SICK = { ...SICK, trialAfterMs: 80_000 };
 /** A kind of request that has been slow for this long is probably a long poll, and causes no more calls to the hubs. */
 const ALARMING_MS: DurationMs = 45_000;
 const FORGET_SLOW_MS: DurationMs = 600_000;
@@ -25,6 +27,8 @@ interface Avoided {
 export class Sampler {
   readonly #samples = new RateLimit(SAMPLES);
   readonly #avoided = new BoundedMap<string, Avoided>(MAX_ENTRIES);
+  /** The ejected endpoints that have had a trial, and have not passed one. */
+  readonly #tried = new BoundedMap<string, true>(MAX_ENTRIES);
   readonly #slow = new BoundedMap<number, { readonly since: Millis; readonly lastAt: Millis }>(MAX_ENTRIES);
 
   takes(cluster: ClusterId, now: Millis): boolean {
@@ -35,9 +39,11 @@ export class Sampler {
   tries(target: Target, isSuspect: boolean, isTelling: boolean, now: Millis): boolean {
     const key = keyOf(target) + isTelling;
     const { since = now, times = 0, hasServed = false } = this.#avoided.get(key) ?? {};
-    const { trialAfterMs, avoided } = isSuspect || hasServed ? SUSPECT : SICK;
+    if (isSuspect || hasServed) this.#tried.delete(key);
+    const { trialAfterMs, avoided } = isSuspect || hasServed ? SUSPECT : this.#tried.get(key) ? STILL_SICK : SICK;
     const isDue = (isSuspect && hasServed) || (times >= avoided && now - since >= trialAfterMs);
     this.#avoided.set(key, isDue ? { since: now } : { since, times: times + 1, hasServed });
+    if (isDue && !isSuspect && !hasServed) this.#tried.set(key, true);
     return isDue;
   }
 

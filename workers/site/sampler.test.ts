@@ -1,0 +1,24 @@
+import { expect, test } from "vitest";
+import type { Target } from "../../lib/proxy/candidates.ts";
+import { Sampler } from "./sampler.ts";
+
+const TARGET = { cluster_id: "a", url: "http://a.example" } as Target;
+
+/** Returns the seconds at which a visitor tries the ejected endpoint, if one arrives each second. */
+function trials(seconds: number, passesAt: number): number[] {
+  const sampler = new Sampler();
+  return Array.from({ length: seconds }, (_, second) => second).filter((second) => {
+    if (!sampler.tries(TARGET, false, true, 1_000 * second)) return false;
+    sampler.noteRequest(TARGET, true);
+    if (second === passesAt) sampler.notePassedTrial(TARGET);
+    return true;
+  });
+}
+
+test("an ejected endpoint gets a trial after 40 s, and half as many once it has failed one", () => {
+  expect(trials(210, -1)).toEqual([40, 121, 202]);
+});
+
+test("after a passed trial, the next one follows within seconds, and the pauses begin again", () => {
+  expect(trials(210, 121)).toEqual([40, 121, 125, 166]);
+});
