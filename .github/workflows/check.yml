@@ -44,6 +44,7 @@ jobs:
           - npm run deploy:check
           - npm run test:processes
           - npm run bench -- --quick edge sites mirror load linearizability overload
+          - npm run bench -- --quick scale
           - npm run test:install
           - npm run test:interop
     steps:
