@@ -41,10 +41,11 @@ jobs:
           - npm run simulate -- --snapshots --hubs 3 --regions 2 --minutes 6 --seeds 3
           - npm run simulate -- --operator --hubs 3 --regions 2 --minutes 2 --clusters 0 --clients 0 --seeds 10
           - npm run simulate -- --programs --hubs 4 --regions 3 --minutes 2 --seeds 3
+          - npm run bench -- --quick scale --only=simulated,growth
           - npm run deploy:check
           - npm run test:processes
           - npm run bench -- --quick edge sites mirror load linearizability overload
-          - npm run bench -- --quick scale
+          - npm run bench -- --quick scale --only=heap,workerd
           - npm run test:install
           - npm run test:interop
     steps:
