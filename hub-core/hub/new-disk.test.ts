@@ -258,6 +258,7 @@ test.each([
 test.each([
   ["the other regions", 0, "l-west-1"],
   ["its child", 1_000, undefined],
+  ["its child, six minutes", 360_000, undefined],
 ])(
   "REG-12: all hubs agree after a whole region has lost its disks, if the parent hears %s first",
   (_, cutMs, owner) => {

@@ -695,7 +695,7 @@ export class Registry {
     if (key === recordKeys.regions) this.regions.received(body);
     const { tier, parent } = this.#o.self;
     if (body?.kind === "compaction" && body.upTo === 0 && origin === parent && tier === "local")
-      this.#recovery.parentRecovers(body.at, now);
+      this.#recovery.parentRecovers(body.from, now);
     if (isClusterKey(key) || isStateKey(key)) this.#spares.changed(origin, key);
     if (isClusterKey(key)) this.#tombstones.changed(origin, key, this.#store.newest(origin, key), now);
   }

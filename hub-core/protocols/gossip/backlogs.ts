@@ -50,7 +50,8 @@ export class Backlogs {
     if (lean.isOutline(origin, peer) && !lean.isLean) return !fetch || this.#isOver(fetch, now);
     if (fetch && !this.#isOver(fetch, now)) {
       // The source itself is no replacement if it stalls.
-      if (upTo > (fetch.next?.upTo ?? 0) || (upTo === fetch.next?.upTo && peer !== fetch.peer)) fetch.next = offer;
+      const { next } = fetch;
+      if (!next || next.peer === fetch.peer || (peer !== fetch.peer && upTo >= next.upTo)) fetch.next = offer;
       this.#reviewAt = Math.min(this.#reviewAt, stallsAt(fetch));
       return false;
     }

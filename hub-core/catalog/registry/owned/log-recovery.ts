@@ -7,7 +7,7 @@ import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import { type Rumor, recordKeys, rulesOf } from "../../../base/wire/catalog.ts";
 import { contentOf, withContent } from "../records/kinds.ts";
-import type { OwnLog } from "../records/own-log.ts";
+import { numberAt, type OwnLog } from "../records/own-log.ts";
 import type { RecordStore } from "../records/record-store.ts";
 import type { Compaction } from "./compaction.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
@@ -33,7 +33,7 @@ const GATHER_MS = 500;
 const CORRECTED_WITHIN_MS: DurationMs = 10_000;
 /** Peers may have no record to send, so the wait for the first batch is short. */
 const FIRST_BATCH_WITHIN_MS: DurationMs = 10_000;
-/** A hub whose storage is older than this when its parent begins a recovery did not lose it in the same event. */
+/** A hub whose storage is this much older than its parent's did not lose it in the same event. */
 const SAME_LOSS_MS: DurationMs = 300_000;
 /**
  * A sentinel deadline that makes the next tick start the recovery. The callback that detects the loss does not know the
@@ -72,10 +72,11 @@ export class LogRecovery {
 
   /**
    * Called when the parent has begun to recover its log. If a whole region has lost its storage, no peer of a local hub
-   * shows that its log is lost, and other regions would keep that log's clusters.
+   * shows that its log is lost, and other regions would keep that log's clusters. The parent's first sequence number tells
+   * when its storage began, and is 0 if that is unknown.
    */
-  parentRecovers(since: Millis, now: Millis): void {
-    if (since < this.#o.firstStartedAt + SAME_LOSS_MS) this.mistaken(now);
+  parentRecovers(firstSeq: number, now: Millis): void {
+    if (firstSeq > 0 && firstSeq < numberAt(this.#o.firstStartedAt + SAME_LOSS_MS)) this.mistaken(now);
   }
 
   /** Until this time, a cluster that is missing may be about to return from the lost log, with its drain. */

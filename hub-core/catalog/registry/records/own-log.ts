@@ -239,7 +239,7 @@ export class OwnLog {
   }
 }
 
-function numberAt(now: Millis): number {
+export function numberAt(now: Millis): number {
   return Math.floor(now / MS_PER_NUMBER);
 }
 
