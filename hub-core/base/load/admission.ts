@@ -17,7 +17,7 @@ export interface Ticket {
 }
 
 export interface Server<T> {
-  /** A class with less waiting work begins no shedding, because the server has only paused and will soon have done it all. */
+  /** With less waiting work, a class tolerates a pause of the server, which will soon have done it all. */
   readonly harmlessQueue?: number;
   /** Call `resume` when this may have become true. */
   hasRoom(priority: Priority): boolean;
@@ -49,6 +49,8 @@ export const STANDING_MS: DurationMs = 250;
 export const TARGET_MS: DurationMs = 100;
 /** A class sheds load until it has refused nothing for this time. */
 const CALM_MS: DurationMs = 1_000;
+/** A longer wait begins the shedding even if the queue is short. */
+const LONGEST_PAUSE_MS: DurationMs = 3_000;
 export const MAX_WAITING = 8_192;
 
 const NEVER: Millis = Number.NEGATIVE_INFINITY;
@@ -79,7 +81,8 @@ class Lane<T extends Ticket> {
 
   /** Notes how long the oldest work has waited when new work arrives. */
   observe(waitedMs: DurationMs, harmless: number, now: Millis): void {
-    if (waitedMs <= this.rule.patienceMs || (this.waiting.size < harmless && now >= this.#shedsUntil)) {
+    const isPause = this.waiting.size < harmless && waitedMs < LONGEST_PAUSE_MS && now >= this.#shedsUntil;
+    if (waitedMs <= this.rule.patienceMs || isPause) {
       this.#lateAt = NEVER;
       return;
     }
