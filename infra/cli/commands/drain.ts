@@ -95,11 +95,7 @@ async function undrainAll(name: string, options: TargetOptions): Promise<void> {
     (error: unknown) => ownHubThatLeft(target, name, error),
   );
   const answers = await Promise.all(hubs.map(({ hub_id }) => undrain(access, hub_id)));
-  print(
-    options.json,
-    { hubs: answers },
-    () => `${name} is back in service; its clusters are being handed back`,
-  );
+  print(options.json, { hubs: answers }, () => `${name} is back in service; its clusters are being handed back`);
 }
 
 /** A node whose hub has left lists no hubs, but its health still names that hub. Throws `error` in any other case. */
