@@ -15,7 +15,8 @@ import { PATIENCE_MS } from "./questions.ts";
 const PORT = await freePort();
 const OPEN_FILES = 640;
 const TTL_MS = 6_000;
-const WRITES = 200;
+/** More than twice the connections that one caller may hold, so most are refused however the machine delays them. */
+const WRITES = 300;
 
 let processes: NodeProcesses;
 let node: Node;
@@ -99,7 +100,8 @@ test("a hub that stands still under a flood refuses it truthfully, and keeps its
   const refused = answers.filter(({ status }) => status === 503);
   expect(refused.length).toBeGreaterThan(WRITES / 2);
   expect(refused[0]?.headers.get("retry-after")).toBe("1");
-  expect(await refused[0]?.json()).toMatchObject({ code: "overloaded", priority: "write" });
+  const problems = (await Promise.all(refused.map((answer) => answer.json()))) as { code: string }[];
+  expect(problems).toContainEqual(expect.objectContaining({ code: "overloaded", priority: "write" }));
   const { keys } = await json<{ keys: { key: string }[] }>("GET", `/api/state?prefix=flood/&limit=${WRITES}`);
   const written = answers.flatMap(({ ok }, n) => (ok ? [`flood/${n}`] : []));
   expect(keys.map(({ key }) => key).sort()).toEqual(written.sort());
@@ -112,9 +114,12 @@ test("a hub that stands still under a flood refuses it truthfully, and keeps its
     return shedding.some(({ refused_by, priority }) => refused_by === "gate" && priority === "write");
   });
   const metrics = async (): Promise<string> => (await send("GET", "/metrics")).text();
+  const counted = async (): Promise<number> => {
+    const lines = (await metrics()).matchAll(/^federation_requests_shed_total\{.*priority="write".*\} (\d+)$/gm);
+    return [...lines].reduce((sum, [, count]) => sum + Number(count), 0);
+  };
+  const shed = problems.filter(({ code }) => code === "overloaded" || code === "too_many_connections");
   // The gate reports its refusals in several parts.
-  await expect
-    .poll(metrics, { timeout: PATIENCE_MS })
-    .toMatch(/^federation_requests_shed_total\{.*stage="gate".*\} \d{3}$/m);
+  await expect.poll(counted, { timeout: PATIENCE_MS }).toBeGreaterThanOrEqual(shed.length);
   expect(await metrics()).toMatch(/^registry_cluster_transitions_total\{.*to="critical".*\} 1$/m);
 });

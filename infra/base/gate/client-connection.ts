@@ -165,7 +165,10 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     const use = priority === "peer" || priority === "urgent" ? "urgent" : "ordinary";
     const hasRoom = this.#shares.hasRoom(caller, use);
     this.#enter("passing", SILENT_MS);
-    if (!hasRoom) return this.#refuse(TOO_MANY);
+    if (!hasRoom) {
+      upstreams[0]?.countRefused(priority);
+      return this.#refuse(TOO_MANY);
+    }
     this.#use = use;
     caller.held[use] += 1;
     this.#exchange = new Exchange(call, upstreams, this.#client, this);

@@ -285,6 +285,8 @@ describe("limits", () => {
     await expect.poll(() => edge.ends.length).toBe(6);
     for (const end of edge.ends) (await end.until(has("\r\n\r\n"))).send(OK);
     for (const client of clients) await client.until(has(OK));
+    edge.edge.sweep();
+    await expect.poll(() => edge.ends.map((end) => end.text).join("")).toContain('{"gateRefused":{"read":1}}');
   });
 
   test("a client that reads nothing for two minutes loses its connection, and so does the runtime", async () => {

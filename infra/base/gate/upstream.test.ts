@@ -86,6 +86,16 @@ test("LOAD-3: a refusal says that nothing was applied, keeps the connection, and
   await expect.poll(() => open().at(-1)?.text).toMatch("/api/route");
 });
 
+test("LOAD-9: refusals whose report gets no response are part of the next report", async () => {
+  const reports = (): End[] => runtime.ends.filter(({ text }) => text.includes("gateRefused"));
+  runtime.edge.countRefused("write", 2);
+  runtime.edge.sweep();
+  await expect.poll(() => reports().length).toBe(1);
+  runtime.edge.countRefused("write");
+  reports()[0]?.socket.destroy();
+  await expect.poll(() => runtime.edge.sweep() ?? reports()[1]?.text).toContain('{"gateRefused":{"write":3}}');
+});
+
 const ours = (code: string): string => JSON.stringify(problemBody({ status: 503, code, detail: "" }));
 const REFUSALS = {
   overloaded: ours("overloaded"),

@@ -7,7 +7,7 @@
  */
 import { Admission, type Ticket } from "../../../hub-core/base/load/admission.ts";
 import { GATE_REPORT_PATH, type GateNote } from "../../../hub-core/base/load/gate-note.ts";
-import type { Priority } from "../../../hub-core/base/load/priorities.ts";
+import { PRIORITIES, type Priority } from "../../../hub-core/base/load/priorities.ts";
 import { Throttles } from "../../../hub-core/base/load/throttles.ts";
 import { CF_HEADER } from "../../../hub-core/sites/edges/site-hosts.ts";
 import { accepts } from "./accepts.ts";
@@ -78,7 +78,7 @@ export class Upstream {
       request.start();
     },
     refuse: (request) => {
-      this.#count(request.priority);
+      this.countRefused(request.priority);
       request.refuse();
     },
   });
@@ -108,7 +108,7 @@ export class Upstream {
       this.#admission.passedBy(request);
     }
     const isShed = isThrottled || this.#admission.isClosedTo(request, now);
-    if (isShed) this.#count(request.priority);
+    if (isShed) this.countRefused(request.priority);
     return isShed;
   }
 
@@ -130,13 +130,17 @@ export class Upstream {
     this.pool.closeIdle(this.#isClosed ? "all" : "expired");
     this.#resume();
     if (this.#isReporting || this.#isClosed || Object.keys(this.#refused).length === 0) return;
-    const cf = JSON.stringify({ gateRefused: this.#refused } satisfies GateNote);
+    const gateRefused = this.#refused;
+    const cf = JSON.stringify({ gateRefused } satisfies GateNote);
     this.#refused = {};
     this.#isReporting = true;
     this.#ask(
       `GET ${GATE_REPORT_PATH} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: mpreg\r\n${CF_HEADER}: ${cf}\r\n\r\n`,
-      () => {
+      (isAnswered) => {
         this.#isReporting = false;
+        if (isAnswered) return;
+        for (const priority of PRIORITIES)
+          if (gateRefused[priority]) this.countRefused(priority, gateRefused[priority]);
       },
     );
   }
@@ -152,8 +156,9 @@ export class Upstream {
     return this.#isClosed;
   }
 
-  #count(refused: Priority): void {
-    this.#refused[refused] = (this.#refused[refused] ?? 0) + 1;
+  /** Adds requests to the next report of refusals, from which the runtime's metrics and status know of them. */
+  countRefused(priority: Priority, requests = 1): void {
+    this.#refused[priority] = (this.#refused[priority] ?? 0) + requests;
   }
 
   readonly #resume = (): void => {
@@ -183,17 +188,17 @@ export class Upstream {
   }
 
   /** Sends a request of the gate itself, and calls `done` after its response or its failure. */
-  #ask(request: string, done: () => void): void {
+  #ask(request: string, done: (isAnswered: boolean) => void): void {
     const ignore = (): void => undefined;
-    const end = (isReusable: boolean): void => {
+    const end = (isAnswered: boolean): void => {
       connection.user = null;
-      if (isReusable) this.pool.keep(connection);
+      if (isAnswered && connection.reader.keepAlive) this.pool.keep(connection);
       else connection.socket.destroy();
-      done();
+      done(isAnswered);
     };
     const received = (bytes: Buffer): void => {
       try {
-        if (connection.reader.read(bytes, { head: ignore, body: ignore })) end(connection.reader.keepAlive);
+        if (connection.reader.read(bytes, { head: ignore, body: ignore })) end(true);
       } catch {
         end(false);
       }
