@@ -144,6 +144,33 @@ test("REG-60: a registration overrides an earlier removal that its hub did not k
   expect(catalogs(world)).toEqual(["a"]);
 });
 
+test.each([
+  ["after", ""],
+  ["before", "a"],
+])(
+  "REG-60: a cut-off hub's removal %s a registration that has outranked an older removal leaves '%s'",
+  (when, left) => {
+    const { world, ask, register } = federation();
+    const useId = (hub: string): void => {
+      register(hub, "a", {}, HERE);
+      expect(ask(hub, { kind: "cluster-remove", clusterId: "a" }).ok).toBe(true);
+      world.run(1_000);
+    };
+    world.cut(["r2-l1"]);
+    world.cut(["r2-l2"]);
+    useId("r1-l1");
+    if (when === "before") useId("r2-l2");
+    register("r2-l1", "a", {}, HERE);
+    world.heal(["r2-l1"]);
+    world.run(5_000);
+    expect(world.owners("g", ["a"])).toEqual({ a: "r2-l1" });
+    if (when === "after") useId("r2-l2");
+    world.heal(["r2-l2"]);
+    world.run(10_000);
+    expect(catalogs(world)).toEqual([left]);
+  },
+);
+
 test("REG-102: at the limit removals are refused with advice, and removing the failed hub frees the space", () => {
   const { world, ask, register } = federation({ hubs: planet(1, 1) });
   world.kill("r1-l1");

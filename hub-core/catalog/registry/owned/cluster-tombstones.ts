@@ -12,7 +12,7 @@ import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
-import { isEndOfLifetime } from "../merged/lifetime.ts";
+import { endOfLifetime, isEndOfLifetime } from "../merged/lifetime.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { StoredDeletions } from "../records/stored-deletions.ts";
 import type { Succession } from "./succession.ts";
@@ -92,7 +92,9 @@ export class ClusterTombstones implements TombstoneHolder {
 
   /** Call for every change of a cluster's record. `rumor` is undefined if the record was dropped. */
   changed(origin: HubId, key: string, rumor: Rumor | undefined, now: Millis): void {
-    if (this.#o.past && rumor && "clusterId" in rumor.body) this.#unreviewed.add(rumor.body.clusterId);
+    const body = rumor?.body;
+    if (body && "clusterId" in body && (this.#o.past || body.kind === "tombstone" || origin === this.#o.self))
+      this.#unreviewed.add(body.clusterId);
     const held = this.#unconfirmed.get(origin) ?? new Map<string, ClusterTombstone>();
     const before = held.size;
     if (rumor?.body.kind === "tombstone" && rumor.expiresAt === null) held.set(key, rumor.body);
@@ -104,20 +106,33 @@ export class ClusterTombstones implements TombstoneHolder {
     if (held.size !== before || (this.#size > 0 && rumor?.body.kind !== "cluster")) this.#o.confirmer.changed(now);
   }
 
-  /** Stores users' removals, and repeats one that an earlier copy of a disk undoes after its tombstone has gone (FENCE-6). */
+  /** Stores users' removals, and repeats one that a record of an earlier registration has undone. */
   review(ctx: Context): void {
     const { catalog, past } = this.#o;
     for (const id of this.#unreviewed) {
-      const [body, removal] = [catalog.claims.winner(id)?.body, past?.removalOf(id)];
-      if (body?.kind === "tombstone") {
-        if (isEndOfLifetime(body.incarnation) && body.deletedAt > (removal?.deletedAt ?? 0))
-          past?.storeRemoval(body, ctx);
-      } else if (body?.kind === "cluster" && removal && isRevived(body, removal, ctx.now) && this.hasRoom) {
-        this.#o.release(id, ctx);
-        this.#publish(removal, null, ctx);
-      }
+      const { origin, body } = catalog.claims.winner(id) ?? {};
+      if (body?.kind === "tombstone" && isEndOfLifetime(body.incarnation) && body.deletedAt > this.removedAt(id))
+        past?.storeRemoval(body, ctx);
+      if (body?.kind !== "cluster" || !this.hasRoom) continue;
+      const removal = this.#undoneRemoval(body, origin === this.#o.self, ctx.now);
+      if (!removal) continue;
+      this.#o.release(id, ctx);
+      this.#publish(removal, null, ctx);
     }
     this.#unreviewed.clear();
+  }
+
+  /**
+   * An earlier copy of a disk can undo a removal whose tombstone has gone (FENCE-6). A record can also outrank a later
+   * removal, because its hub gave it a new lifetime to beat an earlier one (REG-60).
+   */
+  #undoneRemoval(winner: ClusterRecord, isOwn: boolean, now: Millis): ClusterTombstone | undefined {
+    const stored = this.#o.past?.removalOf(winner.clusterId);
+    if (stored && winner.incarnation <= stored.incarnation && precedes(winner, stored, now)) return stored;
+    for (const { body } of isOwn ? this.#o.catalog.claims.of(winner.clusterId) : [])
+      if (body.kind === "tombstone" && isEndOfLifetime(body.incarnation) && precedes(winner, body, now))
+        return { ...body, incarnation: endOfLifetime(winner.incarnation) };
+    return undefined;
   }
 
   /** A new registration must be dated after this time, even if the clock was set back. */
@@ -187,13 +202,8 @@ export class ClusterTombstones implements TombstoneHolder {
 }
 
 /** Declarations decide about their own clusters. A record from an older build has no time of registration. */
-function isRevived(
-  { declaredIn, incarnation, registeredAt }: ClusterRecord,
-  removal: ClusterTombstone,
-  now: Millis,
-): boolean {
-  if (declaredIn > 0 || registeredAt === 0 || removal.deletedAt > now) return false;
-  return incarnation <= removal.incarnation && registeredAt <= removal.deletedAt;
+function precedes({ declaredIn, registeredAt }: ClusterRecord, { deletedAt }: ClusterTombstone, now: Millis): boolean {
+  return declaredIn === 0 && registeredAt > 0 && registeredAt <= deletedAt && deletedAt <= now;
 }
 
 function fingerprintOf({ clusterId, incarnation }: ClusterTombstone): number {
