@@ -75,7 +75,7 @@ describe("refused", () => {
     expect(await paris.verify(await signed(change, key, alg), NOW)).toEqual({ ok: false, reason });
   });
 
-  test("a token without a signature (alg: none), whatever else it says", async () => {
+  test("a token without a signature (alg: none) is refused, whatever its claims are", async () => {
     const [, payload] = (await signed((jwt) => jwt)).split(".");
     for (const alg of ["none", "None", "HS256"]) {
       const header = btoa(JSON.stringify({ alg })).replace(/=+$/, "");

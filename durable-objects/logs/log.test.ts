@@ -47,7 +47,7 @@ test("repeated events are throttled, and the next line reports the suppressed co
   expect(last()).toMatchObject({ event: "frame_rejected", suppressed: 7 });
 });
 
-test.each(["info", "error"] as const)("AUDIT-7: at the level %s too, every change is written", (level) => {
+test.each(["info", "error"] as const)("AUDIT-7: every change is logged, even at the log level %s", (level) => {
   const { sink, lines } = written();
   const log = jsonLog(level, HUB, sink);
   for (let i = 0; i < 2 * LINES_PER_SPAN; i++) log("info", "change_made", { action: "state.put", target: `key-${i}` });

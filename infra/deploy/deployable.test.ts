@@ -68,7 +68,7 @@ test("a federation file with mistakes is not deployed", () => {
   expect(() => read("federation: { name: x }\nregions: []\nhubs: []\n")).toThrow(/^planet.yaml:2:\d+: /);
 });
 
-test("a secret that is written out is not deployed, and not repeated", () => {
+test("a secret written literally in the file is refused for deployment, and the error does not show it", () => {
   const key = "a key that stands in the file";
   for (const written of [
     `secret_key: ${key}`,

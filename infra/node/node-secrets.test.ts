@@ -28,7 +28,7 @@ test("a derived peer key rotates with the user key, and the previous one stays v
   expect(await keysWith(NEW, [])).toEqual({ userKey: NEW, peerKey: during.peerKey });
 });
 
-test("nodes whose key is saved with a line break and without know each other, and those of the first release", async () => {
+test("nodes share a peer key whether or not their secret ends in a line break, also with the first release", async () => {
   const env = (key: string) => ({ JWT_SECRET_KEY: key });
   const settings = await parsedSettings();
   const bare = await nodeSecrets(settings, "/nowhere", env(NEW));

@@ -150,7 +150,7 @@ test.each<[string, (taken: Backup) => unknown, number, string]>([
     422,
     "backup_damaged",
   ],
-])("refused, and nothing is written: %s", async (_, change, status, code) => {
+])("a bad backup is refused, and nothing is written: %s", async (_, change, status, code) => {
   await put("a", 1);
   const fresh = await startEdge();
   expect(await restore(change(await backup()), "", fresh)).toMatchObject({ status, body: { code } });

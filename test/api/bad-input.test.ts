@@ -147,7 +147,7 @@ test("the document has every operation of this API", () => {
 });
 
 test.each(operations.map((each) => [`${each.method.toUpperCase()} ${each.path}`, each] as const))(
-  "%s: no input breaks it, and a refused one changes nothing",
+  "%s: no input crashes the route, and a refused request changes nothing",
   async (_, { method, path, query, goodBody }) => {
     const queries = fc.array(fc.tuple(fc.constantFrom("unknown", ...query), junkText), { maxLength: 4 });
     const ids = fc.oneof(

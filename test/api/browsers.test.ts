@@ -21,7 +21,7 @@ const preflight = (edge: Edge, origin: string, method: string, headers: string):
     headers: { origin, "access-control-request-method": method, "access-control-request-headers": headers },
   });
 
-test("no page of another origin may call, unless the configuration names it", async () => {
+test("a page of another origin may call the API only if the configuration lists that origin", async () => {
   for (const [edge, origin] of [
     [plain, APP],
     [open, STRANGER],

@@ -54,7 +54,7 @@ test("a limited token can manage its own clusters, and cannot see, change or tak
   expect(unnamed).toMatchObject({ ...FORBIDDEN, detail: expect.stringContaining("payments, web-*") });
 });
 
-test("keys: the first segment is the namespace, of reads and writes, strong and eventual, lists and watches", async () => {
+test("a key's first segment is its namespace in reads, writes, lists and watches of strong and eventual keys", async () => {
   for (const key of ["shop/k", "payments/k"]) await call("PUT", `/api/state/${key}`, 1, "operator");
   for (const more of ["", "?consistency=eventual"]) {
     const value = more === "" ? 1 : { type: "counter", op: "increment" };

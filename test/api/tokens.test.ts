@@ -36,7 +36,7 @@ test.each([
   expect(JSON.stringify(refused)).not.toContain("https://elsewhere");
 });
 
-test("a forged token gets 401, and learns nothing about the expected claims", async () => {
+test("a forged token gets 401, and the response does not reveal the expected claims", async () => {
   const forged = [
     await signed(good, { alg: "HS256" }, "a key that somebody made up, long enough"),
     await signed(good, { alg: "HS512" }, "a key that somebody made up, long enough for a hash of 512 bits".padEnd(64)),
@@ -72,7 +72,7 @@ test("paths that the configuration closes require a viewer, and the rest stay op
   expect((await closed.send("/health")).status).not.toBe(401);
 });
 
-test("without authentication only this machine is served, and every answer says that it is off", async () => {
+test("without authentication only local clients are served, and every response says that it is off", async () => {
   const off = await startEdge(undefined, "{ authentication: { method: none } }");
   const response = await off.send("/api/status");
   expect([response.status, response.headers.get("x-mpreg-authentication")]).toEqual([200, "none"]);

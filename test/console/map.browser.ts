@@ -30,7 +30,7 @@ async function arrive(role: "viewer" | "operator" | "admin", view: string): Prom
   return visitor.page;
 }
 
-test("the token in a link is taken out of the address, and goes to no server but in a header", async () => {
+test("a sign-in link's token is removed from the address bar, and is sent only in a request header", async () => {
   visitor = await Visitor.arrive(browser, planet.state.url);
   const asked: string[] = [];
   visitor.page.on("request", (request) => asked.push(request.url()));

@@ -147,7 +147,7 @@ test.each([
   expect((await call(us, "/hubs/global-hub/health")).status).toBe(200);
 });
 
-test("garbage is counted, and enough of it ends the link", async () => {
+test("undecodable frames are counted, and too many of them close the link", async () => {
   const socket = await openSocket("global-hub");
   const closed = new Promise<number>((resolve) => socket.addEventListener("close", (event) => resolve(event.code)));
   socket.addEventListener("open", () => {

@@ -33,7 +33,7 @@ function send(head: string, body: Buffer = Buffer.alloc(0)): Promise<string> {
   });
 }
 
-test("an upload over the limit is answered 413 to a client that writes it all first, with a token or without", async () => {
+test("an oversized upload gets 413, even if the client sends the whole body before it reads the response", async () => {
   const body = Buffer.alloc(3 * 1_024 * 1_024, "x");
   expect(body.length).toBeGreaterThan(MAX_BODY_BYTES);
   const headers = `content-type: application/json\r\ncontent-length: ${body.length}`;

@@ -279,7 +279,7 @@ test("if the agent can open no further connection, a stream carries the WebSocke
   await expect.poll(gatewayLog, eventually).toMatch(/"websocket_cut".*at most 4194304 bytes/);
 });
 
-test("no answer has the private address, and no client is sent to the cluster", async () => {
+test("no response contains the private address, and no client is sent directly to the tunnelled cluster", async () => {
   const { port } = new URL(web.url);
   expect((await visit("web", "/redirect")).resume().headers.location).toBe("http://web.localhost/there?a=1");
   const cluster = await planet.call(null, "/api/clusters/web-1");

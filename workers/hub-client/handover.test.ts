@@ -21,7 +21,7 @@ test("a handover is valid for its target hub for one minute", async () => {
   expect(await ours.read(headers, null, NOW)).toEqual(FROM_CLIENT);
 });
 
-test("a handover with a wrong key, federation, type or format is ignored", async () => {
+test("forwarded request details with a wrong key, federation, type or format are ignored", async () => {
   const others = [
     await written(new Handovers("planet", [`${KEY}!`])),
     await written(new Handovers("elsewhere", [KEY])),

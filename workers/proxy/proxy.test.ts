@@ -106,7 +106,7 @@ test("a cookie's path gets the prefix only once", () => {
     );
 });
 
-test("a cookie comes back to its own service alone", () => {
+test("a cookie is sent back only to the service that set it", () => {
   const mapping = { endpoint: "http://10.0.0.1:81/base/", under: "/proxy/shop" };
   expect(cookieUnder("sid=a=b; Path=/; HttpOnly; Domain=example.com; Secure", mapping)).toBe(
     "sid=a=b; HttpOnly; Secure; Path=/proxy/shop",
@@ -144,7 +144,7 @@ test("cookies with bytes that are not UTF-8 stay as they came, unless they could
   expect(under(false, "a=\uFFFD")).toEqual(["a=\uFFFD; Path=/proxy/s"]);
 });
 
-test("a page of a service runs in an origin of its own, whatever the service says, unless all are trusted", () => {
+test("a service's page runs in its own origin regardless of its headers, unless all services are trusted", () => {
   const policy = (isSandboxed: boolean) => {
     const page = new Response("<script>", { headers: { "content-security-policy": "default-src 'self'" } });
     const mapping = { endpoint: "http://c.example", under: "/proxy/s", isBelow: true, location: null, isSandboxed };
@@ -223,7 +223,7 @@ test("reads that only wait for long leave half of the reserve to requests that h
   expect([waiting, failed]).toEqual([25, 25]);
 });
 
-test("private addresses are known in every spelling", () => {
+test("private addresses are recognised in every notation", () => {
   const own = [
     "127.1",
     "0x7f000001",

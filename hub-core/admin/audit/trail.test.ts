@@ -180,7 +180,7 @@ test("AUDIT-4: a late rejection does not discard a slot that a newer record uses
   expect(kept.has(2)).toBe(false);
 });
 
-test("AUDIT-7: the log has each change, those too that the records only count, and none that was refused", () => {
+test("AUDIT-7: the log has a line for each change, even if it shares an audit record, but none for a refusal", () => {
   for (let i = 0; i < 3 * RECORDS_PER_WINDOW; i++) ask("l-east-1", count(`hits-${i}`), ada, 10);
   ask("r-east", put("rate", { expect: { version: 9 } }));
   ask("r-east", put("rate"));

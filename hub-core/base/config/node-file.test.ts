@@ -256,7 +256,7 @@ test.each([
     `jwks_url: https://i.example/keys, jwks: { keys: [{ kty: OKP, crv: Ed25519, x: ${X} }] }`,
     "jwks_url",
   ],
-])("CONFIG-26: %s is refused as an issuer's key, and not shown", (_, written, path) => {
+])("CONFIG-26: %s is refused as an issuer's key, and the error does not show the key", (_, written, path) => {
   const errors = broken("method: jwt", `method: jwt, ${written}`);
   expect(errors.map((error) => error.path)).toEqual([`security.authentication.${path}`]);
   expect(JSON.stringify(errors)).not.toContain(X);

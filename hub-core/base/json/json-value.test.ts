@@ -3,7 +3,7 @@ import { jsonFault, MAX_DEPTH } from "./json-value.ts";
 
 const nested = (depth: number): unknown => JSON.parse("[".repeat(depth) + "]".repeat(depth));
 
-test("JSON is bounded in depth without being recursed into", () => {
+test("the depth of a JSON value is limited, and is checked without recursion", () => {
   expect(jsonFault(nested(MAX_DEPTH), 1_000)).toBeNull();
   expect(jsonFault(nested(MAX_DEPTH + 1), 1_000)).toContain("deep");
   expect(jsonFault(nested(100_000), 1_000_000)).toContain("deep");

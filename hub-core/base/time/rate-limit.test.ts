@@ -5,7 +5,7 @@ const limit = () => new RateLimit({ perSecond: () => 10, burstMs: 2_000 });
 const taken = (of: RateLimit, caller: string, now: number, times: number): number =>
   Array.from({ length: times }, () => of.take(caller, now)).filter((free) => free === null).length;
 
-test("HUB-12: a caller has its burst at once, then its rate, to the unit, whatever others do", () => {
+test("HUB-12: a caller gets exactly its burst and then its rate of writes, whatever other callers do", () => {
   const of = limit();
   expect(taken(of, "a", 0, 100)).toBe(20);
   expect(taken(of, "b", 0, 5)).toBe(5);

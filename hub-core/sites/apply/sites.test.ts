@@ -248,7 +248,7 @@ describe("secrets", () => {
       }),
     ]);
 
-  test("SITE-5: keys, watches, answers, the difference, logs and the audit trail have no secret", () => {
+  test("SITE-5: no secret appears in keys, watches, answers, an apply's list of changes, logs or the audit trail", () => {
     start(WITH_LOCAL);
     api.apply("g", withSecret("hunter1"));
     const { changes } = api.apply("g", withSecret("hunter2"));

@@ -77,7 +77,7 @@ test("an idle stream sends a keep-alive with the resume position", async () => {
   expect(await read(await world.send("/api/watch?kinds=state&since=5"), 2)).toContain(": nothing new\nid: 8\n\n");
 });
 
-test("a stream ends with the token that it was opened with, and tells nothing after", async () => {
+test("a stream ends when its token expires, and sends nothing afterwards", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   let asked = 0;
   world.says = () => {

@@ -51,7 +51,7 @@ test("files with a content hash are cached forever", async () => {
   expect(response.headers.get("cache-control")).toContain("immutable");
 });
 
-test("the page runs scripts and styles of its own alone, and none inline", async () => {
+test("the console's page loads only its own scripts and styles, and has no inline ones", async () => {
   const policy = (await get("/console/")).headers.get("content-security-policy");
   expect(policy).toContain("default-src 'none'; script-src 'self'; style-src 'self'");
   expect(policy).not.toContain("unsafe");

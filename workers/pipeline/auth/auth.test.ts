@@ -96,7 +96,7 @@ test("time claims are validated, with clock tolerance", async () => {
   expect(await judged({ iat: now - 3_000, exp: now + 3_000 })).toContain("token_expiry");
 });
 
-test("a limited token may have the configured service lifetime", async () => {
+test("a restricted token may be valid for the lifetime that is configured for service tokens", async () => {
   const to = { ...rules, serviceTokenExpiryMs: 90 * 86_400_000 };
   const iat = Math.floor(Date.now() / 1_000);
   const judged = async (claims: object, days = 90) =>
@@ -109,7 +109,7 @@ test("a limited token may have the configured service lifetime", async () => {
     expect(await judged(claims), JSON.stringify(claims)).toContain("; token_expiry allows 3600 s at most");
 });
 
-test("without RBAC every token is an admin's, so none gets the service lifetime", async () => {
+test("without RBAC every token is an admin token, so none may have the longer lifetime of service tokens", async () => {
   const to = { ...rules, rbacEnabled: false, serviceTokenExpiryMs: 90 * 86_400_000 };
   const iat = Math.floor(Date.now() / 1_000);
   for (const claims of [{ roles: ["viewer"] }, { namespaces: ["payments"] }, { verbs: "read" }]) {
@@ -196,7 +196,7 @@ test("the previous secret stays valid until it is removed", async () => {
   expect(bound.secrets.map(({ length }) => length)).not.toContain(0);
 });
 
-test("a key counts with a line break at its end and without, whichever side has it", async () => {
+test("a signing key works with or without a trailing line break, at the signer and at the verifier", async () => {
   const security = { previousSecretKeys: [], jwks: null, jwksUrl: null, oidc: null };
   for (const saved of [KEY, `${KEY}\n`, `${KEY}\r\n`, ` "${KEY}"`]) {
     const bound = tokenKeysOf({ ...security, secretKey: null }, { JWT_SECRET_KEY: saved });
@@ -243,7 +243,7 @@ test("an issuer's keys are cached, refetched for a new key, and kept during an o
   expect(await judged(second, "2")).toBe("good");
 });
 
-test("a token that was found good ends soon after its issuer has withdrawn the key", async () => {
+test("a token that was already verified stops working soon after its issuer withdraws the signing key", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   const [before, after] = [await generateKeyPair("ES256"), await generateKeyPair("ES256")];
   let answer = await published(before.publicKey, "ES256", "1");

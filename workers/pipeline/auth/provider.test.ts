@@ -116,7 +116,7 @@ test("a provider's token that lasts a day works until token_expiry has passed", 
   expect(await judge(token)).toMatchObject(refusedFor("issued 3600 s ago; token_expiry allows 3600 s"));
 });
 
-test("with a mapping, only its groups grant roles, and the federation's own tokens keep theirs", async () => {
+test("with a role mapping, only its groups grant roles, and the federation's own tokens keep their roles", async () => {
   const judge = edgeWith({ roles_claim: "groups", role_mapping: { admin: ["platform"], viewer: ["staff"] } });
   expect(await judge(issued({ groups: ["staff", "platform"] }))).toMatchObject({ role: "admin" });
   expect(await judge(issued({ groups: "staff" }))).toMatchObject({ role: "viewer" });
