@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Incident } from "../../client/answers.ts";
 import { connect } from "../../client/index.ts";
 import { LocalPlanet } from "./local-planet.ts";
-import { PATIENCE_MS } from "./questions.ts";
+import { countOf, PATIENCE_MS } from "./questions.ts";
 import { Receivers } from "./receivers.ts";
 import { listen } from "./site-lab.ts";
 import { pageOf, SHOP } from "./visitors.ts";
@@ -118,7 +118,9 @@ test("a cluster that passes its check but answers 500 is a second incident, whic
   const { id } = await newest();
   const ended = await messageAfter(() => planet.mpregJson("clusters", "drain", "web-Singapore"));
   expect(ended).toContain("when cluster web-Singapore was drained");
-  await expect.poll(async () => (await client().incident(id)).traffic.failed, POLL).toBe(sum("failed"));
+  await expect
+    .poll(async () => (await client().incident(id)).traffic.failed, POLL)
+    .toEqual(countOf(planet, sum("failed")));
   expect(await shown(id)).toContain("errors web at web-Singapore");
   expect(await messageAfter(() => copies.Dublin.revive())).toMatch(/^Cluster web-Dublin recovered/);
 });
@@ -127,7 +129,7 @@ test("the loss of the global leader's region and its cluster is one incident, an
   isVisited = false;
   await visits;
   const counted = async () => (await client().traffic({ service: "web" })).total.requests;
-  await expect.poll(counted, POLL).toBe(sum("requests"));
+  await expect.poll(counted, POLL).toEqual(countOf(planet, sum("requests")));
   // A hub saves its running minute every two seconds.
   await sleep(4_000);
   const text = await messageAfter(async () => {
@@ -164,7 +166,9 @@ test("after a restart a day later, the incidents, their decisions and yesterday'
   expect(await planet.mpregJson("incidents", "--since", "1h")).toMatchObject({ incidents: [] });
   expect(await planet.mpregJson("replay", decision)).toEqual(replayed);
   const yesterday = await planet.mpregJson("traffic", "web", "--since", "2d");
-  expect(yesterday).toMatchObject({ total: { requests: sum("requests"), statuses: { "5xx": sum("failed") } } });
+  expect(yesterday).toMatchObject({
+    total: { requests: countOf(planet, sum("requests")), statuses: { "5xx": countOf(planet, sum("failed")) } },
+  });
   console.info(
     `the clusters received ${sum("requests")} requests\n${(await planet.mpreg("traffic", "web", "--since", "2d")).stdout}`,
   );

@@ -1,6 +1,8 @@
 /** Common queries of the planet tests. */
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
 import { type Answer, type LocalPlanet, type Question, until } from "./local-planet.ts";
@@ -126,4 +128,14 @@ export async function trafficIsSaved(planet: LocalPlanet): Promise<void> {
   await until("every hub answers", PATIENCE_MS, async () => {
     return ((await planet.call(null, "/api/traffic")).body as { missing: unknown[] }).missing.length === 0;
   });
+}
+
+/**
+ * Matches the count of `requests` requests to a site. It must be exact, unless a site process has logged a failed call.
+ * The batch of that call may then have been counted by two regions (TRAFFIC-2).
+ */
+export function countOf(planet: LocalPlanet, requests: number): unknown {
+  const mayBeDoubled = (): boolean =>
+    readFileSync(join(planet.stateDir, "logs/sites.log"), "utf8").includes("site_feed_failed");
+  return expect.toSatisfy((count: number) => count === requests || (count > requests && mayBeDoubled()), `${requests}`);
 }
