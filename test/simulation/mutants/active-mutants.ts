@@ -2,13 +2,13 @@
 import type { Mutant } from "./mutant.ts";
 
 const SMALL = ["--single-active", "--hubs", "4", "--regions", "3", "--clients", "0", "--state-writes", "1"];
-const struck = (faults: string): string[] => [
+const struck = (faults: string, everySeconds = 4): string[] => [
   ...SMALL,
   "--minutes",
   "2",
   "--exactly",
   "--every",
-  "4",
+  String(everySeconds),
   "--faults",
   faults,
 ];
@@ -27,7 +27,8 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
     file: "hub-core/sites/active/hub-leases.ts",
     find: "if (!reply.ok) return;",
     replace: "",
-    scenario: struck("isolation"),
+    // The other hubs must keep their quorum, or they could not change the active cluster.
+    scenario: struck("isolation", 15),
     withinSeeds: 6,
   },
   {
