@@ -241,7 +241,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: "ends only the incidents that it has opened itself",
     file: "hub-core/sites/incidents/recorder.ts",
     find: "if (draft.before && changingPartOf(report)",
-    replace: `if (draft.before && !this.#o.ledger.own(draft.id)) return false;
+    replace: `if (draft.before && !this.#ledger.own(draft.id)) return false;
       if (draft.before && changingPartOf(report)`,
     scenario: ["--hubs", "7", "--regions", "3", "--clients", "0", "--minutes", "2", "--faults", "all"],
     withinSeeds: 8,
