@@ -209,7 +209,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       load: async () => (await import("./commands/sites.ts")).sitesCommand,
     },
     maintenance: {
-      description: "Show a site's maintenance page, or end that.",
+      description: "Turn a site's maintenance page on or off.",
       load: async () => (await import("./commands/maintenance.ts")).maintenanceCommand,
     },
     rollback: {

@@ -55,19 +55,22 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "node.parent_hub": "The id of the parent. Every hub except the global hub needs one.",
   "caddy.enabled":
     "Whether the node [runs Caddy](../operation/OWN-MACHINES.md#the-nodes-caddy) for its sites. It needs `mesh`.",
-  "caddy.http_port": "Caddy's port for http, on all addresses. The authority must reach it as port 80.",
+  "caddy.http_port":
+    "Caddy's port for http, on all addresses. The certificate authority must be able to reach this port at the public port 80.",
   "caddy.https_port": "Caddy's TCP and UDP port for https.",
-  "caddy.email": "The contact of the account at the authority.",
+  "caddy.email": "The contact address for your account at the certificate authority.",
   "caddy.acme_directory": "The certificate authority, whose terms you accept by using it. Also `MPREG_ACME_DIRECTORY`.",
   "caddy.acme_root":
-    "The roots of a private authority, for its directory and for checks from outside. Also `MPREG_ACME_ROOT`.",
+    "The root certificates of a private authority. The node trusts them when it calls `acme_directory`, and in checks from outside. Also `MPREG_ACME_ROOT`.",
   "caddy.certificates[].cert_file":
-    "A certificate of your own, with its chain. None is ordered for the hosts that it covers.",
-  "caddy.certificates[].key_file": "Its private key. Changes to both files apply without a restart.",
+    "A certificate of your own, with its chain. The node orders no certificate for the hosts that this one covers.",
+  "caddy.certificates[].key_file":
+    "The certificate's private key. Changes to the certificate and the key apply without a restart.",
   "mesh.port":
     "The port on `listen_host` at which other nodes reach this node's applications, as `http://ADDRESS.node.internal:PORT`. It is the same on all nodes. With `mesh`, the node serves HTTPS with a certificate that it derives from the signing secret.",
-  "mesh.application_ports": "The only loopback ports that can be reached that way.",
-  "mesh.server_key": "A secret of this server alone, with which `mpreg rotate-key` sends it a new signing secret.",
+  "mesh.application_ports": "The loopback ports of this node that other nodes may reach through `mesh.port`.",
+  "mesh.server_key":
+    "A secret that belongs to this server alone. `mpreg rotate-key` uses it to send the server a new signing secret.",
 
   "cluster.id": "The unique name of the cluster.",
   "cluster.place": "The cluster's location as a city, an airport or a cloud region.",
@@ -100,7 +103,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "services[].load":
     "The URL at which the service [reports its load](../guides/AGENT.md#reporting-load). The default is the `health` URL.",
   "services[].promote":
-    "A line of shell that the agent runs before the cluster [becomes the active one](../guides/SINGLE-ACTIVE.md#promote-the-database).",
+    "A shell command that the agent runs before the cluster [becomes the active one](../guides/SINGLE-ACTIVE.md#promote-the-database).",
   edges: "The URLs of the edges, in order of preference.",
   token: "A token with the role `agent` for this cluster.",
   token_file: "A file that contains the token. The agent reads it at each connection.",
@@ -116,15 +119,15 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "network.site_port":
     "A port that serves only sites, over plain HTTP, and does not depend on the hub. See [Site processes](../operation/OWN-MACHINES.md#site-processes).",
   "network.tunnel_port":
-    "The port on `listen_host` at which agents open [tunnels](../guides/PRIVATE-NETWORKS.md#on-your-own-servers). It uses the node's certificate. Without it, the node carries no tunnels.",
+    "The port on `listen_host` at which agents open [tunnels](../guides/PRIVATE-NETWORKS.md#on-your-own-servers). The port uses the node's certificate. Without this key, the node accepts no tunnels.",
   "network.tunnel_url":
     "The address that agents dial, if a proxy is in front of `tunnel_port`. The default is the address of the node with that port.",
   "network.site_processes": "The number of processes that serve a node's sites. The default is one for each core.",
   "network.public_addresses":
-    "The addresses that the hubs publish in DNS for this node, if not the host of `advertise_url`.",
+    "The addresses that the hubs publish in DNS for this node. The default is the host of `advertise_url`.",
   "network.access_log": "The file of a node's [access log](../operation/OWN-MACHINES.md#access-log).",
   "network.trusted_proxies":
-    "Addresses or networks of the proxies in front of a node's sites. Only they may name the visitor's address and scheme.",
+    "Addresses or networks of the proxies in front of a node's sites. The node accepts `X-Forwarded-For` and `X-Forwarded-Proto` only from these proxies.",
   "network.advertise_url": "The URL at which other machines reach a node. The default is its listen address.",
   "network.seeds": "The addresses that a node dials to join the federation.",
   "network.max_connections_per_node": "The maximum number of links per hub.",
@@ -154,7 +157,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "membership.suspicion_timeout": "How long a hub stays suspect if no other member confirms the suspicion.",
   "membership.pause_tolerance": "A hub with open sockets may be silent for this long without being declared failed.",
   "membership.indirect_probes": "The number of members that are asked to repeat a failed probe.",
-  "membership.retransmit_multiplier": "A membership update is sent this many times, multiplied by log₁₀(members + 1).",
+  "membership.retransmit_multiplier":
+    "The number of times that a membership update is sent is this value multiplied by log₁₀(members + 1).",
   "membership.reclaim_after": "How long failed and departed members are remembered.",
   "membership.redial_interval": "The time between attempts to reconnect to a failed member.",
 
@@ -178,7 +182,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
     "The strategy applies to eventual keys that begin with this text. Prefixes must not overlap.",
   "state.strategies[].strategy": "How concurrent writes are resolved. `consensus_required` rejects eventual writes.",
   "state.max_clock_skew":
-    "A hub logs an eventual write whose timestamp is further in the future than this, and its clock does not follow it.",
+    "If the timestamp of a write to an eventual key is further in the future than this, the hub logs a warning, and does not advance its own logical clock to that timestamp.",
   "state.max_keys": "The maximum number of eventual keys, including recently deleted ones.",
 
   "routing.splits":
@@ -192,7 +196,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
 
   "proxy.timeout": "The time until a response must begin, for all attempts together.",
   "proxy.max_attempts": "The maximum number of clusters that receive one request.",
-  "proxy.hedge_after": "A read is also sent to a second cluster after this time. The default is half of `timeout`.",
+  "proxy.hedge_after":
+    "If a read has no response after this time, the proxy also sends it to a second cluster. The default is half of `timeout`.",
   "proxy.max_request_size": "The maximum size of a request body.",
   "proxy.retry_budget": "The extra load that retries may cause, as a share of all requests.",
   "proxy.private_endpoints":
@@ -240,14 +245,14 @@ export const MEANINGS: Readonly<Record<string, string>> = {
     "How far a token's `iat` and `nbf` may lie in the future. `exp` has no tolerance.",
   "security.authorization.rbac_enabled": "If false, every valid token has the role `admin`.",
   "security.authorization.require_agent_tokens":
-    "If true, an operator's token adds no cluster or tunnel that would get [`request_headers`](../operation/SECURITY.md#secrets-of-sites).",
+    "If true, an operator's token cannot add a cluster or a tunnel that would receive a service's [`request_headers`](../operation/SECURITY.md#secrets-of-sites).",
   "security.authorization.admin_roles": "Role names that count as `admin`.",
   "security.authorization.operator_roles": "Role names that count as `operator`.",
   "security.authorization.roles_claim":
     "The claim that holds [roles or groups](../operation/SECURITY.md#roles), such as `realm_access.roles`.",
-  "security.authorization.role_mapping.admin": "The values of that claim that grant `admin`.",
-  "security.authorization.role_mapping.operator": "The values of that claim that grant `operator`.",
-  "security.authorization.role_mapping.viewer": "The values of that claim that grant `viewer`.",
+  "security.authorization.role_mapping.admin": "The values of the claim in `roles_claim` that grant `admin`.",
+  "security.authorization.role_mapping.operator": "The values of the claim in `roles_claim` that grant `operator`.",
+  "security.authorization.role_mapping.viewer": "The values of the claim in `roles_claim` that grant `viewer`.",
   "security.authorization.open": "The paths that need no token. You can only remove paths from the default list.",
   "security.cors.allowed_origins": "The origins whose pages may call the API, or `*` for all.",
   "security.cors.allow_credentials": "Whether browsers may send credentials.",

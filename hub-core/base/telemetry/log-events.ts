@@ -63,7 +63,7 @@ const GOSSIP = {
 const CONSENSUS = {
   consensus_founded: info("This hub created the group's Raft log"),
   consensus_two_logs: error("The group has two Raft logs. Run `mpreg keep-log`"),
-  consensus_log_replaced: warn("This hub deleted its Raft log, and joins the group's other one"),
+  consensus_log_replaced: warn("This hub deleted its Raft log, and joins the other log that its group has"),
   consensus_leader: info("This hub became the group's leader"),
   consensus_follows: debug("This hub follows a new leader"),
   consensus_stepped_down: warn(
@@ -85,7 +85,7 @@ const CONSENSUS = {
   stands_in: info("This hub became acting coordinator in place of its parent"),
   stands_in_no_more: info("This hub is no longer acting coordinator"),
   became_full: info(
-    "This local hub fetches the clusters of other regions. The reason is replacement, coordinator or older_hub",
+    "This local hub now fetches the clusters of other regions too. `reason` is `replacement`, `coordinator` or `older_hub`",
   ),
   became_lean: info("This local hub has dropped the clusters of other regions"),
 } as const;
@@ -99,7 +99,7 @@ const REGISTRY = {
   declared_cluster_registered: info("This hub registered or changed a cluster of a declaration"),
   cluster_deregistered: info("A cluster was removed after being down for too long"),
   tombstones_released: warn(
-    "Deletions are forgotten to free space, although the hubs in `without` have left and not confirmed them",
+    "Tombstones were discarded to free space. The hubs listed in `without` have left without confirming them",
   ),
   stored_record_unreadable: error("A stored record cannot be read by this version"),
   own_log_recovered_from_peers: warn("The hub recovered its records from its peers after losing its storage"),

@@ -18,7 +18,7 @@ export const PROVIDER_KEYS = {
   ),
   zone: plain(
     dnsValue("a name such as shop.example").optional(),
-    "Hosts outside it are left alone. `rfc2136` needs it.",
+    "The DNS zone. The hubs change no records of hosts outside this zone. Required for `rfc2136`.",
   ),
   key_name: plain(z.string().min(1).max(253).optional(), "For `rfc2136`: the name of the TSIG key (hmac-sha256)."),
   url: secret(secretUrlSchema.optional(), "For `webhook`: its URL.", { sentTo: "its own URL" }),

@@ -38,8 +38,11 @@ const range = (least: number, most: number): z.ZodInt => z.int().min(least).max(
 const pageName = z.string().min(1).max(256);
 
 export const CHECK = {
-  path: plain(checkPathSchema.optional(), "Replaces the path of each HTTP endpoint of the cluster."),
-  url: plain(httpUrlSchema.optional(), "The whole address. A check needs either `path` or `url`."),
+  path: plain(
+    checkPathSchema.optional(),
+    "The path that the check requests at each HTTP endpoint, instead of the endpoint's own path.",
+  ),
+  url: plain(httpUrlSchema.optional(), "The full URL that the check requests. A check needs either `path` or `url`."),
   method: plain(checkFields.method, "The request's method.", { otherwise: "`GET`" }),
   host: plain(checkFields.host, "The `Host` header, for an application that answers only under its own name.", {
     otherwise: "the URL's host",
@@ -73,7 +76,7 @@ export const SHORT_CHECK = {
 const check = mapping(CHECK, SHORT_CHECK).optional();
 
 const ENDPOINT = {
-  url: plain(endpointUrlSchema, "The address, which can also stand alone as the entry."),
+  url: plain(endpointUrlSchema, "The endpoint's address. Instead of a mapping, an entry may be just this URL."),
   weight: plain(offerFields.weight, "The endpoint's share of the cluster's requests."),
 };
 const endpoint = mapping(ENDPOINT, {
@@ -94,17 +97,32 @@ export const CLUSTER = {
   coordinates: plain(coordinates.optional(), "The position, instead of `place`.", { otherwise: "that of its hub" }),
   region: plain(idSchema.optional(), "The cluster's region.", { otherwise: "that of the nearest hub" }),
   endpoints: plain(z.array(endpoint).min(1).max(16), "Where clients and the proxy reach the cluster."),
-  tunnel: plain(z.boolean().optional(), "The agent carries the traffic. A sites file refuses `true`.", FILE_ONLY),
+  tunnel: plain(
+    z.boolean().optional(),
+    "With `true`, the agent carries the traffic through a tunnel. A sites file refuses `true`.",
+    FILE_ONLY,
+  ),
   check: plain(check, "The [check](#checks) that hubs run.", { otherwise: "that of its service" }),
   version: plain(offerFields.version, "The application's version, such as `2.4.0`, `blue` or a commit's hash."),
   tags: plain(offerFields.tags, "Labels by which clients can choose clusters."),
   weight: plain(offerFields.weight, "The relative share of clients among equally good clusters."),
-  capacity: plain(offerFields.capacity, "Its limit of concurrent requests, for [previews](../guides/PREVIEWS.md)."),
-  priority: plain(prioritySchema.optional(), "It gets visitors only when all lower numbers are full or down.", {
-    otherwise: "0",
-  }),
+  capacity: plain(
+    offerFields.capacity,
+    "The number of concurrent requests that the cluster can handle. [Previews](../guides/PREVIEWS.md) use it.",
+  ),
+  priority: plain(
+    prioritySchema.optional(),
+    "The cluster gets visitors only when all clusters with a lower number are full or down.",
+    {
+      otherwise: "0",
+    },
+  ),
   ttl: plain(seconds(3, 86_400).optional(), "The time without a heartbeat until the cluster is critical.", FILE_ONLY),
-  deregister_after: plain(seconds(0, 2_592_000).optional(), "Downtime until it is removed. 0 means never.", FILE_ONLY),
+  deregister_after: plain(
+    seconds(0, 2_592_000).optional(),
+    "The cluster is removed after this much downtime. 0 means never.",
+    FILE_ONLY,
+  ),
   namespace: plain(idSchema.optional(), "The cluster's namespace. A sites file accepts only its own.", FILE_ONLY),
   jurisdiction: plain(idSchema.optional(), "The legal area in which the cluster runs, such as `eu`."),
 };
@@ -134,22 +152,34 @@ const affinityCookie = mapping({
   // Browsers keep no cookie for longer.
   max_age_ms: plain(
     range(1_000, 400 * DAY_MS).optional(),
-    "Its lifetime, renewed whenever the application sets a cookie.",
+    "The affinity cookie's lifetime, which starts again whenever the application sets a cookie.",
     { otherwise: "until the browser closes" },
   ),
-  partitioned: plain(z.boolean().optional(), "With `true`, it also works in a frame on another site, over HTTPS.", {
-    otherwise: "`false`",
-  }),
+  partitioned: plain(
+    z.boolean().optional(),
+    "With `true`, the cookie also works in a frame on another site. This needs HTTPS.",
+    {
+      otherwise: "`false`",
+    },
+  ),
 });
 
 /** An application that was written without MPREG in mind must not run into these defaults. */
 export const SERVICE = {
-  name: plain(idSchema, "Agents, Consul and Kubernetes can add clusters under this name.", {
-    edges: true,
-    identifies: "in its list",
-  }),
+  name: plain(
+    idSchema,
+    "The service's name. Agents, Consul's clients and Kubernetes can add clusters under this name.",
+    {
+      edges: true,
+      identifies: "in its list",
+    },
+  ),
   affinity: plain(z.enum(["none", "cookie"]).default("none"), "`cookie` keeps a visitor on one usable cluster.", EDGES),
-  affinity_cookie: plain(affinityCookie.optional(), "Give it the reach of the application's session cookie.", EDGES),
+  affinity_cookie: plain(
+    affinityCookie.optional(),
+    "The attributes of the affinity cookie. Choose the same ones as for the application's session cookie.",
+    EDGES,
+  ),
   drain_time_ms: plain(range(0, DAY_MS).default(600_000), "How long a draining cluster keeps its visitors.", EDGES),
   // Long polls usually end within 30 to 90 seconds.
   timeout_ms: plain(
@@ -159,10 +189,14 @@ export const SERVICE = {
   ),
   // Large bodies are streamed, so a `git push` costs no memory. The application has its own limit.
   max_request_bytes: plain(range(1_024, 5 * GIB).default(5 * GIB), "The largest request body.", EDGES),
-  request_headers: secret(requestHeadersSchema.default({}), "Added to each request of a site, but to no check.", {
-    edges: true,
-    sentTo: "the service's clusters",
-  }),
+  request_headers: secret(
+    requestHeadersSchema.default({}),
+    "Headers that are added to each visitor's request, but not to health checks.",
+    {
+      edges: true,
+      sentTo: "the service's clusters",
+    },
+  ),
   host_header: plain(
     hostHeaderSchema.optional(),
     "The [`Host`](SITE-REQUESTS.md) and the TLS name that clusters get: `site`, `endpoint`, or a host name.",
@@ -175,7 +209,7 @@ export const SERVICE = {
   ),
   ca: plain(
     literal(authoritiesSchema, "with variables").optional(),
-    "The certificates themselves, instead of `ca_file`. An export has this form.",
+    "The authorities' certificates as PEM text, instead of `ca_file`. `mpreg export` uses this key.",
     EDGES,
   ),
   cache: plain(z.boolean().optional(), "With `false`, no response is kept in Cloudflare's cache.", {
@@ -189,7 +223,7 @@ export const SERVICE = {
   ),
   passive_health: plain(
     z.boolean().optional(),
-    "With `false`, only checks decide, and [visitors' requests](../guides/CHECKS.md#passive-health) eject no endpoint.",
+    "With `false`, only health checks decide whether an endpoint is used. Failures of [visitors' requests](../guides/CHECKS.md#passive-health) then eject no endpoint.",
     { edges: true, otherwise: "`true`" },
   ),
   retry_with_credentials: plain(
@@ -207,9 +241,13 @@ export const SERVICE = {
     "How long the active cluster may be failing, drained or missing before a healthy standby replaces it. A change takes at least one lease, which is 4s with the profile `responsive`, 30s with `economy`, and otherwise 10s.",
     { otherwise: "4s with `responsive`, 1m with `economy`, otherwise 10s" },
   ),
-  automatic_failover: plain(z.boolean().optional(), "With `false`, only `mpreg services promote` fails over.", {
-    otherwise: "`true`",
-  }),
+  automatic_failover: plain(
+    z.boolean().optional(),
+    "With `false`, the active cluster changes only when you run `mpreg services promote`.",
+    {
+      otherwise: "`true`",
+    },
+  ),
   promotion: plain(promotion.optional(), "A [step](#promotion) that must succeed before a standby gets requests."),
   check: plain(check, "The [check](#checks) of each entry of `clusters` that has none of its own."),
   clusters: plain(z.array(mapping(CLUSTER)).max(100).default([]), "The service's [clusters](#clusters)."),
@@ -224,7 +262,10 @@ const path = mapping({
 });
 
 const whenDown = mapping({
-  page: plain(pageName, "An HTML file in UTF-8 or UTF-16, relative to the sites file, with its own styles and images."),
+  page: plain(
+    pageName,
+    "An HTML file in UTF-8 or UTF-16, relative to the sites file. It must embed its styles and images.",
+  ),
 });
 
 export const SITE = {
@@ -242,23 +283,31 @@ export const SITE = {
     edges: true,
     otherwise: "`false`",
   }),
-  paths: plain(z.array(path).max(100).default([]), "Prefixes for other services. The longest one wins.", EDGES),
+  paths: plain(
+    z.array(path).max(100).default([]),
+    "Path prefixes whose requests go to other services. The longest matching prefix wins.",
+    EDGES,
+  ),
   outside_check: plain(
     z.union([z.boolean(), httpUrlSchema], "false, or the site's URL, such as https://www.shop.example:8443").optional(),
-    "The URL of the [check from outside](../guides/INCIDENTS.md#checks-from-outside), for a wildcard or another port. `false` turns the check off.",
+    "The URL of the [check from outside](../guides/INCIDENTS.md#checks-from-outside). Set it if the host is a wildcard, or if the site uses another port. `false` turns the check off.",
     { otherwise: "each host" },
   ),
   delivery: plain(
     z.enum(["proxy", "dns"]).optional(),
-    "With `dns`, the hosts' records name the service's declared clusters, and no request passes MPREG.",
+    "With `dns`, the hosts' DNS records point directly at the service's declared clusters, and no request passes through MPREG.",
     { otherwise: "`proxy`", file: { read: (way) => (way === "proxy" ? undefined : way) } },
   ),
   fallback: plain(
     dnsValue("an IP address or a host name, without a scheme or a port").optional(),
-    "The address or name that DNS gets while all others fail.",
+    "The address or host name that the hubs publish in DNS while all other addresses fail their checks.",
     { otherwise: "the last records stay" },
   ),
-  when_down: plain(whenDown.optional(), "Sent with 503 when no cluster can answer, instead of a plain page.", EDGES),
+  when_down: plain(
+    whenDown.optional(),
+    "Your own error page, which visitors get with the status 503 when no cluster can answer.",
+    EDGES,
+  ),
 };
 
 export const RECEIVER = {
@@ -293,15 +342,19 @@ const OPTIONAL_LIST: FileForm = { schema: (list) => list.optional(), read: (list
 export const TOP_LEVEL = {
   namespace: plain(idSchema.default(DEFAULT_NAMESPACE), "The [namespace](../operation/SECURITY.md#namespaces).", EDGES),
   sites: plain(z.array(mapping(SITE)).max(2_000), "The [sites](#sites).", { file: OPTIONAL_LIST }),
-  services: plain(z.array(mapping(SERVICE)).max(LIMITS.services), "Must have every service that a site names.", {
-    file: OPTIONAL_LIST,
-  }),
+  services: plain(
+    z.array(mapping(SERVICE)).max(LIMITS.services),
+    "The services. Every service that a site names must be in this list.",
+    {
+      file: OPTIONAL_LIST,
+    },
+  ),
   pages: plain(
     z.record(pageName, literal(z.string(), "without variables")).default({}),
-    "HTML by name. `when_down.page` uses an entry instead of the file of that name. Variables are not filled in here.",
+    "HTML pages by name. If `when_down.page` names an entry of this map, no file is read. Variables in these pages are not replaced.",
     EDGES,
   ),
-  dns: plain(mapping(DNS).optional(), "Lets the hubs keep the [public records](#dns) of the sites' hosts."),
+  dns: plain(mapping(DNS).optional(), "Lets the hubs update the [public DNS records](#dns) of the sites' hosts."),
   notifications: plain(z.array(mapping(RECEIVER)).max(10).optional(), "The [receivers](#receivers) of messages.", {
     file: { read: (list?: unknown[]) => (list?.length ? list : undefined) },
   }),

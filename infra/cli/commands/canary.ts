@@ -27,20 +27,23 @@ const WEEK_MS = 7 * 86_400_000;
 
 export function canaryCommand(canary: Command): Command {
   withTarget(canary.command("start").addOption(namespaceOption()))
-    .description("Raise a version's share step by step, which the hubs continue after the command has ended.")
+    .description("Raise a version's share of the clients step by step. The hubs continue after this command has ended.")
     .argument("<service>", "name of the service")
     .requiredOption("--to <version>", "the new version, or a range such as ^2.5")
     .option("--steps <percentages>", "the shares of the clients (default: 5,25,50,100)")
     .option("--every <time>", "the shortest duration of a step (default: 5m)")
     .option("--min-requests <number>", "the requests that each version needs in each step (default: 100)")
-    .option("--slow <time>", "longer responses are slow (default: twice the old version's p90, plus 250ms)")
+    .option(
+      "--slow <time>",
+      "a response that takes longer than this counts as slow (default: twice the old version's p90, plus 250ms)",
+    )
     .action(start);
   withTarget(canary.command("status", { isDefault: true }).addOption(namespaceOption("only this namespace")))
     .description("Show each canary's share, its figures, and why it waits or was stopped.")
     .argument("[service]", "name of the service (default: all)")
     .action(status);
   withTarget(canary.command("stop").addOption(namespaceOption()))
-    .description("Take all clients from the new version, even without a quorum.")
+    .description("Move all clients off the new version, even without a quorum.")
     .argument("<service>", "name of the service")
     .option("--to <version>", "the version to stop, if it gets its clients from routing.splits instead of a canary")
     .action(stop);

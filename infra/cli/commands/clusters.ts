@@ -56,12 +56,12 @@ export function clustersCommand(clusters: Command): Command {
     .action(list);
   verb("show", "Show one cluster, and why it is in its state.").action(show);
   withDryRun(verb("drain", "Stop sending new clients to a cluster."))
-    .option("--wait", "return when it is safe to stop the application, and refuse a site's last healthy copy")
+    .option("--wait", "return when it is safe to stop the application, and refuse to drain a site's last healthy copy")
     .option("--timeout <time>", "how long --wait waits, not counting drain_time and the TTL of DNS", "5m")
     .action(drain);
   verb("undrain", "Send clients to a drained cluster again.")
     .option("--wait", "undrain once the application passes its check, and return when it serves")
-    .option("--timeout <time>", "how long --wait waits for each of the two", "5m")
+    .option("--timeout <time>", "how long --wait waits for the check to pass, and then for the cluster to serve", "5m")
     .action(undrain);
   verb("check", "Check a cluster's health now, and exit with 1 if it is critical.").action(check);
   verb("maintenance", "Take a cluster out of service for a time, if the others can carry its load.")

@@ -109,7 +109,7 @@ export function deployCommand(command: Command): Command {
     .option("--leave-behind", "deploy even if the federation file no longer names hubs that hold data")
     .option("--wait <seconds>", "how long a region may take to become healthy", "300")
     .option("--verify", "run mpreg verify afterwards (default: in a folder of mpreg init)")
-    .option("--no-verify", "do not run it")
+    .option("--no-verify", "do not run mpreg verify afterwards")
     .option("--yes", "do not ask for confirmation, except about hosts")
     .addOption(stateDirOption())
     .addOption(jsonOption())

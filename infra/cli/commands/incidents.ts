@@ -24,7 +24,7 @@ interface IncidentsOptions extends TargetOptions {
 export function incidentsCommand(command: Command): Command {
   command
     .argument("[id]", "show this incident with its evidence")
-    .option("--end", "end this incident and its alerts, although its faults may last")
+    .option("--end", "end this incident and its alerts, even if its faults continue")
     .option("--since <when>", "a time as in 2026-05-01T12:00Z, or how long ago: 30m, 12h, 90d", "7d")
     .option("--open", "only incidents that have not ended")
     .addOption(namespaceOption("only this namespace"))

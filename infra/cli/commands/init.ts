@@ -73,7 +73,11 @@ export function initCommand(command: Command): Command {
       "whether visitors pass a Worker, or DNS leads them to the copies at a fixed price (default: proxy)",
       once("--delivery"),
     )
-    .option("--name <name>", "the federation's name, which its scripts carry (default: from the host)", once("--name"))
+    .option(
+      "--name <name>",
+      "the federation's name, which becomes part of its scripts' names (default: from the host)",
+      once("--name"),
+    )
     .addOption(jsonOption())
     .action(init);
 }

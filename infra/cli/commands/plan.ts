@@ -51,16 +51,24 @@ export function planCommand(command: Command): Command {
     .argument("[topology]", TOPOLOGY_ARGUMENT)
     .addOption(new Option("--profile <profile>", "show the bill for this profile only").choices(PROFILES))
     .option("--clusters <n>", "predict each region's memory, and the bill, for this many checked clusters")
-    .option("--agents <n>", "how many of those have an agent that reports every 5 s (--clusters defaults to this)", "0")
+    .option(
+      "--agents <n>",
+      "how many of the clusters have an agent that reports every 5 s (--clusters defaults to this)",
+      "0",
+    )
     .option("--heartbeat-rps <n>", "heartbeats over HTTP per second, in addition to --rps", "0")
     .option("--rps <n>", "client requests per second", "0")
-    .option("--hub-rps <n>", "how many of those need a hub: keys and leases, but not routes", "0")
+    .option(
+      "--hub-rps <n>",
+      "how many of the requests in --rps need a hub, as requests for keys and leases do, but routes do not",
+      "0",
+    )
     .addOption(sitesOption("sites files: show their hosts, and what applies to them on Cloudflare"))
     .option("--site-rps <n>", "requests of the sites' visitors per second, in addition to --rps", "0")
     .option("--tunnels <n>", "clusters behind tunnels, which share --site-rps (default: 2 with a gateway, else 0)")
     .option("--isolates <n>", "busy edge isolates in each region (default: one per request a second, up to 300)")
     .option("--scrape-interval <seconds>", "how often Prometheus asks for metrics (0: never)", "0")
-    .option("--write", "write wrangler.toml and the bundled federation from it")
+    .option("--write", "write wrangler.toml, and the copy of the federation file that is bundled into the Workers")
     .addOption(jsonOption())
     .action(plan);
 }

@@ -51,7 +51,12 @@ export function registerCommand(command: Command): Command {
     .option("--lat <degrees>", "latitude")
     .option("--lon <degrees>", "longitude")
     .option("--endpoint <url>", "a URL of the cluster; may be repeated", several, [])
-    .option("--service <service>", "offered: name, name@version or name@version:capacity; may be repeated", several, [])
+    .option(
+      "--service <service>",
+      "a service that the cluster offers, as name, name@version or name@version:capacity; may be repeated",
+      several,
+      [],
+    )
     .option("--priority <number>", `0 to ${LAST_TIER}; the cluster gets clients only if no lower number can take them`)
     .option("--health-url <url>", "the URL that the hub checks")
     .option("--health-interval <ms>", `time between checks (default: ${USUAL_INTERVAL_MS})`)

@@ -67,15 +67,15 @@ export function serversCommand(servers: Command): Command {
   verb("add", "Add a server, and write its join file.")
     .argument("<place=address...>", "its city, airport or cloud region, and its public address")
     .action(add);
-  verb("replace", "Give a server's place to a new machine or disk.")
+  verb("replace", "Replace a server's machine or disk.")
     .argument("<name[=address]>", "the server, and its new address if that changes")
     .argument("[address]", "the new address, as a separate word")
     .action(replace);
   verb("remove", "Take a server out of the site, of DNS and of the voters.")
     .argument("<name>", "the server's name or address")
-    .option("--files-only", "only change this folder, for servers that have never all run together")
+    .option("--files-only", "change only the files in this folder; use it if the servers have never all run together")
     .action(remove);
-  verb("ports", "Set the ports on loopback that the sites file may name.")
+  verb("ports", "Set the loopback ports that endpoints in the sites file may use.")
     .argument("<port...>", "the ports of all applications")
     .action(setPorts);
   verb("authority", "Print the certificate with which other programs trust the servers' API.").action(printAuthority);

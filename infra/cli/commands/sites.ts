@@ -29,7 +29,7 @@ export function namespaceOption(description = "the namespace (default: default)"
 
 export function sitesCommand(command: Command): Command {
   command
-    .addOption(namespaceOption("only this namespace; --versions without it shows the namespace default"))
+    .addOption(namespaceOption("only this namespace; without this flag, --versions shows the namespace named default"))
     .option("--versions", "list the versions to which mpreg rollback can return");
   return withTarget(command).action(async (options: SitesOptions) => {
     const target = await resolveTarget(options, "viewer");

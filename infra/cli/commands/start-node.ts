@@ -68,7 +68,10 @@ export function startNodeCommand(command: Command): Command {
       separateNames,
       [],
     )
-    .option("--leave-behind", "start even if a changed id, tier or region hides stored data")
+    .option(
+      "--leave-behind",
+      "start even if the hub no longer finds its stored data because its id, tier or region has changed",
+    )
     .addOption(stateDirOption())
     .addOption(jsonOption())
     .action(startNode);

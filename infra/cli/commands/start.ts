@@ -58,7 +58,7 @@ export function startCommand(command: Command): Command {
     .addOption(
       new Option(
         "--platform-limits <mode>",
-        "enforce Cloudflare's limits; strict also refuses clients without a User-Agent, and network also imitates its errors and its cache",
+        "enforce Cloudflare's limits; the mode strict also refuses clients without a User-Agent, and the mode network also imitates Cloudflare's errors and cache",
       )
         .choices(LIMIT_MODES)
         .default("on")
@@ -66,7 +66,7 @@ export function startCommand(command: Command): Command {
     )
     .option(
       "--code-update-delay <seconds>",
-      "let hubs keep their old code and variables this long after an update, at most 300",
+      "seconds for which hubs keep their old code and variables after an update, at most 300",
       "0",
     )
     .addOption(stateDirOption())

@@ -83,14 +83,18 @@ export function tokenCommand(command: Command): Command {
       "with --role agent, a cluster of that agent; may have one * and be repeated",
       separateNames,
     )
-    .option("--service <name>", "with --role agent, a service that it may offer; written like --cluster", separateNames)
+    .option(
+      "--service <name>",
+      "with --role agent, a service that the agent may offer; may have one * and be repeated",
+      separateNames,
+    )
     .option("--subject <name>", "whose token it is, for the audit log", process.env.USER ?? "mpreg")
     .option("--namespace <name>", "limit the token to this namespace; may end in * and be repeated", several, [])
     .option("--verb <verb>", "limit the role to read, write or admin; may be repeated", several, [])
     .option("--audience <name>", "the aud claim (default: security.authentication.audience)")
     .option(
       "--expires <time>",
-      "lifetime, such as 30m or 90d (default: 12h, for an agent 365d, or the limit if that is less)",
+      "lifetime, such as 30m or 90d (default: 12h, for an agent 365d, but at most the configured limit)",
     )
     .addOption(new Option("--expires-in <time>").hideHelp())
     .option("--key-file <file>", "private key that signs it (PEM or JWK: Ed25519, RSA, P-256), instead of the secret")

@@ -27,7 +27,7 @@ export function trafficCommand(command: Command): Command {
   command
     .argument(
       "[service]",
-      "list this service's clusters, or name a cluster or a site's host; without it, all sites and services are listed",
+      "a service whose clusters to list, a cluster, or a site's host; without this argument, all sites and services are listed",
     )
     .addOption(namespaceOption("only this namespace"))
     .option("--site <host>", "only the requests to the site with this host")

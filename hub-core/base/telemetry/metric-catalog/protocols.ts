@@ -38,7 +38,7 @@ export const GOSSIP_METRICS = {
   gossip_rumors_sent_total: counter("Rumors sent", ["group"]),
   gossip_rumors_received_total: counter("Rumors received", ["group"]),
   gossip_duplicates_total: counter("Received rumors that were already known", ["group"]),
-  gossip_rejected_total: counter("Rumors received that the store refused", ["group"]),
+  gossip_rejected_total: counter("Received rumors that this hub refused to store", ["group"]),
   gossip_grafts_total: counter("Links that became part of a spanning tree", ["group"]),
   gossip_prunes_total: counter("Links that were taken out of a spanning tree", ["group"]),
   gossip_repairs_total: counter("Rumors announced again because a peer had not confirmed them", ["group"]),
