@@ -27,7 +27,9 @@ const WEEK_MS = 7 * 86_400_000;
 
 export function canaryCommand(canary: Command): Command {
   withTarget(canary.command("start").addOption(namespaceOption()))
-    .description("Raise a version's share of the clients step by step. The hubs continue after this command has ended.")
+    .description(
+      "Let the hubs raise a version's share of the clients step by step, without keeping this command running.",
+    )
     .argument("<service>", "name of the service")
     .requiredOption("--to <version>", "the new version, or a range such as ^2.5")
     .option("--steps <percentages>", "the shares of the clients (default: 5,25,50,100)")
