@@ -9,6 +9,7 @@ import { longestFirst } from "./longest-first.ts";
 const LONGEST = [
   "/own-servers.",
   "/package.install.",
+  "/three-ways.",
   "/docs.",
   "/first-hour.",
   "/rolling-update.",

@@ -35,16 +35,24 @@ export class ReadersShell {
   static async open(directory: string, wrapper: readonly string[] = []): Promise<ReadersShell> {
     await writeFile(join(directory, "mpreg"), COMMAND);
     await chmod(join(directory, "mpreg"), 0o755);
-    // Make curl fail on HTTP error statuses.
-    await writeFile(join(directory, ".curlrc"), "fail-with-body\nsilent\n");
     const env = {
       ...process.env,
       PATH: `${directory}:${process.env.PATH}`,
       NODE: process.execPath,
       MPREG: join(root, "infra/bin/mpreg.js"),
-      CURL_HOME: directory,
-      COLUMNS: "120",
     };
+    return ReadersShell.withVariables(directory, env, wrapper);
+  }
+
+  /** Finds `mpreg` only through the `PATH` of `variables`. */
+  static async withVariables(
+    directory: string,
+    variables: NodeJS.ProcessEnv,
+    wrapper: readonly string[] = [],
+  ): Promise<ReadersShell> {
+    // Make curl fail on HTTP error statuses.
+    await writeFile(join(directory, ".curlrc"), "fail-with-body\nsilent\n");
+    const env = { ...variables, CURL_HOME: directory, COLUMNS: "120" };
     const [program = "", ...args] = [...wrapper, "bash", "--noprofile", "--norc"];
     const bash = spawn(program, args, { cwd: directory, env, stdio: ["pipe", "pipe", "inherit"] });
     const shell = new ReadersShell(bash);

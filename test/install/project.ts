@@ -5,6 +5,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { OFFLINE } from "../deploy/offline.ts";
+import { ReadersShell } from "../docs/shell.ts";
 
 export interface Running {
   /** Both streams so far. */
@@ -73,6 +74,11 @@ export class Project {
         return ended;
       },
     };
+  }
+
+  /** A shell for the blocks of a page. */
+  shell(variables: NodeJS.ProcessEnv = {}): Promise<ReadersShell> {
+    return ReadersShell.withVariables(this.folder, { ...this.#env, ...variables });
   }
 
   remove(): Promise<void> {

@@ -2,11 +2,10 @@
 import { mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { expect, test } from "vitest";
-import { isPrinted } from "../docs/printed.ts";
+import { test } from "vitest";
+import { follow } from "../docs/follow.ts";
 import { ReadersShell } from "../docs/shell.ts";
-import { PAGES, type ShellStep, shellSteps } from "../docs/shell-steps.ts";
+import { PAGES, shellSteps } from "../docs/shell-steps.ts";
 import { freePort } from "../ports.ts";
 import { LocalPlanet } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
@@ -28,7 +27,7 @@ test.each(typed.filter(({ steps }) => steps.length > 0))(
       await symlink(planet.stateDir, join(directory, ".mpreg"));
       shell = await ReadersShell.open(directory);
       const ports = { "8080": new URL(url).port, "3000": String(await freePort()), "3001": String(await freePort()) };
-      for (const step of steps) await follow(shell, step, ports);
+      for (const step of steps) await follow(shell, step, { ports, patienceMs: PATIENCE_MS });
     } finally {
       shell?.close();
       await planet.remove();
@@ -37,24 +36,3 @@ test.each(typed.filter(({ steps }) => steps.length > 0))(
   },
   PAGE_MS,
 );
-
-/** Pages quote the final output, so a command is repeated while the result is still settling. */
-async function follow(shell: ReadersShell, step: ShellStep, ports: Readonly<Record<string, string>>): Promise<void> {
-  const { at, text, failures, printed } = step;
-  const here = Object.entries(ports).reduce(
-    (all, [port, ours]) => all.replaceAll(new RegExp(`\\b${port}\\b`, "g"), ours),
-    text,
-  );
-  const deadline = Date.now() + PATIENCE_MS;
-  for (;;) {
-    const outcome = await shell.type(here);
-    const isAsSaid = outcome.failures === failures && (printed === null || isPrinted(printed, outcome.output));
-    if (isAsSaid) return;
-    if (printed === null || Date.now() > deadline) {
-      expect.fail(
-        `${at}: ${outcome.failures} failed, ${failures} expected; it printed\n${outcome.output}\nnot\n${printed}`,
-      );
-    }
-    await sleep(500);
-  }
-}

@@ -67,7 +67,7 @@ export class FetchTransport implements Transport<Response> {
     fence?.stamp(headers);
     const body =
       payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : (payload.stream as ReadableStream);
-    // A binding passes the headers as they are, without the length that a site has found.
+    // A tunnel is reached through a service binding, which passes the headers unchanged and adds no `content-length`.
     const length = payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes.byteLength : payload.length;
     if (length !== null && isTunnel(address)) headers.set("content-length", String(length));
     const plain = { method, headers, body, signal, redirect: "manual" } as const;

@@ -88,7 +88,8 @@ function wait(decision: Changing, situation: Situation): Step {
   if (!haveLeasesEnded) return NEVER;
   const next = { ...decision, change: { ...change, to, error: null } };
   if (canPromote(next, situation)) return prepare(next, situation);
-  // The standbys take turns until one has an agent. The old cluster stays named, so it serves again if it recovers.
+  // No agent can promote this standby, so the next healthy standby becomes the target. The decision still names the old
+  // cluster as active, so that cluster serves again if it recovers.
   const standbys = candidates.filter(({ id, fault }) => id !== active && fault === null).map(({ id }) => id);
   const other = standbys[(standbys.indexOf(change.to) + 1) % standbys.length] ?? to;
   if (other === change.to && change.error !== null) return NEVER;

@@ -1,4 +1,4 @@
-/** The question about traffic, and the part of the answer that one hub has. Parts are combined by concatenation. */
+/** A traffic query, and the partial result that each hub returns for it. Partial results are combined by concatenation. */
 
 import type { ClusterId, HubId, Millis } from "../../base/types.ts";
 import type { Declaration } from "../declaration/declaration.ts";

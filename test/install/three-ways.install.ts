@@ -1,0 +1,197 @@
+/**
+ * Types the README's three ways, and the pages to which they lead, in a fresh clone and in a project that has installed the
+ * tarball. wrangler reaches only the stand-in for Cloudflare.
+ */
+import { mkdir, readFile, rm } from "node:fs/promises";
+import { afterAll, beforeAll, beforeEach, describe, expect, inject, onTestFinished, test } from "vitest";
+import { readText } from "../conventions/source-files.ts";
+import { startAccount } from "../deploy/stand-in/account.ts";
+import type { Cloudflare } from "../deploy/stand-in/api.ts";
+import { follow } from "../docs/follow.ts";
+import type { ReadersShell } from "../docs/shell.ts";
+import { type ShellStep, shellSteps } from "../docs/shell-steps.ts";
+import { PATIENCE_MS } from "../planet/questions.ts";
+import { freePort } from "../ports.ts";
+import { Project } from "./project.ts";
+
+const GUIDE = "docs/guides/WRANGLER.md";
+const TESTING = "docs/guides/TESTING.md";
+
+interface User {
+  readonly project: Project;
+  readonly cloudflare: Cloudflare;
+  /** Has the variables of the stand-in. */
+  readonly shell: ReadersShell;
+  /** The command that puts `mpreg` on a shell's `PATH`. */
+  readonly setPath: string;
+  type(step: ShellStep): Promise<string>;
+  close(): Promise<void>;
+}
+
+/** The first block of the page that contains `part`. */
+function blockOf(page: string, part: string): ShellStep {
+  const step = shellSteps(page).find(({ text }) => text.includes(part));
+  if (step === undefined) throw new Error(`${page} has no block with ${part}`);
+  return step;
+}
+
+/** The first command of the page that contains `part`, without the rest of its block. */
+function lineOf(page: string, part: string): ShellStep {
+  const step = blockOf(page, part);
+  return { ...step, text: step.text.split("\n").find((line) => line.includes(part)) ?? "", printed: null };
+}
+
+const edited = (step: ShellStep, part: string | RegExp, text: string): ShellStep => ({
+  ...step,
+  text: step.text.replace(part, text),
+});
+
+/** The user has installed MPREG, and has an account with the subdomain `acme`, but no API token. */
+async function newUser(isClone: boolean): Promise<User> {
+  const [project, home] = await Promise.all([Project.empty(), Project.empty()]);
+  const { git, tarball } = inject("sources");
+  const clone = `rm package.json && git clone '${git.replace("git+", "")}' . && npm ci`;
+  await project.run(isClone ? `${clone} && npm_config_prefix='${home.folder}' npm link` : `npm install '${tarball}'`);
+  const setPath = isClone ? `PATH='${home.path("bin")}':$PATH` : lineOf("docs/guides/INSTALL.md", "export PATH").text;
+
+  const { cloudflare, env, close } = await startAccount(home.folder, "acme");
+  await mkdir(home.path(".wrangler/config"), { recursive: true });
+  await home.write("login", `oauth_token = "${env.CLOUDFLARE_API_TOKEN}"\nexpiration_time = "2999-01-01T00:00:00Z"\n`);
+  const shell = await project.shell({
+    ...env,
+    HOME: home.folder,
+    CLOUDFLARE_API_TOKEN: undefined,
+    CLOUDFLARE_ACCOUNT_ID: undefined,
+    npm_config_update_notifier: "false",
+  });
+  await shell.type(setPath);
+  return {
+    project,
+    cloudflare,
+    shell,
+    setPath,
+    type(step) {
+      const text = step.text
+        // The login needs a browser, so this only leaves the file that it would write.
+        .replace("npx wrangler login", "cp ~/login ~/.wrangler/config/default.toml")
+        // The confirmation needs a terminal.
+        .replace("mpreg destroy", "script -qec '$&' /dev/null <<< y");
+      return follow(shell, { ...step, text: isClone ? text.replace("node_modules/mpreg/", "") : text });
+    },
+    async close() {
+      shell.close();
+      await close();
+      await Promise.all([project.remove(), home.remove()]);
+    },
+  };
+}
+
+describe.each(["installation", "clone"])("in the %s", (place) => {
+  const isClone = place === "clone";
+  let user: User;
+
+  beforeAll(async () => {
+    user = await newUser(isClone);
+  });
+
+  afterAll(() => user?.close());
+
+  if (isClone) {
+    test("the README's dry run needs no earlier step and no account", async () => {
+      expect(await user.type(lineOf("README.md", "--dry-run"))).toContain("Total Upload");
+      expect(user.cloudflare.calls).toEqual([]);
+    });
+  }
+
+  test("the README's curl commands work on the default planet", async () => {
+    const shell = await user.project.shell();
+    await shell.type(user.setPath);
+    onTestFinished(() => shell.type("mpreg stop").then(() => shell.close()));
+    const ports = { "8080": String(await freePort()), "3000": String(await freePort()) };
+    await user.project.run(`${isClone ? "npm start --" : "npx mpreg start"} --detach --port ${ports[8080]}`);
+    const blocks = shellSteps("README.md").filter(({ text }) => text.includes("$EDGE"));
+    expect(blocks).toHaveLength(3);
+    for (const step of blocks) await follow(shell, step, { ports, patienceMs: PATIENCE_MS });
+  });
+
+  test("the guide for wrangler deploys three regions, verifies them and removes them", async () => {
+    const { scripts, unknownCalls } = user.cloudflare;
+    for (const step of shellSteps(GUIDE)) {
+      if (step.text.includes("destroy")) expect(scripts.size).toBe(3);
+      const output = await user.type(step);
+      // Any number matches a number of a quoted line, but the prices must be the real ones.
+      for (const price of step.printed?.match(/ \d+\.\d\d\b/g) ?? []) expect(output).toContain(price);
+    }
+    expect([[...scripts.keys()], unknownCalls]).toEqual([[], []]);
+  });
+
+  test("the README's example for Miniflare passes", async () => {
+    // The page gives these two commands in its text.
+    const inClone = ["npm run build:package", "node --test examples/testing/miniflare.test.mjs"];
+    for (const command of inClone) expect(readText(TESTING)).toContain(`\`${command}\``);
+    const commands = isClone ? inClone : blockOf(TESTING, "miniflare.test.mjs").text.trim().split("\n");
+    expect(await user.project.run(commands.join(" && "))).toContain("pass 1");
+  });
+});
+
+describe("a missing step gives the message that the guide for wrangler lists", () => {
+  const login = blockOf(GUIDE, "login");
+  const copy = blockOf(GUIDE, "sed");
+  const secrets = blockOf(GUIDE, "openssl");
+  const plan = blockOf(GUIDE, "mpreg plan");
+  const dryRun = lineOf("README.md", "--dry-run");
+  const upload = lineOf("README.md", "--secrets-file");
+  const withoutSecrets = edited(upload, /--secrets-file.*/, "");
+  const messages = [...readText(GUIDE).matchAll(/^\| `(.+?)(?: …)?` \|/gm)].map(([, message = ""]) => message);
+  let user: User;
+
+  /** `part` selects a row of the table. */
+  async function expectRefusal(step: ShellStep, part: string): Promise<void> {
+    const message = messages.find((each) => each.includes(part)) ?? `a row with ${part}`;
+    const { size } = user.cloudflare.scripts;
+    expect.soft(await user.type({ ...step, failures: 1, printed: null })).toContain(message);
+    expect(user.cloudflare.scripts.size).toBe(size);
+  }
+
+  beforeEach(async () => {
+    user = await newUser(false);
+    await user.type(login);
+    return () => user.close();
+  });
+
+  test("before the first upload", async () => {
+    const { project, cloudflare, shell, type } = user;
+    // Node 20 cannot preload the stand-in's TypeScript, so this must be the dry run.
+    await expectRefusal(edited(dryRun, /^/, `NODE_OPTIONS= PATH='${inject("nodes")[20]}':$PATH `), "Node.js");
+    await expectRefusal(dryRun, "No environment");
+    await shell.type(`${copy.text.replace("acme", "example")}${plan.text}`);
+    await expectRefusal(upload, "Could not read");
+    await type(secrets);
+    await expectRefusal(upload, "ADD_ADDRESSES_FIRST");
+    await type(copy);
+    await type(plan);
+    await expectRefusal(edited(upload, "--env us-east", ""), "--env");
+    await expectRefusal(withoutSecrets, "JWT_SECRET_KEY");
+    cloudflare.subdomain = null;
+    await expectRefusal(upload, "subdomain");
+    cloudflare.subdomain = "acme";
+    await rm(project.path("mpreg-secrets.env"));
+    await type(edited(secrets, /openssl/g, "no-openssl"));
+    await expectRefusal(upload, "is empty");
+  });
+
+  test("after the first upload, and the remedies help", async () => {
+    const { project, type } = user;
+    const secondUpload = lineOf(GUIDE, "eu-west --secrets-file");
+    const verifyLinks = edited(lineOf(GUIDE, "mpreg verify"), /$/, " --only links");
+    for (const step of [copy, secrets, plan, upload]) await type(step);
+    await expectRefusal(edited(verifyLinks, "--wait 60", "--wait 1"), "links");
+    const original = await readFile(project.path("mpreg-secrets.env"), "utf8");
+    await type(secrets);
+    await expectRefusal(secondUpload, "differs");
+    await project.write("mpreg-secrets.env", original);
+    // The last one shows that a later upload keeps the secrets.
+    for (const step of [secondUpload, lineOf(GUIDE, "ap-southeast --secrets-file"), withoutSecrets]) await type(step);
+    expect(await type(verifyLinks)).toContain("links: ok");
+  });
+});
