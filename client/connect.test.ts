@@ -239,3 +239,46 @@ test("a value that is given as text is sent with its digits, and a bigint is nev
   await expect(put(1234567890123456789n)).rejects.toThrow(TypeError);
   expect(sent).toEqual(["application/json 1234567890123456789"]);
 });
+
+test("blanks around an edge or a token are ignored, and a parameter that is null is not sent", async () => {
+  const edge = await edgeThat(json(200, {}));
+  const mpreg = connect({ edges: [` ${edge.url}/ `], token: "\ufeff\nsecret\r\n" });
+  await mpreg.route({ service: "web", sticky: null as never });
+  expect(edge.asked).toMatchObject([
+    { line: "GET /api/route?service=web", headers: { authorization: "Bearer secret" } },
+  ]);
+});
+
+test("a token with a line break inside is refused without being quoted", async () => {
+  edgeOnFakeClock(() => Response.json({}));
+  const read = connect({ edges: ["http://a"], token: "sec\nret", attempts: 1 }).state.get("k");
+  await expect(read).rejects.toMatchObject({ name: "TypeError", message: expect.not.stringContaining("sec\nret") });
+});
+
+test("a key that is undefined is not written under that name", async () => {
+  const asked = edgeOnFakeClock(() => Response.json({}));
+  await expect(connect({ edges: ["http://a"] }).state.put(undefined as never, 1)).rejects.toThrow("must be a string");
+  expect(asked).toEqual([]);
+});
+
+test.each([Infinity, 2 ** 31])("a request with the timeout %d keeps waiting", async (timeoutMs) => {
+  const asked = edgeOnFakeClock(() => null);
+  const ended = vi.fn();
+  connect({ edges: ["http://a"], timeoutMs })
+    .state.get("k")
+    .then(ended, ended);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect([asked.length, ended.mock.calls]).toEqual([1, []]);
+});
+
+test("heartbeats continue after a report that never ends, which counts as a failure", async () => {
+  const asked = edgeOnFakeClock(() => Response.json({}));
+  const report = vi.fn(async () => ({})).mockReturnValueOnce(new Promise(() => undefined));
+  const failed = vi.fn();
+  const registration = { cluster_id: "c", endpoints: [], services: [], ttl_ms: 3_000 };
+  const cluster = await connect({ edges: ["http://a"] }).register(registration, { report, failed });
+  await vi.advanceTimersByTimeAsync(4_500);
+  expect(failed.mock.calls).toMatchObject([[{ message: "the report function gave no result within 3000 ms" }]]);
+  expect(asked).toHaveLength(2);
+  await cluster.close();
+});

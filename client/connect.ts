@@ -123,7 +123,7 @@ function withKey(init: RequestInit = {}): RequestInit {
 
 function toQuery<T extends object>(given: T): Record<string, string> & { service: string } {
   const said = Object.entries(given).flatMap(([name, value]) => {
-    if (value === undefined) return [];
+    if (value === undefined || value === null) return [];
     return [[name, typeof value === "boolean" ? String(Number(value)) : String(value)]];
   });
   return Object.fromEntries(said);

@@ -84,11 +84,11 @@ export class Edges {
 
   constructor(options: EdgesOptions, transport: Transport = "http") {
     if (options.edges.length === 0) throw new TypeError("name at least one edge");
-    for (const url of options.edges)
+    this.#edges = options.edges.map((url) => url.trim().replace(/\/+$/, ""));
+    for (const url of this.#edges)
       if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is not an http or https URL`);
     if (!TRANSPORTS.includes(transport))
       throw new TypeError(`transport is "${transport}", expected one of ${TRANSPORTS.join(", ")}`);
-    this.#edges = options.edges.map((url) => url.replace(/\/+$/, ""));
     this.#sessions = this.#edges.map((url, edge) => new EdgeSession(url, transport, () => this.#failOver(edge)));
     this.#transport = transport;
     this.#o = options;
@@ -239,7 +239,9 @@ export class Edges {
     const late = new AbortController();
     const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
     const uploadingMs = uploadMs(sent.body);
-    const clock = uploadingMs === null ? undefined : setTimeout(giveUp, timeoutMs + uploadingMs);
+    const limitMs = timeoutMs + (uploadingMs ?? Infinity);
+    // A longer timer would fire at once.
+    const clock = limitMs >= 2 ** 31 ? undefined : setTimeout(giveUp, limitMs);
     const unlink = signal && linkAbort(signal, late);
     let streaming: ReadableStream | null = null;
     try {
@@ -332,7 +334,12 @@ function isOutage(failure: Failure | null): boolean {
 }
 
 function bearer(token: Token): string | undefined {
-  return token ? `Bearer ${token}`.trim() : undefined;
+  if (!token) return undefined;
+  const text = String(token).trim();
+  // The error of `Headers` would quote the token, and would be reported as an outage.
+  if (/[^ -~]/.test(text))
+    throw new TypeError("the token has a line break or another character that is not printable ASCII: copy it again");
+  return `Bearer ${text}`.trim();
 }
 
 /** A gateway answers 502 or 504 after it may have passed the request on. */

@@ -1,6 +1,6 @@
 /** Keeps a cluster registered for as long as this program runs. */
 import type { InferRequestType } from "hono/client";
-import { pause } from "../lib/waits.ts";
+import { pause, within } from "../lib/waits.ts";
 import { type Closable, closable } from "./closable.ts";
 import type { Client } from "./connect.ts";
 import type { SendOptions } from "./edges.ts";
@@ -16,7 +16,7 @@ export type Registration = InferRequestType<Clusters["$post"]>["json"];
 export type Heartbeat = NonNullable<InferRequestType<Clusters[":id"]["heartbeat"]["$put"]>["json"]>;
 
 export interface RegisterOptions {
-  /** Returns the load and health to send with each heartbeat. If it throws, that heartbeat is left out. */
+  /** Returns the load and health to send with each heartbeat. If it throws or hangs for a TTL, that one is left out. */
   readonly report?: () => Heartbeat | Promise<Heartbeat>;
   /** Called when a heartbeat has failed. The client keeps trying. */
   readonly failed?: (error: unknown) => void;
@@ -48,7 +48,8 @@ export async function register(
   let entering = enter(call);
   let failedEntries = 0;
   const beat = async (): Promise<void> => {
-    const json = await report();
+    const json = await within(ttl_ms, Promise.resolve(report()), stop.signal);
+    if (json === null) throw new Error(`the report function gave no result within ${ttl_ms} ms`);
     const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, initOf(stop)));
     if ((await undefinedOn("cluster_unknown", sent)) || stop.signal.aborted) return;
     entering = enter(caller({ withinMs: timeoutFor(ttl_ms, failedEntries++) }));

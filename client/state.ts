@@ -170,6 +170,7 @@ export function scopeOf({ scope }: ScopeOptions): string | undefined {
 
 /** Null if the name can be sent. An edge would take the others for a different route. */
 export function keyFault(key: string): string | null {
+  if (typeof key !== "string") return `the key must be a string, but is ${key}`;
   if (key === "") return "the key must not be empty";
   if (key === "conflicts")
     return "the key name conflicts is reserved for the report of concurrent writes, GET /api/state/conflicts";
