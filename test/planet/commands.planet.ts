@@ -139,6 +139,24 @@ describe("lock", () => {
     expect(await output("lock held --timeout 0 -- echo --json --version")).toBe("--json --version\n");
   });
 
+  test("signals that reload a daemon reach the job each time, and a later stop is still graceful", async () => {
+    const signals = ["SIGHUP", "SIGUSR1", "SIGUSR2", "SIGHUP"] as const;
+    const script = `for (const name of ${JSON.stringify([...new Set(signals)])}) process.on(name, () => console.log(name));
+      process.on("SIGQUIT", () => process.exit(9));
+      setInterval(() => undefined, 1000);
+      console.log("runs");`;
+    const { child, ended, printed } = background("lock", "daemon", "--", process.execPath, "-e", script);
+    let expected = "runs\n";
+    await expect.poll(() => printed.stdout, PATIENTLY).toBe(expected);
+    for (const signal of signals) {
+      child.kill(signal);
+      expected += `${signal}\n`;
+      await expect.poll(() => printed.stdout, PATIENTLY).toBe(expected);
+    }
+    child.kill("SIGQUIT");
+    expect((await ended).code).toBe(9);
+  });
+
   test("a waiter that is interrupted leaves the queue", async () => {
     await holding("queued");
     const { child, ended } = background("lock", "queued", "--", "echo", "ran");

@@ -72,10 +72,12 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
       () => undefined,
     );
   // A waiter leaves the queue before it ends, so that the next one need not wait for its lease.
-  onStopSignal(
-    (signal) => (job ? forward(signal) : stop.abort(128 + constants.signals[signal])),
-    () => (job ? forward("SIGKILL") : process.exit(stop.signal.reason)),
-  );
+  const passOn = (signal: NodeJS.Signals): void =>
+    job ? forward(signal) : stop.abort(128 + constants.signals[signal]);
+  const kill = (): void => (job ? forward("SIGKILL") : process.exit(stop.signal.reason));
+  onStopSignal(passOn, kill, ["SIGINT", "SIGTERM", "SIGQUIT"]);
+  // Daemons reload or reopen their logs on these signals, so they may come any number of times.
+  process.on("SIGHUP", passOn).on("SIGUSR1", forward).on("SIGUSR2", forward);
   const work = async ({ fencingToken, fence, lease, signal }: Held): Promise<void> => {
     report("acquired", { fencing_token: fencingToken, lease_id: lease });
     // Ctrl-Z would suspend the renewals but not the job, which is outside the terminal's process group.
