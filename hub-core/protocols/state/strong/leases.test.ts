@@ -70,6 +70,7 @@ test("STRONG-8: a lease can be renewed and revoked, and an ended lease can be ne
   expect(briefly(keys.apply({ kind: "lease-revoke", lease: "l" }, START + 3_400))).toBe("404 lease_unknown");
   expect(briefly(keys.apply(put("k", 1, { lease: "l" }), START + 3_400))).toBe("404 lease_unknown");
   expect(briefly(keys.lease("l"))).toBe("404 lease_unknown");
+  expect(keys.lease("l")).toMatchObject({ problem: { detail: expect.stringContaining("in another scope") } });
   expect(keys.revision).toBe(2);
 });
 

@@ -1,4 +1,7 @@
-/** Error replies for strong keys and leases. */
+/**
+ * Error replies for strong keys and leases. Replicas store replies for retries, and evict them by size. A new wording
+ * must therefore keep its length, or hubs of two versions could remember different writes.
+ */
 import { type Reply, refused } from "../../../base/problem.ts";
 import type { Fence, KeyValueUsage } from "../../../base/wire/key-values.ts";
 import { MAX_LEASE_MS, MIN_LEASE_MS } from "./limits.ts";
@@ -13,7 +16,7 @@ export function leaseUnknown(lease: string): Reply<never> {
   return refused(
     404,
     "lease_unknown",
-    `There is no lease "${lease}": it has ended, or was never granted. Create a new lease.`,
+    `There is no lease "${lease}": it has ended, or is in another scope. Create a new one.`,
   );
 }
 
