@@ -41,7 +41,7 @@ test.each<[string, keyof typeof DECISIONS, (facts: Facts) => boolean, unknown]>(
   ["no visitor stays at a closed or stopped cluster", "keep", (f) => /closed|stopped/.test(f.standing), false],
   ["an old failing check moves no visitor", "keep", (f) => f.standing === "failing" && f.isCutOff, true],
   ["a dead cluster does not stay first", "keepEjected", (f) => f.isRefusing, false],
-  ["a gateway error moves no session", "pin", (f) => f.ending === "failed", false],
+  ["a 5xx moves no session", "pin", (f) => /failed|erred/.test(f.ending), false],
 ])("%s", (_, name, applies, verdict) => {
   const rows: Rows = DECISIONS[name];
   expect(

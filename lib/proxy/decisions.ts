@@ -103,6 +103,8 @@ export const DECISIONS = {
   pin: [
     // If every cluster answers 503, the last one that was tried is no better than the visitor's own.
     [{ ending: "failed" }, false],
+    // The request may have been the trial of a sick endpoint.
+    [{ ending: "erred" }, false],
     // One request that another endpoint had to answer does not end a session. Without hubs, nothing else could end it.
     [{ isKept: true, isRefusing: false, isCutOff: false }, false],
     [{ holdsSession: false }, true],
