@@ -138,6 +138,21 @@ test("PASSIVE-4: no request is sent twice, before, during or after an ejection",
   expect(world.calls.slice(before).filter((name) => name === "a" || name === "b")).toHaveLength(110);
 });
 
+test("PASSIVE-1: a failed trial sets no cookie, and never takes a visitor who has the cookie of a peer", async () => {
+  const { world, browse } = await shop();
+  world.does.a = fails;
+  await browse(18, mixed);
+  const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0] ?? "";
+  const trials: (string | null)[] = [];
+  for (let n = 0; n < 30; n++) {
+    await world.pass(5_000);
+    expect(await world.read("/page", { cookie })).toBe("b");
+    const { ok, headers } = await world.visit("/page");
+    if (!ok) trials.push(headers.get("set-cookie"));
+  }
+  expect(trials).toEqual([null, null]);
+});
+
 test("PASSIVE-4: a peer that only redirects to its login does not count as better", async () => {
   const { world, judge, browse } = await shop();
   world.does.a = fails;
@@ -248,7 +263,7 @@ test("PASSIVE-5: a last copy at which half of the pages hang has one verdict, un
   await browse(pattern.length, (n) => ({ path: `/page/${n}` }));
   expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: false }]);
   await browse(36);
-  expect(judge.published.map(([verdict]) => verdict?.state)).toEqual(["failing", "well"]);
+  expect(judge.states).toEqual(["failing", "well"]);
 });
 
 test.each([
@@ -277,12 +292,7 @@ test("PASSIVE-8: a copy that fails its few writes is ejected, and only writes br
   world.does.a = ({ method }) => (method === "POST" ? fails() : new Response("a"));
   await browse(200, rarelyWrites);
   expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
-  expect(
-    judge.published
-      .flat()
-      .map(({ state }) => state)
-      .join(),
-  ).toMatch(/^(failing,)?ejected$/);
+  expect(judge.states.join()).toMatch(/^(failing,)?ejected$/);
   world.does.a = undefined;
   for (let n = 0; n < 12 && judge.health.sick.length > 0; n++) await browse(24, rarelyWrites);
   expect(judge.health.sick).toEqual([]);
@@ -296,7 +306,7 @@ test.each([
   await browse(served, rarelyWrites);
   for (const id of ["a", "b"]) world.does[id] = ({ method }) => (method === "POST" ? fails() : new Response(id));
   await browse(100, rarelyWrites);
-  expect(judge.published.flat().map(({ state }) => state)).toEqual(states);
+  expect(judge.states).toEqual(states);
 });
 
 test.each([

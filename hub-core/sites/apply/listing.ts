@@ -8,7 +8,7 @@ import type { Declaration, DeclaredService } from "../declaration/declaration.ts
 import { urlsOf } from "../declaration/observed.ts";
 import { servicesOf } from "../declaration/service-hosts.ts";
 import type { AddressVerdict } from "../outside/verdict.ts";
-import { isEjected, isSick, type SickEndpoint } from "../passive-health/sick-endpoint.ts";
+import { isEjected, isHelpless, isSick, type SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { isServed, serversOf } from "../serving/serving.ts";
 import type { ListedAddress, ListedService, SiteList, SiteState } from "./answers.ts";
 
@@ -89,8 +89,7 @@ function listService(service: DeclaredService, namespace: string, health: Health
     clusters.every((one) => one.healthy && !one.failing_endpoints) &&
     service.clusters.every(({ id }) => catalog.cluster(id));
   const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
-  const isHelpless = active ? clusters.every((one) => one.cluster_id !== leased || !one.healthy) : healthy === 0;
-  const isDown = isServed(servers) ? isHelpless : !visits.isAnswering(namespace, name);
+  const isDown = isServed(servers) ? isHelpless(servers, name, sick) : !visits.isAnswering(namespace, name);
   const state = isDown ? "down" : isWhole && !isLastResort ? "up" : "degraded";
   return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };
 }

@@ -38,6 +38,8 @@ export function announcementsOf(incident: Incident, before: Report | null): Anno
       const summary = faults.length > 0 && `No longer critical: ${summaryOf({ ...report, faults })}`;
       return summary ? [{ ...again, phase: "notice", summary }] : [];
     }
+    const hasGrown = cause.kind === "errors" && report.faults.length > earlier.faults.length;
+    if (hasGrown && announcement.impact !== impactOf(earlier, tally)) return [{ ...again, phase: "notice" }];
     const { kind } = causeOf(earlier);
     const hasSpread = cause.kind !== kind && (cause.kind === "region" || kind === "endpoint");
     return hasSpread ? [{ ...announcement, phase: "notice" }] : [];

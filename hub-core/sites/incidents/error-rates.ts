@@ -5,6 +5,7 @@
  */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
+import { IDLE_MS } from "../passive-health/sick-endpoint.ts";
 import { isUnexplained } from "./faults.ts";
 import { type ErrorAlarm, MAX_ERROR_ALARMS } from "./records.ts";
 import type { Serving } from "./scene.ts";
@@ -69,8 +70,7 @@ export const QUIET_MS: DurationMs = 600_000;
  * alarm's rate of errors. The time keeps errors that come and go in one incident.
  */
 const RELIEF = { chance: 0.001, leastSuccesses: 5, afterMs: 30_000 };
-/** A cluster that gets no more requests harms nobody, if others serve them. A proxy's trials are up to 70 s apart. */
-const IDLE = { afterMs: 75_000, leastServed: 10 };
+const IDLE = { afterMs: IDLE_MS, leastServed: 10 };
 /** Edges learn of a recovery late, and report their last failures later still. */
 const MUTE_MS: DurationMs = 10_000;
 /** At the limit, a series without recent errors makes room. */

@@ -9,7 +9,7 @@ import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
-import { isEjected } from "../passive-health/sick-endpoint.ts";
+import { isEjected, isHelpless } from "../passive-health/sick-endpoint.ts";
 import { isServed, serversOf } from "../serving/serving.ts";
 import { outsideFaults, outsideOutcome } from "./outside-faults.ts";
 import { type ErrorAlarm, FAULT_KINDS, type Fault, type QuorumAlarm } from "./records.ts";
@@ -221,6 +221,8 @@ function* endpointFaults({ catalog, serving, now }: Scene): Iterable<Found> {
     const seen = [seenBy(hubId, `${detail} at ${url.split("?")[0]}`, catalog)];
     const fault = { ...about(cluster.record), services: [service], since, seen, occurrence: since };
     yield isEjected ? fault : { ...fault, kind: "errors", name: service };
+    if (!isEjected && isHelpless(serversOf(serving, cluster.record.namespace, service), service, serving.sick))
+      yield { ...fault, kind: "service", name: service, clusterId: null };
   }
 }
 

@@ -82,6 +82,31 @@ class Lab {
     }
   }
 
+  /** Reports one visit a second to each cluster, as a count and as a sample. */
+  visit(seconds: number, at: HubId, results: Record<string, "served" | "failed" | "unanswered">): void {
+    for (let second = 0; second < seconds; second++) {
+      for (const [cluster, result] of Object.entries(results))
+        this.world.act(at, ({ features: { view } }, { now }) => {
+          const name = {
+            namespace: "default",
+            service: "web",
+            cluster,
+            endpoint: hash32(`https://${cluster}.example`),
+          };
+          const id = hash32(`${cluster} ${now}`);
+          const request = { id, at: now, visitor: id, page: id, kind: 1, isDocument: true, isRepeat: false };
+          view.passiveHealth.sampled([{ ...name, ...request, result, ms: result === "unanswered" ? 9_000 : 5 }], now);
+          const counts = { requests: 1, failed: Number(result === "failed"), failovers: 0 };
+          view.incidents.counted([{ ...name, clusterId: cluster, ...counts }], now);
+        });
+      this.world.run(1_000);
+    }
+  }
+
+  get state(): string | undefined {
+    return answerOf(this.api.ask("west", { kind: "sites-list" })).sites[0]?.state;
+  }
+
   list(at: HubId = "west", caller = ADMIN): readonly IncidentAnswer[] {
     return answerOf(this.api.ask(at, { kind: "incident-list", limit: 100 }, caller)).incidents;
   }
@@ -164,13 +189,53 @@ test("INC-3, INC-5, INC-9: errors are an incident of their own beside a dead clu
 
 test("INC-13: a site is degraded for as long as its errors are critical", () => {
   const lab = new Lab();
-  const state = () => answerOf(lab.api.ask("west", { kind: "sites-list" })).sites[0]?.state;
   lab.serve(4, "east", { "web-west": 10 });
-  expect(state()).toBe("degraded");
+  expect(lab.state).toBe("degraded");
   lab.serve(1, "east", { "web-west": 0 });
   lab.world.run(27_000);
   lab.serve(6, "east", { "web-west": 0 });
-  expect([state(), lab.list()[0]?.state]).toEqual(["up", "ended"]);
+  expect([lab.state, lab.list()[0]?.state]).toEqual(["up", "ended"]);
+});
+
+test("INC-13, PASSIVE-6: errors at both copies are announced as an outage, which ends although only one is visited again", () => {
+  const lab = new Lab();
+  lab.visit(3, "east", { "web-east": "failed" });
+  lab.visit(30, "east", { "web-east": "failed", "web-west": "failed" });
+  expect(lab.state).toBe("down");
+  const both = "at clusters web-east and web-west (web-east: at least 6 of 6 counted requests failed).";
+  expect(lab.texts.slice(1)).toEqual([
+    `Errors of the service web rose ${both} Visitors of web get errors, and no other cluster can take over.`,
+    `Service web went down, with errors ${both} Visitors of web get errors, because no healthy cluster is left to serve them.`,
+  ]);
+  lab.visit(80, "east", { "web-east": "served" });
+  expect([lab.state, lab.list()]).toMatchObject(["up", [{ state: "ended" }]]);
+});
+
+test("INC-5: the warning about an ejected copy becomes critical when the other copy fails too", () => {
+  const lab = new Lab();
+  for (let n = 0; n < 8; n++) {
+    lab.visit(1, "east", { "web-east": "unanswered" });
+    lab.visit(2, "east", { "web-west": "served" });
+  }
+  expect(lab.list()).toMatchObject([{ kind: "endpoint", visitors_affected: false }]);
+  lab.visit(30, "east", { "web-west": "failed" });
+  expect(lab.list()).toMatchObject([{ severity: "critical", visitors_affected: true }]);
+  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened", "incident.worsened", "notice"]);
+  expect(lab.texts[2]).toMatch(/^Service web went down, with errors at clusters web-west and web-east /);
+});
+
+test("PASSIVE-6, INC-14: pages that hang stay critical while another hub sees them, and without visitors", () => {
+  const lab = new Lab();
+  lab.visit(30, "east", { "web-east": "unanswered", "web-west": "unanswered" });
+  for (let n = 0; n < 10; n++) {
+    lab.visit(10, "east", { "web-east": "served" });
+    lab.visit(1, "west", { "web-west": "unanswered" });
+  }
+  const sick = () => lab.world.hubs.get("east")?.features.view.passiveHealth.sick;
+  expect(sick()).toMatchObject([{ clusterId: "web-west", hubId: "west" }]);
+  lab.world.stepClock(1_900_000);
+  lab.world.run(10_000);
+  expect([sick(), lab.list()]).toMatchObject([[], [{ state: "open", severity: "critical" }]]);
 });
 
 test("INC-14: an incident about errors ends while a service of the same name fails in another namespace", () => {
@@ -494,13 +559,13 @@ test("PASSIVE-9: routes leave an ejected cluster for that service, until its las
 });
 
 test("INC-13: a sick endpoint is not named as the one that takes over", () => {
-  const lab = new Lab();
+  const lab = new Lab(THREE);
   const name = { namespace: "default", service: "web", clusterId: "web-west", url: "https://web-west.example" };
   const verdict = { ...name, since: lab.world.now, hubId: "west", detail: "7 requests hung", isEjected: false };
   vi.spyOn((lab.world.hubs.get("east") as Hub).features.view.passiveHealth, "sick", "get").mockReturnValue([verdict]);
   lab.dead.add("web-east");
   lab.world.run(4_000);
-  expect(lab.texts).toContainEqual(expect.stringMatching(/^Cluster web-east failed .* no other cluster can take over/));
+  expect(lab.texts).toContainEqual(expect.stringMatching(/^Cluster web-east failed .* can be served by web-south\.$/));
 });
 
 test("INC-13: checks that time out are critical only once visitors give up waiting", () => {

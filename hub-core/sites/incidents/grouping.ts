@@ -51,8 +51,8 @@ export function belongsTo(fault: Fault, incident: Pick<Report, "beganAt" | "faul
       case "endpoint":
         return known.kind === "endpoint" && isSimultaneous && sharesService;
       default:
-        // Errors of one cluster are not explained by the failure of another.
-        if (fault.clusterId !== null) return sharesService && known.kind === "errors" && isSimultaneous;
+        // A dead cluster does not explain the errors of another. A bad release reaches one copy after the other.
+        if (fault.clusterId !== null) return sharesService && (known.kind === "errors" || known.kind === "endpoint");
         return sharesService && (isSimultaneous || hurtsVisitors(known));
     }
   });

@@ -29,6 +29,7 @@ export function summaryOf(report: Report): string {
   const named = (kind: Fault["kind"]): string[] =>
     report.faults.filter((fault) => fault.kind === kind).map(({ name }) => name);
   const evidence = cause.seen[0] ? ` (${cause.seen[0].detail})` : "";
+  const evidenceAt = (id: string | null): string => (id ? evidence.replace("(", () => `(${id}: `) : evidence);
   const clusters = named("cluster");
   const failed =
     clusters.length === 1
@@ -47,9 +48,16 @@ export function summaryOf(report: Report): string {
     case "cluster":
       return clusters.length === 1
         ? `Cluster ${cause.name} failed${evidence}.`
-        : `${titled("Cluster", clusters)} failed${evidence.replace("(", () => `(${cause.name}: `)}.`;
-    case "errors":
-      return `Errors of the service ${cause.name} rose${cause.clusterId ? ` at cluster ${cause.clusterId}` : ""}${evidence}.`;
+        : `${titled("Cluster", clusters)} failed${evidenceAt(cause.name)}.`;
+    case "errors": {
+      const ids = [...new Set(report.faults.flatMap(({ clusterId }) => clusterId ?? []))];
+      const at = ids.length > 0 ? ` at ${titled("cluster", ids)}` : "";
+      const isDown = named("service").includes(cause.name);
+      const event = isDown
+        ? `Service ${cause.name} went down, with errors`
+        : `Errors of the service ${cause.name} rose`;
+      return `${event}${at}${ids.length > 1 ? evidenceAt(cause.clusterId) : evidence}.`;
+    }
     case "service":
       return `${titled("Service", named("service"))} had no healthy cluster left${evidence}.`;
     case "endpoint":
@@ -86,6 +94,9 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
   const names = (list: readonly AffectedService[]): string => listed(list.map(({ name }) => name));
   if (current("service").length > 0)
     return `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no healthy cluster is left to serve them.`;
+  const stranded = services.filter(({ remaining }) => remaining.every(isFallback));
+  if (stranded.some(({ name }) => current("errors").includes(name)))
+    return `Visitors of ${listed(current("errors"))} get errors, and no other cluster can take over.`;
   if (current("errors").length > 0) return `Some visitors of ${listed(current("errors"))} get errors.`;
   const unreached = faults.find(({ kind, end }) => kind === "site" && !end);
   if (unreached) {
@@ -98,7 +109,6 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
   if (current("certificate").length > 0) return "Connections fail from then on, unless it is renewed.";
   if (current("disk").length > 0) return "A hub with a full disk refuses changes.";
   const lacksQuorum = current("quorum").length > 0;
-  const stranded = services.filter(({ remaining }) => remaining.every(isFallback));
   if (stranded.length > 0)
     return `Visitors of ${names(stranded)} may get errors${untilFallback(
       stranded.map(({ name }) => name),

@@ -38,6 +38,11 @@ export class Judge {
     });
   }
 
+  /** The published states in their order, without renewals. */
+  get states(): Verdict["state"][] {
+    return this.published.flat().flatMap(({ state }, at, all) => (state === all[at - 1]?.state ? [] : state));
+  }
+
   report(samples: readonly Sample[], now: Millis): void {
     this.health.sampled(samples, now);
     this.health.review({ now } as Context);

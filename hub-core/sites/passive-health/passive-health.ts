@@ -20,7 +20,7 @@ import {
 import { type Diagnosis, detailOf, diagnose, diagnoseWrites } from "./diagnosis.ts";
 import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
 import { MAX_KINDS_NAMED, MAX_VERDICTS, type Verdict } from "./records.ts";
-import type { SickEndpoint } from "./sick-endpoint.ts";
+import { IDLE_MS, type SickEndpoint } from "./sick-endpoint.ts";
 
 export interface PassiveHealthOptions {
   readonly self: HubId;
@@ -61,6 +61,8 @@ const RECOVERY = { served: 5, ofFailedKinds: 3 };
 const PARTIAL_RECOVERY = { served: 20, orAfterMs: 60_000 };
 /** A verdict that has ended stays this long, to supersede older ones and to count relapses. */
 const REMEMBER_MS: DurationMs = 1_800_000;
+/** Further failures renew a verdict, because its hub may restart or get no samples, and would then end it. */
+const RENEW_MS: DurationMs = IDLE_MS / 3;
 const REVIEW_EVERY_MS: DurationMs = 1_000;
 /** The endpoint that has had no sample for the longest time makes room. */
 const MAX_WATCHED = 512;
@@ -163,8 +165,12 @@ export class PassiveHealth {
       if (isOver || (url === undefined && isComplete)) {
         this.#latest.delete(key);
         if (!isOver) this.#forgive(key);
-      } else if (state === "ejected" && (hubId === self || !isPresent(hubId)) && this.#isUntried(verdict, ctx.now)) {
-        this.#decide({ ...verdict, state: "returning" }, ctx.now);
+      } else if (
+        isSick(verdict) &&
+        (hubId === self || !isPresent(hubId)) &&
+        this.#isUntried(verdict, endpoints, ctx.now)
+      ) {
+        this.#end(verdict, ctx.now);
       } else if (url !== undefined && isSick(verdict)) {
         // A lean hub does not see the peers in other regions.
         const isEjected =
@@ -185,9 +191,19 @@ export class PassiveHealth {
     this.#reviewAt = ctx.now + REVIEW_EVERY_MS;
   }
 
-  /** No visitor tries a standby, so it could never show its recovery. */
-  #isUntried(verdict: Verdict, now: Millis): boolean {
-    return now - Math.max(verdict.changedAt, this.#watched.get(keyOf(verdict))?.sampledAt ?? 0) > REMEMBER_MS;
+  /** No visitor tries a standby, so it could never show its recovery (PASSIVE-6). */
+  #isUntried(verdict: Verdict, endpoints: Endpoints, now: Millis): boolean {
+    const since = Math.max(verdict.changedAt, this.#watched.get(keyOf(verdict))?.sampledAt ?? 0);
+    const served = this.#peersOf(verdict, endpoints)
+      .map((key) => (this.#isSick(key) ? undefined : this.#watched.get(key)))
+      .flatMap((peer) => (peer?.doubtedSince === null ? peer.history.recent(now) : []))
+      .filter(({ at, isBad }) => at > since && !isBad);
+    return now - since > (verdict.state === "failing" && served.length >= RECOVERY.served ? IDLE_MS : REMEMBER_MS);
+  }
+
+  #end(verdict: Verdict, now: Millis): void {
+    this.#forgive(keyOf(verdict));
+    this.#decide({ ...verdict, state: verdict.state === "ejected" ? "returning" : "well" }, now);
   }
 
   #judge(watched: Watched, endpoints: Endpoints, now: Millis): void {
@@ -195,14 +211,14 @@ export class PassiveHealth {
     const key = keyOf(name);
     const verdict = this.#latest.get(key)?.verdict;
     this.#suspects.delete(key);
-    if (verdict && isSick(verdict) && hasRecovered(verdict, tellingFor(verdict, watched, now), now)) {
-      this.#forgive(key);
-      return this.#decide({ ...verdict, state: verdict.state === "ejected" ? "returning" : "well" }, now);
-    }
+    if (verdict && isSick(verdict) && hasRecovered(verdict, tellingFor(verdict, watched, now), now))
+      return this.#end(verdict, now);
     if (verdict?.state === "ejected") return;
+    const isFailing = verdict?.state === "failing";
+    if (isFailing && history.recent(now).some(({ at, isBad }) => isBad && at > verdict.changedAt + RENEW_MS))
+      this.#decide(verdict, now);
     const peers = history.hasBad || writes.hasBad ? this.#peersOf(name, endpoints) : null;
     const found = peers && this.#diagnose(watched, peers, now);
-    const isFailing = verdict?.state === "failing";
     if (!found) {
       watched.doubtedSince = null;
       if (!isFailing) for (const each of [history, writes]) each.learn();

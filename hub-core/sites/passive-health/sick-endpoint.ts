@@ -1,6 +1,10 @@
 import { usableEndpoints } from "../../base/checks/endpoints.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
-import type { ClusterId, HubId, Millis } from "../../base/types.ts";
+import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { Server } from "../serving/serving.ts";
+
+/** An endpoint without a request for this long harms nobody, if others serve. A proxy's trials are up to 70 s apart. */
+export const IDLE_MS: DurationMs = 75_000;
 
 /** An endpoint that fails the requests of several visitors, whatever its checks say. */
 export interface SickEndpoint {
@@ -21,6 +25,13 @@ export interface SickEndpoint {
 export function isSick({ record }: ClusterView, service: string, sick: readonly SickEndpoint[]): boolean {
   const own = sick.filter((each) => each.clusterId === record.clusterId && each.service === service);
   return own.length > 0 && usableEndpoints(record).every(({ url }) => own.some((each) => each.url === url));
+}
+
+/** Whether every cluster that may get the service's visitors fails its checks or is sick. */
+export function isHelpless(servers: readonly Server[], service: string, sick: readonly SickEndpoint[]): boolean {
+  return servers.every(
+    ({ cluster, isHealthy, hold }) => !isHealthy || hold === "standby" || isSick(cluster, service, sick),
+  );
 }
 
 export function isEjected(cluster: ClusterView, service: string, sick: readonly SickEndpoint[]): boolean {
