@@ -1,7 +1,8 @@
 /** `npm run example`: three services, an agent beside each, and a client that does not notice when the nearest one dies. */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { mkdtemp, rm } from "node:fs/promises";
-import { type AddressInfo, createServer } from "node:net";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,6 +20,8 @@ interface Planet {
 
 const stateDir = await mkdtemp(join(tmpdir(), "mpreg-example-"));
 const processes: ChildProcess[] = [];
+/** The system never assigns these ports by itself, so no other program is given one before we bind it. */
+let nextPort = randomInt(7_000, 8_000);
 process.once("SIGINT", () => void end().then(() => process.exit(130)));
 
 try {
@@ -32,7 +35,7 @@ try {
 
   const edge = planet.regions.find(({ region }) => region === "eu-central")?.url ?? "";
   const client = connect({ edges: [edge] });
-  await until(async () => (await clusters(client)) === 3);
+  await until(() => routes(client, 3, "Frankfurt"));
   console.log("\nA client in Frankfurt asks for the service, not for a place:");
   const nearest = await greeting(client);
 
@@ -46,14 +49,14 @@ try {
     asked += 1;
     if (!answer.ok) failed += 1;
     seen.add(await answer.text());
-    return (await clusters(client)) === 2;
+    return routes(client, 2, "Dublin");
   });
   const next = await greeting(client);
   console.log(`  ${failed} of ${asked + 1} requests failed; Frankfurt is out of all routes.`);
 
   console.log("\nIt is deployed again, and registered by its agent:");
   await deploy("eu-central");
-  await until(async () => (await clusters(client)) === 3);
+  await until(() => routes(client, 3, "Frankfurt"));
   const back = await until(async () => {
     const answer = await (await client.fetch("greeter", "/")).text();
     return answer === nearest ? answer : null;
@@ -84,10 +87,11 @@ async function greeting(client: Client): Promise<string> {
   return text;
 }
 
-/** Counts the clusters that are eligible for routing. */
-async function clusters(client: Client): Promise<number> {
-  const { explain } = await client.route({ service: "greeter", explain: true }).catch(() => ({ explain: undefined }));
-  return explain?.candidates.filter(({ eligible }) => eligible).length ?? 0;
+/** Whether `count` clusters are eligible and the one in `city` is chosen. A busy machine can make a near region seem far. */
+async function routes(client: Client, count: number, city: string): Promise<boolean> {
+  const route = await client.route({ service: "greeter", explain: true }).catch(() => null);
+  const eligible = route?.explain?.candidates.filter((candidate) => candidate.eligible);
+  return eligible?.length === count && route?.chosen.cluster_id === `greeter-${city}`;
 }
 
 async function until<T>(look: () => Promise<T | false | null>): Promise<T> {
@@ -104,12 +108,12 @@ async function mpreg(...args: string[]): Promise<string> {
 }
 
 async function freePort(): Promise<string> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  // Leave room above the port, because the planet also uses the following ones.
-  return port > 60_000 ? freePort() : String(port);
+  const port = nextPort++;
+  const isFree = await new Promise<boolean>((resolve) => {
+    const server = createServer().once("error", () => resolve(false));
+    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+  });
+  return isFree ? String(port) : freePort();
 }
 
 async function end(): Promise<void> {

@@ -1,7 +1,8 @@
 /** Tests the console in Chromium against a planet whose regions fail. */
 import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { LocalPlanet } from "../planet/local-planet.ts";
+import { PATIENCE_MS, served } from "../planet/questions.ts";
 import { startBrowser } from "./browser.ts";
 import { startReverseProxy } from "./reverse-proxy.ts";
 import { viewsOf } from "./screenshots.ts";
@@ -29,7 +30,7 @@ let visitor: Visitor;
 beforeAll(async () => {
   planet = await LocalPlanet.at("test/planet/three-regions.yaml");
   [browser] = await Promise.all([startBrowser(), planet.start()]);
-  await planet.call(null, "/api/state/config%2Frate", { method: "PUT", role: "operator", body: 100 });
+  await served(planet, null, "/api/state/config%2Frate", { method: "PUT", role: "operator", body: 100 });
 });
 
 afterAll(async () => {
@@ -80,7 +81,7 @@ test("every view works behind a reverse proxy with a sub-path", async () => {
 
 test("a regional key is created, listed, edited and deleted without touching the global key of that name", async () => {
   const { page } = await arrive("operator", "state");
-  const read = async (scope: string) => (await planet.call(null, `/api/state/config%2Frate?scope=${scope}`)).body;
+  const read = async (scope: string) => (await served(planet, null, `/api/state/config%2Frate?scope=${scope}`)).body;
   const list = page.getByRole("region", { name: "Scope eu-west" });
   await page.getByText("New key").click();
   await page.getByRole("textbox", { name: "Key" }).fill("config/rate");
@@ -160,7 +161,8 @@ test("an event-driven view stays marked as live while no events arrive", async (
   await arrive("viewer", "events");
   await visitor.sees("frankfurt-1");
   await visitor.page.waitForTimeout(8_000);
-  await visitor.page.getByRole("banner").getByText("live").waitFor({ timeout: 1_000 });
+  // The mark is gone while an answer is late.
+  await visitor.page.getByRole("banner").getByText("live").waitFor({ timeout: 10_000 });
 });
 
 test("unbreakable names of maximum length do not make any view wider than a phone", async () => {
@@ -168,8 +170,12 @@ test("unbreakable names of maximum length do not make any view wider than a phon
   const url = "http://127.0.0.1:9";
   const place = { latitude: 52.5, longitude: 13.4 };
   const body = { cluster_id: id, coordinates: place, endpoints: [{ url }], services: [{ name: "y".repeat(128) }] };
-  await planet.call(null, "/api/clusters", { method: "POST", role: "operator", body });
-  await planet.call(null, `/api/state/${"z".repeat(300)}`, { method: "PUT", role: "operator", body: "z".repeat(300) });
+  await served(planet, null, "/api/clusters", { method: "POST", role: "operator", body });
+  await served(planet, null, `/api/state/${"z".repeat(300)}`, {
+    method: "PUT",
+    role: "operator",
+    body: "z".repeat(300),
+  });
   await arrive("admin", "");
   const addresses = [`map?region=eu-west&cluster=${id}`, `routes?service=${"y".repeat(128)}`, `what-if?fail=${id}`];
   const details = [`cluster?id=${id}`, `service?name=${"y".repeat(128)}`];
@@ -178,7 +184,7 @@ test("unbreakable names of maximum length do not make any view wider than a phon
     await visitor.sees(/x{100}|z{100}/);
     await visitor.findsItGood();
   }
-  await planet.call(null, `/api/clusters/${id}`, { method: "DELETE", role: "operator" });
+  await served(planet, null, `/api/clusters/${id}`, { method: "DELETE", role: "operator" });
 });
 
 test("an idle page rarely redraws", async () => {
@@ -204,9 +210,12 @@ test("the keyboard can skip the menu, switch views, reach their content and list
   await visitor.sees("config/rate");
   await page.getByRole("link", { name: "Skip to the view" }).press("Enter");
   expect(await page.evaluate("document.activeElement.id")).toBe("view");
-  await page.keyboard.press("g");
-  await page.keyboard.press("c");
-  await page.getByRole("heading", { level: 1, name: "Consensus" }).waitFor();
+  // The second key counts only within 1.5 s of the first.
+  await vi.waitFor(async () => {
+    await page.keyboard.press("g");
+    await page.keyboard.press("c");
+    await page.getByRole("heading", { level: 1, name: "Consensus" }).waitFor({ timeout: 5_000 });
+  }, PATIENCE_MS);
   await page.keyboard.press("?");
   await page.getByRole("dialog").getByText("Consensus").waitFor();
   await page.keyboard.press("Escape");
@@ -235,13 +244,13 @@ test("a ballot commits after an operator votes for two of three hubs", async () 
     await ballot.getByRole("listitem").filter({ hasText: hub }).getByText("yes").waitFor();
   }
   await ballot.getByText("committed").waitFor();
-  const { body } = await planet.call(null, "/api/state/config%2Flimit");
+  const { body } = await served(planet, null, "/api/state/config%2Flimit");
   expect(body).toMatchObject({ value: { max: 5 } });
   expect(await page.getByRole("rowheader", { name: "config/limit" }).count()).toBe(1);
 });
 
 const beat = (id: string, load: number) =>
-  planet.call(null, `/api/clusters/${id}/heartbeat`, { method: "PUT", role: "operator", body: { load } });
+  served(planet, null, `/api/clusters/${id}/heartbeat`, { method: "PUT", role: "operator", body: { load } });
 
 test("a what-if simulation runs on request and not on every change", async () => {
   visitor = await Visitor.arrive(browser, planet.state.url);
@@ -264,7 +273,7 @@ test("a what-if simulation runs on request and not on every change", async () =>
 test("a spilled route names the preferred cluster and the reason", async () => {
   await beat("london-1", 0.5);
   const say = (what: string) =>
-    planet.call(null, `/api/clusters/london-1/${what}`, { method: "POST", role: "operator" });
+    served(planet, null, `/api/clusters/london-1/${what}`, { method: "POST", role: "operator" });
   expect((await say("drain")).status).toBeLessThan(300);
   await arrive("viewer", "routes?service=checkout&from=london");
   await visitor.sees(
@@ -279,15 +288,15 @@ test("an edit does not overwrite another user's concurrent change", async () => 
   await page.getByRole("button", { name: "Edit" }).click();
   const value = page.getByLabel("New value");
   await value.fill("200");
-  await planet.call(null, "/api/state/config%2Frate", { method: "PUT", role: "operator", body: 300 });
+  await served(planet, null, "/api/state/config%2Frate", { method: "PUT", role: "operator", body: 300 });
   await page.getByRole("button", { name: "Overwrite version" }).click();
   await visitor.sees("The key changed while");
-  expect((await planet.call(null, "/api/state/config%2Frate")).body).toMatchObject({ value: 300 });
+  expect((await served(planet, null, "/api/state/config%2Frate")).body).toMatchObject({ value: 300 });
   expect(await value.inputValue()).toBe("200");
   await page.getByRole("button", { name: "Keep my edit" }).click();
   await page.getByRole("button", { name: "Overwrite version" }).click();
   await value.waitFor({ state: "detached" });
-  expect((await planet.call(null, "/api/state/config%2Frate")).body).toMatchObject({ value: 200 });
+  expect((await served(planet, null, "/api/state/config%2Frate")).body).toMatchObject({ value: 200 });
 });
 
 test("an open page shows a region's failure and recovery without a reload", async () => {

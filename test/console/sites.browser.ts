@@ -4,7 +4,8 @@ import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
-import { LocalPlanet } from "../planet/local-planet.ts";
+import { LocalPlanet, until } from "../planet/local-planet.ts";
+import { PATIENCE_MS } from "../planet/questions.ts";
 import { listen } from "../planet/site-lab.ts";
 import { pageOf, SHOP } from "../planet/visitors.ts";
 import { startBrowser } from "./browser.ts";
@@ -25,10 +26,18 @@ const dublin: Server = createServer(({ url }, response) => {
 /** Returns the name of the copy that answered, or the error. */
 const visitFrom = (region: string): Promise<string> => pageOf(planet.region(region).url).catch(String);
 
-async function visits(region: string, count: number): Promise<string[]> {
+/**
+ * Visits until Ashburn has answered `count` times, and returns the number of all visits that a copy has answered. The
+ * copies run in this process, so they fail their checks while it stands still.
+ */
+async function visitAshburn(count: number): Promise<number> {
   const answers: string[] = [];
-  while (answers.length < count) answers.push(await visitFrom(region));
-  return answers;
+  const answeredBy = (copy: string): number => answers.filter((answer) => answer === copy).length;
+  await until(`Ashburn answers ${count} visits`, PATIENCE_MS, async () => {
+    answers.push(await visitFrom("us-east"));
+    return answeredBy("Ashburn") === count;
+  });
+  return count + answeredBy("Dublin");
 }
 
 const rowOf = (table: string, name: string): Locator =>
@@ -68,10 +77,13 @@ afterAll(async () => {
 afterEach(() => expect(visitor.errors).toEqual([]));
 
 test("the console opens on sites, and two clicks lead to a cluster's check", async () => {
-  await visits("us-east", 17);
+  const visits = await visitAshburn(17);
   await visitor.open("", planet.state.tokens.viewer);
   await banner.getByText("All is well").waitFor();
-  await rowOf("Sites", SHOP).getByRole("cell", { name: "17", exact: true }).first().waitFor();
+  await rowOf("Sites", SHOP)
+    .getByRole("cell", { name: `${visits}`, exact: true })
+    .first()
+    .waitFor();
   await visitor.findsItGood();
   await page.getByRole("link", { name: SHOP }).click();
   await rowOf("Clusters", "web-ashburn").getByRole("cell", { name: "17", exact: true }).waitFor();
@@ -88,7 +100,7 @@ test("maintenance first shows which clients would move, and starts only when it 
   await visitFrom("eu-west");
   const dialog = await preview("Start maintenance", "web near eu-west web-ashburn web-dublin");
   await visitor.findsItGood();
-  expect(await visitFrom("eu-west")).toBe("Dublin");
+  await expect.poll(() => visitFrom("eu-west")).toBe("Dublin");
   await dialog.getByLabel("Duration").selectOption("1 hour");
   await dialog.getByRole("button", { name: "Start maintenance" }).click();
   await expect.poll(() => visitFrom("eu-west"), { timeout: 20_000 }).toBe("Ashburn");
@@ -103,7 +115,7 @@ test("maintenance first shows which clients would move, and starts only when it 
   const last = await preview("Drain", "web near eu-west none web-ashburn");
   await last.getByText("web: no healthy cluster would be left").waitFor();
   await last.getByRole("button", { name: "Cancel" }).click();
-  expect(await visitFrom("us-east")).toBe("Ashburn");
+  await expect.poll(() => visitFrom("us-east")).toBe("Ashburn");
 
   await visitor.open("cluster?id=web-dublin");
   const ending = await preview("End maintenance", "web near eu-west web-dublin web-ashburn");

@@ -36,8 +36,9 @@ describe.each([
     afterAll(() => mpreg("stop"));
 
     test("status, route and rolling-update --dry-run answer", async () => {
-      expect(await mpreg("status")).toContain("eu-west");
-      expect(await mpreg("route --service checkout --from London")).toMatch(/dublin|london/);
+      // While a region stands still, its hubs are suspect. The status then fails, and routes lead elsewhere.
+      await expect.poll(() => mpreg("status")).toContain("eu-west");
+      await expect.poll(() => mpreg("route --service checkout --from London")).toMatch(/dublin|london/);
       expect(await mpreg("rolling-update --dry-run")).toMatch(/eu-west .* the same/);
     });
 

@@ -52,7 +52,7 @@ test("clients on five continents are sent to a region of their own, with reasons
 });
 
 test("a test message reaches all hubs of all regions", async () => {
-  const { delivered, missing } = await testMessage(planet, "af-south");
+  const { delivered, missing } = await testMessage(planet, "af-south", 25);
   expect(missing).toEqual([]);
   expect(new Set(delivered.map((receipt) => receipt.hub_id)).size).toBe(25);
 });

@@ -15,6 +15,9 @@ const PAGE_MS = 300_000;
 /** The planet of `npm start` takes too long to start for every page, so it runs only on request. */
 const TOPOLOGY = process.env.TOPOLOGY ?? join(import.meta.dirname, "three-regions.yaml");
 
+/** Output that shows a hub which stood still. `mpreg status` fails while any hub is suspect. */
+const STALLED = /\b(\d+)\/(?!\1\b)\d+ hubs alive|\bhub_unreachable\b/;
+
 const typed = PAGES.map((page) => ({ page, steps: shellSteps(page).filter(({ failures }) => failures !== null) }));
 
 test.each(typed.filter(({ steps }) => steps.length > 0))(
@@ -38,19 +41,23 @@ test.each(typed.filter(({ steps }) => steps.length > 0))(
   PAGE_MS,
 );
 
-/** Pages quote the final output, so a command is repeated while the result is still settling. */
+/**
+ * Pages quote the final output, so a command is repeated while the result is still settling. A block without quoted
+ * output is repeated only if a hub stood still.
+ */
 async function follow(shell: ReadersShell, step: ShellStep, ports: Readonly<Record<string, string>>): Promise<void> {
   const { at, text, failures, printed } = step;
   const here = Object.entries(ports).reduce(
     (all, [port, ours]) => all.replaceAll(new RegExp(`\\b${port}\\b`, "g"), ours),
     text,
   );
-  const deadline = Date.now() + PATIENCE_MS;
+  let deadline: number | undefined;
   for (;;) {
     const outcome = await shell.type(here);
     const isAsSaid = outcome.failures === failures && (printed === null || isPrinted(printed, outcome.output));
     if (isAsSaid) return;
-    if (printed === null || Date.now() > deadline) {
+    deadline ??= Date.now() + PATIENCE_MS;
+    if ((printed === null && !STALLED.test(outcome.output)) || Date.now() > deadline) {
       expect.fail(
         `${at}: ${outcome.failures} failed, ${failures} expected; it printed\n${outcome.output}\nnot\n${printed}`,
       );

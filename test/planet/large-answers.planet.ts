@@ -33,13 +33,19 @@ test("listings of a megabyte, over a session and over HTTP, all arrive and add l
   for (let i = 0; i < 16; i++)
     expect((await served(planet, null, `/api/state/large/${i}`, write)).status).toBeLessThan(300);
   const { url, pid } = planet.state.regions[0] as PlanetState["regions"][number];
-  const session = await until("a session", PATIENCE_MS, () =>
-    Session.open(url, `Bearer ${planet.state.tokens.viewer}`),
-  );
-  onTestFinished(() => session.close());
+  // A client closes its session if the runtime stands still for three seconds, and opens another.
+  const open = (): Promise<Session> =>
+    until("a session", PATIENCE_MS, () =>
+      Session.open(url, `Bearer ${planet.state.tokens.viewer}`, () => {
+        session = open();
+      }),
+    );
+  let session = open();
+  await session;
+  onTestFinished(async () => (await session).close());
   const before = await residentMiB(pid);
   const asks = [
-    () => session.request({ method: "GET", path: LISTING_PATH }),
+    async () => (await session).request({ method: "GET", path: LISTING_PATH }),
     () => planet.call(null, LISTING_PATH, { role: "viewer", timeoutMs: 60_000 }),
   ];
   for (const ask of asks) {

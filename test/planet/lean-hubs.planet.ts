@@ -16,10 +16,13 @@ const isLean = async (hub: string) => (await at<{ catalog: { lean?: boolean } }>
 async function expectWholeFederation(): Promise<void> {
   await until(`${LEAN} is lean`, PATIENCE_MS, () => isLean(LEAN));
   for (const hub of [LEAN, FULL]) {
-    const route = () => at<Route>(hub, "/api/route?service=orders&from=London");
-    await expect.poll(async () => named(await route()), PATIENTLY).toEqual(["ashburn", "dublin"]);
-    expect((await route()).chosen.cluster_id).toBe("dublin");
-    expect(await at(hub, "/api/clusters/dublin")).toMatchObject({ region: "eu-west", state: "passing" });
+    // While eu-west stands still, its hubs seem slow or failed.
+    await expect
+      .poll(() => at<Route>(hub, "/api/route?service=orders&from=London"), PATIENTLY)
+      .toMatchObject({ chosen: { cluster_id: "dublin" }, alternatives: [{ cluster_id: "ashburn" }] });
+    await expect
+      .poll(() => at(hub, "/api/clusters/dublin"), PATIENTLY)
+      .toMatchObject({ region: "eu-west", state: "passing" });
   }
 }
 

@@ -88,19 +88,25 @@ test("a hub that stands still under a flood refuses it truthfully, and keeps its
   const runtime = pids().find((pid) => readFileSync(`/proc/${pid}/comm`, "utf8") === "workerd\n") as number;
   process.kill(runtime, "SIGSTOP");
   const writes: Promise<Response>[] = [];
+  const problems: { code: string }[] = [];
+  const write = async (n: number): Promise<Response> => {
+    const answer = await send("PUT", `/api/state/flood/${n}`, n, tokens.operator);
+    if (answer.status === 503) problems.push((await answer.json()) as { code: string });
+    return answer;
+  };
   // Late timers must not add up, because the supervisor kills a runtime that stands still for 15 s.
   const stoppedAt = performance.now();
   for (let n = 1; n <= WRITES; n++) {
-    writes.push(send("PUT", `/api/state/flood/${writes.length}`, n, tokens.operator));
+    writes.push(write(writes.length));
     await sleep(Math.max(0, stoppedAt + (n / WRITES) * (TTL_MS + 1_000) - performance.now()));
   }
-  process.kill(runtime, "SIGCONT");
+  // A gate that stood still has not read all writes yet, and its 5 s for a waiting request have begun late.
+  await until("the gate refuses the flood", TTL_MS, async () => {
+    return problems.length > WRITES / 2 && problems.some(({ code }) => code === "overloaded");
+  }).finally(() => process.kill(runtime, "SIGCONT"));
 
   const answers = await Promise.all(writes);
-  const refused = answers.filter(({ status }) => status === 503);
-  expect(refused.length).toBeGreaterThan(WRITES / 2);
-  expect(refused[0]?.headers.get("retry-after")).toBe("1");
-  const problems = (await Promise.all(refused.map((answer) => answer.json()))) as { code: string }[];
+  expect(answers.find(({ status }) => status === 503)?.headers.get("retry-after")).toBe("1");
   expect(problems).toContainEqual(expect.objectContaining({ code: "overloaded", priority: "write" }));
   const { keys } = await json<{ keys: { key: string }[] }>("GET", `/api/state?prefix=flood/&limit=${WRITES}`);
   const written = answers.flatMap(({ ok }, n) => (ok ? [`flood/${n}`] : []));

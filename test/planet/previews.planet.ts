@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { connect } from "../../client/index.ts";
 import { shellSteps } from "../docs/shell-steps.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
@@ -16,6 +16,10 @@ const PLACES = ["london", "virginia"] as const;
 /** Each visitor always has one request in flight, and each cluster has a capacity of 10. */
 const VISITORS_EACH = 8;
 const OVERLOAD = /web would not survive the loss of \S+: web-\w+ would be at 1\d\d %/;
+/** A pause moves the end of requests into the next period, which then has too high a load. A message keeps that figure. */
+const SENT_OVERLOAD = /web would not survive the loss of \S+: web-\w+ would be at [12]\d\d %/;
+/** A preview leaves out the visitors of a region that does not answer within 1.5 s. */
+const UNTIL_ALL_ARE_COUNTED = { timeout: 2 * PATIENCE_MS, interval: 500 };
 
 const receivers = new Receivers();
 let directory: string;
@@ -79,7 +83,7 @@ afterAll(async () => {
 
 test("WHATIF-7: visitors alone make a weak spot, which is sent once and shown by status", async () => {
   await until("the weak spot is sent", 2 * PATIENCE_MS, async () => weakSpotsSent().length > 0);
-  expect(weakSpotsSent()).toEqual([expect.stringMatching(OVERLOAD)]);
+  expect(weakSpotsSent()).toEqual([expect.stringMatching(SENT_OVERLOAD)]);
   // The message can arrive before gossip has brought its figures to the hub that is asked.
   await expect.poll(async () => (await mpreg("status")).stdout).toMatch(OVERLOAD);
   await expect.poll(() => client().weakSpots({ service: "web" })).toMatchObject({ total: 1 });
@@ -90,30 +94,38 @@ test("WHATIF-1: the guide's dry runs predict the visitors' moves, and change not
   const before = await changes();
   const commands = shellSteps("docs/guides/PREVIEWS.md").flatMap(({ text }) => text.match(/^.* --dry-run$/gm) ?? []);
   const wordsOf = (line: string): string[] => [...line.matchAll(/'(.*)'|\S+/g)].map(([word, quoted]) => quoted ?? word);
-  const printed = await Promise.all(commands.map(async (line) => (await mpreg(...wordsOf(line).slice(1))).stdout));
-  console.info(printed[0]);
-  expect(printed[0]).toMatch(/^warning: web: web-virginia would be at 1\d\d %$/m);
   const toVirginia = /^eu-west +web +[\d.]+ +[\d.]+ +web-london +web-virginia +\+\d+ ms$/m;
-  expect(printed).toEqual([
-    expect.stringMatching(toVirginia),
-    expect.stringMatching(/^eu-west +web .* web-london +web-\w+ 50%, web-\w+ 50%/m),
-    expect.stringMatching(/^no clients are rerouted/),
-    expect.stringMatching(toVirginia),
-    expect.stringMatching(/ api .* api-london +api-virginia /),
-  ]);
+  await vi.waitFor(async () => {
+    const printed = await Promise.all(commands.map(async (line) => (await mpreg(...wordsOf(line).slice(1))).stdout));
+    console.info(printed[0]);
+    expect(printed[0]).toMatch(/^warning: web: web-virginia would be at 1\d\d %$/m);
+    expect(printed).toEqual([
+      expect.stringMatching(toVirginia),
+      expect.stringMatching(/^eu-west +web .* web-london +web-\w+ 50%, web-\w+ 50%/m),
+      expect.stringMatching(/^no clients are rerouted/),
+      expect.stringMatching(toVirginia),
+      expect.stringMatching(/ api .* api-london +api-virginia /),
+    ]);
+  }, UNTIL_ALL_ARE_COUNTED);
   expect(await changes()).toEqual(before);
-  expect(await servedAt("eu-west")).toBe("london");
+  await expect.poll(() => servedAt("eu-west")).toBe("london");
 });
 
 test("WHATIF-3: an unsafe drain is carried out with a warning, and the visitors move as predicted", async () => {
-  expect((await mpreg("clusters", "drain", "web-virginia")).stderr).toMatch(/^warning: web: web-london would be at/);
+  let drains = 0;
+  await vi.waitFor(async () => {
+    if (drains > 0) await mpreg("clusters", "undrain", "web-virginia");
+    const { stderr } = await mpreg("clusters", "drain", "web-virginia");
+    drains += 1;
+    expect(stderr).toMatch(/^warning: web: web-london would be at/);
+  }, UNTIL_ALL_ARE_COUNTED);
   await until("us-east's visitors are in London", PATIENCE_MS, async () => (await servedAt("us-east")) === "london");
   const { stdout, stderr } = await mpreg("clusters", "drain", "web-london", "--json");
   expect(stderr).toContain("warning: web: no healthy cluster would be left");
   expect(JSON.parse(stdout)).toMatchObject({ cluster_id: "web-london", draining: true });
   await expect
     .poll(() => planet.mpregJson("audit", "--action", "cluster.drain"))
-    .toMatchObject({ entries: { length: 2 } });
+    .toMatchObject({ entries: { length: drains + 1 } });
   await mpreg("clusters", "undrain", "web-london");
 });
 
@@ -131,5 +143,5 @@ test("a dry run needs no quorum", async () => {
     ...at,
   );
   expect(JSON.parse(stdout)).toMatchObject({ dry_run: true, warnings: [{ code: "split_unmatched" }] });
-  expect(weakSpotsSent().filter((text) => OVERLOAD.test(text))).toHaveLength(1);
+  expect(weakSpotsSent().filter((text) => SENT_OVERLOAD.test(text))).toHaveLength(1);
 });

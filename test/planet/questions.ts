@@ -90,7 +90,8 @@ export function expectSoundExplanation({ chosen, explain }: Route): void {
   expect(candidates.find((candidate) => candidate.cluster_id === chosen.cluster_id)?.eligible).toBe(true);
 }
 
-export async function testMessage(planet: LocalPlanet, where: string): Promise<TestMessage> {
+/** Waits for at least `hubs` receipts, because a report is complete without a hub that seemed failed at the start. */
+export async function testMessage(planet: LocalPlanet, where: string, hubs = 0): Promise<TestMessage> {
   const { status, body } = await served(planet, where, "/api/gossip/test-message", {
     method: "POST",
     role: "operator",
@@ -101,8 +102,8 @@ export async function testMessage(planet: LocalPlanet, where: string): Promise<T
   return until("receipts of every hub", PATIENCE_MS, async () => {
     const report = (await planet.call(where, `/api/gossip/test-message/${encodeURIComponent(message_id)}`))
       .body as TestMessage;
-    if (report.complete) return report;
-    throw new Error(`missing: ${report.missing.join(", ")}`);
+    if (report.complete && report.delivered.length >= hubs) return report;
+    throw new Error(`${report.delivered.length} receipts, missing: ${report.missing.join(", ")}`);
   });
 }
 

@@ -75,7 +75,7 @@ test("a client of HTTP/1.0 gets a whole answer without chunks, though it names n
 });
 
 test("a test message reaches every hub, and each says so", async () => {
-  const { delivered, missing } = await testMessage(planet, "ap-southeast");
+  const { delivered, missing } = await testMessage(planet, "ap-southeast", HUBS);
   expect(missing).toEqual([]);
   expect(new Set(delivered.map((receipt) => receipt.hub_id)).size).toBe(HUBS);
 });

@@ -82,7 +82,9 @@ test.each<[Fault, CheckName, number, RegExp]>([
   ["token-quoted", "routing", 1, /Bearer <redacted>/],
   ["deletes-blocked", "routing", 1, /cleanup: failed.*mpreg clusters remove mpreg-verify-/s],
 ])("the fault %s is reported with advice by the check %s", async (fault, check, exitCode, finding) => {
-  const { code, stdout, report } = await verify(fault, "--only", check, "--wait", "4");
+  // Only this finding takes time to appear. It needs two failed checks and the opinion of a second hub.
+  const wait = fault === "checks-blocked" ? "12" : "4";
+  const { code, stdout, report } = await verify(fault, "--only", check, "--wait", wait);
   expect(stdout).toMatch(finding);
   expect(stdout).toContain("to do:");
   expect([code, report.passed]).toEqual([exitCode, exitCode === 0]);
