@@ -5,10 +5,16 @@ import { isPrinted } from "./printed.ts";
 import type { ReadersShell } from "./shell.ts";
 import type { ShellStep } from "./shell-steps.ts";
 
+/** Output that shows a hub which is not alive or not reachable, as one that has stood still for a moment is. */
+const STALLED = /\b(\d+)\/(?!\1\b)\d+ hubs alive|\bhub_unreachable\b/;
+
 interface Options {
   /** The test's port for each port that the page names. */
   readonly ports?: Readonly<Record<string, string>>;
-  /** Pages quote the final output, so a command is repeated for this long while the result is still settling. */
+  /**
+   * Pages quote the final output, so a command is repeated for this long while the result is still settling. A block
+   * without quoted output is repeated only if a hub stood still.
+   */
   readonly patienceMs?: number;
 }
 
@@ -23,12 +29,13 @@ export async function follow(
     text,
   );
   const expected = failures ?? 0;
-  const deadline = Date.now() + patienceMs;
+  let deadline: number | undefined;
   for (;;) {
     const outcome = await shell.type(here);
     const isAsSaid = outcome.failures === expected && (printed === null || isPrinted(printed, outcome.output));
     if (isAsSaid) return outcome.output;
-    if (printed === null || Date.now() >= deadline) {
+    deadline ??= Date.now() + patienceMs;
+    if ((printed === null && !STALLED.test(outcome.output)) || Date.now() >= deadline) {
       expect.fail(
         `${at}: ${outcome.failures} failed, ${expected} expected; it printed\n${outcome.output}\nnot\n${printed}`,
       );
