@@ -99,6 +99,25 @@ test("a regional key is created, listed, edited and deleted without touching the
   expect(await read("global")).toMatchObject({ value: 100 });
 });
 
+test("a viewer finds a regional lock among the leases, and sees its holder and the lease's other keys", async () => {
+  const scope = ["--scope", "eu-west"];
+  const lease = (await planet.mpreg("leases", "grant", "1h", ...scope)).stdout.trim();
+  onTestFinished(async () => void (await planet.mpreg("leases", "revoke", lease, ...scope)));
+  for (const key of ["locks/report", "workers/7"]) {
+    const path = `/api/state/${encodeURIComponent(key)}?scope=region:eu-west&lease=${lease}`;
+    await planet.call(null, path, { method: "PUT", role: "operator", body: "worker-7" });
+  }
+  const { page } = await arrive("viewer", "state");
+  const rowOf = (table: string) => page.getByRole("table", { name: table }).getByRole("row").filter({ hasText: lease });
+  await rowOf("Keys of eu-west").filter({ hasText: "locks/report" }).getByText('"worker-7"').waitFor();
+  await page.getByRole("button", { name: "Leases" }).click();
+  await rowOf("Leases of eu-west").filter({ hasText: "3,600 s" }).getByRole("link", { name: "locks/report" }).click();
+  const details = page.getByRole("region", { name: "locks/report" });
+  await details.getByText('"worker-7"').waitFor();
+  await details.getByRole("link", { name: "workers/7" }).waitFor();
+  await visitor.findsItGood();
+});
+
 test("a user can sign in and out, and an invalid token is rejected", async () => {
   visitor = await Visitor.arrive(browser, planet.state.url);
   const { page } = visitor;

@@ -72,6 +72,7 @@ test("the console opens on sites, and two clicks lead to a cluster's check", asy
   await visitor.open("", planet.state.tokens.viewer);
   await banner.getByText("All is well").waitFor();
   await rowOf("Sites", SHOP).getByRole("cell", { name: "17", exact: true }).first().waitFor();
+  await page.getByRole("table", { name: "Applied versions" }).getByRole("rowheader", { name: "1" }).waitFor();
   await visitor.findsItGood();
   await page.getByRole("link", { name: SHOP }).click();
   await rowOf("Clusters", "web-ashburn").getByRole("cell", { name: "17", exact: true }).waitFor();

@@ -56,7 +56,7 @@ export const VIEWS: readonly MenuView[] = [
   {
     path: "state",
     title: "State",
-    about: "Keys, values and conflicting writes",
+    about: "Keys, leases and conflicting writes",
     key: "s",
     load: () => import("./views/state/index.tsx"),
   },

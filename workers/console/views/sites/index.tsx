@@ -17,6 +17,7 @@ import { useRecentTraffic, useTraffic } from "../../traffic.ts";
 import { DnsRecords } from "./dns-records.tsx";
 import { type Row, serviceRows, siteRows } from "./rows.ts";
 import { Sparkline } from "./sparkline.tsx";
+import { Versions } from "./versions.tsx";
 import "./sites.css";
 
 const SHOWN = 25;
@@ -32,6 +33,7 @@ export default function SitesView() {
   const current = recent.problem ? null : recent.data;
   const sites = siteRows(declared.data, current);
   const services = serviceRows(declared.data, offered.data ?? [], current);
+  const namespaces = new Set([...declared.data.sites, ...declared.data.services].map(({ namespace }) => namespace));
   const table = (caption: string, name: string, detail: string, rows: readonly Row[]) => (
     <Panel title={caption} aside={<span>"Now" is the last 3 minutes. Errors are 5xx or broken.</span>}>
       <Table
@@ -58,6 +60,7 @@ export default function SitesView() {
       {services.length > 0 && table("Services", "Service", "Healthy clusters", services)}
       <DnsRecords />
       <Requests />
+      {namespaces.size > 0 && <Versions namespaces={[...namespaces].sort()} />}
     </>
   );
 }

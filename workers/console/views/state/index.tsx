@@ -1,4 +1,4 @@
-/** The strong keys of every scope, the eventual keys, and conflicting writes. */
+/** The strong keys and the leases of every scope, the eventual keys, and conflicting writes. */
 import type { VNode } from "preact";
 import { queryParam, setQuery } from "../../address.ts";
 import { Badge } from "../../parts/badge.tsx";
@@ -11,6 +11,7 @@ import { Conflicts } from "./conflicts.tsx";
 import { KeyDetails } from "./key-details.tsx";
 import { KeyList } from "./key-list.tsx";
 import { EVENTUAL, type Source } from "./keys.ts";
+import { LeaseList } from "./leases.tsx";
 import { NewKey } from "./new-key.tsx";
 import "./state.css";
 
@@ -22,6 +23,7 @@ const firstPrefix = (): string => {
 
 export default function StateView(): VNode {
   const isEventual = queryParam("consistency") === "eventual";
+  const isLeases = !isEventual && queryParam("list") === "leases";
   const prefix = queryParam("prefix") ?? firstPrefix();
   const scopes = useWrites();
   const only = scopes.find(({ group }) => group === queryParam("only"));
@@ -31,28 +33,38 @@ export default function StateView(): VNode {
   return (
     <div class="state-view">
       <Panel
-        title="Keys"
+        title={isLeases ? "Leases" : "Keys"}
         aside={
           <Choice
-            title="Consistency"
-            options={{ Strong: null, Eventual: "eventual" }}
-            chosen={isEventual ? "eventual" : null}
-            choose={(one) => setQuery({ consistency: one, key: null, scope: null, after: null })}
+            title="List"
+            options={{ Strong: null, Eventual: "eventual", Leases: "leases" }}
+            chosen={isEventual ? "eventual" : isLeases ? "leases" : null}
+            choose={(one) =>
+              setQuery({
+                consistency: one === "eventual" ? one : null,
+                list: one === "leases" ? one : null,
+                key: null,
+                scope: null,
+                after: null,
+              })
+            }
           />
         }
       >
         <div class="row">
-          <label class="grows">
-            Key prefix
-            <input
-              name="prefix"
-              type="search"
-              value={prefix}
-              autocomplete="off"
-              spellcheck={false}
-              onInput={(event) => setQuery({ prefix: event.currentTarget.value, after: null })}
-            />
-          </label>
+          {!isLeases && (
+            <label class="grows">
+              Key prefix
+              <input
+                name="prefix"
+                type="search"
+                value={prefix}
+                autocomplete="off"
+                spellcheck={false}
+                onInput={(event) => setQuery({ prefix: event.currentTarget.value, after: null })}
+              />
+            </label>
+          )}
           {!isEventual && (
             <label>
               Show
@@ -71,9 +83,11 @@ export default function StateView(): VNode {
         {isEventual ? (
           <KeyList source={EVENTUAL} prefix={prefix} />
         ) : (
-          listed.map((scope) => <Scope key={scope.group} scope={scope} prefix={prefix} />)
+          listed.map((scope) => <Scope key={scope.group} scope={scope} prefix={prefix} isLeases={isLeases} />)
         )}
-        {mayWrite() && <NewKey isEventual={isEventual} prefix={prefix} groups={listed.map(({ group }) => group)} />}
+        {mayWrite() && !isLeases && (
+          <NewKey isEventual={isEventual} prefix={prefix} groups={listed.map(({ group }) => group)} />
+        )}
       </Panel>
       {key !== null && <KeyDetails key={`${isEventual} ${group} ${key}`} name={key} source={source} />}
       {isEventual && <Conflicts prefix={prefix} />}
@@ -90,7 +104,7 @@ function sourceOf(group: string, scopes: readonly GroupWrites[]): Source {
   return { group, consistency: isReadOnly ? "stale" : "linearizable" };
 }
 
-function Scope({ scope, prefix }: { scope: GroupWrites; prefix: string }): VNode {
+function Scope({ scope, prefix, isLeases }: { scope: GroupWrites; prefix: string; isLeases: boolean }): VNode {
   const { group, state } = scope;
   return (
     <section class="scope" aria-label={`Scope ${group}`}>
@@ -99,6 +113,12 @@ function Scope({ scope, prefix }: { scope: GroupWrites; prefix: string }): VNode
       </h3>
       {state === "unreachable" ? (
         <p class="hint">No hub of this scope answers. Its keys cannot be read or written until its hubs return.</p>
+      ) : isLeases ? (
+        isFailing(scope) ? (
+          <p class="hint">Leases cannot be read while writes fail.</p>
+        ) : (
+          <LeaseList group={group} />
+        )
       ) : (
         <>
           {isFailing(scope) && <p class="hint">Writes fail. These values are one hub's copy and may be out of date.</p>}

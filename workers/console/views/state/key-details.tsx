@@ -12,6 +12,7 @@ import { Value } from "../../parts/value.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { mayWrite } from "../../session.ts";
 import { deleteKey, isStale, type KeyNow, putKey, readKey, type Source } from "./keys.ts";
+import { LeaseDetails } from "./leases.tsx";
 
 export function KeyDetails({ name, source }: { name: string; source: Source }) {
   const { group, consistency } = source;
@@ -35,7 +36,13 @@ export function KeyDetails({ name, source }: { name: string; source: Source }) {
             facts={
               isEventual
                 ? { Type: data.type }
-                : { Version: data.version, Revision: data.revision, Scope: data.group, Lease: data.lease }
+                : {
+                    Version: data.version,
+                    Revision: data.revision,
+                    Scope: data.group,
+                    Lease: data.lease,
+                    "Fencing token": data.lease && data.fencing_token,
+                  }
             }
           />
           {(data.siblings ?? [data.value]).map((value) => (
@@ -43,6 +50,12 @@ export function KeyDetails({ name, source }: { name: string; source: Source }) {
           ))}
           {consistency === "stale" && <p class="hint">This value may be out of date, and writes fail.</p>}
           {mayWrite(name) && <Change of={data} group={group} isEventual={isEventual} />}
+          {data.lease && consistency === "linearizable" && (
+            <section class="lease" aria-label="Lease">
+              <h3>Lease</h3>
+              <LeaseDetails id={data.lease} group={group} />
+            </section>
+          )}
         </>
       )}
     </Panel>

@@ -29,7 +29,11 @@ export function KeyList({ source, prefix }: { source: Source; prefix: string }):
           rows={keys}
           keyOf={({ key }) => key}
           isSelected={({ key }) => key === queryParam("key") && group === (queryParam("scope") ?? "global")}
-          columns={columns(group, isEventual)}
+          columns={columns(
+            group,
+            isEventual,
+            keys.some(({ lease }) => lease),
+          )}
         />
       )}
       {data && keys.length === 0 && <p class="hint">{prefix === "" ? "No keys." : "No keys with this prefix."}</p>}
@@ -42,10 +46,13 @@ export function KeyList({ source, prefix }: { source: Source; prefix: string }):
   );
 }
 
-function columns(scope: string, isEventual: boolean): Column<KeyNow>[] {
-  const query = Object.fromEntries(place.value.query);
+export function KeyLink({ name, scope }: { name: string; scope: string }): VNode {
+  return <a href={linkTo("state", { ...Object.fromEntries(place.value.query), scope, key: name })}>{name}</a>;
+}
+
+function columns(scope: string, isEventual: boolean, hasLeases: boolean): Column<KeyNow>[] {
   return [
-    { title: "Key", cell: ({ key }) => <a href={linkTo("state", { ...query, scope, key })}>{key}</a> },
+    { title: "Key", cell: ({ key }) => <KeyLink name={key} scope={scope} /> },
     {
       title: "Value",
       cell: ({ value, siblings }) =>
@@ -55,6 +62,7 @@ function columns(scope: string, isEventual: boolean): Column<KeyNow>[] {
           <code class="short">{shown(value)}</code>
         ),
     },
+    ...(hasLeases ? [{ title: "Lease", cell: ({ lease }: KeyNow) => lease }] : []),
     { title: isEventual ? "Type" : "Version", isNumber: !isEventual, cell: ({ type, version }) => type ?? version },
   ];
 }

@@ -11,6 +11,7 @@ export interface KeyNow {
   readonly type?: string;
   readonly group?: string;
   readonly lease?: string | null;
+  readonly fencing_token?: number;
   readonly siblings?: readonly unknown[];
   /** The causal context of a multi-value register, to be sent with the next write. */
   readonly context?: string;
