@@ -111,6 +111,8 @@ test("proposals and leases are restricted by the namespaces of their keys", asyn
     expect(await call(method, theirs), method).toMatchObject(FORBIDDEN);
     expect((await call(method, ours)).status, method).toBeLessThan(300);
   }
+  for (const refused of [path, theirs])
+    expect(JSON.stringify((await call("GET", refused)).value)).not.toContain("shop");
 });
 
 test("a write cannot use a lease or a fence of another namespace", async () => {

@@ -1,7 +1,7 @@
 export { authorize } from "./authorize.ts";
 export { anyone } from "./caller.ts";
 export { withPermissions } from "./described.ts";
-export { keysOutside, prefixOutside } from "./keys-within.ts";
+export { hiddenKeysOutside, keysOutside, prefixOutside } from "./keys-within.ts";
 export { refuseRemoteWhenAuthIsOff, warnWhenAuthIsOff } from "./off.ts";
 export { forEveryone, forPeers, opens, permissionOf, requires } from "./permissions.ts";
 export type { ProviderMetadata } from "./provider.ts";

@@ -9,6 +9,17 @@ export function keysOutside(c: ContextWith<Pick<HubAccess, "caller">>, ...keys: 
   return key === undefined ? null : forbidden(`the key ${key} is in the namespace ${key.split("/", 1)[0]}`, namespaces);
 }
 
+/** Like `keysOutside`, for the keys of a lease or a proposal. The caller has not named them, and must not learn them. */
+export function hiddenKeysOutside(
+  c: ContextWith<Pick<HubAccess, "caller">>,
+  owner: "lease" | "proposal",
+  keys: readonly string[],
+): Problem | null {
+  const { namespaces = null } = c.env.caller;
+  const isCovered = keys.every((key) => coversKey(namespaces, key));
+  return isCovered ? null : forbidden(`the ${owner} has a key of another namespace`, namespaces);
+}
+
 /** Rejects a list or watch whose prefix spans other namespaces, instead of silently filtering the result. */
 export function prefixOutside(c: ContextWith<Pick<HubAccess, "caller">>, prefix: string): Problem | null {
   const { namespaces = null } = c.env.caller;

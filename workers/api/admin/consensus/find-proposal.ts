@@ -10,7 +10,7 @@ import {
   reading,
   remoteParentHubs,
 } from "../../../hub-client/index.ts";
-import { keysOutside } from "../../../pipeline/auth/index.ts";
+import { hiddenKeysOutside } from "../../../pipeline/auth/index.ts";
 
 const UNKNOWN = "proposal_unknown";
 const STARTING = "hub_starting";
@@ -27,7 +27,7 @@ export async function findProposal(
 ): Promise<ReplyTo<"proposal-get">> {
   const found = await lookFor(c, proposalId, addressed);
   if (!found.ok || !c.env.caller.namespaces) return found;
-  const outside = keysOutside(c, found.value.key);
+  const outside = hiddenKeysOutside(c, "proposal", [found.value.key]);
   return outside ? { ok: false, problem: outside } : found;
 }
 

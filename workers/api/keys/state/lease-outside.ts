@@ -3,7 +3,7 @@ import type { GroupId } from "../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { askGroup, type HubContext, reading } from "../../../hub-client/index.ts";
-import { keysOutside } from "../../../pipeline/auth/index.ts";
+import { hiddenKeysOutside } from "../../../pipeline/auth/index.ts";
 
 /** Returns null if the caller may use the lease. */
 export async function leaseOutside(c: HubContext, group: GroupId, lease: string): Promise<Problem | null> {
@@ -16,5 +16,5 @@ export async function leaseOutside(c: HubContext, group: GroupId, lease: string)
 
 /** The same check for a lease that has already been fetched. */
 export function leasedOutside(c: HubContext, lease: AnswerTo<"lease-get">): Problem | null {
-  return c.env.caller.namespaces ? keysOutside(c, ...lease.keys) : null;
+  return hiddenKeysOutside(c, "lease", lease.keys);
 }
