@@ -46,6 +46,34 @@ test.each([
   expect(await (await edges.send(path, { method })).json()).toMatchObject({ code });
 });
 
+test.each([
+  ["/api/route", 500, 200],
+  ["/api/route", 521, 200],
+  ["/api/state/k", 530, 200],
+  ["/v1/kv/k", 522, 200],
+  ["/v1/kv/k", 500, 500],
+])("a request for %s that gets an error page with the status %i ends with %i", async (path, status, expected) => {
+  onTestFinished(() => void vi.unstubAllGlobals());
+  vi.stubGlobal("fetch", async (url: string) =>
+    url.startsWith("http://a") ? new Response("error", { status }) : Response.json(true),
+  );
+  expect((await new Edges({ edges: ["http://a", "http://b"] }).send(path)).status).toBe(expected);
+});
+
+test.each([
+  [521, "no_quorum"],
+  [524, "outcome_unknown"],
+])("a write that gets Cloudflare's %i and is then refused ends with %s", async (status, code) => {
+  onTestFinished(() => void vi.unstubAllGlobals());
+  vi.stubGlobal("fetch", async (url: string) =>
+    url.startsWith("http://a")
+      ? new Response("error", { status })
+      : Response.json({ code: "no_quorum", detail: "" }, { status: 503 }),
+  );
+  const edges = new Edges({ edges: ["http://a", "http://b"], attempts: 2 });
+  expect(await (await edges.send("/api/state/k", { method: "PUT" })).json()).toMatchObject({ code });
+});
+
 /** Sends 300 requests at once to edges of which `a` is overloaded. Returns how many each edge got. */
 async function flood(path: string, urls: readonly string[]) {
   onTestFinished(() => void vi.useRealTimers().unstubAllGlobals());

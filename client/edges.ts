@@ -10,6 +10,7 @@ import { problemOf, reasonOf, UnreachableError } from "./errors.ts";
 import { hedge } from "./hedge.ts";
 import {
   isChange,
+  isGatewayError,
   isGroupWrite,
   isRenewal,
   isTransient,
@@ -152,7 +153,7 @@ export class Edges {
       const outcome = await this.#attempt(edge, via, sent, { ...init, signal }, { withinMs, ttlMs, retriesToken });
       const response = outcome.kind === "answered" ? outcome.response : undefined;
       const failure =
-        (await failureOf(outcome, {})) ?? (response && order.length > 1 ? await flawOf(sent, response) : null);
+        (await failureOf(sent, outcome, {})) ?? (response && order.length > 1 ? await flawOf(sent, response) : null);
       if (edge === first) firstFailure = failure;
       if (response && (response.ok || !answer?.ok)) answer = response;
       return { edge, outcome, isDone: failure === null, isBusy: !isOutage(failure) };
@@ -176,7 +177,7 @@ export class Edges {
       const edge = options.only ?? (this.#preferred() + skipped) % this.#edges.length;
       const session = mayUseSession ? this.#sessions[edge] : undefined;
       const outcome = await this.#attempt(edge, session, sent, init, options);
-      const failure = await failureOf(outcome, options);
+      const failure = await failureOf(sent, outcome, options);
       const isDone = failure === null;
       // Other retries use HTTP, because the session's hub may be the cause of the failure.
       mayUseSession &&= failure === "overloaded" || failure === "limited";
@@ -308,11 +309,15 @@ function renewedId(path: string): string | undefined {
 }
 
 /** Returns null for a response that a retry would not change. */
-async function failureOf(outcome: Outcome, { anyAnswer = false }: SendOptions): Promise<Failure | null> {
+async function failureOf(
+  { path }: Sent,
+  outcome: Outcome,
+  { anyAnswer = false }: SendOptions,
+): Promise<Failure | null> {
   if (outcome.kind === "silent") return wasNotSent(outcome.error) ? "unsent" : "failed";
   if (outcome.response.status < 429 || anyAnswer) return null;
   const problem = await problemOf(outcome.response.clone());
-  if (!isTransient(problem)) return null;
+  if (!isTransient(problem)) return isGatewayError(path, problem) ? "failed" : null;
   if (problem.status === 429) return "limited";
   return problem.code === OVERLOADED ? "overloaded" : "failed";
 }
@@ -335,7 +340,8 @@ function bearer(token: Token): string | undefined {
   return token ? `Bearer ${token}`.trim() : undefined;
 }
 
-/** A gateway answers 502 or 504 after it may have passed the request on. */
+/** A gateway may have passed the request on before it failed. With 521 and 523, Cloudflare made no connection. */
 function leavesDoubt(outcome: Outcome): boolean {
-  return outcome.kind === "silent" ? !wasNotSent(outcome.error) : [502, 504].includes(outcome.response.status);
+  if (outcome.kind === "silent") return !wasNotSent(outcome.error);
+  return outcome.response.status >= 500 && ![503, 521, 523].includes(outcome.response.status);
 }

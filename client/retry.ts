@@ -86,6 +86,14 @@ export function isTransient({ status, code }: Pick<Problem, "status" | "code">):
   return (status === 429 || status === 502 || status === 503 || status === 504) && !SETTLED.has(code);
 }
 
+/**
+ * Whether the error page comes from a gateway in front of a dead edge. Cloudflare answers 520 to 530 for a dead server,
+ * and 500 for a Worker that has crashed. Consul's API has errors of its own that are plain text with the status 500.
+ */
+export function isGatewayError(path: string, { status, code }: Pick<Problem, "status" | "code">): boolean {
+  return code === "no_edge" && status >= (path.startsWith("/v1/") ? 520 : 500);
+}
+
 /** Returns Retry-After plus exponential back-off with full jitter, or null if Retry-After is too long to wait for. */
 export function waitBefore(round: number, retryAfter: string | null, random: () => number): number | null {
   const backoff = random() * delayOf(RETRY, round);
