@@ -31,7 +31,7 @@ const HUBS = [
   ["regional-us", "regional", "us-east"],
   ["regional-eu", "regional", "eu-west"],
   ["regional-ap", "regional", "ap-south"],
-].map(([hub_id, tier, region]) => ({ hub_id, tier, region, state: "alive" }));
+].map(([hub_id = "", tier, region]) => ({ hub_id, tier, region, state: "alive" }));
 
 export type Says = (hub: string, question: HubRequest) => Reply | Promise<Reply> | "dead" | "silent";
 
@@ -49,6 +49,8 @@ export interface EdgeWorld {
   readonly cut: Set<string>;
   /** Regions whose edge refuses connections. */
   readonly down: Set<string>;
+  /** Hubs that the catalog lists as failed. */
+  failed: readonly string[];
   /** The static assets binding, if any. */
   assets: NonNullable<Env["ASSETS"]> | null;
   /** Sends a request to the edge of `init.region` (default: us-east). */
@@ -70,6 +72,7 @@ interface SendOptions {
 export function edgeWorld(): EdgeWorld {
   const world: EdgeWorld = {
     localHubs: [],
+    failed: [],
     asked: [],
     callers: [],
     says: () => answered({}),
@@ -86,6 +89,7 @@ export function edgeWorld(): EdgeWorld {
     world.cut.clear();
     world.down.clear();
     world.localHubs = [];
+    world.failed = [];
     world.says = () => answered({});
     world.hubsAway = false;
     world.assets = null;
@@ -140,7 +144,10 @@ async function arrive(world: EdgeWorld, request: Request): Promise<Response> {
 function envOf(world: EdgeWorld, region: string): Env {
   const ask = async (hub: string, question: HubRequest): Promise<Reply> => {
     if (world.hubsAway) throw new Error("the object was reset");
-    if (question.kind === "registry-status") return answered({ hubs: HUBS });
+    if (question.kind === "registry-status")
+      return answered({
+        hubs: HUBS.map((one) => (world.failed.includes(one.hub_id) ? { ...one, state: "failed" } : one)),
+      });
     if (question.kind === "locate") {
       const found = HUBS.find(({ hub_id }) => hub_id === question.hubId);
       return answered({ ...found, address: `https://${found?.region}.example` });

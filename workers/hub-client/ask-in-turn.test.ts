@@ -41,6 +41,12 @@ test("unconfigured hubs are found through the catalog", async () => {
   });
 });
 
+test("a group whose unconfigured hubs have all failed is unavailable, not unknown", async () => {
+  world.failed = ["regional-ap"];
+  const response = await put("/api/state/k?scope=region:ap-south");
+  expect(await response.json()).toMatchObject({ status: 503, code: "region_unreachable", reached: false });
+});
+
 test("an unknown group is rejected with the list of groups", async () => {
   const response = await put("/api/state/k?scope=region:mars");
   expect({ status: response.status, body: await response.json() }).toMatchObject({

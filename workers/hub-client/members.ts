@@ -74,7 +74,7 @@ export async function remoteParentHubs({ federation, hosted }: Deployment, hubs:
     .map(({ hub_id }) => hub_id);
 }
 
-/** The error for a group without known members: 404, or 503 while this region's hubs are starting. */
+/** The error for a group without live members: 503 if they are down or may not be known yet, and otherwise 404. */
 export async function groupUnknown(group: GroupId, { federation }: Deployment, hubs: Hubs): Promise<Refusal> {
   const { known, failure, isComplete } = await knownHubs(hubs);
   if (failure) return failure;
@@ -82,6 +82,10 @@ export async function groupUnknown(group: GroupId, { federation }: Deployment, h
   if (!isComplete) {
     const detail = `This region's hubs have just started and do not know yet whether group ${group} exists. Retry in a moment.`;
     return refused(503, "hub_starting", detail, { groups, synced: false });
+  }
+  if (groups.includes(group)) {
+    const detail = `All hubs of group ${group} have failed or left. Start one of them.`;
+    return refused(503, "region_unreachable", detail, { region: group, reached: false });
   }
   return refused(404, "group_unknown", `there is no group named ${group}; groups: ${groups.join(", ")}`, {
     groups,

@@ -22,6 +22,7 @@ import { snapshotOf } from "./snapshot.ts";
 
 /** The size after which a page of a section ends. It bounds the memory and the time of a backup or restore call. */
 const PAGE_BYTES = 1_024 * 1_024;
+const NO_HUB: readonly string[] = ["group_unknown", "region_unreachable"];
 
 export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPart): Promise<Reply<Backup>> {
   const listed = await groupsOf(c);
@@ -32,7 +33,7 @@ export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPa
   let bytes = 0;
   for (const group of wanted) {
     const taken = await takeGroup(c, group, feature);
-    if (!taken.ok) return taken.problem.code === "group_unknown" && known.includes(group) ? unreachable(group) : taken;
+    if (!taken.ok) return NO_HUB.includes(taken.problem.code) && known.includes(group) ? unreachable(group) : taken;
     groups.push(taken.value);
     bytes += jsonBytes(taken.value);
     if (bytes > MAX_BACKUP_BYTES) return tooLarge(known);
