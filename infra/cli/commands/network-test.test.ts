@@ -1,5 +1,11 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { programFor } from "../program.ts";
 import { testEdge } from "./edge.test-helper.ts";
+
+vi.mock("../../node/node-access.ts", () => ({
+  localNode: async () => ({ url: "http://127.0.0.1:1", isRunning: true }),
+  nodeToken: async () => "t",
+}));
 
 const edge = testEdge();
 
@@ -20,4 +26,9 @@ test("another kind of server is reported as not a hub, and the WebSocket step is
     { verdict: "failed", detail: expect.stringContaining("not a hub's port") },
     { verdict: "skipped" },
   ]);
+});
+
+test("on a node, a missing --target is named, and no planet is suggested", async () => {
+  const args = ["network-test", "--state-dir", "no-planet"];
+  await expect((await programFor(args)).parseAsync(args, { from: "user" })).rejects.toThrow("--target HOST:PORT");
 });

@@ -12,13 +12,13 @@ import { connectThrough } from "../../../client/proxy-socket.ts";
 import { fetchAsMpreg, USER_AGENT } from "../../../client/user-agent.ts";
 import { checkProblem } from "../../../hub-core/base/checks/outcome.ts";
 import { requestTo } from "../../agent/outgoing-request.ts";
-import { EXIT } from "../../base/errors.ts";
+import { EXIT, usageError } from "../../base/errors.ts";
 import { fetchFault } from "../../base/fetch-fault.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { print, terminalWidth } from "../output.ts";
 import { knownName } from "../parse-name.ts";
 import { table } from "../table.ts";
-import { localPlanet, regionOf, type TargetOptions, withTarget } from "../target.ts";
+import { localPlanet, regionOf, resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { edgeUrl } from "../web-address.ts";
 
 interface Step {
@@ -58,8 +58,13 @@ export function networkTestCommand(command: Command): Command {
     });
 }
 
-async function targetsOf({ url, region, target = url ?? region, stateDir }: TestOptions): Promise<URL[]> {
-  if (target === undefined) return (await localPlanet(stateDir)).regions.map((region) => new URL(region.url));
+async function targetsOf(options: TestOptions): Promise<URL[]> {
+  const { url, region, target = url ?? region, stateDir } = options;
+  if (target === undefined) {
+    const { edges } = await resolveTarget(options, "viewer");
+    if (!edges) throw usageError("nodes are tested one at a time: give a node's address with --target HOST:PORT");
+    return edges.map((edge) => new URL(edge));
+  }
   const regions = (await readFederationState(stateDir))?.regions.map(({ region }) => region) ?? [];
   // A dot does not prove that this is an address, because region ids may contain one.
   if (/[:/]/.test(target) || (target.includes(".") && knownName(target, regions) === undefined))

@@ -1,5 +1,6 @@
 /** `mpreg regions`: lists regions, and removes or adds one by ballot. */
 import type { Command } from "commander";
+import type { RegistryStatus } from "../../../client/answers.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { counted } from "../../base/plural.ts";
 import { passBallot } from "../ballot.ts";
@@ -51,6 +52,12 @@ export async function decidedStates(target: Target): Promise<Map<string, Region[
   return new Map(
     decided.keys.map(({ key, value }) => [key.slice(PREFIX.length), (value as Pick<Region, "state">).state]),
   );
+}
+
+/** Leaves out the hubs of removed regions, which the catalog lists as `left` for at least another day. */
+export async function stayingHubs(target: Target, hubs: RegistryStatus["hubs"]): Promise<RegistryStatus["hubs"]> {
+  const states = hubs.some(({ state }) => state === "left") ? await decidedStates(target).catch(() => null) : null;
+  return hubs.filter(({ region }) => states?.get(region) !== "removed");
 }
 
 async function list(options: TargetOptions): Promise<void> {

@@ -1,8 +1,8 @@
 /** Strong keys and leases belong to a scope, which is the whole federation or one region. */
 import { Option } from "commander";
-import type { Target } from "../../base/api.ts";
+import { callOk, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
-import { namesOf } from "../catalog.ts";
+import { stayingHubs } from "./regions.ts";
 
 export interface Unavailable {
   readonly scope: string;
@@ -13,9 +13,11 @@ export function scopeOption(byDefault: string): Option {
   return new Option("--scope <scope>", `global or a region (default: ${byDefault})`);
 }
 
-/** The scopes of all regions, in the API's `region:{id}` form. */
+/** The scopes of all regions, in the API's `region:{id}` form. A region that has only the global hub has no scope. */
 export async function regionalScopes(target: Target): Promise<string[]> {
-  return (await namesOf(target, "region")).map((region) => `region:${region}`);
+  const { hubs } = await callOk(target, ({ api }) => api.registry.status.$get());
+  const members = (await stayingHubs(target, hubs)).filter(({ tier }) => tier !== "global");
+  return [...new Set(members.map(({ region }) => `region:${region}`))].sort();
 }
 
 export function scopeName(scope: string): string {

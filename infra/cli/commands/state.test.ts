@@ -133,3 +133,19 @@ test("list shows every scope that answers, and names the one that does not", asy
     unavailable: [{ scope: "region:us" }],
   });
 });
+
+test("list skips a region that has only the global hub, and a removed region", async () => {
+  const hubs = [
+    { region: "us", tier: "global", state: "alive" },
+    { region: "eu", tier: "regional", state: "left" },
+    { region: "ap", tier: "regional", state: "left" },
+  ];
+  edge.says = ({ url }) => {
+    if (url.includes("registry")) return [200, { hubs }];
+    const keys = url.includes("regions") ? [{ key: "mpreg/regions/ap", value: { state: "removed" } }] : [KEY];
+    return [200, { keys, next_cursor: null }];
+  };
+  expect(JSON.parse((await edge.run("state", "list", "--json")).out)).toMatchObject({
+    other_scopes: [{ scope: "region:eu" }, { scope: "eventual" }],
+  });
+});

@@ -202,3 +202,17 @@ test("211 hubs fit on a screen as a tree that shows the faulty ones, and --all l
   expect(out).toContain("global would lose its quorum if us failed");
   expect((await edge.run("status", "--all")).out).toMatch(/^g .*\n( {2}r(\d) .*\n( {4}l\2-.*\n){20}){10}/m);
 });
+
+test.each([
+  ["active", 1],
+  ["removed", undefined],
+])("a hub that has left a region that is %s gives the exit code %s", async (state, exitCode) => {
+  edge.says = ({ url }) => {
+    if (IS_LIST.test(url)) return NOTHING_LISTED;
+    if (url.startsWith("/api/state")) return [200, { keys: [{ key: "mpreg/regions/ap", value: { state } }] }];
+    if (url !== "/api/registry/status") return [200, { consensus: {} }];
+    return [200, { ...REGISTRY, hubs: [hub("g", "global", "us"), hub("r-ap", "regional", "ap", "left")] }];
+  };
+  expect((await edge.run("status")).error).toBeNull();
+  expect(process.exitCode).toBe(exitCode);
+});

@@ -16,7 +16,7 @@ import { activeParagraph, activeServices } from "./active-clusters.ts";
 import { canaryLines } from "./canary.ts";
 import { hubTree } from "./hub-table.ts";
 import { openIncidents } from "./open-incidents.ts";
-import { decidedStates } from "./regions.ts";
+import { decidedStates, stayingHubs } from "./regions.ts";
 import {
   answeringHub,
   damagedLines,
@@ -111,8 +111,8 @@ export function statusCommand(command: Command): Command {
           ...weakSpotLines(weak),
         ].join("\n\n"),
       );
-      if (registry.hubs.some((hub) => hub.state !== "alive") || health?.status === "unhealthy")
-        process.exitCode = EXIT.failed;
+      const hubs = await stayingHubs(target, registry.hubs);
+      if (hubs.some((hub) => hub.state !== "alive") || health?.status === "unhealthy") process.exitCode = EXIT.failed;
     });
 }
 
