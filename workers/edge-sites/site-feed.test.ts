@@ -101,7 +101,7 @@ test("SITE-12: the feed answers 503 while its catalog is incomplete, and once it
   expect(await statusAfter(() => expect.unreachable("the object was reset"))).toBe(503);
 });
 
-test("SITE-13: from an isolate's first request on, the proxy adds the headers of public services only", async () => {
+test("SITE-13: the proxy adds request_headers only for a public service, even on an isolate's first request", async () => {
   const services = [
     service("open", [cluster("a", "east")], { ...secret, public: true }),
     service("closed", [cluster("b", "east")], secret),
