@@ -81,3 +81,7 @@ test("a file or folder that does not exist is found", () => {
   const sample = "`links.test.ts`, `test/docs/`, `hub-core/*/index.ts`, `inks.test.ts`, `workers/gone`, `lib/*.tsx`";
   expect(missingFiles(sample)).toEqual(["inks.test.ts", "workers/gone", "lib/*.tsx"]);
 });
+
+test("no page has the markers of a merge conflict", () => {
+  expect(ALL_PAGES.filter((page) => /^(<{7}|>{7}) /m.test(readText(page)))).toEqual([]);
+});
