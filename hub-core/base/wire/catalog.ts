@@ -305,7 +305,7 @@ const tombstone = coreKind({
     clusterId: id,
     incarnation: uint,
     deletedAt: uint,
-    /** The cluster's services and addresses (see `DeclaredClusters.offerOf`), or empty. */
+    /** The cluster's services and addresses (see `DeclaredClusters.offerOf`), `declared` if it was declared, or empty. */
     offer: since(AGENT_TOKENS_SINCE, text(3 * OFFER_CHARS), ""),
   },
 });

@@ -171,6 +171,33 @@ test.each([
   },
 );
 
+test("REG-60: a hub that applies a declaration late does not remove a cluster that a user has registered since", () => {
+  const { world, register } = federation();
+  const cluster = { clusterId: "a", region: "r2", endpoints: [{ url: "http://a" }], services: [{ name: "web" }] };
+  const declare = (hubs: readonly string[], stamp: number, clusters: (typeof cluster)[]): void => {
+    const set = { namespace: "default", stamp, clusters, headers: new Map() };
+    for (const hub of hubs) world.registry(hub).declared.set([set], world.now);
+    world.run(30_000);
+  };
+  const hubs = [...world.nodes.keys()];
+  for (const hub of hubs) world.registry(hub).declared.synced(world.now);
+  declare(hubs, 1, [cluster]);
+  const late = world.owners("g", ["a"]).a as string;
+  world.cut([late]);
+  declare(
+    hubs.filter((hub) => hub !== late),
+    2,
+    [],
+  );
+  expect(register("r1-l1", "a", {}, HERE).ok).toBe(true);
+  world.run(1_000);
+  declare([late], 2, []);
+  expect(recordsOf(world, late, "a")).toEqual(["tombstone"]);
+  world.heal([late]);
+  world.run(10_000);
+  expect(catalogs(world)).toEqual(["a"]);
+});
+
 test("REG-102: at the limit removals are refused with advice, and removing the failed hub frees the space", () => {
   const { world, ask, register } = federation({ hubs: planet(1, 1) });
   world.kill("r1-l1");

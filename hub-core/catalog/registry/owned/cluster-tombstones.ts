@@ -33,6 +33,8 @@ export interface ClusterTombstonesOptions {
 
 /** Every hub answers a request for confirmation. A hub therefore waits for this many tombstones, or for their TTL. */
 const BATCH = 100;
+/** The `offer` of a declared cluster's tombstone. It equals no real offer. */
+const WAS_DECLARED = "declared";
 
 export class ClusterTombstones implements TombstoneHolder {
   readonly #o: ClusterTombstonesOptions;
@@ -79,7 +81,7 @@ export class ClusterTombstones implements TombstoneHolder {
     const directedAt = this.#o.catalog.claims.latestDirection(clusterId);
     const deletedAt = isEndOfLifetime(incarnation) ? Math.max(ctx.now, directedAt) : directedAt;
     const record = this.#o.catalog.cluster(clusterId)?.record;
-    const offer = record && !record.declaredIn ? this.#o.offerOf(record) : "";
+    const offer = record?.declaredIn ? WAS_DECLARED : record ? this.#o.offerOf(record) : "";
     this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, null, ctx);
   }
 
@@ -130,7 +132,7 @@ export class ClusterTombstones implements TombstoneHolder {
     const stored = this.#o.past?.removalOf(winner.clusterId);
     if (stored && winner.incarnation <= stored.incarnation && precedes(winner, stored, now)) return stored;
     for (const { body } of isOwn ? this.#o.catalog.claims.of(winner.clusterId) : [])
-      if (body.kind === "tombstone" && isEndOfLifetime(body.incarnation) && precedes(winner, body, now))
+      if (body.kind === "tombstone" && isRequested(body) && precedes(winner, body, now))
         return { ...body, incarnation: endOfLifetime(winner.incarnation) };
     return undefined;
   }
@@ -199,6 +201,11 @@ export class ClusterTombstones implements TombstoneHolder {
     const priority = expiresAt === null ? "urgent" : "normal";
     this.#o.log.publish({ key: recordKeys.cluster(body.clusterId), body, priority, expiresAt, durable: true }, ctx);
   }
+}
+
+/** A hub may apply a declaration long after it was made, so the time of that removal says nothing about a user's intent. */
+function isRequested({ incarnation, offer }: ClusterTombstone): boolean {
+  return isEndOfLifetime(incarnation) && offer !== WAS_DECLARED;
 }
 
 /** Declarations decide about their own clusters. A record from an older build has no time of registration. */
