@@ -24,7 +24,7 @@ export interface RegionWorker {
       string,
       | { type: "text"; value: string }
       | { type: "durable-object"; worker: string; exportName: string }
-      | { type: "network"; allow: string[] }
+      | { type: "network"; allow: string[]; tlsOptions: { trustBrowserCas: boolean } }
     >;
     exports: Record<string, { type: "durable-object"; storage: "sqlite" }>;
   };

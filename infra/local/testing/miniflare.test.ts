@@ -42,3 +42,8 @@ test("a key that the federation file names as a variable signs the tokens", asyn
 test("a mistake in the federation file is reported with its line", async () => {
   await expect(miniflareFederation({ topology: await topologyWith("gosip: {}") })).rejects.toThrow(/own\.yaml:11/);
 });
+
+test("hubs can check clusters and send notifications over https", async () => {
+  const { workers } = await miniflareFederation();
+  expect(workers[0]?.config.env.CLUSTERS).toMatchObject({ tlsOptions: { trustBrowserCas: true } });
+});

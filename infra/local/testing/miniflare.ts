@@ -57,7 +57,8 @@ export async function describeFederation(
         env: {
           ...Object.fromEntries(texts),
           HUB: { type: "durable-object", worker: name, exportName: "HubObject" },
-          CLUSTERS: { type: "network", allow: ["public", "private"] },
+          // Without `tlsOptions`, the binding refuses every https URL.
+          CLUSTERS: { type: "network", allow: ["public", "private"], tlsOptions: { trustBrowserCas: true } },
         },
         exports: { HubObject: { type: "durable-object", storage: "sqlite" } },
       },
