@@ -38,6 +38,7 @@ if (!isClone) {
   const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url));
   const child = spawn(own, [main, ...process.argv.slice(2)], { stdio: "inherit" });
   // The child decides when to exit. It receives a Ctrl-C twice, and treats that as one request to stop.
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"])
+    process.on(signal, () => child.kill(signal));
   child.on("exit", (code, signal) => process.exit(code ?? (signal ? 1 : 0)));
 }
