@@ -282,3 +282,44 @@ test("heartbeats continue after a report that never ends, which counts as a fail
   expect(asked).toHaveLength(2);
   await cluster.close();
 });
+
+test("an edge that is undefined is named in the error", () => {
+  expect(() => connect({ edges: [undefined as never] })).toThrow("undefined is not an http or https URL");
+});
+
+test("a report that returns null still sends the heartbeat", async () => {
+  const asked = edgeOnFakeClock(() => Response.json({}));
+  const failed = vi.fn();
+  const registration = { cluster_id: "c", endpoints: [], services: [], ttl_ms: 3_000 };
+  const mpreg = connect({ edges: ["http://a"] });
+  const cluster = await mpreg.register(registration, { report: () => null as never, failed });
+  await vi.advanceTimersByTimeAsync(1_500);
+  expect([asked.length, failed.mock.calls]).toEqual([2, []]);
+  await cluster.close();
+});
+
+test("a 204 succeeds in a browser, which gives it an empty body instead of none", async () => {
+  const empty = { value: new Blob([]).stream() };
+  const asked = edgeOnFakeClock(() => Object.defineProperty(new Response(null, { status: 204 }), "body", empty));
+  const { call } = connect({ edges: ["http://a"], attempts: 1 });
+  expect(await call(({ api }) => api.clusters[":id"].$delete({ param: { id: "c" }, header: {} }))).toBeNull();
+  expect(asked).toHaveLength(1);
+});
+
+test("a write succeeds on a page that is served over plain HTTP, which has no crypto.randomUUID", async () => {
+  vi.stubGlobal("crypto", { getRandomValues: crypto.getRandomValues.bind(crypto) });
+  const asked = edgeOnFakeClock(() => Response.json({}));
+  await connect({ edges: ["http://a"], exactNumber: String }).state.put("k", 1);
+  expect(asked[0]?.get("idempotency-key")).toMatch(/^[\da-f-]{36}$/);
+});
+
+test("a proxied POST is not repeated if its answer redirects to an address that refuses connections", async () => {
+  const gone = await edgeThat(json(200, {}));
+  await once((servers.pop() as Server).close(), "close");
+  const edge = await edgeThat((response) =>
+    response.writeHead(response.req.method === "POST" ? 303 : 200, { location: gone.url }).end(),
+  );
+  const order = connect({ edges: [gone.url, edge.url] }).fetch("shop", "/orders", { method: "POST", body: "{}" });
+  await expect(order).rejects.toThrow(UnreachableError);
+  expect(edge.asked.map(({ line }) => line)).toEqual(["POST /proxy/shop/orders", "GET /health"]);
+});

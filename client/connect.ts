@@ -1,5 +1,7 @@
 /** The client API: route to a service, call it through the proxy, and watch for changes. */
+
 import type { ClientResponse } from "hono/client";
+import { randomUuid } from "../lib/http/random-ids.ts";
 import { Edges, type EdgesOptions, type SendOptions } from "./edges.ts";
 import { ProblemError, problemOf } from "./errors.ts";
 import { type IncidentMethods, incidentMethods } from "./incidents.ts";
@@ -117,7 +119,7 @@ export function connect(options: ConnectOptions): Client {
 function withKey(init: RequestInit = {}): RequestInit {
   if (init.method?.toUpperCase() !== "POST") return init;
   const headers = new Headers(init.headers);
-  if (!headers.has("idempotency-key")) headers.set("idempotency-key", crypto.randomUUID());
+  if (!headers.has("idempotency-key")) headers.set("idempotency-key", randomUuid());
   return { ...init, headers };
 }
 

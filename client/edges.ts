@@ -4,6 +4,7 @@ import { BoundedMap } from "../hub-core/base/bounded-map.ts";
 import { Budget, RETRIES, RETRIES_PER_REQUEST } from "../hub-core/base/load/budget.ts";
 import { OVERLOADED } from "../hub-core/base/load/priorities.ts";
 import { priorityOfCall } from "../lib/http/priority.ts";
+import { randomUuid } from "../lib/http/random-ids.ts";
 import { inTime, pause } from "../lib/waits.ts";
 import { linkAbort, scoped, unlinkAfter } from "./abort-link.ts";
 import { problemOf, reasonOf, UnreachableError } from "./errors.ts";
@@ -84,7 +85,7 @@ export class Edges {
 
   constructor(options: EdgesOptions, transport: Transport = "http") {
     if (options.edges.length === 0) throw new TypeError("name at least one edge");
-    this.#edges = options.edges.map((url) => url.trim().replace(/\/+$/, ""));
+    this.#edges = options.edges.map((url) => String(url).trim().replace(/\/+$/, ""));
     for (const url of this.#edges)
       if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is not an http or https URL`);
     if (!TRANSPORTS.includes(transport))
@@ -113,8 +114,7 @@ export class Edges {
     const sent: Sent = { method: method.toUpperCase(), path, headers, body };
     const attempts = options.only === undefined ? (this.#o.attempts ?? 4) : 1;
     const mayRetry = attempts > 1 || this.#transport !== "http" || options.ttlMs !== undefined;
-    if (isGroupWrite(sent) && mayRetry && !headers.has("idempotency-key"))
-      headers.set("idempotency-key", crypto.randomUUID());
+    if (isGroupWrite(sent) && mayRetry && !headers.has("idempotency-key")) headers.set("idempotency-key", randomUuid());
     this.#retries.earn(RETRIES_PER_REQUEST);
     if (options.ttlMs !== undefined) return this.#sendHedged(sent, init, attempts, options.ttlMs, true);
     if (isRenewal(sent) && mayRepeat(sent)) {
@@ -177,6 +177,10 @@ export class Edges {
       const session = mayUseSession ? this.#sessions[edge] : undefined;
       const outcome = await this.#attempt(edge, session, sent, init, options);
       const failure = await failureOf(outcome, options);
+      // `fetch` follows a service's redirect, so the connection that failed may not be the one to the edge.
+      const mayBeRedirected = outcome.kind === "silent" && failure === "unsent" && options.anyAnswer;
+      if (mayBeRedirected && !mayRepeat(sent) && (await this.#askHealth(edge, init.signal)).kind === "answered")
+        throw new UnreachableError(this.#edges, outcome.error);
       const isDone = failure === null;
       // Other retries use HTTP, because the session's hub may be the cause of the failure.
       mayUseSession &&= failure === "overloaded" || failure === "limited";
@@ -269,8 +273,9 @@ export class Edges {
         this.#origins.set(response, used);
         return { kind: "answered", response };
       }
-      const whole = response.body === null ? null : await response.arrayBuffer();
-      return { kind: "answered", response: new Response(whole, response) };
+      const whole = await response.arrayBuffer();
+      // Browsers give a 204 an empty body, but refuse to construct such a response.
+      return { kind: "answered", response: new Response(whole.byteLength > 0 ? whole : null, response) };
     } catch (error) {
       signal?.throwIfAborted();
       if (late.signal.aborted) session?.abandon();
@@ -291,9 +296,13 @@ export class Edges {
 
   /** Returns to an edge only after it has answered a request on which nothing depends (CLIENT-1). */
   async #probe(edge: number): Promise<void> {
-    const sent = { method: "GET", path: "/health", headers: new Headers(), body: null };
-    const outcome = await this.#attempt(edge, undefined, sent, {}, { withinMs: PROBE_WITHIN_MS });
+    const outcome = await this.#askHealth(edge);
     if (outcome.kind === "answered" && outcome.response.status < 500) this.#first = Math.min(this.#first, edge);
+  }
+
+  #askHealth(edge: number, signal: AbortSignal | null = null): Promise<Outcome> {
+    const sent = { method: "GET", path: "/health", headers: new Headers(), body: null };
+    return this.#attempt(edge, undefined, sent, { signal }, { withinMs: PROBE_WITHIN_MS });
   }
 
   /** Fails over to the next edge, unless a concurrent request already has. */

@@ -4,6 +4,7 @@
  *   0          1/6                       2/3                 1 × TTL
  *   renewal    next renewal, retries …   the signal aborts   another process can acquire the lock
  */
+import { randomUuid } from "../lib/http/random-ids.ts";
 import { pause } from "../lib/waits.ts";
 import { scoped } from "./abort-link.ts";
 import { LockError, UnreachableError } from "./errors.ts";
@@ -76,7 +77,7 @@ export function lockMethods(access: LockAccess): LockMethods {
   };
   return {
     lock,
-    async lead(name, work, { id = crypto.randomUUID(), ...options } = {}) {
+    async lead(name, work, { id = randomUuid(), ...options } = {}) {
       for (let nextAt = 0; await pause(nextAt - steadyNow(), options.signal); ) {
         nextAt = steadyNow() + ELECTION_EVERY_MS;
         await lock(name, work, { waiting: () => undefined, ...options, value: { id } }).catch((error: unknown) => {

@@ -1,4 +1,5 @@
 /** Parses JSON without losing the digits of large or precise numbers. */
+import { randomUuid } from "../lib/http/random-ids.ts";
 
 /** Converts the text of a number that would not survive a round trip, such as 1234567890123456789 or 2.10. */
 export type ExactNumber = (digits: string) => unknown;
@@ -13,7 +14,7 @@ const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 export function readJson(text: string, exactNumber: ExactNumber | undefined): unknown {
   if (exactNumber === undefined) return JSON.parse(text);
   const found: string[] = [];
-  const mark = crypto.randomUUID();
+  const mark = randomUuid();
   const marked = text.replace(STRING_OR_NUMBER, (token) => {
     if (token.startsWith('"') || String(Number(token)) === token) return token;
     return `"${mark}${found.push(token) - 1}"`;

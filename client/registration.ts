@@ -48,7 +48,8 @@ export async function register(
   let entering = enter(call);
   let failedEntries = 0;
   const beat = async (): Promise<void> => {
-    const json = await within(ttl_ms, Promise.resolve(report()), stop.signal);
+    const reported = Promise.resolve(report()).then((result) => result ?? {});
+    const json = await within(ttl_ms, reported, stop.signal);
     if (json === null) throw new Error(`the report function gave no result within ${ttl_ms} ms`);
     const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, initOf(stop)));
     if ((await undefinedOn("cluster_unknown", sent)) || stop.signal.aborted) return;

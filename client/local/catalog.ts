@@ -1,4 +1,5 @@
 /** The caller's slice of the catalog, and the decisions that follow from it. It does no I/O. */
+
 import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import { covers } from "../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
@@ -7,6 +8,7 @@ import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../hub-core/base/types.ts";
 import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
 import { onItsSide, type Position, partOf, type RouteAnswer, Router } from "../../hub-core/catalog/routing/index.ts";
+import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
 import { ProblemError } from "../errors.ts";
 import type { Decision } from "../typed.ts";
@@ -71,7 +73,7 @@ export class LocalCatalog {
       ? { source: "place", place: place.name, ...place.coordinates }
       : (question.position ?? (caller.position as Position));
     const part = partOf(constraints.service, constraints.sticky ?? caller.address);
-    const asked = onItsSide({ position, part, decisionId: `local-${crypto.randomUUID()}`, ...constraints }, splits);
+    const asked = onItsSide({ position, part, decisionId: `local-${randomUuid()}`, ...constraints }, splits);
     // Maintenance windows and ramp-ups are in the federation's time, and the caller's clock may be wrong.
     const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
     const reply = this.#router.route(asked, edgeNow, this.#answeredAt - data_age_ms);

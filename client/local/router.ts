@@ -3,6 +3,7 @@
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
+import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
 import { Edges, type EdgesOptions } from "../edges.ts";
 import { ProblemError, problemOf, UnreachableError } from "../errors.ts";
@@ -152,7 +153,7 @@ export class LocalRouter {
       digests: this.#catalog?.digests ?? [],
     };
     // The call only reads. The key lets `Edges` repeat it at another edge.
-    const headers = { "content-type": "application/json", "idempotency-key": crypto.randomUUID() };
+    const headers = { "content-type": "application/json", "idempotency-key": randomUuid() };
     const init = { method: "POST", headers, body: JSON.stringify(request), signal: this.#signal };
     const slice = await bodyOf<Slice>(await this.#quickEdges.send("/api/catalog/slice", init));
     this.#catalog = new LocalCatalog(request, slice, askedAt, this.#catalog);

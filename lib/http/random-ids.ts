@@ -21,5 +21,5 @@ export function randomIds(template: string): () => string {
   };
 }
 
-/** A UUID of version 4 (RFC 9562 §5.4), like `crypto.randomUUID`. */
+/** A UUID of version 4 (RFC 9562 §5.4), like `crypto.randomUUID`, which browsers offer only to secure pages. */
 export const randomUuid = randomIds("xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx");
