@@ -138,5 +138,8 @@ export async function trafficIsSaved(planet: LocalPlanet): Promise<void> {
 export function countOf(planet: LocalPlanet, requests: number): unknown {
   const mayBeDoubled = (): boolean =>
     readFileSync(join(planet.stateDir, "logs/sites.log"), "utf8").includes("site_feed_failed");
-  return expect.toSatisfy((count: number) => count === requests || (count > requests && mayBeDoubled()), `${requests}`);
+  return expect.toSatisfy(
+    (count: number) => count === requests || (count > requests && count <= 2 * requests && mayBeDoubled()),
+    `${requests}`,
+  );
 }

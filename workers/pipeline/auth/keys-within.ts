@@ -16,7 +16,7 @@ export function hiddenKeysOutside(
   keys: readonly string[],
 ): Problem | null {
   const { namespaces = null } = c.env.caller;
-  const isCovered = keys.every((key) => coversKey(namespaces, key));
+  const isCovered = namespaces === null || keys.every((key) => coversKey(namespaces, key));
   return isCovered ? null : forbidden(`the ${owner} has a key of another namespace`, namespaces);
 }
 
