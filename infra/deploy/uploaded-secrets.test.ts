@@ -35,6 +35,8 @@ test.each([
   [lines("$UNSET"), {}, "MPREG_PEER_KEY in FILE is empty."],
   [lines(A) + lines(""), {}, "MPREG_PEER_KEY in FILE is empty."],
   ['{ "MPREG_PEER_KEY": "" }', { MPREG_PEER_KEY: A }, "MPREG_PEER_KEY in FILE is empty."],
+  ['\uFEFF{ "MPREG_PEER_KEY": "" }', {}, "MPREG_PEER_KEY in FILE is empty."],
+  [lines(`\${A_LONG_NAME_THAT_IS_UNSET:-short}`), {}, "MPREG_PEER_KEY in FILE has fewer than 16 characters."],
   [lines("short"), {}, "MPREG_PEER_KEY in FILE has fewer than 16 characters."],
   [lines(A), { JWT_SECRET_KEY: "" }, "The environment variable JWT_SECRET_KEY, which overrides FILE, is empty."],
 ])("%j with the environment %j is refused", async (text, env, reason) => {
@@ -43,10 +45,11 @@ test.each([
 
 test("a value may come from the environment, and a file may leave a secret out", async () => {
   expect(await upload("--env us-east", lines("", `\${KEY}`), { MPREG_PEER_KEY: A, KEY: A })).toBeNull();
+  expect(await upload("--env us-east", lines(`\${KEY:-x}`), { KEY: A })).toBeNull();
   expect(await upload("--env eu-west", `JWT_SECRET_KEY=${A}`)).toBeNull();
 });
 
-test.each(["--env eu-west", "--env=eu-west", "-e eu-west", "--minify"])(
+test.each(["--env eu-west", "--env=eu-west", "-e eu-west", "-e=eu-west", "--minify"])(
   "with %s, a key that differs from another region's is refused until the record is deleted",
   async (flags) => {
     const env = { CLOUDFLARE_ENV: flags === "--minify" ? "eu-west" : "us-east" };

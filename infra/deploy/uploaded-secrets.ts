@@ -24,7 +24,7 @@ const FLAGS = {
   "secrets-file": { type: "string" },
   "dry-run": { type: "boolean" },
 } as const;
-const ONLY_VARIABLE = /^\$(?:(\w+)|\{(\w+)\})$/;
+const ONLY_VARIABLE = /^\$(?:(\w+)|\{(\w+)(?::?-([^{}]*))?\})$/;
 
 /**
  * Returns the reason why wrangler must not run with these arguments, or null. An upload that may go on is recorded in
@@ -88,7 +88,14 @@ const markOf = (key: string | undefined): string => fingerprintOf(bareKey(key ??
 
 /** Null without a secrets file that can be read twice. Reading a pipe would take its contents away from wrangler. */
 async function uploadOf(args: readonly string[], env: Values): Promise<Upload | null> {
-  const { values } = parseArgs({ args: [...args], options: FLAGS, strict: false });
+  // wrangler's parser also accepts these spellings.
+  const usual = args.map((arg) =>
+    arg
+      .replace(/^-e=/, "--env=")
+      .replace(/^--secretsFile\b/, "--secrets-file")
+      .replace(/^--dryRun\b/, "--dry-run"),
+  );
+  const { values } = parseArgs({ args: usual, options: FLAGS, strict: false });
   const { env: region = env.CLOUDFLARE_ENV, "secrets-file": file, "dry-run": dryRun = false } = values;
   if (typeof region !== "string" || typeof file !== "string") return null;
   const isFile = (await stat(file).catch(() => null))?.isFile();
@@ -97,16 +104,19 @@ async function uploadOf(args: readonly string[], env: Values): Promise<Upload | 
 
 /**
  * Reads the file as wrangler does. JSON is taken as it is. In lines of NAME=value, a variable of the environment
- * replaces the line of the same name, even if it is empty, and `$NAME` is substituted.
+ * replaces the line of the same name, even if it is empty, and `$NAME` or `${NAME:-default}` is substituted.
  */
 function valuesOf(text: string, env: Values): { readonly values: Values; readonly overridden: readonly string[] } {
   try {
-    const strings = Object.entries(JSON.parse(text)).filter(([, value]) => typeof value === "string");
+    const strings = Object.entries(JSON.parse(text.trim())).filter(([, value]) => typeof value === "string");
     return { values: Object.fromEntries(strings) as Values, overridden: [] };
   } catch {
     const written = parseEnv(text);
     const substituted = (value = ""): string =>
-      value.replace(ONLY_VARIABLE, (_, bare, braced) => env[bare ?? braced] ?? written[bare ?? braced] ?? "");
+      value.replace(
+        ONLY_VARIABLE,
+        (_, bare, braced, fallback = "") => env[bare ?? braced] || written[bare ?? braced] || fallback,
+      );
     const names = Object.keys(written);
     return {
       values: Object.fromEntries(names.map((name) => [name, env[name] ?? substituted(written[name])])),
