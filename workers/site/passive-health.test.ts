@@ -16,6 +16,8 @@ const trickles = () => {
 };
 const breaks = () => new Response(new ReadableStream({ pull: (body) => body.error(new Error("reset")) }));
 
+type Asked = Partial<Record<"path" | "method" | "agent" | "accept" | "cookie", string>> & { isNew?: boolean };
+
 /** The copy `a` is near and holds the sessions. `b` has had no request. */
 async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
   const world = new World({ affinity: "cookie", ...rules });
@@ -34,16 +36,23 @@ async function shop(rules: Partial<ServiceRules> = {}, isOnNode = false) {
   const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0] ?? "";
   let visitors = 0;
   /** Returns the bodies that have arrived within a second. */
-  const browse = async (
-    requests: number,
-    ask = (_: number): { path?: string; method?: string; isNew?: boolean; agent?: string; accept?: string } => ({}),
-    everyMs = 2_000,
-  ) => {
+  const browse = async (requests: number, ask = (_: number): Asked => ({}), everyMs = 2_000) => {
     const got: string[] = [];
     for (let n = 0; n < requests; n++) {
-      const { path = "/page", method = "GET", isNew, accept = "*/*", agent = `browser ${visitors++}` } = ask(n);
+      const {
+        path = "/page",
+        method = "GET",
+        isNew,
+        accept = "*/*",
+        agent = `browser ${visitors++}`,
+        ...asked
+      } = ask(n);
       let body = "nothing";
-      const headers = { "user-agent": agent, accept, cookie: isNew ? "consent=1" : `${cookie}; session=1` };
+      const headers = {
+        "user-agent": agent,
+        accept,
+        cookie: isNew ? "consent=1" : `${asked.cookie ?? cookie}; session=1`,
+      };
       const answer = world.start(path, headers, { method });
       answer.then(async (response) => (body = await response.text())).catch(() => undefined);
       for (const ms of [0, 1_000]) await world.pass(ms);
@@ -151,6 +160,32 @@ test("PASSIVE-1: a failed trial sets no cookie, and never takes a visitor who ha
     if (!ok) trials.push(headers.get("set-cookie"));
   }
   expect(trials).toEqual([null, null]);
+});
+
+test.each([
+  ["at once", 0],
+  ["after it has failed again", 100],
+])("PASSIVE-6: sessions leave a failing copy for the ejected one, which is repaired %s", async (_, requests) => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fails;
+  await browse(18, mixed);
+  const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0] ?? "";
+  world.does.b = fails;
+  await browse(requests, () => ({ cookie }));
+  world.does.a = undefined;
+  expect((await browse(70, () => ({ cookie }))).slice(-4)).toEqual(["a", "a", "a", "a"]);
+  expect(judge.health.sick).toMatchObject([{ clusterId: "b" }]);
+});
+
+test("PASSIVE-6: a copy stays ejected while its peer fails only writes", async () => {
+  const { world, judge, browse } = await shop();
+  world.does.a = fails;
+  await browse(18, mixed);
+  const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0] ?? "";
+  await browse(20, (n) => ({ cookie, method: mixed(n).method }));
+  world.does.b = ({ method }) => (method === "POST" ? fails() : new Response("b"));
+  await browse(80, (n) => ({ cookie, method: mixed(n).method }));
+  expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }, { clusterId: "b" }]);
 });
 
 test("PASSIVE-4: a peer that only redirects to its login does not count as better", async () => {

@@ -162,14 +162,13 @@ export class PassiveHealth {
       const isNeeded = (): boolean =>
         [...this.#published].some(([id, all]) => !isPresent(id) && all.some((each) => keyOf(each) === key));
       const isOver = !isSick(verdict) && Math.abs(ctx.now - verdict.changedAt) > REMEMBER_MS && !isNeeded();
+      const mayEnd = isSick(verdict) && (hubId === self || !isPresent(hubId));
       if (isOver || (url === undefined && isComplete)) {
         this.#latest.delete(key);
         if (!isOver) this.#forgive(key);
-      } else if (
-        isSick(verdict) &&
-        (hubId === self || !isPresent(hubId)) &&
-        this.#isUntried(verdict, endpoints, ctx.now)
-      ) {
+      } else if (mayEnd && this.#isLastChance(verdict, endpoints, ctx.now)) {
+        this.#end(verdict, ctx.now, false);
+      } else if (mayEnd && this.#isUntried(verdict, endpoints, ctx.now)) {
         this.#end(verdict, ctx.now);
       } else if (url !== undefined && isSick(verdict)) {
         // A lean hub does not see the peers in other regions.
@@ -193,7 +192,7 @@ export class PassiveHealth {
 
   /** No visitor tries a standby, so it could never show its recovery (PASSIVE-6). */
   #isUntried(verdict: Verdict, endpoints: Endpoints, now: Millis): boolean {
-    const since = Math.max(verdict.changedAt, this.#watched.get(keyOf(verdict))?.sampledAt ?? 0);
+    const since = this.#untriedSince(verdict);
     const served = this.#peersOf(verdict, endpoints)
       .map((key) => (this.#isSick(key) ? undefined : this.#watched.get(key)))
       .flatMap((peer) => (peer?.doubtedSince === null ? peer.history.recent(now) : []))
@@ -201,9 +200,30 @@ export class PassiveHealth {
     return now - since > (verdict.state === "failing" && served.length >= RECOVERY.served ? IDLE_MS : REMEMBER_MS);
   }
 
-  #end(verdict: Verdict, now: Millis): void {
+  /** Visitors with a peer's cookie are sent only to an endpoint without a verdict, even if that peer serves nothing. */
+  #isLastChance(verdict: Verdict, endpoints: Endpoints, now: Millis): boolean {
+    const since = this.#untriedSince(verdict);
+    const peers = this.#peersOf(verdict, endpoints);
+    if (now - since <= IDLE_MS || !peers.every((key) => this.#isSick(key))) return false;
+    const theirs = peers.flatMap((key) => {
+      const from = Math.max(since, this.#latest.get(key)?.verdict.since ?? 0);
+      return (
+        this.#watched
+          .get(key)
+          ?.history.recent(now)
+          .filter(({ at }) => at > from) ?? []
+      );
+    });
+    return theirs.filter(({ isBad }) => isBad).length >= Math.max(FAILING.leastBad, FAILING.leastShare * theirs.length);
+  }
+
+  #untriedSince(verdict: Verdict): Millis {
+    return Math.max(verdict.changedAt, this.#watched.get(keyOf(verdict))?.sampledAt ?? 0);
+  }
+
+  #end(verdict: Verdict, now: Millis, isGradual = verdict.state === "ejected"): void {
     this.#forgive(keyOf(verdict));
-    this.#decide({ ...verdict, state: verdict.state === "ejected" ? "returning" : "well" }, now);
+    this.#decide({ ...verdict, state: isGradual ? "returning" : "well" }, now);
   }
 
   #judge(watched: Watched, endpoints: Endpoints, now: Millis): void {
