@@ -84,11 +84,15 @@ export function withRemaining(
   if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };
   const serving = servingIn(sources);
   const lasting = faults.filter(({ kind, end }) => kind !== "endpoint" && !end);
+  // A failover follows failed checks, and errors do not cause one.
+  const hasErrors = lasting.some(
+    (fault) => fault.kind === "errors" && fault.clusterId && fault.namespace === namespace && fault.name === name,
+  );
   const remaining = serversOf(serving, namespace, name)
     .filter(
       ({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick),
     )
-    .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
+    .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || (isAutomatic && !hasErrors)))
     .map(({ id }) => id);
   const servers = remaining.length > 0 ? remaining : fallbacksOf({ namespace, name }, sources);
   return { namespace, name, remaining: servers.sort().slice(0, 3) };

@@ -50,9 +50,9 @@ class Lab {
     this.world.run(1_500);
   }
 
-  declare(site: Partial<Site> = {}): void {
+  declare(site: Partial<Site> = {}, services = [service("web", [])]): void {
     const hook = { name: "hook", type: "webhook", url: "https://hook.example/", secret: "hush".repeat(8) } as const;
-    const file = declaration([service("web", [])]);
+    const file = declaration(services);
     this.api.apply(
       "east",
       { ...file, sites: file.sites.map((each) => ({ ...each, ...site })), notifications: [hook] },
@@ -89,7 +89,7 @@ class Lab {
         this.world.act(at, ({ features: { view } }, { now }) => {
           const name = {
             namespace: "default",
-            service: "web",
+            service: cluster.split("-")[0] ?? "",
             cluster,
             endpoint: hash32(`https://${cluster}.example`),
           };
@@ -209,6 +209,29 @@ test("INC-13, PASSIVE-6: errors at both copies are announced as an outage, which
   ]);
   lab.visit(80, "east", { "web-east": "served" });
   expect([lab.state, lab.list()]).toMatchObject(["up", [{ state: "ended" }]]);
+});
+
+test("INC-5: two services that go down together in one region each keep their own incident", () => {
+  const lab = new Lab();
+  lab.declare({}, [service("web", []), service("api", [])]);
+  lab.register("east", "api-east", { services: [{ name: "api" }] });
+  lab.world.run(2_000);
+  lab.visit(30, "east", { "web-east": "failed", "web-west": "failed", "api-east": "failed" });
+  expect(new Set(lab.list().map(faultsOf))).toEqual(
+    new Set([
+      ["errors api", "service api"],
+      ["errors web", "errors web", "service web"],
+    ]),
+  );
+});
+
+test("INC-13: a standby is no remedy for errors at an active cluster that passes its check", () => {
+  const lab = new Lab();
+  lab.declare({}, [service("web", [], { failover: "single_active" })]);
+  lab.world.run(15_000);
+  const active = lab.world.hubs.get("east")?.features.view.active.of("default", "web")?.cluster_id ?? "";
+  lab.serve(4, "east", { [active]: 10 });
+  expect(lab.texts.at(-1)).toMatch(/ Visitors of web get errors, and no other cluster can take over\.$/);
 });
 
 test("INC-5: the warning about an ejected copy becomes critical when the other copy fails too", () => {
@@ -593,6 +616,17 @@ test("INC-13: checks that time out are critical only once visitors give up waiti
   lab.world.answerCheck = answerCheck;
   lab.world.run(10_000);
   expect(lab.texts.at(-1)).toMatch(/Slow responses .* are not counted as failures\.$/);
+});
+
+test("INC-13: failing checks stay critical while failed and served requests alternate", () => {
+  const lab = new Lab(TWO.slice(0, 1));
+  lab.world.answerCheck = () => ({ kind: "answered", status: 500, latencyMs: 5 });
+  lab.serve(8, "east", { "web-east": 10 });
+  const sent = lab.messages.length;
+  for (let n = 0; n < 20; n++) lab.serve(1, "east", { "web-east": n % 2 ? 8 : 3 });
+  expect(lab.texts.slice(sent)).toEqual([]);
+  lab.serve(12, "east", { "web-east": 0 });
+  expect(lab.texts.slice(sent)).toEqual([expect.stringMatching(/^No longer critical/)]);
 });
 
 test("INC-1: an endpoint that fails its check beside a working one is a warning", () => {

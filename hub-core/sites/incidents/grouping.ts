@@ -11,11 +11,22 @@ const OUTSIDE_REACH_MS: DurationMs = 60_000;
 const isOutside = ({ kind }: Fault): boolean => kind === "site" || kind === "address";
 const isForecast = ({ kind }: Fault): boolean => kind === "certificate" || kind === "disk";
 
+/** A service that goes down prefers the incident about its own clusters to one that only began with it. */
+export function incidentFor<T extends Pick<Report, "beganAt" | "faults">>(
+  fault: Fault,
+  open: readonly T[],
+  windowMs: DurationMs,
+): T | undefined {
+  const fits = (incident: T): boolean => belongsTo(fault, incident, windowMs);
+  const isOwn = ({ faults }: T): boolean => faults.some(({ services }) => services.includes(fault.name));
+  return (fault.kind === "service" && open.find((each) => isOwn(each) && fits(each))) || open.find(fits);
+}
+
 /**
  * True if `fault` belongs to the open incident. Faults that begin within `windowMs` of each other count as
  * simultaneous.
  */
-export function belongsTo(fault: Fault, incident: Pick<Report, "beganAt" | "faults">, windowMs: DurationMs): boolean {
+function belongsTo(fault: Fault, incident: Pick<Report, "beganAt" | "faults">, windowMs: DurationMs): boolean {
   const isNear = (at: Millis): boolean => Math.abs(fault.since - at) <= windowMs;
   const isSimultaneous = isNear(incident.beganAt);
   return incident.faults.some((known) => {

@@ -18,9 +18,20 @@ export interface Doubt extends ServiceName {
 const REPORTED_WITHIN_MS: DurationMs = 15_000;
 /** Each request halves the weight of the earlier ones. Two failures in a row exceed this share, and one does not. */
 const MOST_FAILED = 0.55;
+/** If about half of the requests fail, the share crosses its limit every few requests, and each crossing is announced. */
+const CALM_MS: DurationMs = 10_000;
+
+interface Latest {
+  readonly at: Millis;
+  readonly failed: number;
+  /** When the share of failures was last above its limit. */
+  readonly exceededAt: Millis;
+}
+
+const NONE: Latest = { at: Number.NEGATIVE_INFINITY, failed: 1, exceededAt: Number.NEGATIVE_INFINITY };
 
 export class LatestAnswers {
-  readonly #latest = new BoundedMap<string, { readonly at: Millis; readonly failed: number }>(MAX_SERIES);
+  readonly #latest = new BoundedMap<string, Latest>(MAX_SERIES);
   /** The result of the last review for each doubted service. */
   #reviewed = new Map<string, boolean | null>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
@@ -32,8 +43,13 @@ export class LatestAnswers {
       const requests = own.reduce((sum, row) => sum + row.requests, 0);
       if (requests === 0) continue;
       const share = own.reduce((sum, row) => sum + row.failed + (row.abandoned ?? 0), 0) / requests;
-      const failed = share + 0.5 ** requests * ((this.#latest.get(key)?.failed ?? share) - share);
-      this.#latest.renew(key, { at: now, failed });
+      const before = this.#latest.get(key);
+      const failed = share + 0.5 ** requests * ((before?.failed ?? share) - share);
+      this.#latest.renew(key, {
+        at: now,
+        failed,
+        exceededAt: failed > MOST_FAILED ? now : (before ?? NONE).exceededAt,
+      });
       hasChanged ||= this.#reviewed.has(key) && this.#reviewed.get(key) !== failed <= MOST_FAILED;
     }
     return hasChanged;
@@ -52,12 +68,13 @@ export class LatestAnswers {
     this.#reviewed = new Map();
     const known = doubts.flatMap(({ since, ...name }) => {
       if (this.#reviewed.has(serviceKey(name))) return [];
-      const { at, failed } = this.#latest.get(serviceKey(name)) ?? { at: Number.NEGATIVE_INFINITY, failed: 1 };
-      const isServed = failed <= MOST_FAILED;
+      const { at, failed, exceededAt } = this.#latest.get(serviceKey(name)) ?? NONE;
+      const isCalm = Math.abs(now - exceededAt) >= CALM_MS;
+      const isServed = failed <= MOST_FAILED && isCalm;
       const until = at + (at > since + REPORTED_WITHIN_MS ? QUIET_MS : REPORTED_WITHIN_MS);
       this.#reviewed.set(serviceKey(name), now < until ? isServed : null);
       if (now >= until) return [];
-      this.#dueAt = Math.min(this.#dueAt, until);
+      this.#dueAt = Math.min(this.#dueAt, until, isCalm ? until : exceededAt + CALM_MS);
       return [{ ...name, isServed }];
     });
     return known.slice(0, MAX_ERROR_ALARMS);

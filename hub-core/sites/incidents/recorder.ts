@@ -12,7 +12,7 @@ import type { Host } from "../../hub/feature.ts";
 import { returnNear } from "./absence.ts";
 import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemaining } from "./evidence.ts";
 import { causesFirst, findFaults, hurtsVisitors, outcomeOf, subjectOf } from "./faults.ts";
-import { belongsTo } from "./grouping.ts";
+import { incidentFor } from "./grouping.ts";
 import { keepDecisions } from "./kept-decisions.ts";
 import type { Ledger } from "./ledger.ts";
 import { affectedService, type Fault, fault as faultCodec, priorChange, type Report } from "./records.ts";
@@ -145,9 +145,7 @@ export class Recorder {
       if (!draft && isGathering) continue;
       // The hub that recorded this region's absence may have announced its end just before it was lost itself.
       const candidates = fault.kind === "region" ? drafts.filter(({ faults }) => !faults.some(isOwnRegion)) : drafts;
-      draft ??=
-        candidates.find((each) => belongsTo(fault, each, this.#windowMs)) ??
-        (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
+      draft ??= incidentFor(fault, candidates, this.#windowMs) ?? (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
       if (!draft) {
         isGathering = !this.#isGathered(fault, scene);
         if (isGathering) continue;
