@@ -9,6 +9,8 @@ import { ANSWER_WITHIN_MS } from "./timeouts.ts";
 
 const RENEWALS_PER_TTL = 6;
 const RETRY_MS = 250;
+/** The hubs also grant a lease whose request was aborted, and only their answer has the id for releasing it. */
+const LATE_GRANT_MS = 2_000;
 
 export class Lease {
   readonly id: string;
@@ -21,10 +23,17 @@ export class Lease {
   readonly #input: { param: { id: string }; query: { scope: string | undefined }; header: object };
   readonly #over = new AbortController();
 
+  /** May return a lease shortly after the signal has aborted. The caller must release that one too. */
   static async grant(call: Client["call"], ttlMs: number, options: ScopeOptions): Promise<Lease> {
+    const { signal } = options;
+    signal?.throwIfAborted();
     const requestedAt = steadyNow();
     const json = { ttl_ms: ttlMs, scope: scopeOf(options) };
-    const { lease_id } = await call(({ api }) => api.leases.$post({ header: {}, json }, initOf(options)));
+    const { lease_id } = await scoped(null, (request) => {
+      const giveUp = (): void => void pause(LATE_GRANT_MS, request.signal).then(() => request.abort(signal?.reason));
+      signal?.addEventListener("abort", giveUp, { signal: request.signal });
+      return call(({ api }) => api.leases.$post({ header: {}, json }, initOf(request)));
+    });
     return new Lease(call, lease_id, json.scope, ttlMs, requestedAt);
   }
 

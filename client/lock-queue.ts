@@ -186,6 +186,7 @@ class Waiter {
     if (known && !known.ended.aborted) return known;
     const lease = await Lease.grant(this.#access.within(ttlMs), ttlMs, this.#options);
     this.#leases.set(ttlMs, lease);
+    this.#stop.signal.throwIfAborted();
     return lease;
   }
 

@@ -262,6 +262,16 @@ scenario("a timeout, an abort and failing work leave no lease, even with the lon
   expect(await mpreg.call(({ api }) => api.leases.$get({ query: {} }))).toMatchObject({ leases: [] });
 });
 
+scenario("a wait that ends while its lease is being granted leaves no lease", async ({ mpreg }) => {
+  await mpreg.lock("l", async () => {
+    for (let ms = 10; ms < 250; ms += 30) {
+      await expect(mpreg.lock("l", untilLost, { timeoutMs: ms })).rejects.toMatchObject({ code: "lock_held" });
+      await expect(mpreg.lock("l", untilLost, { signal: AbortSignal.timeout(ms) })).rejects.toThrow("too late");
+      expect((await mpreg.call(({ api }) => api.leases.$get({ query: {} }))).leases, `after ${ms} ms`).toHaveLength(1);
+    }
+  });
+});
+
 scenario("a candidate outlasts an outage of the source of its tokens", async ({ internet: { edges } }) => {
   let downUntil = 0;
   const token = async (): Promise<null> => (Date.now() < downUntil ? Promise.reject(new Error("no token")) : null);
