@@ -70,6 +70,21 @@ test("REG-74: a removal outranks whatever was asked of the cluster on the other 
   for (const id of EVERYONE) expect(world.registry(id).catalog.cluster("a")).toBeUndefined();
 });
 
+test.each([
+  ["r2-l1", "r1-l1"],
+  ["r1-l1", "r2-l1"],
+])("REG-74: after a removal and a registration at %s, a later registration at %s wins", (first, second) => {
+  const world = divided();
+  ask(world, first, { kind: "cluster-remove", clusterId: "a" });
+  world.register(first, "a", { metadata: { team: "earlier" } });
+  world.run(1_000);
+  world.register(second, "a", { metadata: { team: "later" } });
+  world.heal(ISLAND);
+  world.run(20_000);
+  expect(everywhere(world).size).toBe(1);
+  expect(world.registry("g").catalog.cluster("a")?.record.metadata).toEqual({ team: "later" });
+});
+
 test("REG-74: a request that was not replicated before a crash takes effect after the restart", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);

@@ -89,7 +89,8 @@ export class ClusterIndex {
 
   /**
    * True if the hub's losing record contains a later client request than the winning record of the same lifetime or
-   * the winning deregistration, or was registered after a user's removal, or comes from a newer declaration.
+   * the winning deregistration, or was registered after a user's removal or after the winning record of a newer
+   * lifetime, or comes from a newer declaration.
    */
   shouldReclaim(hub: HubId, clusterId: ClusterId): boolean {
     const claims = this.of(clusterId);
@@ -99,7 +100,8 @@ export class ClusterIndex {
     if (best?.kind === "tombstone")
       return (isEndOfLifetime(best.incarnation) ? own.registeredAt : own.directedAt) > best.deletedAt;
     if (best?.kind !== "cluster") return false;
-    return hasLaterRequest(own, best) || (own.declaredIn > best.declaredIn && own.directedAt >= best.directedAt);
+    if (hasLaterRequest(own, best) || hasLaterRegistration(own, best)) return true;
+    return own.declaredIn > best.declaredIn && own.directedAt >= best.directedAt;
   }
 
   /**
@@ -194,6 +196,13 @@ function hasLaterRequest(a: ClusterRecord, b: ClusterRecord): boolean {
   // 0 means unknown: the record passed through a hub of an older version, which drops this field.
   if (b.directedAt === 0) return false;
   return a.directedAt > b.directedAt && endOfLifetime(a.incarnation) === endOfLifetime(b.incarnation);
+}
+
+/** A registration that follows `b`'s also follows the removal that began `b`'s lifetime, so lifetimes do not matter. */
+function hasLaterRegistration(a: ClusterRecord, b: ClusterRecord): boolean {
+  // Declarations decide about their own clusters. A record from an older build has no time of registration.
+  if (a.declaredIn > 0 || b.declaredIn > 0 || b.registeredAt === 0) return false;
+  return a.registeredAt > b.registeredAt && a.directedAt > b.directedAt;
 }
 
 function directedAt(body: Claim["body"]): Millis {
