@@ -1,5 +1,6 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { regionDrained } from "./hub-duties.ts";
+import { CommandError } from "../errors.ts";
+import { drain, regionDrained } from "./hub-duties.ts";
 
 afterEach(() => void vi.useRealTimers().unstubAllGlobals());
 
@@ -17,4 +18,11 @@ test("when one hub cannot drain, all other requests have ended before the error 
   await expect(regionDrained(access, [["lost", "slow"]], { withinMs: 500 })).rejects.toThrow("nobody answers");
   // One request begins the drain, and four more use up the time.
   expect(asked).toEqual({ lost: 3, slow: 5 });
+});
+
+test("a hub that does not answer is named, and is not reported as a fault of the command", async () => {
+  vi.stubGlobal("fetch", () => Promise.reject(new DOMException("too late", "TimeoutError")));
+  const draining = drain({ url: "http://edge", token: () => "" }, "cut-off");
+  await expect(draining).rejects.toThrow(CommandError);
+  await expect(draining).rejects.toThrow(/^cut-off did not answer through http:\/\/edge .* may still take effect/);
 });

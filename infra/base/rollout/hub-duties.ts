@@ -2,7 +2,9 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type * as answers from "../../../client/answers.ts";
+import { reasonOf } from "../../../client/errors.ts";
 import { fetchAsMpreg } from "../../../client/user-agent.ts";
+import { CommandError } from "../errors.ts";
 import { all } from "./all.ts";
 
 /** An edge URL and a token for calling hubs through it. */
@@ -147,13 +149,17 @@ async function follow<T>(ask: () => Promise<T>, isDone: (answer: T) => boolean, 
 }
 
 async function post<T>({ url, token }: Access, hub: string, verb: string, body?: object): Promise<T> {
+  const unanswered = (error: unknown): never => {
+    const advice = "The request may still take effect. Try again when the hub can be reached.";
+    throw new CommandError(`${hub} did not answer through ${url} (${reasonOf(error)}). ${advice}`);
+  };
   const response = await fetchAsMpreg(`${url}/hubs/${encodeURIComponent(hub)}/admin/${verb}`, {
     method: "POST",
     headers: { authorization: `Bearer ${await token()}`, "content-type": "application/json" },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
-  });
-  const text = await response.text();
+  }).catch(unanswered);
+  const text = await response.text().catch(unanswered);
   if (response.ok) return JSON.parse(text) as T;
   throw new HubRefused(hub, response.status, detailOf(text));
 }
