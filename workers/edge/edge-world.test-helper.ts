@@ -49,6 +49,8 @@ export interface EdgeWorld {
   readonly cut: Set<string>;
   /** Regions whose edge refuses connections. */
   readonly down: Set<string>;
+  /** Regions whose hubs the catalog lists as failed. */
+  readonly failed: Set<string>;
   /** The static assets binding, if any. */
   assets: NonNullable<Env["ASSETS"]> | null;
   /** Sends a request to the edge of `init.region` (default: us-east). */
@@ -76,6 +78,7 @@ export function edgeWorld(): EdgeWorld {
     hubsAway: false,
     cut: new Set(),
     down: new Set(),
+    failed: new Set(),
     assets: null,
     send: async (path, options = {}) => arrive(world, await requestOf(path, options)),
     sendAndWait: (path, options) => inVirtualTime(() => world.send(path, options)),
@@ -85,6 +88,7 @@ export function edgeWorld(): EdgeWorld {
     world.callers.length = 0;
     world.cut.clear();
     world.down.clear();
+    world.failed.clear();
     world.localHubs = [];
     world.says = () => answered({});
     world.hubsAway = false;
@@ -140,7 +144,10 @@ async function arrive(world: EdgeWorld, request: Request): Promise<Response> {
 function envOf(world: EdgeWorld, region: string): Env {
   const ask = async (hub: string, question: HubRequest): Promise<Reply> => {
     if (world.hubsAway) throw new Error("the object was reset");
-    if (question.kind === "registry-status") return answered({ hubs: HUBS });
+    if (question.kind === "registry-status")
+      return answered({
+        hubs: HUBS.map((each) => (world.failed.has(each.region ?? "") ? { ...each, state: "failed" } : each)),
+      });
     if (question.kind === "locate") {
       const found = HUBS.find(({ hub_id }) => hub_id === question.hubId);
       return answered({ ...found, address: `https://${found?.region}.example` });

@@ -80,3 +80,12 @@ test("a backup fails for a region that has joined and has no live hub, until tha
   const taken = await (await backup({ groups: [] })).json();
   expect(taken).toMatchObject({ federation_groups: ["global", "eu-west", "us-east"] });
 });
+
+test("a restore is refused without asking a region whose hubs have all failed", async () => {
+  const json = await (await backup({ groups: ["us-east", "eu-west"] })).json();
+  world.failed.add("eu-west");
+  vi.mocked(fetch).mockClear();
+  const refusal = await (await world.sendAndWait("/admin/restore", { method: "POST", role: "admin", json })).json();
+  expect(refusal).toMatchObject({ status: 503, code: "region_unreachable", region: "eu-west" });
+  expect(fetch).not.toHaveBeenCalled();
+});

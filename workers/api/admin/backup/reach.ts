@@ -26,6 +26,13 @@ export function isHere({ env }: HubContext, group: GroupId): boolean {
   return hostedMembers(group, env.deployment).length > 0;
 }
 
+/** The regions in which every hub of the region's group has failed. */
+export function failedRegions(hubs: readonly { region: GroupId; tier: string; state: string }[]): GroupId[] {
+  const members = hubs.filter(({ tier, state }) => tier !== "global" && state !== "left");
+  const regions = [...Map.groupBy(members, ({ region }) => region)];
+  return regions.filter(([, all]) => all.every(({ state }) => state === "failed")).map(([region]) => region);
+}
+
 export function askHere<K extends RequestKind>(
   c: HubContext,
   group: GroupId,

@@ -1,9 +1,10 @@
 /** Restores a backup at an edge that has a hub of the global group. Other regions' edges restore their own groups. */
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import type { GroupId } from "../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { restoreProposals } from "./proposals.ts";
-import { askElsewhere, audited, isHere } from "./reach.ts";
+import { askElsewhere, askHere, audited, failedRegions, isHere } from "./reach.ts";
 import {
   type Backup,
   checksumOf,
@@ -86,12 +87,23 @@ async function restoreGroup(
   return declarations.ok ? answered({ ...restored, declarations: declarations.value }) : declarations;
 }
 
+/** A region that is cut off refuses no connection, so asking it would take minutes. In doubt, the region is asked. */
+async function hasFailed(c: HubContext, group: GroupId): Promise<boolean> {
+  if (c.env.handover.redirects > 0) return false;
+  const status = await askHere(c, GLOBAL_GROUP, { kind: "registry-status" }, { effect: "read" });
+  return status.ok && failedRegions(status.value.hubs).includes(group);
+}
+
 async function restoreElsewhere(
   c: HubContext,
   { format, federation, federation_groups, created_at }: Backup,
   saved: GroupBackup,
   { replace, check, ignoreClock }: RestoreOptions,
 ): Promise<Reply<RestoredGroup>> {
+  if (check && (await hasFailed(c, saved.group))) {
+    const detail = `No hub of ${saved.group} is reachable, so its keys cannot be restored. Bring the region back, or skip it with mpreg restore --without ${saved.group}.`;
+    return refused(503, "region_unreachable", detail, { region: saved.group });
+  }
   const query = {
     ...(replace && { replace: "everything" }),
     ...(check && { check: "only" }),

@@ -6,7 +6,7 @@ import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { jsonBytes, MAX_BACKUP_BYTES } from "../../../pipeline/http/index.ts";
 import { proposalBackup, proposalsOf } from "./proposals.ts";
-import { askElsewhere, audited, isHere } from "./reach.ts";
+import { askElsewhere, audited, failedRegions, isHere } from "./reach.ts";
 import {
   type Asked,
   type Backup,
@@ -111,10 +111,8 @@ async function failedHubs(
 ): Promise<Reply<HubId[]>> {
   const status = await askComplete(c, { kind: "registry-status" });
   if (!status.ok) return status;
-  const hubs = status.value.hubs.filter(({ tier, state }) => tier !== "global" && state !== "left");
-  for (const [region, members] of Map.groupBy(hubs, (hub) => hub.region)) {
-    if (required.includes(region) && members.every(({ state }) => state === "failed")) return unreachable(region);
-  }
+  const lost = failedRegions(status.value.hubs).find((region) => required.includes(region));
+  if (lost !== undefined) return unreachable(lost);
   // The catalog lacks a configured hub that has never connected.
   const states = new Map(status.value.hubs.map(({ hub_id, state }) => [hub_id, state]));
   const all = [...c.env.deployment.federation.hubs, ...status.value.hubs.map((hub) => ({ ...hub, id: hub.hub_id }))];
