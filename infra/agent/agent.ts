@@ -175,7 +175,12 @@ export class Agent implements AgentPart {
     this.#socket = socket;
     try {
       const report = this.#reportOf(await this.#probe());
-      if (await this.#register(socket, report)) await this.#report(socket, report);
+      const isRegistered = await this.#register(socket, report).catch((error: unknown) => {
+        // A hub that has left accepts each socket and closes it at once, so its edge counts as failed.
+        if (error instanceof SocketClosed) this.#failed();
+        throw error;
+      });
+      if (isRegistered) await this.#report(socket, report);
       return socket.closing;
     } finally {
       // On shutdown the socket is still needed to drain and deregister.
