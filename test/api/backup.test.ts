@@ -119,6 +119,24 @@ test("a restore into a non-empty federation requires replace=everything", async 
   expect(keysOf(await backup())).toEqual({ a: 1 });
 });
 
+test("replace=everything keeps later revocations, and restores one that covers more tokens", async () => {
+  const revoke = async (subject: string, hoursAgo: number): Promise<void> => {
+    const body = JSON.stringify({ subject, issued_before_at: new Date(Date.now() - hoursAgo * 3_600_000) });
+    expect((await edge.send("/admin/revocations", { method: "POST", role: "admin", body })).ok).toBe(true);
+  };
+  await revoke("twice", 0.2);
+  await revoke("narrowed", 0);
+  const taken = await backup();
+  await revoke("twice", 0);
+  await revoke("later", 0);
+  await edge.send("/admin/revocations/subjects/narrowed", { method: "DELETE", role: "admin" });
+  await revoke("narrowed", 0.2);
+  const narrowed = "mpreg/revoked/subjects/narrowed";
+  const expected = { ...keysOf(await backup()), [narrowed]: keysOf(taken)[narrowed] };
+  expect(await restore(taken, "?replace=everything")).toMatchObject({ body: { groups: [{ written: 1, deleted: 0 }] } });
+  expect(keysOf(await backup())).toEqual(expected);
+});
+
 test("replace=everything undoes decisions made after the backup", async () => {
   const taken = await backup();
   await edge.send("/admin/config", { method: "PUT", role: "admin", body: '{"gossip":{"fanout":4}}' });

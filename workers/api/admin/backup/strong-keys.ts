@@ -73,15 +73,25 @@ async function planFor(
   const conflicts = replace ? [] : [...differing, ...present.value.leased];
   if (conflicts.length > 0) return notEmpty(`Group ${group} has keys`, conflicts, { group, keys: conflicts.length });
   const surplus = [...here.map(([key]) => key), ...present.value.leased].filter(
-    (key) => !wanted.has(key) && !isBalloted(key),
+    (key) => !wanted.has(key) && !isBalloted(key) && !isRevocation(key),
   );
   // Reset configuration overrides that the backup lacks. Removed regions stay removed, because they may be gone.
   const overrides = here.find(([key]) => key === CONFIG_KEY)?.[1];
   const config = overrides === undefined ? null : withPresentSplits(wanted.get(CONFIG_KEY) ?? "{}", overrides);
   const keys = wanted.size;
   if (config) wanted.set(CONFIG_KEY, config.text);
+  // A restore must not make a revoked token valid again.
+  for (const [key, value] of here)
+    if (isRevocation(key) && !revokesMore(wanted.get(key), value)) wanted.set(key, value);
   const missing = [...wanted].filter(([key, value]) => present.value.keys.get(key) !== value);
   return answered({ group, revision, keys, missing, surplus, keptSplits: config?.kept ?? [] });
+}
+
+/** A subject that was revoked twice has one key, and the later time covers more of its tokens. */
+function revokesMore(savedText: string | undefined, presentText: string): boolean {
+  const untilOf = (text: string): Millis =>
+    Date.parse((JSON.parse(text) as { issued_before_at?: string } | null)?.issued_before_at ?? "");
+  return savedText !== undefined && untilOf(savedText) > untilOf(presentText);
 }
 
 /** A split may be all that keeps clients from a version, so a restore changes none. */
