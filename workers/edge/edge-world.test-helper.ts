@@ -31,7 +31,7 @@ const HUBS = [
   ["regional-us", "regional", "us-east"],
   ["regional-eu", "regional", "eu-west"],
   ["regional-ap", "regional", "ap-south"],
-].map(([hub_id = "", tier, region]) => ({ hub_id, tier, region, state: "alive" }));
+].map(([hub_id, tier, region]) => ({ hub_id, tier, region, state: "alive" }));
 
 export type Says = (hub: string, question: HubRequest) => Reply | Promise<Reply> | "dead" | "silent";
 
@@ -49,8 +49,8 @@ export interface EdgeWorld {
   readonly cut: Set<string>;
   /** Regions whose edge refuses connections. */
   readonly down: Set<string>;
-  /** Hubs that the catalog lists as failed. */
-  failed: readonly string[];
+  /** Regions whose hubs the catalog lists as failed. */
+  readonly failed: Set<string>;
   /** The static assets binding, if any. */
   assets: NonNullable<Env["ASSETS"]> | null;
   /** Sends a request to the edge of `init.region` (default: us-east). */
@@ -72,13 +72,13 @@ interface SendOptions {
 export function edgeWorld(): EdgeWorld {
   const world: EdgeWorld = {
     localHubs: [],
-    failed: [],
     asked: [],
     callers: [],
     says: () => answered({}),
     hubsAway: false,
     cut: new Set(),
     down: new Set(),
+    failed: new Set(),
     assets: null,
     send: async (path, options = {}) => arrive(world, await requestOf(path, options)),
     sendAndWait: (path, options) => inVirtualTime(() => world.send(path, options)),
@@ -88,8 +88,8 @@ export function edgeWorld(): EdgeWorld {
     world.callers.length = 0;
     world.cut.clear();
     world.down.clear();
+    world.failed.clear();
     world.localHubs = [];
-    world.failed = [];
     world.says = () => answered({});
     world.hubsAway = false;
     world.assets = null;
@@ -146,7 +146,7 @@ function envOf(world: EdgeWorld, region: string): Env {
     if (world.hubsAway) throw new Error("the object was reset");
     if (question.kind === "registry-status")
       return answered({
-        hubs: HUBS.map((one) => (world.failed.includes(one.hub_id) ? { ...one, state: "failed" } : one)),
+        hubs: HUBS.map((each) => (world.failed.has(each.region ?? "") ? { ...each, state: "failed" } : each)),
       });
     if (question.kind === "locate") {
       const found = HUBS.find(({ hub_id }) => hub_id === question.hubId);

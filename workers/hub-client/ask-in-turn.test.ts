@@ -42,7 +42,7 @@ test("unconfigured hubs are found through the catalog", async () => {
 });
 
 test("a group whose unconfigured hubs have all failed is unavailable, not unknown", async () => {
-  world.failed = ["regional-ap"];
+  world.failed.add("ap-south");
   const response = await put("/api/state/k?scope=region:ap-south");
   expect(await response.json()).toMatchObject({ status: 503, code: "region_unreachable", reached: false });
 });
