@@ -1,4 +1,5 @@
 /** Records the acknowledged writes to eventual keys, and checks every hub against them at the end. */
+import { isNode } from "../../../hub-core/base/config/hub-config.ts";
 import type { Json } from "../../../hub-core/base/types.ts";
 import type { EventualValue } from "../../../hub-core/protocols/state/index.ts";
 import type { SimHub } from "../sim-hub.ts";
@@ -6,9 +7,9 @@ import type { SimHub } from "../sim-hub.ts";
 /** The hub and storage epoch that acknowledged a write. The write may be lost together with that storage. */
 export interface Place {
   readonly hub: SimHub;
-  readonly epoch: number;
-  /** True once all live hubs had the write. It must then survive any storage loss. */
-  isEverywhere: boolean;
+  epoch: number;
+  /** The processes that had the write when all live hubs last agreed on its key. */
+  copies: readonly { readonly hub: SimHub; readonly run: number }[];
 }
 
 interface Counted {
@@ -40,11 +41,14 @@ interface Register {
 }
 
 export function placeOf(hub: SimHub): Place {
-  return { hub, epoch: hub.storage.epoch, isEverywhere: false };
+  return { hub, epoch: hub.storage.epoch, copies: [] };
 }
 
+/** Only nodes store each other's writes (REG-104). Any other hub's copy ends with its process. */
 function binds(place: Place | null): boolean {
-  return place !== null && (place.isEverywhere || place.hub.storage.epoch === place.epoch);
+  if (place === null) return false;
+  if (place.hub.storage.epoch === place.epoch) return true;
+  return place.copies.some(({ hub, run }) => isNode(hub.config) || (hub.alive && hub.run === run));
 }
 
 export class StateLedger {
@@ -90,10 +94,14 @@ export class StateLedger {
   }
 
   /** All hubs read the key alike: what was promised until now is with all of them. */
-  isEverywhere(key: string): void {
-    // A hub that is down was not queried, and may hold writes that no other hub has received.
-    for (const place of this.#placesOf(key))
-      if (place?.hub.alive && place.hub.storage.epoch === place.epoch) place.isEverywhere = true;
+  isEverywhere(key: string, hubs: readonly SimHub[]): void {
+    const copies = hubs.map((hub) => ({ hub, run: hub.run }));
+    for (const place of this.#placesOf(key)) {
+      if (!place || !binds(place)) continue;
+      // A hub that is down was not queried, and may hold writes that no other hub has received.
+      if (place.hub.alive) Object.assign(place, { copies, epoch: place.hub.storage.epoch });
+      else if (place.copies.some(({ hub, run }) => hub.alive && hub.run === run)) place.copies = copies;
+    }
   }
 
   #placesOf(key: string): (Place | null)[] {

@@ -116,13 +116,14 @@ class Writers {
 
   /** Records which acknowledged writes have reached all live hubs. */
   look(): void {
-    const states = this.#world.hubs.flatMap((hub) => this.#world.inspect(hub)?.state ?? []);
+    const live = this.#world.hubs.filter((hub) => this.#world.inspect(hub)?.state);
+    const states = live.flatMap((hub) => this.#world.inspect(hub)?.state ?? []);
     // The writes of a hub that runs alone have reached no second disk.
     if (states.length < 2) return;
     for (const key of this.#ledger.keys) {
       const versions = new Set(states.map((state) => state.read(key)?.version));
       // A missing key is ambiguous, because the hub may have received a deletion or nothing at all.
-      if (versions.size === 1 && !versions.has(undefined)) this.#ledger.isEverywhere(key);
+      if (versions.size === 1 && !versions.has(undefined)) this.#ledger.isEverywhere(key, live);
     }
   }
 
