@@ -27,8 +27,12 @@ export function announcementsOf(incident: Incident, before: Report | null): Anno
       impact: impactOf(report, tally),
       path: `/console/incidents?id=${id}`,
     };
-    if (report.endedAt !== null) return [{ ...announcement, phase: "ended" }];
     const earlier = before && visibleTo({ ...incident, report: before }, mayRead)?.report;
+    // The hub that ended the incident may not have known of its harm.
+    if (report.endedAt !== null)
+      return [
+        { ...announcement, phase: "ended", severity: earlier?.faults.some(hurtsVisitors) ? "critical" : severity },
+      ];
     if (!earlier) return [{ ...announcement, phase: "opened" }];
     // The first harm has the same id on both sides of a partition. Later changes are told apart by their revision.
     const again = { ...announcement, ...(earlier.faults.some(hurtsVisitors) && { round: report.revision }) };

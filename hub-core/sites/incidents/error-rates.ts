@@ -45,6 +45,8 @@ interface Series {
   relief: { at: Millis; successes: number };
   /** The time of the last request during the alarm, and how many other clusters have served since. */
   idle: { since: Millis; served: number };
+  /** The usual pause between the requests that raised the alarm. */
+  gapMs: DurationMs;
 }
 
 /** At the usual rate, fewer than one in e¹⁴ requests reaches this score. */
@@ -82,6 +84,7 @@ export class ErrorRates {
   readonly #serving: () => Serving;
   readonly #series = new Map<string, Series>();
   readonly #raised = new Set<Series>();
+  #idleAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(catalog: CatalogView, serving: () => Serving) {
     this.#serving = serving;
@@ -123,7 +126,7 @@ export class ErrorRates {
   }
 
   nextDeadline(): Millis {
-    let next = Number.POSITIVE_INFINITY;
+    let next = this.#idleAt;
     for (const { clearAt } of this.#raised) next = Math.min(next, clearAt);
     return next;
   }
@@ -131,6 +134,20 @@ export class ErrorRates {
   /** The next review ends these alarms. If the errors go on, they raise new ones. */
   withdraw(isOver: (alarm: ErrorAlarm) => boolean): void {
     for (const series of this.#raised) if (series.alarm && isOver(series.alarm)) series.clearAt = 0;
+  }
+
+  /**
+   * An edge reports to another hub while its own is away, and leaves an alarm there that gets no more requests. On a
+   * quiet site, a pause shows that only if it is much longer than the usual one.
+   */
+  withdrawIdle(isServedElsewhere: (source: Source) => boolean, now: Millis): void {
+    this.#idleAt = Number.POSITIVE_INFINITY;
+    for (const series of this.#raised) {
+      if (!isServedElsewhere(series.source)) continue;
+      const at = series.idle.since + Math.max(IDLE.afterMs, Math.ceil(IDLE.leastServed * series.gapMs));
+      if (at <= now) series.clearAt = 0;
+      else this.#idleAt = Math.min(this.#idleAt, at);
+    }
   }
 
   /** Ends the alarms that are over, and returns the others. */
@@ -187,6 +204,7 @@ export class ErrorRates {
     Object.assign(series, { score: THRESHOLD, alarm: { ...series.source, ...run }, clearAt: now + QUIET_MS });
     series.relief = reliefAfter(run, now);
     series.idle = { since: now, served: 0 };
+    series.gapMs = (now - run.since) / run.requests;
     this.#raised.add(series);
   }
 
@@ -208,6 +226,7 @@ export class ErrorRates {
         mutedUntil: 0,
         relief: { at: 0, successes: 0 },
         idle: { since: 0, served: 0 },
+        gapMs: 0,
       });
     }
     return this.#series.get(key);

@@ -302,6 +302,29 @@ test("INC-3: a hub that returns with an old alarm opens no second incident, but 
   expect(errors()).toMatchObject([{ state: "open" }, { state: "ended" }]);
 });
 
+test.each([
+  ["ends if another hub sees successes", 0, "ended"],
+  ["stays if another hub sees no requests", null, "open"],
+])("INC-3: an alarm at a hub that gets no more requests %s", (_, failed, state) => {
+  const lab = new Lab();
+  lab.serve(3, "west", { "": 10 });
+  const serve = (seconds: number) => lab.serve(seconds, "east", failed === null ? {} : { "web-east": failed });
+  serve(70);
+  expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
+  serve(10);
+  expect(lab.list()).toMatchObject([{ state }]);
+});
+
+test("INC-3: successes at another hub do not end an alarm in the usual pause between its requests", () => {
+  const lab = new Lab();
+  const row = { namespace: "default", service: "web", clusterId: null, requests: 2, failed: 2, failovers: 0 };
+  for (let n = 0; n < 4; n++) {
+    lab.world.act("west", (hub, { now }) => hub.features.view.incidents.counted([row], now));
+    lab.serve(90, "east", { "web-east": 0 });
+  }
+  expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
+});
+
 test("INC-1, INC-6: the loss of the last cluster is announced as an outage, also if it was drained", () => {
   const lab = new Lab();
   lab.dead.add("web-west");
@@ -376,6 +399,42 @@ test("INC-7, INC-12: both sides of a partition give a fault the same id, and agr
     ["cluster web-west"],
   ]);
 });
+
+test.each([0, 8])(
+  "NOTIFY-7: both alerts close if a hub that knew of no harm ends the incident after %i days",
+  (days) => {
+    const lab = new Lab();
+    const alerts = new Set<string>();
+    lab.world.receive = ({ body }) => {
+      const { event_action, dedup_key } = JSON.parse(body);
+      if (event_action === "trigger") alerts.add(dedup_key);
+      if (event_action === "resolve") alerts.delete(dedup_key);
+      return { kind: "answered", status: 202, retryAfterMs: 0, text: "" };
+    };
+    const pager = { name: "pager", type: "pagerduty", secret: "k".repeat(32) } as const;
+    lab.api.apply("east", { ...declaration([service("web", [])]), notifications: [pager] }, ADMIN);
+    lab.world.run(1_500);
+    lab.dead.add("web-east");
+    lab.world.run(5_000);
+    const id = lab.list()[0]?.id;
+    const open = () => [...alerts].filter((key) => key.startsWith(`${id}/`));
+    lab.world.kill("east");
+    lab.dead.add("web-west");
+    lab.world.run(20_000);
+    lab.dead.delete("web-west");
+    lab.world.run(20_000);
+    expect(open()).toHaveLength(2);
+    lab.world.kill("west");
+    lab.dead.clear();
+    lab.world.stepClock(days * DAY);
+    lab.world.restart("east");
+    lab.world.run(60_000);
+    expect(open()).toEqual([`${id}/critical/default`]);
+    lab.world.restart("west");
+    lab.world.run(30_000);
+    expect(open()).toEqual([]);
+  },
+);
 
 test("INC-7: an outage that begins during a partition is one incident afterwards, and is not announced as over", () => {
   const lab = new Lab();

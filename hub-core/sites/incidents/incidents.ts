@@ -22,7 +22,7 @@ import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
 import { type Sources, servingIn } from "./evidence.ts";
-import { downServices, isAbout, isAnswering, isTroubled } from "./faults.ts";
+import { downServices, hurtsVisitors, isAbout, isAnswering, isTroubled } from "./faults.ts";
 import { describeKept, replayKept } from "./kept-decisions.ts";
 import { type Doubt, LatestAnswers } from "./latest-answers.ts";
 import { Ledger } from "./ledger.ts";
@@ -224,6 +224,8 @@ export class Incidents {
     const isSettled = (alarm: ErrorAlarm): boolean => this.#ledger.isSettled(alarm, now);
     this.#errors.withdraw(isSettled);
     const { catalog } = registry;
+    const others = { catalog, alarms: new Map([...this.#ledger.alarms].filter(([hubId]) => hubId !== self.hubId)) };
+    this.#errors.withdrawIdle(({ namespace, service }) => isAnswering({ namespace, name: service }, others), now);
     const recorders = bySeniority(catalog.hubs(), INCIDENTS_SINCE);
     this.#isRecorder = recorders[0]?.hubId === self.hubId;
     if (!this.#isRecorder) this.#recorder.rest();
@@ -289,19 +291,29 @@ export class Incidents {
     if (bytesOf(alarms).join() !== bytesOf(published).join()) this.#hub.registry.publishRecord(alarms, ctx);
   }
 
-  /** The services whose checks fail although they may answer, and those whose errors no hub reports any more. */
+  /**
+   * The services whose checks fail although they may answer, those whose errors no hub reports any more, and those of
+   * sites whose errors another hub reports.
+   */
   #doubts(scene: Scene): Doubt[] {
     if (this.#hub.declarations.visited.size === 0) return [];
-    const { catalog, alarms } = scene;
+    const { catalog, alarms, self, now, hasSite } = scene;
     const raised = [...alarms].flatMap(([hubId, { errors }]) =>
-      isGone(catalog.hub(hubId)?.state ?? "left") ? [] : errors,
+      isGone(catalog.hub(hubId)?.state ?? "left") ? [] : errors.map((alarm) => ({ ...alarm, hubId })),
     );
     const silent = this.#ledger
       .open()
       .flatMap(({ report }) => report.faults.filter(({ kind, end }) => kind === "errors" && !end))
       .filter((fault) => !raised.some((alarm) => isAbout(alarm, fault)));
     const doubted = [...[...downServices(scene, true)].filter(({ mayServe }) => mayServe), ...silent];
-    return doubted.map(({ namespace, name, since }) => ({ namespace: namespace ?? "", service: name, since }));
+    const elsewhere = raised.filter(
+      ({ hubId, namespace, service }) => hubId !== self.hubId && hasSite(namespace, service),
+    );
+    return [
+      ...doubted.map(({ namespace, name, since }) => ({ namespace: namespace ?? "", service: name, since })),
+      // These errors may go on, so only recent successes count.
+      ...elsewhere.map(({ namespace, service }) => ({ namespace, service, since: now })),
+    ];
   }
 
   #views({ self, catalog, alarms, targets }: Scene): readonly OutsideView[] {
@@ -345,7 +357,7 @@ export class Incidents {
       const own = ledger.own(id)?.report;
       if (report.endedAt === null || (own ? own.endedAt !== null : !this.#open.includes(id))) continue;
       // The other hub may not have known of the alert that this one has opened.
-      if (own && severityOf(own) === "critical" && severityOf(report) !== "critical")
+      if (own?.faults.some(hurtsVisitors) && severityOf(report) !== "critical")
         this.#announce({ id, before: own }, ctx);
       const deputy = recorders.find(({ region }) => region !== registry.catalog.hub(recorder)?.region);
       // The lower revision leaves the incident with the hub that ended it.

@@ -47,7 +47,8 @@ export function eventsFor({ type }: Receiver, event: Announcement, earlier: read
   if (type !== "pagerduty") return [event];
   const second = { ...event, id: `${event.id}/critical`, subject: `${event.subject}/critical` };
   if (event.phase === "worsened") return [{ ...second, phase: "opened" }];
-  const isKnown = ({ id }: Announcement): boolean => earlier.some(({ eventId }) => eventId === id);
+  const isKnown = ({ id }: Announcement): boolean =>
+    earlier.some(({ eventId, phase }) => eventId === id && phase === "opened");
   // The records of a long incident have expired. PagerDuty ignores the end of an alert that it does not have.
   const mayHaveSecond = isKnown(second) || (!isKnown(event) && event.severity === "critical");
   return event.phase === "ended" && mayHaveSecond ? [event, second] : [event];
