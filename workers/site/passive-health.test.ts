@@ -311,7 +311,7 @@ test.each([
   await browse(32, ask);
   expect(judge.health.sick).toMatchObject([{ clusterId: "a", isEjected: true }]);
   world.does.a = undefined;
-  await browse(44, ask);
+  await browse(49, ask);
   expect(judge.health.sick).toEqual([]);
 });
 

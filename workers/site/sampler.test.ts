@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IDLE_MS } from "../../hub-core/sites/passive-health/sick-endpoint.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { Sampler } from "./sampler.ts";
 
@@ -15,10 +16,16 @@ function trials(seconds: number, passesAt: number): number[] {
   });
 }
 
-test("an ejected endpoint gets a trial after 40 s, and half as many once it has failed one", () => {
-  expect(trials(210, -1)).toEqual([40, 121, 202]);
+test("an ejected endpoint gets a trial after 50 s, and fewer once it has failed one", () => {
+  expect(trials(210, -1)).toEqual([50, 121, 192]);
+});
+
+test("PASSIVE-6: the next trial comes before the hubs take the endpoint for idle", () => {
+  const seconds = trials(600, -1);
+  const pauses = seconds.map((second, i) => second - (seconds[i - 1] ?? 0));
+  expect(1_000 * Math.max(...pauses)).toBeLessThan(IDLE_MS);
 });
 
 test("after a passed trial, the next one follows within seconds, and the pauses begin again", () => {
-  expect(trials(210, 121)).toEqual([40, 121, 125, 166]);
+  expect(trials(210, 121)).toEqual([50, 121, 125, 176]);
 });

@@ -3,16 +3,16 @@
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import { RateLimit } from "../../hub-core/base/time/rate-limit.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
-import { type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
+import { type Sample, TRIALS_APART_MS, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { keyOf } from "../../lib/proxy/outliers.ts";
 
 const SAMPLES = { perSecond: () => 4, burstMs: 5_000 };
 /** How long and how often an endpoint is avoided before a visitor tries it. */
 const SUSPECT = { trialAfterMs: 2_000, avoided: 3 };
-const SICK = { trialAfterMs: 40_000, avoided: 5 };
+const SICK = { trialAfterMs: 50_000, avoided: 5 };
 /** Each failed trial harms a visitor, and an endpoint that has failed one seldom recovers soon. */
-const STILL_SICK = { ...SICK, trialAfterMs: 80_000 };
+const STILL_SICK = { ...SICK, trialAfterMs: TRIALS_APART_MS };
 /** A kind of request that has been slow for this long is probably a long poll, and causes no more calls to the hubs. */
 const ALARMING_MS: DurationMs = 45_000;
 const FORGET_SLOW_MS: DurationMs = 600_000;

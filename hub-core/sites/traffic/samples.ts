@@ -41,6 +41,8 @@ export const FIRST_WRITE_KIND = 2 ** 31;
 
 /** A request that still waits is reported after each of these times, because its Worker may end without a sign. */
 export const WAITING_MARKS_MS = [2_000, 8_000, 20_000, 60_000] as const;
+/** The longest pause between a site's trials of a sick endpoint, if it has enough visitors. */
+export const TRIALS_APART_MS: DurationMs = 70_000;
 /** The most samples in a batch. The service that has most loses its oldest. */
 export const MAX_SAMPLES = 128;
 
