@@ -84,7 +84,7 @@ export async function groupUnknown(group: GroupId, { federation }: Deployment, h
     return refused(503, "hub_starting", detail, { groups, synced: false });
   }
   if (groups.includes(group)) {
-    const detail = `All hubs of group ${group} have failed or left. Start one of them.`;
+    const detail = `All hubs of group ${group} have failed or left. Start one of them, unless you have removed their region.`;
     return refused(503, "region_unreachable", detail, { region: group, reached: false });
   }
   return refused(404, "group_unknown", `there is no group named ${group}; groups: ${groups.join(", ")}`, {

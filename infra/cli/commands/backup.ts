@@ -73,7 +73,7 @@ export function restoreCommand(restore: Command): Command {
     )
     .option("--take-over", "let the hubs change the existing DNS records of the backup's hosts, without asking")
     .option("--ignore-clock", "restore versions that are ahead of the clock, although fencing tokens may then repeat")
-    .option("--without <region...>", "skip the keys and clusters of these regions, which no longer exist")
+    .option("--without <region...>", "skip the keys and clusters of these regions, which are gone or unreachable")
     .addOption(
       new Option("--only <region...>", "restore only the strong keys and proposals of these regions").conflicts(
         "without",

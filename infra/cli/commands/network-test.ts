@@ -62,7 +62,7 @@ async function targetsOf(options: TestOptions): Promise<URL[]> {
   const { url, region, target = url ?? region, stateDir } = options;
   if (target === undefined) {
     const { edges } = await resolveTarget(options, "viewer");
-    if (!edges) throw usageError("nodes are tested one at a time: give a node's address with --target HOST:PORT");
+    if (!edges) throw usageError("nodes and servers are tested one at a time: give an address with --target HOST:PORT");
     return edges.map((edge) => new URL(edge));
   }
   const regions = (await readFederationState(stateDir))?.regions.map(({ region }) => region) ?? [];
