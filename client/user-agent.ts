@@ -3,7 +3,7 @@ import { proxyFor, viaProxy } from "./forward-proxy.ts";
 import { credentialsWanted } from "./proxy-socket.ts";
 
 /** The version must match package.json, which a test verifies. */
-export const USER_AGENT = "mpreg/0.3.0";
+export const USER_AGENT = "mpreg/0.4.0";
 
 /** Browsers keep their own `User-Agent`, because a custom one would have to be allowed in a CORS preflight. */
 const IS_BROWSER = typeof navigator !== "undefined" && /^Mozilla\//.test(navigator.userAgent);
