@@ -8,7 +8,7 @@ export {
   REVOKED_TOKENS,
   type Revocation,
 } from "../protocols/reserved-keys/keys.ts";
-export { isRevocation } from "../protocols/reserved-keys/revocations.ts";
+export { isRevocation, Revocations, TOKEN_REVOKED } from "../protocols/reserved-keys/revocations.ts";
 export { Hub } from "./hub.ts";
 export type { NotedAction } from "./requests/operations.ts";
 export type { AnswerTo, Question, ReplyTo, Request, RequestKind, RequestOf } from "./requests/requests.ts";

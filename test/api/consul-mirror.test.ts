@@ -1,8 +1,10 @@
 /** Consul's look-ups through the edge's real entry point, in two isolates that mirror one real hub. */
+import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
 import type { HubConfig } from "../../hub-core/base/config/index.ts";
+import { REVOCATION_WAIT_MS } from "../../hub-core/base/time/edge-pace.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
 import { handle, isolateOf } from "../../workers/app.test-helper.ts";
 import { signed } from "./edge-in-process.ts";
@@ -116,10 +118,14 @@ test("concurrent look-ups share their calls to the hub", async () => {
 test("a revoked token is refused at once, and with `stale` after the next sync", async () => {
   const status = async (query: string) => (await send(there, `GET ${WEB}?${query}`, undefined, { jti: "lost" })).status;
   expect(await status("")).toBe(200);
-  await send(here, "POST /admin/revocations", { token_id: "lost" });
+  const revoking = send(here, "POST /admin/revocations", { token_id: "lost" });
+  // The hub refuses the token long before the edge acknowledges its revocation.
+  while (!asked.includes("state-put")) await setImmediate();
   expect(await status("")).toBe(403);
   await vi.advanceTimersByTimeAsync(300);
   expect([await status(""), await status("stale")]).toEqual([403, 403]);
+  await vi.advanceTimersByTimeAsync(REVOCATION_WAIT_MS);
+  expect((await revoking).status).toBe(201);
 });
 
 test("a hub of the previous build, whose mirror lacks Consul's fields, answers look-ups itself", async () => {

@@ -13,7 +13,7 @@ import { quiet } from "../../workers/base/telemetry/quiet.test-helper.ts";
 import { HeldSites } from "../../workers/edge-sites/held-sites.ts";
 import { SiteState } from "../../workers/edge-sites/state.ts";
 import { FROM_CLIENT, Handovers, Hubs, OtherRegions, onBehalfOf } from "../../workers/hub-client/index.ts";
-import { HubSync } from "../../workers/hub-client/sync/index.ts";
+import { HubSync, isRevocable } from "../../workers/hub-client/sync/index.ts";
 import { CatalogFeeds } from "../../workers/isolate/watch/feeds.ts";
 import { SharedPolls } from "../../workers/isolate/watch/shared-polls.ts";
 import { anyone, tokenKeysOf } from "../../workers/pipeline/auth/index.ts";
@@ -93,7 +93,11 @@ export async function startEdge(
     // No mirror, because it would not share the hub's virtual clock.
     decider: null,
     recentlyMirrored: () => null,
-    revokedKeys: () => null,
+    verdict(this: EdgeBindings) {
+      return isRevocable(this.caller) ? "unknown" : "valid";
+    },
+    renewed: () => null,
+    revocationWaitMs: 0,
     feature,
     client,
     sync: newSync(),

@@ -1,5 +1,5 @@
 /** Revoking single tokens or whole subjects, and undoing it. */
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { revocationPageSchema, revocationSchema } from "../../workers/api/admin/revocations.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
@@ -76,6 +76,23 @@ test("an open catalog watch ends when its subject is revoked, even for the secon
   await revoke({ subject: "ada" });
   await edge.send("/admin/undrain", { method: "POST", role: "admin" });
   expect(await next()).toContain("token_revoked");
+});
+
+test("a retry with the same Idempotency-Key gets the first answer, and another revocation with that key is refused", async () => {
+  onTestFinished(() => void vi.useRealTimers());
+  const send = (subject: string): Promise<Response> => {
+    const headers = { "idempotency-key": "once" };
+    return edge.send("/admin/revocations", {
+      method: "POST",
+      role: "admin",
+      headers,
+      body: JSON.stringify({ subject }),
+    });
+  };
+  const first = await (await send("ada")).json();
+  vi.setSystemTime(Date.now() + 5_000);
+  expect(await (await send("ada")).json()).toEqual(first);
+  expect((await send("bob")).status).toBe(422);
 });
 
 test("revocations are paginated and can be undone by name", async () => {

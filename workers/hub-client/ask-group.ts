@@ -1,5 +1,11 @@
 import type { GroupId, HubId } from "../../hub-core/base/types.ts";
-import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
+import {
+  type Request as HubRequest,
+  isRevocation,
+  type ReplyTo,
+  type RequestKind,
+  type RequestOf,
+} from "../../hub-core/hub/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import { answeredBy } from "./ask.ts";
 import { askInTurn, type TurnOptions } from "./ask-in-turn.ts";
@@ -20,9 +26,19 @@ export function askGroup<K extends RequestKind>(
   question: RequestOf<K>,
   options: GroupOptions,
 ): Promise<ReplyTo<K>> {
+  if (changesRevocation(question)) {
+    // ROUTE-82. A repeated call waits too, because the first one may have been applied only a moment ago.
+    const { deployment, revocationWaitMs: delayMs } = c.env;
+    const withinMs = agreementWithin(deployment.federation.settings.consensus) + delayMs;
+    return askMembers(c, group, question, { ...options, withinMs, delayMs });
+  }
   const own = c.env.session?.askOwnHub(group, question, c.env.caller);
   if (!own) return askMembers(c, group, question, options);
   return own.then((asked) => (asked.reply.ok ? answeredBy(c, asked) : askMembers(c, group, question, options, asked)));
+}
+
+function changesRevocation(question: HubRequest): boolean {
+  return (question.kind === "state-put" || question.kind === "state-delete") && isRevocation(question.key);
 }
 
 async function askMembers<K extends RequestKind>(

@@ -1,7 +1,7 @@
 import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
 import { type DurationMs, type HubId, unreachable } from "../../hub-core/base/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import { within } from "../../lib/waits.ts";
+import { sleep, within } from "../../lib/waits.ts";
 import { type AskOptions, answeredBy, askHub, followed } from "./ask.ts";
 import type { HubContext } from "./context.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
@@ -30,6 +30,8 @@ export interface TurnOptions {
   readonly instead?: AskOptions["instead"];
   /** Error codes that mean "try another hub". These replies do not count towards `MAX_ASKED`. */
   readonly passOn?: readonly string[];
+  /** Delays the reply of a hub that has accepted the request. Another region's edge does that for its own hubs. */
+  readonly delayMs?: DurationMs;
 }
 
 /** `first` is the reply of the first hub in `order`, if the caller has already asked it. */
@@ -44,6 +46,8 @@ export function askInTurn<K extends RequestKind>(
     const turn = new Turn(c, question, options);
     for await (const hub of order) {
       const answer = await turn.ask(hub, hub === first?.hubId ? first : undefined);
+      if (options.delayMs && answer?.reply.ok && c.env.deployment.hosted.includes(answer.hubId))
+        await sleep(options.delayMs);
       if (answer) return answeredBy(c, answer);
       if (turn.over) break;
     }

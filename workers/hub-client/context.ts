@@ -4,7 +4,7 @@ import type { CheckEnv } from "../../durable-objects/checks/index.ts";
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import type { DnsAccess } from "../../durable-objects/dns/index.ts";
 import type { Refusal } from "../../hub-core/base/problem.ts";
-import type { GroupId, HubId } from "../../hub-core/base/types.ts";
+import type { DurationMs, GroupId, HubId } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import type { Caller, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
@@ -29,6 +29,8 @@ export interface HubAccess {
   /** Forwarding metadata from the previous edge. `FROM_CLIENT` if the request was not forwarded. */
   readonly handover: Handover;
   readonly handovers: Handovers;
+  /** How long other isolates may go on using their list of revocations after a change. */
+  readonly revocationWaitMs: DurationMs;
   /** Present for the requests of a client session, which run inside a hub's object. */
   readonly session?: SessionAccess | undefined;
   /** Fallback for requests while this region's hubs are still starting. */

@@ -1,5 +1,6 @@
 /** Timeouts for requests to hubs and to other edges. */
 import type { Federation } from "../../hub-core/base/config/index.ts";
+import { REVOCATION_WAIT_MS } from "../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 
 /** Allowance for network latency and for waking a hub. */
@@ -22,6 +23,8 @@ const APPLY_MS: DurationMs = 30_000;
 
 /** Timeout for a request that is forwarded to another edge. `serviceMs` is the longest of the declared services. */
 export function forwardedWithin(pathname: string, { consensus, proxy }: Timeouts, serviceMs = 0): DurationMs {
+  if (/^\/(admin\/revocations|api\/state\/mpreg)/.test(pathname))
+    return agreementWithin(consensus) + REVOCATION_WAIT_MS + MARGIN_MS;
   if (/^\/api\/(state|transactions|leases|consensus|watch)(\/|$)/.test(pathname))
     return agreementWithin(consensus) + MARGIN_MS;
   if (/^\/api\/sites\/(apply|rollback)$/.test(pathname)) return 2 * agreementWithin(consensus) + APPLY_MS;

@@ -7,9 +7,9 @@ import {
   type RouteAnswer,
   type RouteQuestion,
 } from "../../hub-core/catalog/routing/index.ts";
-import type { ReplyTo } from "../../hub-core/hub/index.ts";
-import { type Awaitable, andThen } from "../base/awaitable.ts";
-import type { Held, HubClient, HubSync } from "../hub-client/sync/index.ts";
+import { type Caller, type ReplyTo, TOKEN_REVOKED } from "../../hub-core/hub/index.ts";
+import type { Awaitable } from "../base/awaitable.ts";
+import { type Held, type HubClient, type HubSync, isRevocable } from "../hub-client/sync/index.ts";
 import type { FeatureState } from "./feature-state.ts";
 import { OwnWrites } from "./own-writes.ts";
 
@@ -17,10 +17,12 @@ export interface Decided {
   readonly reply: ReplyTo<"route">;
   /** The hub whose catalog the decision is based on. */
   readonly hubId: HubId;
-  /** False if a hub may have a better answer and should be asked. */
-  readonly sure: boolean;
-  /** The keys of all token revocations, if the edge is to check tokens itself. Null if a hub is to check them. */
-  readonly revoked: ReadonlySet<string> | null;
+  /**
+   * - `none`: the edge answers alone.
+   * - `own-write`: the decision is good enough, but a hub that answers soon may have a better one.
+   * - `needs-hub`: the decision is only a last resort.
+   */
+  readonly doubt: "none" | "own-write" | "needs-hub";
 }
 
 export class EdgeRouter {
@@ -31,41 +33,54 @@ export class EdgeRouter {
   constructor(sync: HubSync, feature: FeatureState | null) {
     this.#feature = feature;
     this.#sync = sync;
-    this.writes = new OwnWrites(() => sync.isCrowded);
-  }
-
-  /** Makes a routing decision from the mirror. Returns null until the mirror has the service. */
-  decide(asked: RouteQuestion, client: HubClient): Awaitable<Decided | null> {
-    return andThen(this.#sync.refresh(client, asked.maxAgeMs, asked.service), () =>
-      this.#fromMirror(asked, Date.now()),
+    this.writes = new OwnWrites(
+      () => sync.isCrowded,
+      (id) => sync.held?.mirror.cluster(id)?.record.state === "passing",
     );
   }
 
-  #fromMirror(asked: RouteQuestion, at: Millis): Decided | null {
-    const { held, isCrowded, reports, revoked } = this.#sync;
+  /** Makes a routing decision from the mirror. Returns null until the mirror has the service. */
+  decide(asked: RouteQuestion, caller: Caller, client: HubClient): Awaitable<Decided | null> {
+    const sync = this.#sync;
+    const refreshed = sync.refresh(client, asked.maxAgeMs, asked.service);
+    const renewed = sync.held && isRevocable(caller) ? sync.renewed(client) : null;
+    const decide = (): Decided | null => this.#fromMirror(asked, caller, Date.now());
+    if (refreshed || renewed) return Promise.all([refreshed, renewed]).then(decide);
+    const decided = decide();
+    // A mirror may be as old as the gossip interval, which is too long to deny a cluster that has just registered.
+    const resynced = decided?.reply.ok === false ? sync.renewed(client) : null;
+    return resynced ? resynced.then(decide) : decided;
+  }
+
+  #fromMirror(asked: RouteQuestion, caller: Caller, at: Millis): Decided | null {
+    const { held, answersAlone, reports } = this.#sync;
     const rules = this.#feature?.rules;
     if (held === null) return null;
     const { mirror, router, heardAt, synced, splits } = held;
+    const { hubId } = mirror;
+    const verdict = this.#sync.verdict(caller);
+    if (verdict === "revoked") return { reply: TOKEN_REVOKED, hubId, doubt: "none" };
     if (asked.active === undefined && rules?.isSingleActive(asked.namespace, asked.service))
-      return { reply: noActiveCluster(asked.service), hubId: mirror.hubId, sure: true, revoked: null };
+      return { reply: noActiveCluster(asked.service), hubId, doubt: "none" };
     if (!mirror.covers(asked.service)) return null;
     const question = onItsSide(asked, splits);
     const reply = router.route(question, at, heardAt);
-    // If the mirror yields no route, a hub is normally asked again. Skip that if the hub is very busy, because it would
-    // receive every request for a service that is down.
-    const isFinal = reply.ok || (isCrowded && reply.problem.code !== "stale");
+    // A hub has newer data for a caller who finds the mirror too old.
+    const isTooOld = !reply.ok && (reply.problem.code === "stale" || at - heardAt > (asked.maxAgeMs ?? Infinity));
+    const isFinal = reply.ok || (answersAlone && !isTooOld);
     // Only a hub can tell whether a cluster is a standby that still offers its former name.
     const isInDoubt =
       this.#sync.catalog.sites?.isComplete === false && rules?.mayBeRenamed(asked.namespace, asked.service);
-    const sure = isFinal && synced && !isInDoubt && !this.#awaitsOwnWrite(held, question.service);
-    if (sure && hasId(question))
-      reports.addDecision({ question, at, heardAt, synced, version: mirror.version }, mirror.hubId);
-    return { reply: withSynced(reply, synced), hubId: mirror.hubId, sure, revoked: isCrowded ? revoked : null };
+    const needsHub = !isFinal || !synced || isInDoubt || verdict !== "valid";
+    const doubt = needsHub ? "needs-hub" : this.#awaitsOwnWrite(held, question.service) ? "own-write" : "none";
+    if (doubt === "none" && hasId(question))
+      reports.addDecision({ question, at, heardAt, synced, version: mirror.version }, hubId);
+    return { reply: withSynced(reply, synced), hubId, doubt };
   }
 
-  /** Whether the mirror may lack a write through this isolate that affects `service`. */
+  /** Whether the mirror may lack a write through this isolate that affects `service`, and a hub is likely to answer. */
   #awaitsOwnWrite({ mirror, heardAt }: Held, service: string): boolean {
-    if (this.writes.isEmpty) return false;
+    if (this.writes.isEmpty || !this.#sync.wasAnswered) return false;
     this.writes.settled(heardAt);
     return this.writes.concern(
       (id) => mirror.cluster(id)?.record.services.some(({ name }) => name === service) ?? mirror.isWhole,

@@ -2,8 +2,10 @@
  * Provides read-your-writes for routing. It tracks writes through this isolate that the mirror may not contain yet, so
  * that affected routes are decided by a hub.
  */
+import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { Request as HubRequest, RequestOf } from "../../hub-core/hub/index.ts";
 import type { StubOf } from "../hub-client/index.ts";
 
 /** Time allowed for a write to propagate to the mirrored hub. */
@@ -11,13 +13,18 @@ const TRAVEL_MS: DurationMs = 100;
 const ANY = "*";
 /** Beyond this many tracked clusters, all clusters are treated as changed. */
 const MAX_NAMED = 256;
+const MAX_REPORTS = 2_048;
 
 export class OwnWrites {
   readonly #at = new Map<ClusterId, Millis>();
+  /** The latest report of each cluster whose heartbeats pass this isolate. */
+  readonly #reports = new BoundedMap<ClusterId, number>(MAX_REPORTS);
   readonly #isCrowded: () => boolean;
+  readonly #isPassing: (cluster: ClusterId) => boolean;
 
-  constructor(isCrowded: () => boolean) {
+  constructor(isCrowded: () => boolean, isPassing: (cluster: ClusterId) => boolean) {
     this.#isCrowded = isCrowded;
+    this.#isPassing = isPassing;
   }
 
   get isEmpty(): boolean {
@@ -43,7 +50,15 @@ export class OwnWrites {
     // Ignore heartbeats and latency reports while the hub is very busy. They are frequent, and each tracked write
     // diverts routing decisions to the hub.
     if ((question.kind === "cluster-heartbeat" || question.kind === "latency-report") && this.#isCrowded()) return;
+    if (question.kind === "cluster-heartbeat" && this.#changesNothing(question)) return;
     for (const about of clustersOf(question)) this.#at.set(this.#at.size < MAX_NAMED ? about : ANY, now);
+  }
+
+  #changesNothing({ clusterId, load, inFlight, services, failingEndpoints }: RequestOf<"cluster-heartbeat">): boolean {
+    const report = hash32(JSON.stringify([load, inFlight, services, failingEndpoints]));
+    const isRepeated = this.#reports.get(clusterId) === report;
+    this.#reports.set(clusterId, report);
+    return isRepeated && this.#isPassing(clusterId);
   }
 
   /** Forgets the writes that a mirror refresh started at `askedAt` must contain. */

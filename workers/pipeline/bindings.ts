@@ -1,11 +1,13 @@
 /** Builds the dependencies of the route handlers for one request. */
 
-import type { Coordinates, HubId } from "../../hub-core/base/types.ts";
+import { REVOCATION_WAIT_MS } from "../../hub-core/base/time/edge-pace.ts";
+import type { Coordinates, DurationMs, HubId } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
 import { type PrivateNetworks, privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { clientPosition, coordinatesOf, networkPosition } from "../base/position/index.ts";
 import { Hubs, listingsInTurn, nearestFirst, onBehalfOf } from "../hub-client/index.ts";
+import { isRevocable, type Verdict } from "../hub-client/sync/index.ts";
 import type { SendReport } from "../isolate/doubts/doubts.ts";
 import { reportToOwner } from "../isolate/doubts/report-to-owner.ts";
 import type { EdgeBindings, Reporter } from "./edge-env.ts";
@@ -53,7 +55,6 @@ class Bindings implements EdgeBindings {
   readonly decider: EdgeBindings["decider"];
   readonly mirrored: EdgeBindings["mirrored"];
   readonly recentlyMirrored: EdgeBindings["recentlyMirrored"];
-  readonly revokedKeys: EdgeBindings["revokedKeys"];
   readonly sync: EdgeBindings["sync"];
   readonly feature: EdgeBindings["feature"];
   readonly noteShed: () => void;
@@ -89,16 +90,27 @@ class Bindings implements EdgeBindings {
       scope.wasShed = true;
     };
     // The hub of a session decides routes from its own catalog, so its object needs no mirror.
-    this.decider = session ? null : (question) => isolate.router.decide(question, scope);
+    this.decider = session ? null : (question) => isolate.router.decide(question, this.caller, scope);
     this.mirrored = (service) => isolate.sync.loaded(scope, service);
     this.recentlyMirrored = (maxAgeMs) => isolate.sync.recent(scope, maxAgeMs);
     this.sync = isolate.sync;
     this.feature = isolate.feature;
-    this.revokedKeys = () => isolate.sync.revoked;
   }
 
   synced(): ReturnType<EdgeBindings["synced"]> {
     return this.#scope.isolate.sync.synced(this.#scope);
+  }
+
+  verdict(): Verdict {
+    return this.#scope.isolate.sync.verdict(this.caller);
+  }
+
+  renewed(): Promise<unknown> | null {
+    return isRevocable(this.caller) ? this.#scope.isolate.sync.renewed(this.#scope) : null;
+  }
+
+  get revocationWaitMs(): DurationMs {
+    return REVOCATION_WAIT_MS;
   }
 
   get checkEnv(): EdgeBindings["checkEnv"] {

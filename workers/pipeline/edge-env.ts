@@ -6,7 +6,7 @@ import type { LatencyObservation, RouteQuestion } from "../../hub-core/catalog/r
 import type { Awaitable } from "../base/awaitable.ts";
 import type { PlaceFinder } from "../base/position/index.ts";
 import type { ContextWith, HubAccess } from "../hub-client/index.ts";
-import type { Held, HubClient, HubSync } from "../hub-client/sync/index.ts";
+import type { Held, HubClient, HubSync, Verdict } from "../hub-client/sync/index.ts";
 import type { Decided } from "../isolate/edge-router.ts";
 import type { FeatureState } from "../isolate/feature-state.ts";
 import type { CatalogFeeds } from "../isolate/watch/feeds.ts";
@@ -45,8 +45,10 @@ export interface EdgeBindings extends RoutingAccess {
   synced(): Promise<Held | null>;
   /** The same mirror, with everything that its hub had `maxAgeMs` ago. Null if that cannot be confirmed soon. */
   readonly recentlyMirrored: (maxAgeMs: DurationMs) => Awaitable<Held | null>;
-  /** The keys of all token revocations as of the last sync, or null if no hub has sent them. */
-  readonly revokedKeys: () => ReadonlySet<string> | null;
+  /** Checks the caller's token against the revocations of the last sync. */
+  verdict(): Verdict;
+  /** Syncs if the caller's token may not be checked against those revocations any more. Call it after `mirrored`. */
+  renewed(): Promise<unknown> | null;
   readonly sync: Pick<HubSync, "held" | "catalog" | "isFresh" | "wasAnswered" | "reportNext">;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;

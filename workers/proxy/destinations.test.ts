@@ -40,7 +40,7 @@ async function destinations<T>(
     telemetry: quiet(),
     decider: async (question: RouteQuestion) => {
       asked.push(question);
-      return { reply: router.route(onItsSide(question, about.splits ?? {}), 1), hubId: "h", sure: true };
+      return { reply: router.route(onItsSide(question, about.splits ?? {}), 1), hubId: "h", doubt: "none" };
     },
     deployment: {
       hosted: ["h"],

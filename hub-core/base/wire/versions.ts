@@ -20,12 +20,13 @@
  *    Adds a cluster's `reportsReadiness`, and the condition `own-room` to the log.
  * 12: Adds lean hubs, with a hub's `isLean`, outlines in gossip, the messages about claims, a summary's `catalog`, the
  *    `echoed` of confirmations, and assignments of declared clusters.
+ * 13: Says that the hub's edge outlasts the leases on revocations before it acknowledges one.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.
  */
 export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 12;
+export const NEWEST_VERSION = 13;
 export const AGENT_TOKENS_SINCE = 11;
 export const COMPRESSION_SINCE = 2;
 export const ADVANCE_SINCE = 3;
@@ -42,6 +43,7 @@ export const ENDPOINT_HEALTH_SINCE = 11;
 export const OWN_ROOM_SINCE = 11;
 export const REGIONS_SINCE = 11;
 export const LEAN_SINCE = 12;
+export const REVOCATION_LEASES_SINCE = 13;
 
 export interface VersionRange {
   readonly oldest: number;

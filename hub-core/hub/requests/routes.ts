@@ -5,6 +5,8 @@ import type { Context } from "../../base/machine/outbox.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { Counts } from "../../base/telemetry/metrics.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
+import { isGone } from "../../base/wire/catalog.ts";
+import { REVOCATION_LEASES_SINCE } from "../../base/wire/versions.ts";
 import type { MirrorAnswer, MirrorRequest } from "../../catalog/mirror/index.ts";
 import type { DecisionAnswer, MadeDecision } from "../../catalog/replay/index.ts";
 import {
@@ -48,6 +50,7 @@ export interface SyncRequest {
   readonly decisions: readonly MadeDecision[];
   /** Null if the isolate makes no routing decisions. */
   readonly mirror: MirrorRequest | null;
+  /** An isolate that sends neither this nor `mirror` gets no revocations. */
   readonly revokedDigest: RevokedKeys["digest"] | null;
 }
 
@@ -55,6 +58,8 @@ export interface SyncAnswer {
   readonly catalog: CatalogUpdate | null;
   /** Null if the isolate already has the current list. */
   readonly revoked: RevokedKeys | null;
+  /** Present if the isolate may rely on the list for `REVOCATION_LEASE_MS`. */
+  readonly leased?: true;
   /** The isolate must not call again before this time has passed. */
   readonly wait_ms: DurationMs;
 }
@@ -165,11 +170,20 @@ function syncEdge(hub: Hub, request: SyncRequest, { now }: Context): Reply<SyncA
   const listed = hub.decisions.revocations.listed(now);
   const catalog = request.mirror && catalogUpdate(hub, hub.mirror.since(request.mirror));
   const beginsSnapshot = catalog !== null && catalog.whole !== null && (catalog.part?.number ?? 0) === 0;
+  const checksTokens = request.mirror !== null || request.revokedDigest !== null;
   return answered({
     catalog,
-    revoked: request.mirror === null || request.revokedDigest === listed.digest ? null : listed,
+    revoked: checksTokens && request.revokedDigest !== listed.digest ? listed : null,
+    ...(checksTokens && grantsLeases(hub, now) && { leased: true }),
     wait_ms: hub.pacer.reserveSync(now, beginsSnapshot),
   });
+}
+
+/** The edge of an older hub acknowledges a revocation at once, and a hub that is starting may not know of that hub. */
+function grantsLeases({ catchUp, registry }: Hub, now: Millis): boolean {
+  for (const { state, record } of registry.catalog.hubs())
+    if (!isGone(state) && record && record.protocol < REVOCATION_LEASES_SINCE) return false;
+  return catchUp.done(now);
 }
 
 function catalogUpdate(hub: Hub, changes: MirrorAnswer): CatalogUpdate {

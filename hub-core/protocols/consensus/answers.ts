@@ -105,7 +105,8 @@ export function operationOf(request: WriteRequest, naming: Naming): Operation {
 export function idempotencyOf(request: WriteRequest): Command["idempotency"] {
   const key = "idempotencyKey" in request ? request.idempotencyKey : undefined;
   if (key === undefined) return null;
-  const { idempotencyKey: _, ...asked } = request as WriteRequest & { idempotencyKey?: string };
+  const { idempotencyKey: _, ...whole } = request as WriteRequest & { idempotencyKey?: string };
+  const asked = "input" in whole ? { ...whole, value: null } : whole;
   const text = JSON.stringify(asked, Object.keys(flatten(asked)).sort());
   return { key, request: `${hash32(text).toString(16)}${hash32(text, 1).toString(16)}${text.length.toString(16)}` };
 }
@@ -130,13 +131,13 @@ export function completed(request: WriteRequest, reply: Reply, state: GroupState
     case "proposal-vote":
     case "proposal-withdraw":
       return state.withValue(reply);
-    case "state-put":
-      return reply.ok
-        ? {
-            ...reply,
-            value: { ...(reply.value as Omit<KeyInGroup, "value">), value: request.value } satisfies KeyInGroup,
-          }
-        : reply;
+    case "state-put": {
+      if (!reply.ok) return reply;
+      // A retry with `input` has another value than the one that was stored.
+      const stored = request.input === undefined ? null : state.keyValues.get(request.key);
+      const value = stored?.ok ? stored.value.value : request.value;
+      return { ...reply, value: { ...(reply.value as Omit<KeyInGroup, "value">), value } satisfies KeyInGroup };
+    }
     default:
       return reply;
   }

@@ -83,6 +83,8 @@ export type StrongStateRequest =
       readonly group: GroupId;
       readonly key: string;
       readonly value: Json;
+      /** The client's input, if the edge has added times to it. It identifies a retry, whose `value` differs. */
+      readonly input?: Json;
       readonly expect?: Expectation;
       readonly fence?: Fence;
       readonly lease?: string;

@@ -9,32 +9,47 @@ import { REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation, revocation } from ".
 /** Further revocations are refused. At that scale, rotate the signing key instead. */
 export const MAX_REVOCATIONS = 1_000;
 
-/** The keys of all revocations. An edge can accept a token that none of them names without asking a hub. */
+export const TOKEN_REVOKED = refused(401, "token_revoked", "this token was revoked: ask for another one");
+
+/** When a revocation ends, and the latest issue time that it covers. */
+type Times = readonly [until: Millis, issuedUntil: Millis];
+
+/** All revocations in force, with which an edge checks tokens itself. */
 export interface RevokedKeys {
   readonly digest: number;
   readonly keys: readonly string[];
+  /** In the order of `keys`. Older hubs omit it. */
+  readonly times?: readonly Times[];
 }
 
 export class Revocations {
   readonly #tokens = new Map<string, Millis>();
   readonly #subjects = new Map<string, { readonly issuedUntil: Millis; readonly until: Millis }>();
-  readonly #keys = new Map<string, Millis>();
+  readonly #keys = new Map<string, Times>();
   #nextExpiry: Millis = Number.POSITIVE_INFINITY;
   #listed: { readonly revoked: RevokedKeys; readonly until: Millis } | null = null;
   #fingerprint = 0;
 
-  /** Unlike the digest of the keys, this also changes when a subject is revoked again. It is 0 without revocations. */
+  /** An edge's copy. A revocation without times refuses every token that it names. */
+  static from({ keys, times }: RevokedKeys): Revocations {
+    const copy = new Revocations();
+    for (const [at, key] of keys.entries()) copy.#add(key, times?.[at] ?? [Infinity, Infinity]);
+    return copy;
+  }
+
+  /** Unlike the digest of the list, this does not change when a revocation expires. It is 0 without revocations. */
   get fingerprint(): number {
     return this.#fingerprint;
   }
 
-  /** Omits expired revocations, so that their subjects need no request to a hub. */
+  /** Omits expired revocations. */
   listed(now: Millis): RevokedKeys {
     if (this.#listed === null || now >= this.#listed.until) {
-      const inForce = [...this.#keys].filter(([, until]) => until > now);
+      const inForce = [...this.#keys].filter(([, [until]]) => until > now);
       const keys = inForce.map(([key]) => key);
-      const until = Math.min(...inForce.map(([, at]) => at));
-      this.#listed = { revoked: { digest: hash32(JSON.stringify(keys)), keys }, until };
+      const times = inForce.map(([, each]) => each);
+      const until = Math.min(...times.map(([at]) => at));
+      this.#listed = { revoked: { digest: hash32(JSON.stringify(inForce)), keys, times }, until };
     }
     return this.#listed.revoked;
   }
@@ -51,21 +66,18 @@ export class Revocations {
     for (const known of [this.#tokens, this.#subjects, this.#keys]) known.clear();
     for (const { key, value } of decided) {
       const parsed = isRevocation(key) ? revocation.safeParse(value) : null;
-      if (parsed?.success) this.#add(key, parsed.data);
+      if (parsed?.success) this.#add(key, timesOf(parsed.data));
     }
     this.#listed = null;
     this.#fingerprint = this.size === 0 ? 0 : hash32(JSON.stringify([...this.#tokens, ...this.#subjects]));
-    this.#nextExpiry = Math.min(...this.#keys.values());
+    this.#nextExpiry = Math.min(...Array.from(this.#keys.values(), ([until]) => until));
   }
 
-  #add(key: string, { expires_at, issued_before_at }: Revocation): void {
-    const until = Date.parse(expires_at);
-    this.#keys.set(key, until);
+  #add(key: string, times: Times): void {
+    const [until, issuedUntil] = times;
+    this.#keys.set(key, times);
     if (key.startsWith(REVOKED_TOKENS)) this.#tokens.set(key.slice(REVOKED_TOKENS.length), until);
-    else {
-      const issuedUntil = issued_before_at === undefined ? until : Date.parse(issued_before_at);
-      this.#subjects.set(key.slice(REVOKED_SUBJECTS.length), { issuedUntil, until });
-    }
+    else this.#subjects.set(key.slice(REVOKED_SUBJECTS.length), { issuedUntil, until });
   }
 
   /** Returns 401 `token_revoked` or null. A token without `iat` counts as issued before the revocation. */
@@ -74,8 +86,7 @@ export class Revocations {
     const ofSubject = this.#subjects.get(subject);
     const bySubject = ofSubject && ofSubject.until > now && (issuedAt ?? 0) <= ofSubject.issuedUntil;
     const byId = tokenId !== null && (this.#tokens.get(tokenId) ?? 0) > now;
-    if (!bySubject && !byId) return null;
-    return refused(401, "token_revoked", "this token was revoked: ask for another one");
+    return bySubject || byId ? TOKEN_REVOKED : null;
   }
 
   /**
@@ -84,8 +95,12 @@ export class Revocations {
    */
   expired(now: Millis): readonly string[] {
     if (this.#nextExpiry > now || this.size <= MAX_REVOCATIONS / 2) return [];
-    return [...this.#keys].filter(([, until]) => until <= now).map(([key]) => key);
+    return [...this.#keys].filter(([, [until]]) => until <= now).map(([key]) => key);
   }
+}
+
+function timesOf({ expires_at, issued_before_at = expires_at }: Revocation): Times {
+  return [Date.parse(expires_at), Date.parse(issued_before_at)];
 }
 
 export function isRevocation(key: string): boolean {

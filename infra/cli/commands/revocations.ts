@@ -42,7 +42,7 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
   );
   const whose =
     revoked.subject === undefined ? `token ${revoked.token_id}` : `all tokens of ${revoked.subject} until now`;
-  const sentence = `revoked: ${whose}. All hubs enforce this within seconds, but a hub that is cut off only when it is back.`;
+  const sentence = `revoked: ${whose}. All hubs and edges enforce this now, but those that are cut off only when they are back.`;
   print(options.json, revoked, () => (isWhole(token) ? sentence : `${sentence}\n${UNCHECKED}`));
 }
 

@@ -123,9 +123,11 @@ export const revocationRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseIn
       return sendProblem(c, invalid([{ path: "expires_at", message: "must be in the future" }]));
     const key =
       asked.subject === undefined ? `${REVOKED_TOKENS}${asked.token_id}` : `${REVOKED_SUBJECTS}${asked.subject}`;
-    const reply = await write(c, { kind: "state-put", key, value: value as unknown as Json });
+    const reply = await write(c, { kind: "state-put", key, value: value as unknown as Json, input: asked as Json });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(told({ key, value }), reply.status === 201 ? 201 : 200);
+    // A retry gets the times that were stored first. Another region's edge has already put them into the API's form.
+    const stored = reply.value as Stored | RevocationAnswer;
+    return c.json("value" in stored ? told(stored) : stored, reply.status === 201 ? 201 : 200);
   })
   .openapi(listRevocations, async (c) => {
     const { limit, cursor } = c.req.valid("query");
@@ -154,7 +156,7 @@ interface Stored {
 }
 
 type Write =
-  | { readonly kind: "state-put"; readonly key: string; readonly value: Json }
+  | { readonly kind: "state-put"; readonly key: string; readonly value: Json; readonly input: Json }
   | { readonly kind: "state-delete"; readonly key: string };
 
 function write(c: HubContext, asked: Write): Promise<Reply> {

@@ -7,7 +7,7 @@ import { NEWEST_VERSION, OLDEST_VERSION } from "../../../hub-core/base/wire/vers
 import { MAX_SLICE_NAMES, type Mirror, SliceSource } from "../../../hub-core/catalog/mirror/index.ts";
 import { POSITION_SOURCES } from "../../../hub-core/catalog/routing/index.ts";
 import type { PlaceFinder } from "../../base/position/index.ts";
-import { requires, revocationOf } from "../../pipeline/auth/index.ts";
+import { mirrorUnlessRevoked, requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
   body,
@@ -19,7 +19,6 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../pipeline/http/index.ts";
-import { mayBeRevoked } from "./route/decision.ts";
 
 export const sliceRequestSchema = z
   .object({
@@ -145,9 +144,10 @@ export function slicesOf(mirror: Mirror): SliceSource {
 export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postSlice, async (c) => {
   const { caller, deployment, findPlace, network } = c.env;
   const { services, places, digests, protocol_version } = c.req.valid("json");
-  const held = await c.env.mirrored();
-  const revoked = mayBeRevoked(caller, c.env.revokedKeys()) ? await revocationOf(c) : null;
-  if (revoked) return sendProblem(c, revoked.problem);
+  // Every local router polls, so a call for each would overload the hubs during an update.
+  const mirrored = await mirrorUnlessRevoked(c, "accept");
+  if (!mirrored.ok) return sendProblem(c, mirrored.problem);
+  const held = mirrored.value;
   if (!held?.synced) return sendProblem(c, NOT_SYNCED);
   const { mirror, heardAt, splits } = held;
   const namespaces = caller.namespaces ?? null;

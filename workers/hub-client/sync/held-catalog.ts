@@ -11,7 +11,7 @@ export interface Held {
   /** The catalog copy. Changes update it in place, but a new snapshot replaces the object. */
   readonly mirror: Mirror;
   readonly router: Router;
-  /** Start time of the last complete sync. Other updates do not count, because they bring no list of revocations. */
+  /** Start time of the last complete sync. Other updates do not count, because they bring no rules of sites. */
   readonly heardAt: Millis;
   readonly synced: boolean;
   /** Whether the mirror has `metadata.consul`. */

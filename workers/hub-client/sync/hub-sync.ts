@@ -5,15 +5,21 @@
 
 import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
-import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS, SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
+import {
+  CROWDED_WAIT_MS,
+  MIN_SYNC_INTERVAL_MS,
+  REVOCATION_LEASE_MS,
+  SYNCS_PER_SECOND,
+} from "../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import type { MirrorRequest } from "../../../hub-core/catalog/mirror/index.ts";
-import type { AnswerTo } from "../../../hub-core/hub/index.ts";
+import type { AnswerTo, Caller } from "../../../hub-core/hub/index.ts";
 import { sleep, within } from "../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";
 import type { Hubs } from "../index.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
+import { HeldRevocations, type ListUpdate, type Verdict } from "./held-revocations.ts";
 import { HubChoice } from "./hub-choice.ts";
 import { Reports, type SyncPart } from "./reports.ts";
 
@@ -30,6 +36,10 @@ const REFRESH_AFTER = 1 / 4;
 const REPORT_WITHIN_MS: DurationMs = 2_000;
 /** How long a decision waits for a refresh before it uses the old mirror. */
 const PATIENCE_MS: DurationMs = 1_000;
+/** How long a request with a token waits for the sync alone. Another hub can then still answer within `PATIENCE_MS`. */
+const ASK_ALL_AFTER_MS: DurationMs = 400;
+/** Each request has its own reading of the clock, so a smaller step back means nothing. */
+const CLOCK_STEP_MS: DurationMs = 100;
 /** How long after a new isolate's first decision its decisions wait for the mirror, before they ask a hub instead. */
 const FIRST_PATIENCE_MS: DurationMs = 250;
 /**
@@ -37,6 +47,18 @@ const FIRST_PATIENCE_MS: DurationMs = 250;
  */
 const CALL_LOST_MS: DurationMs = 10_000;
 const TIMER_LOST_MS: DurationMs = 1_000;
+const NO_COUNTS = { counters: [], histograms: [] } as const;
+
+interface Heard {
+  readonly answer: AnswerTo<"edge-sync">;
+  readonly list: ListUpdate;
+}
+
+/** An attempt to renew the lease on the revocations, which all waiting requests share. */
+interface Renewal {
+  readonly at: Millis;
+  readonly ended: PromiseWithResolvers<void>;
+}
 
 export class HubSync {
   readonly reports: Reports;
@@ -46,7 +68,8 @@ export class HubSync {
   readonly #feature: SyncPart | null;
   readonly #hubCount: number;
   readonly #gossipIntervalMs: DurationMs;
-  #revoked: { readonly digest: number; readonly keys: ReadonlySet<string> } | null = null;
+  readonly #revoked = new HeldRevocations();
+  #renewal: Renewal | null = null;
   /** Time of the isolate's first routing request. Until then, syncs send metrics but fetch no catalog. */
   #wantedAt: Millis | null = null;
   #running: Promise<void> | null = null;
@@ -79,9 +102,70 @@ export class HubSync {
     return this.#routing.held;
   }
 
-  /** The keys of all token revocations, or null if no hub has sent them. */
-  get revoked(): ReadonlySet<string> | null {
-    return this.#revoked?.keys ?? null;
+  /** Whether the edge answers alone wherever it can. Otherwise a hub is starting, or an older one runs somewhere. */
+  get answersAlone(): boolean {
+    return this.#revoked.isLeased || this.isCrowded;
+  }
+
+  /** Checks a token against the revocations of the last sync. Call `renewed` first, unless that sync is known to be recent. */
+  verdict(caller: Caller): Verdict {
+    const verdict = this.#revoked.verdict(caller, Date.now());
+    return verdict === "unnamed" && this.isCrowded ? "valid" : verdict;
+  }
+
+  /**
+   * Call this after `refresh`. If the lease on the revocations has ended, it syncs, and returns a promise that waits at most
+   * `PATIENCE_MS` for the result. A crowded hub's lease lasts longer, by the wait for a slot.
+   */
+  renewed(client: HubClient): Promise<unknown> | null {
+    const now = this.#now();
+    if (!this.#isRenewalDue(now)) return null;
+    if (this.#mayStart(now)) this.#start(client, now);
+    // The hubs have failed a moment ago.
+    if (!this.#running) return null;
+    // While the hubs are silent, most requests should not wait.
+    if (!this.#renewal || now >= this.#renewal.at + REVOCATION_LEASE_MS) {
+      this.#renewal = { at: now, ended: Promise.withResolvers() };
+      if (this.#revoked.isLeased && !this.isCrowded) client.keep(this.#askAllIfLate(client.hubs, this.#renewal));
+    }
+    const patienceMs = this.#renewal.at + PATIENCE_MS - now;
+    return patienceMs > 0 ? within(patienceMs, this.#renewal.ended.promise) : null;
+  }
+
+  #isRenewalDue(now: Millis): boolean {
+    return this.#revoked.isDue(this.isCrowded ? now - this.#waitMs : now);
+  }
+
+  /** The sync may be waiting for a silent hub, or the platform may have cancelled it, while other calls would succeed. */
+  async #askAllIfLate(hubs: Hubs, renewal: Renewal): Promise<void> {
+    await within(ASK_ALL_AFTER_MS, renewal.ended.promise);
+    if (this.#renewal !== renewal) return;
+    const { revokedDigest, apply } = this.#revoked.beginUpdate(Date.now());
+    const request = { kind: "edge-sync", counts: NO_COUNTS, decisions: [], mirror: null, revokedDigest } as const;
+    const ask = async (hub: HubId): Promise<void> => {
+      const { reply } = await hubs.askAt(hub, request);
+      if (!reply.ok || !reply.value.leased) return;
+      apply(reply.value);
+      if (!this.#isRenewalDue(Date.now())) this.#endRenewal();
+    };
+    await Promise.all(this.candidates.map(ask));
+  }
+
+  #endRenewal(): void {
+    this.#renewal?.ended.resolve();
+    this.#renewal = null;
+  }
+
+  /** Workers have no monotonic clock. After a step back, all deadlines would be too far away, so they end at once. */
+  #now(): Millis {
+    const now = Date.now();
+    if (now >= this.#startedAt - CLOCK_STEP_MS) return now;
+    this.#startedAt = -Infinity;
+    this.#slotAt = -Infinity;
+    this.#timerAt = Infinity;
+    this.#revoked.endLease();
+    this.#endRenewal();
+    return now;
   }
 
   /** Whether a hub answered the last sync. */
@@ -108,7 +192,7 @@ export class HubSync {
 
   /** Call this at the end of every request, so that its metrics reach a hub. */
   reportSoon(client: HubClient): void {
-    this.#schedule(client, REPORT_WITHIN_MS, Date.now());
+    this.#schedule(client, REPORT_WITHIN_MS, this.#now());
   }
 
   /**
@@ -117,7 +201,7 @@ export class HubSync {
    */
   refresh(client: HubClient, maxAgeMs: DurationMs | null, service?: string): Promise<unknown> | null {
     this.catalog.need(service);
-    const now = Date.now();
+    const now = this.#now();
     this.keepFresh(client, now);
     const patienceMs = (this.held ? this.#startedAt + PATIENCE_MS : (this.#wantedAt ?? now) + FIRST_PATIENCE_MS) - now;
     return !this.isFresh(maxAgeMs, now) && this.#running && patienceMs > 0 ? within(patienceMs, this.#running) : null;
@@ -126,7 +210,7 @@ export class HubSync {
   /** Whether a decision may use `held` without waiting for a sync. */
   isFresh(maxAgeMs: DurationMs | null, now: Millis): boolean {
     const ageMs = now - (this.held?.heardAt ?? -Infinity);
-    return ageMs <= Math.min(this.#gossipIntervalMs + this.#waitMs, maxAgeMs ?? Infinity);
+    return ageMs >= -CLOCK_STEP_MS && ageMs <= Math.min(this.#gossipIntervalMs + this.#waitMs, maxAgeMs ?? Infinity);
   }
 
   /** Starts or schedules the next sync, in the background. */
@@ -155,7 +239,7 @@ export class HubSync {
    */
   async synced(client: HubClient): Promise<Held | null> {
     this.catalog.need();
-    const now = Date.now();
+    const now = this.#now();
     const isFirst = this.#wantedAt === null;
     this.#wantedAt ??= now;
     if (isFirst || this.#mayStart(now)) this.#start(client, now);
@@ -179,7 +263,7 @@ export class HubSync {
   }
 
   /**
-   * Returns `held` once it and `revoked` have everything that the hub had `maxAgeMs` ago. With 0, that always takes a
+   * Returns `held` once it and the revocations have everything that the hub had `maxAgeMs` ago. With 0, that always takes a
    * call. Returns null if the caller has to ask a hub instead.
    */
   recent(client: HubClient, maxAgeMs: DurationMs): Awaitable<Held | null> {
@@ -203,7 +287,7 @@ export class HubSync {
     return (await within(PATIENCE_MS, this.#confirming)) ? this.held : null;
   }
 
-  /** Fetches the latest changes outside the slots. Returns whether the mirror and `revoked` are now current. */
+  /** Fetches the latest changes outside the slots. Returns whether the mirror and the revocations are now current. */
   async #confirm(hubs: Hubs): Promise<boolean> {
     const { hubId, isLoading } = this.catalog;
     if (hubId === null || isLoading) return false;
@@ -241,7 +325,8 @@ export class HubSync {
     const running = this.#sync(hubs, this.#wantedAt !== null, now).finally(() => {
       if (this.#running !== running) return;
       this.#running = null;
-      this.#slotAt = Math.max(now + MIN_SYNC_INTERVAL_MS, Date.now() + this.#waitMs);
+      this.#endRenewal();
+      this.#slotAt = Math.max(this.#startedAt + MIN_SYNC_INTERVAL_MS, Date.now() + this.#waitMs);
       if (this.#feature?.hasMore) this.reportSoon(client);
     });
     this.#running = running;
@@ -256,12 +341,15 @@ export class HubSync {
     for (;;) {
       const askedAt = Date.now();
       const update = this.catalog.beginUpdate();
-      const answer = await this.#ask(hubs, withCatalog ? update.request : null);
-      this.#wasAnswered = answer !== null;
-      if (answer === null || this.#startedAt !== startedAt) return;
-      const { catalog, revoked, wait_ms: waitMs } = answer;
+      const heard = await this.#ask(hubs, withCatalog ? update.request : null);
+      this.#wasAnswered = heard !== null;
+      if (heard === null || this.#startedAt !== startedAt) return;
+      const { answer, list } = heard;
+      const { catalog, wait_ms: waitMs } = answer;
       this.#waitMs = waitMs;
-      if (revoked) this.#revoked = { digest: revoked.digest, keys: new Set(revoked.keys) };
+      list.apply(answer);
+      // The rest of a snapshot may take long.
+      if (!this.#isRenewalDue(Date.now())) this.#endRenewal();
       this.#feature?.receive(answer);
       this.#revocations = catalog?.revocations;
       const isComplete = catalog === null || update.apply(catalog);
@@ -273,15 +361,15 @@ export class HubSync {
   }
 
   /** Prefers a hub that has caught up since its start to one that has not. */
-  async #ask(hubs: Hubs, mirror: MirrorRequest | null): Promise<AnswerTo<"edge-sync"> | null> {
-    const wanted = { mirror, revokedDigest: this.#revoked?.digest ?? null };
-    let best: AnswerTo<"edge-sync"> | null = null;
+  async #ask(hubs: Hubs, mirror: MirrorRequest | null): Promise<Heard | null> {
+    let best: Heard | null = null;
     for (const hub of this.#choice.candidates) {
-      const reply = await this.reports.sendWith(wanted, hub, hubs);
+      const list = this.#revoked.beginUpdate(Date.now());
+      const reply = await this.reports.sendWith({ mirror, revokedDigest: list.revokedDigest }, hub, hubs);
       if (!reply.ok) continue;
       const isSynced = reply.value.catalog?.synced ?? true;
       if (isSynced || best === null) {
-        best = reply.value;
+        best = { answer: reply.value, list };
         this.#choice.answeredBy(hub);
       }
       if (isSynced) break;

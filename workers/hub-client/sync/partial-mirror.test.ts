@@ -6,6 +6,7 @@ import { clusterView, hubView, MemoryCatalog } from "../../../hub-core/catalog/r
 import { plainQuestion } from "../../../hub-core/catalog/routing/testing/question.ts";
 import { EdgeRouter } from "../../isolate/edge-router.ts";
 import { CatalogFeed } from "../../isolate/watch/feed.ts";
+import { anyone } from "../../pipeline/auth/index.ts";
 import { type HubClient, HubSync } from "./index.ts";
 
 const at = { latitude: 0, longitude: 0 };
@@ -19,21 +20,22 @@ const askAt = async (_: string, { mirror }: { mirror: MirrorRequest }) => ({
 const client = { hubs: { askAt }, keep: () => undefined } as unknown as HubClient;
 
 let sync: HubSync;
-const decide = (service: string) => new EdgeRouter(sync, null).decide(plainQuestion(service, at), client);
+const decide = (service: string) =>
+  new EdgeRouter(sync, null).decide(plainQuestion(service, at), anyone("1", ""), client);
 const held = (): number => [...(sync.held?.mirror.clusters() ?? [])].length;
 
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
   const settings = { gossip: { intervalMs: 1_000 }, limits: { maxGraphCacheSize: 100 } };
   sync = new HubSync(["hub"], settings as never, new Metrics(), null);
-  expect([(await decide("s0"))?.sure, held()]).toEqual([true, 10]);
+  expect([(await decide("s0"))?.doubt, held()]).toEqual(["none", 10]);
 });
 afterEach(() => void vi.useRealTimers());
 
 test("ROUTE-52: a hub decides for a further service until the next sync has brought it", async () => {
   expect(await decide("s1")).toBe(null);
   await vi.advanceTimersByTimeAsync(1_000);
-  expect([(await decide("s1"))?.sure, held()]).toEqual([true, 20]);
+  expect([(await decide("s1"))?.doubt, held()]).toEqual(["none", 20]);
 });
 
 test.each(["loaded", "synced"] as const)(

@@ -20,7 +20,7 @@ import {
 } from "../../../lib/dns/index.ts";
 import { outsideNamespaces } from "../../api/routing/route/index.ts";
 import { clientPosition } from "../../base/position/index.ts";
-import { revocationOf } from "../../pipeline/auth/index.ts";
+import { mirrorUnlessRevoked } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { clientOf, invalid, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
 import { type clientSchema, DNS_JSON, DNS_MESSAGE, getDnsQuery, getEndpoints, postDnsQuery } from "./descriptions.ts";
@@ -84,10 +84,9 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
   const { caller, network, findPlace } = c.env;
   const found = clientPosition(query, () => network, findPlace);
   if (!found.ok) return found;
-  const hasToken = caller.subject !== "" || caller.tokenId !== null;
-  const revoked = hasToken ? await revocationOf(c) : null;
-  if (revoked) return revoked;
-  const routing = await c.env.mirrored();
+  const mirrored = await mirrorUnlessRevoked(c, "ask a hub");
+  if (!mirrored.ok) return mirrored;
+  const routing = mirrored.value;
   if (routing === null) return refused(503, "hub_unreachable", "this edge has not received the catalog from a hub yet");
   const client = { position: found.position, address: clientOf(c.req.raw.headers), namespace: query.namespace ?? null };
   const question = questionFor(name, client, routing.mirror);

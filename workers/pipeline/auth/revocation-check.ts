@@ -1,14 +1,28 @@
-/** Checks for a revoked token on routes that would not otherwise contact a hub. Only hubs store revocations. */
+/** Checks for a revoked token on routes that would not otherwise contact a hub. */
 import type { Context } from "hono";
-import type { Refusal } from "../../../hub-core/base/problem.ts";
+import { answered, type Refusal, type Reply } from "../../../hub-core/base/problem.ts";
+import { TOKEN_REVOKED } from "../../../hub-core/hub/index.ts";
 import type { HubContext } from "../../hub-client/index.ts";
-import type { EdgeBindings, EdgeEnv } from "../edge-env.ts";
+import type { Held } from "../../hub-client/sync/index.ts";
+import type { Call, EdgeBindings, EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 
 /** Returns the error if the caller's token is revoked. Null if it is valid or no hub is reachable. */
 export async function revocationOf(c: HubContext, hubs: EdgeBindings["hubs"] = c.env.hubs): Promise<Refusal | null> {
   const { reply } = await hubs.ask({ kind: "health" });
   return !reply.ok && reply.problem.code === "token_revoked" ? reply : null;
+}
+
+/**
+ * Returns the whole mirror unless the caller's token is revoked. While hubs grant no lease, `unnamed` says what to do with
+ * a token that no revocation names.
+ */
+export async function mirrorUnlessRevoked(c: Call, unnamed: "accept" | "ask a hub"): Promise<Reply<Held | null>> {
+  const [held] = await Promise.all([c.env.mirrored(), c.env.renewed()]);
+  const verdict = c.env.verdict();
+  if (verdict === "revoked") return TOKEN_REVOKED;
+  const isAccepted = verdict === "valid" || (verdict === "unnamed" && unnamed === "accept");
+  return (isAccepted ? null : await revocationOf(c)) ?? answered(held);
 }
 
 export async function refusalOfRevoked(c: Context<EdgeEnv>): Promise<ReturnType<typeof sendProblem> | null> {

@@ -58,7 +58,7 @@ interface Judged {
   readonly goodUntil: Millis;
 }
 
-/** Verified tokens per key set, oldest first. Hubs still check for revocation on every request. */
+/** Verified tokens per key set, oldest first. Every request is still checked for a revocation. */
 const remembered = new WeakMap<TokenKeys, BoundedMap<string, Judged>>();
 
 export async function identify(token: string, keys: TokenKeys, rules: TokenRules): Promise<Identified> {

@@ -231,7 +231,7 @@ export class SelfRecords {
     const body: HubRecord = {
       kind: "hub",
       // Older links would drop `isLean` from the records that this hub relays, so no hub may be lean then.
-      protocol: (this.#o.protocolVersion ?? NEWEST_VERSION) < LEAN_SINCE ? LEAN_SINCE - 1 : NEWEST_VERSION,
+      protocol: Math.max(LEAN_SINCE - 1, this.#o.protocolVersion ?? NEWEST_VERSION),
       tier: self.tier,
       region: self.region,
       coordinates: self.coordinates,

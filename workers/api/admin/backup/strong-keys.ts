@@ -7,6 +7,7 @@ import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import { CONFIG_KEY, isRevocation, RESERVED } from "../../../../hub-core/hub/index.ts";
 import { restorableFrom, revisionAfterRestore } from "../../../../hub-core/protocols/consensus/index.ts";
 import { mayUseReserve } from "../../../../hub-core/protocols/state/strong/index.ts";
+import { sleep } from "../../../../lib/waits.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { decide } from "../configuration/index.ts";
 import { notEmpty } from "./not-empty.ts";
@@ -42,6 +43,9 @@ export async function restoreKeys(
   if (!own.ok) return own;
   const done = check ? answered(null) : await applyPlan(c, plan.value, own.value);
   if (!done.ok) return done;
+  // ROUTE-82. An interrupted restore may have written the revocations only a moment ago.
+  if (!check && backup.group === GLOBAL_GROUP && backup.keys.some(({ key }) => isRevocation(key)))
+    await sleep(c.env.revocationWaitMs);
   const { group, revision, keys, missing, surplus, keptSplits } = plan.value;
   return answered({
     group,

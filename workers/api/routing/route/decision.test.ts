@@ -4,6 +4,7 @@ import { answered, type Reply, refused } from "../../../../hub-core/base/problem
 import type { RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import { quiet } from "../../../base/telemetry/quiet.test-helper.ts";
 import { FROM_CLIENT } from "../../../hub-client/index.ts";
+import type { Decided } from "../../../isolate/edge-router.ts";
 import { anyone } from "../../../pipeline/auth/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../../../pipeline/edge-env.ts";
 import { decisionOf } from "./decision.ts";
@@ -12,14 +13,13 @@ const revoked = refused(401, "token_revoked", "this token was revoked");
 const MEMORY = { chosen: { latency_source: "measured" } };
 const away = refused(503, "hub_unreachable", "no answer");
 
-test("anonymous routes are decided at the edge, and authenticated ones at a hub", async () => {
-  const nobody = anyone("1", "");
-  const decide = async (caller: EdgeBindings["caller"], hub: Reply) => {
+test("a hub decides only if the edge has a doubt, and the edge's decision is the fallback", async () => {
+  const decide = async (doubt: Decided["doubt"], hub: Reply) => {
     const env = {
-      caller,
+      caller: anyone("1", ""),
       addressed: null,
       telemetry: quiet(),
-      decider: async () => ({ reply: answered(MEMORY), hubId: "h", sure: true }),
+      decider: async () => ({ reply: answered(MEMORY), hubId: "h", doubt }),
       deployment: { hosted: ["h"] },
       handover: FROM_CLIENT,
       hubs: { ask: async () => ({ hubId: "h", reply: hub }) },
@@ -30,12 +30,9 @@ test("anonymous routes are decided at the edge, and authenticated ones at a hub"
     const answer = await app.request("/api/route", {}, env as unknown as EdgeBindings);
     return JSON.parse(await answer.text());
   };
-  expect(await decide(nobody, revoked)).toMatchObject({ value: MEMORY });
-  for (const caller of [
-    { ...nobody, subject: "ada" },
-    { ...nobody, tokenId: "t1" },
-  ]) {
-    expect(await decide(caller, revoked)).toMatchObject({ problem: { code: "token_revoked" } });
-    expect(await decide(caller, away)).toMatchObject({ value: MEMORY });
+  expect(await decide("none", revoked)).toMatchObject({ value: MEMORY });
+  for (const doubt of ["own-write", "needs-hub"] as const) {
+    expect(await decide(doubt, revoked)).toMatchObject({ problem: { code: "token_revoked" } });
+    expect(await decide(doubt, away)).toMatchObject({ value: MEMORY });
   }
 });

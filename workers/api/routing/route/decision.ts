@@ -1,16 +1,20 @@
+import { isShed } from "../../../../hub-core/base/load/priorities.ts";
 import { covers, type Namespaces } from "../../../../hub-core/base/namespaces.ts";
 import { answered, type Refusal, refused } from "../../../../hub-core/base/problem.ts";
-import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../hub-core/base/types.ts";
 import { NO_ACTIVE_CLUSTER, noActiveCluster, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
-import { type Caller, REVOKED_SUBJECTS, REVOKED_TOKENS, type ReplyTo } from "../../../../hub-core/hub/index.ts";
+import { type ReplyTo, TOKEN_REVOKED } from "../../../../hub-core/hub/index.ts";
+import { within } from "../../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../../base/awaitable.ts";
 import type { Telemetry } from "../../../base/telemetry/index.ts";
-import { answeredBy, askSynced, type ContextWith, reading } from "../../../hub-client/index.ts";
+import { answeredBy, askSynced, type ContextWith, isIncomplete, reading } from "../../../hub-client/index.ts";
 import type { Decided } from "../../../isolate/edge-router.ts";
 import type { ServiceLeases } from "../../../isolate/feature-state.ts";
 import type { RoutingAccess } from "../../../pipeline/edge-env.ts";
 
 const PATH = "/api/route";
+/** How long a decision that is good enough waits for a hub's better one. */
+const PATIENCE_MS: DurationMs = 1_000;
 
 export function decisionOf(c: ContextWith<RoutingAccess>, question: RouteQuestion): Awaitable<ReplyTo<"route">> {
   c.env.decisionId = question.decisionId;
@@ -28,12 +32,10 @@ function needsLease(reply: ReplyTo<"route">): boolean {
 }
 
 function decide(c: ContextWith<RoutingAccess>, question: RouteQuestion): Awaitable<ReplyTo<"route">> {
-  const { decider, addressed, caller } = c.env;
+  const { decider, addressed } = c.env;
   return andThen(decider && addressed === null ? decider(question) : null, (own) => {
-    if (own && needsLease(own.reply)) return own.reply;
-    return own?.sure && !mayBeRevoked(caller, own.revoked)
-      ? answeredBy(c, counted(c, own))
-      : hubsDecision(c, question, own);
+    if (own && (own.reply === TOKEN_REVOKED || needsLease(own.reply))) return own.reply;
+    return own?.doubt === "none" ? answeredBy(c, counted(c, own)) : hubsDecision(c, question, own);
   });
 }
 
@@ -43,17 +45,20 @@ async function hubsDecision(
   question: RouteQuestion,
   own: Decided | null,
 ): Promise<ReplyTo<"route">> {
+  if (own?.doubt === "own-write") {
+    const theirs = await within(PATIENCE_MS, c.env.hubs.ask({ kind: "route", question }));
+    const isBetter = theirs && !isAway(theirs.reply) && !isShed(theirs.reply) && !isIncomplete(theirs.reply);
+    return answeredBy(c, isBetter ? theirs : counted(c, own));
+  }
   // For a proxied request, another region must receive a route query instead of the original request.
   const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
   const whenSilent = own === null;
   const theirs = await askSynced(c, { kind: "route", question }, { whenSilent, ...(instead && { instead }) });
-  const isAway = !theirs.ok && theirs.problem.code === "hub_unreachable";
-  return own && isAway ? answeredBy(c, counted(c, own)) : theirs;
+  return own && isAway(theirs) ? answeredBy(c, counted(c, own)) : theirs;
 }
 
-export function mayBeRevoked({ subject, tokenId }: Caller, revoked: Decided["revoked"]): boolean {
-  if (subject === "" && tokenId === null) return false;
-  return !revoked || revoked.has(`${REVOKED_SUBJECTS}${subject}`) || revoked.has(`${REVOKED_TOKENS}${tokenId}`);
+function isAway(reply: ReplyTo<"route">): boolean {
+  return !reply.ok && (reply.problem.code === "hub_unreachable" || reply.problem.code === "hub_left");
 }
 
 /** Encodes `question` as the query of `GET /api/route`. */

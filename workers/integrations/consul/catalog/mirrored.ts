@@ -1,7 +1,6 @@
 /** Decides when the isolate's mirror may answer a look-up, and keeps the answers until the mirror changes. */
 import type { DurationMs } from "../../../../hub-core/base/types.ts";
 import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
-import { mayBeRevoked } from "../../../api/routing/route/decision.ts";
 import { type Awaitable, andThen } from "../../../base/awaitable.ts";
 import type { Call as ApiCall } from "../../../pipeline/edge-env.ts";
 import { LARGE_LENGTH } from "../large-reads.ts";
@@ -15,7 +14,8 @@ const MAX_KEPT_LENGTH = 4 * LARGE_LENGTH;
 export function mirrorFor({ env }: ApiCall, maxAgeMs: DurationMs): Awaitable<Mirror | null> {
   if (env.addressed !== null) return null;
   return andThen(env.recentlyMirrored(maxAgeMs), (held) => {
-    if (!held?.synced || !held.hasConsul || mayBeRevoked(env.caller, env.revokedKeys())) return null;
+    const verdict = env.verdict();
+    if (!held?.synced || !held.hasConsul || verdict === "revoked" || verdict === "unknown") return null;
     const { mirror } = held;
     // Local hubs lack the metadata of other regions' clusters, so they count only at an edge that has no other hubs.
     const isFullest = mirror.hub(mirror.hubId)?.tier !== "local" || env.hubs.candidates.at(-1) === mirror.hubId;
