@@ -8,11 +8,12 @@ import { fibreRttMs } from "../../hub-core/base/network/great-circle.ts";
 import { Random } from "../../hub-core/base/random.ts";
 import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
-import { breadthOf, rank } from "../../hub-core/catalog/routing/decide.ts";
+import { breadthOf } from "../../hub-core/catalog/routing/decide.ts";
 import type { RouteQuestion } from "../../hub-core/catalog/routing/question.ts";
 import { Router } from "../../hub-core/catalog/routing/router.ts";
 import { RoutingTables } from "../../hub-core/catalog/routing/routing-tables.ts";
 import { evaluateRules } from "../../hub-core/catalog/routing/rules.ts";
+import { rank } from "../../hub-core/catalog/routing/shares.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
 import { median, medianAndRange, p99, printReport, thisMachine } from "./table.ts";
@@ -110,7 +111,7 @@ function ratioToBareLoop(catalog: MemoryCatalog): string {
   const { table, latency } = basis;
   const rankAgain = (i: number): unknown => {
     const verdicts = evaluateRules(table, { ...QUESTION, version: `^1.2.${i % 4}` }, 0);
-    return rank(table, verdicts, latency, "best", breadthOf(QUESTION.limit));
+    return rank({ table, verdicts, latency, strategy: "best" }, breadthOf(QUESTION.limit), false);
   };
   const scoreOnly = (): unknown => bareLoop(table.locationOf, latency.terms, table.fixed.best);
   const round = (): number => median(timesOf(rankAgain, 400)) / median(timesOf(scoreOnly, 400));

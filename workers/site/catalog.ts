@@ -2,17 +2,18 @@
 import { checkFaults, standingOf, usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
-import { hash32, Random } from "../../hub-core/base/random.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
 import type { Counters } from "../../hub-core/base/telemetry/metrics.ts";
 import { type ClusterId, invariant, type Millis } from "../../hub-core/base/types.ts";
 import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
 import {
   armsOf,
+  choicesOf,
   isStopped,
   onItsSide,
   type Position,
   partOf,
-  Router,
+  RoutingTables,
   tierOf,
 } from "../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
@@ -68,7 +69,7 @@ interface Asker {
 export type Standing = "usable" | "failing" | "closed";
 
 /** Each service has a table, and a column and a ranking for each position. The router also bounds their total size. */
-const ROUTER_CONFIG = { maxGraphCacheSize: 20_000 };
+const MAX_CACHED = 20_000;
 /** The most that the router's short ranking holds. */
 const CANDIDATES = 8;
 /** Nobody reads the router's metrics here, and their catalog would add 15 kB to the script. */
@@ -78,7 +79,7 @@ const NONE: readonly never[] = [];
 export class SiteCatalog {
   readonly snapshot: Snapshot;
   readonly #copy: SliceCopy;
-  readonly #router: Router;
+  readonly #tables: RoutingTables;
   readonly #reach: Reach;
   readonly #served: Served;
   readonly #endpoints = new Map<Service, Endpoints>();
@@ -86,7 +87,7 @@ export class SiteCatalog {
 
   /** Takes over the sections, routing tables and outliers of `previous`. Throws if the snapshot is malformed. */
   constructor(snapshot: Snapshot, env: SiteEnv, previous: SiteCatalog | null) {
-    const { rules, rules_digest, hub_id, proxy, sections } = snapshot;
+    const { rules, rules_digest, proxy, sections } = snapshot;
     const before = previous?.snapshot;
     this.snapshot = snapshot;
     this.#reach = {
@@ -104,13 +105,7 @@ export class SiteCatalog {
     const isSameSlice =
       before?.sections.length === sections.length && sections.every((one, at) => one === before.sections[at]);
     if (!isSameSlice) this.#copy.apply(snapshot);
-    const catalog = this.#copy.mirror;
-    const self = catalog.hub(hub_id);
-    invariant(self !== undefined, "a hub is in its own catalog");
-    this.#router =
-      previous && before?.hub_id === hub_id
-        ? previous.#router
-        : new Router({ self, catalog, config: ROUTER_CONFIG, metrics: UNCOUNTED, random: new Random(seed()) });
+    this.#tables = previous ? previous.#tables : new RoutingTables(this.#copy.mirror, MAX_CACHED, UNCOUNTED);
     this.#essence = previous && isSameSlice ? previous.#essence : null;
   }
 
@@ -140,11 +135,10 @@ export class SiteCatalog {
       strategy: "best",
       decisionId: null,
     } as const;
-    const reply = this.#router.route(active === undefined ? onItsSide(question, splits) : { ...question, active }, now);
-    if (!reply.ok) return [];
-    const named = [reply.value.chosen, ...reply.value.alternatives];
+    const asked = active === undefined ? onItsSide(question, splits) : { ...question, active };
+    const named = choicesOf(this.#tables, asked, sticky ?? String(seed()), now);
     const targets = named.filter(({ url }) => mayFetch(url, this.#reach)) as Target[];
-    if (targets.length > 0) return targets;
+    if (targets.length > 0 || named.length === 0) return targets;
     return this.best(service, asker, [...exclude, ...named.map(({ cluster_id }) => cluster_id)], now);
   }
 
@@ -297,7 +291,6 @@ function digestOf(parts: readonly string[]): string {
   return `${hash32(text)}-${hash32(text, text.length)}`;
 }
 
-/** Isolates must not draw the same sequence, or their first visitors would all go to the same cluster. */
 function seed(): number {
   return Math.floor(Math.random() * 2 ** 48);
 }

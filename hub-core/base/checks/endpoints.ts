@@ -111,6 +111,19 @@ export function usableEndpoints(record: Checked, service?: string): Checked["end
   );
 }
 
+/**
+ * Returns the fraction of its capacity that a cluster has with its usable endpoints. Endpoints count by weight, or
+ * equally if only those of weight 0 remain. Other endpoints than HTTP count only in a cluster that has no HTTP.
+ */
+export function healthyPart(record: Checked, service: string): number {
+  if (record.failingEndpoints.length === 0) return 1;
+  const hasHttp = record.endpoints.some(({ url }) => isHttp(url));
+  const counted = ({ url }: { readonly url: string }): boolean => isHttp(url) === hasHttp;
+  const [usable, all] = [usableEndpoints(record, service).filter(counted), record.endpoints.filter(counted)];
+  const weightOf = (endpoints: typeof all): number => endpoints.reduce((sum, { weight }) => sum + weight, 0);
+  return weightOf(usable) > 0 ? weightOf(usable) / weightOf(all) : usable.length / Math.max(1, all.length);
+}
+
 /** The field of the API, which is absent while no endpoint fails. */
 export function shownFaults(record: Checked): {
   readonly failing_endpoints?: readonly FailingEndpoint[];

@@ -3,6 +3,7 @@
  * are updated in place. A change of the set of clusters, their locations or their traits requires a rebuild.
  */
 
+import { healthyPart } from "../../base/checks/endpoints.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import { isTunnelled } from "../../base/network/endpoint-address.ts";
 import { hash32 } from "../../base/random.ts";
@@ -25,6 +26,7 @@ export interface Traits {
   readonly tags: readonly string[];
   readonly namespace: string;
   readonly jurisdiction: string | null;
+  readonly region: string;
   readonly isTunnelled: boolean;
 }
 
@@ -50,11 +52,11 @@ export interface CandidateTable {
   readonly boundaries: readonly Millis[];
   /** Per strategy and row: the sum of the score terms that do not depend on the client. */
   readonly fixed: Readonly<Record<Strategy, Float32Array>>;
-  /** Weights for spreading traffic. `share` is weight × capacity, and `freeShare` is its unused part. */
+  /** Weights for spreading traffic. `share` is weight × healthy capacity, and `freeShare` is its unused part. */
   readonly share: Float64Array;
   readonly freeShare: Float64Array;
-  /** The configured score terms (cost, policy and tier), which do not depend on health or load. */
-  readonly standing: Float32Array;
+  /** The column of the strategy `best` without its load term. */
+  readonly steady: Float32Array;
   /** In concurrent requests: the cluster's own demand (`asked`) and its spare capacity for spilled traffic (`room`). */
   readonly asked: Float64Array;
   readonly room: Float64Array;
@@ -109,7 +111,7 @@ export function buildCandidateTable(view: CatalogView, service: string): Candida
     fixed: fixedColumns(size),
     share: new Float64Array(size),
     freeShare: new Float64Array(size),
-    standing: new Float32Array(size),
+    steady: new Float32Array(size),
     asked: new Float64Array(size),
     room: new Float64Array(size),
     keeps: new Float64Array(size),
@@ -148,8 +150,9 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   const { cluster, offered } = candidate;
   const { record } = cluster;
   const terms = fixedTerms(cluster, offered);
-  const capacity = offered.capacity ?? UNSTATED_CAPACITY;
-  const share = offered.weight * capacity;
+  const capacity = (offered.capacity ?? UNSTATED_CAPACITY) * healthyPart(record, offered.name);
+  // Clusters of weight 0 share clients only with each other. An active cluster is used even with a capacity of 0.
+  const share = (offered.weight || 1) * (capacity || 1);
   // If no demand was published, assume that it equals the load.
   const demand = offered.demand || effectiveLoad(cluster, offered);
   table.candidates[row] = candidate;
@@ -157,7 +160,7 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   for (const strategy of STRATEGIES) table.fixed[strategy][row] = sum(weigh(terms, STRATEGY_WEIGHTS[strategy]));
   table.share[row] = share;
   table.freeShare[row] = share * Math.max(LEAST_FREE, 1 - demand);
-  table.standing[row] = terms.cost + terms.policy + terms.tier;
+  table.steady[row] = sum(weigh({ ...terms, load: 0 }, STRATEGY_WEIGHTS.best));
   const serves = table.stateRule[row] === 0 && cluster.vouched;
   const carried = serves ? 0 : effectiveLoad(cluster, offered);
   table.asked[row] = inFlight(capacity * Math.max(demand, carried));
@@ -185,7 +188,7 @@ export function copyTable(table: CandidateTable): CandidateTable {
     fixed: mapColumns((strategy) => table.fixed[strategy].slice()),
     share: table.share.slice(),
     freeShare: table.freeShare.slice(),
-    standing: table.standing.slice(),
+    steady: table.steady.slice(),
     asked: table.asked.slice(),
     room: table.room.slice(),
     keeps: table.keeps.slice(),
@@ -223,16 +226,23 @@ function groupByTraits(candidates: readonly Candidate[]): Pick<CandidateTable, "
   const traits: Traits[] = [];
   const indexOf = new Map<string, number>();
   const traitsOf = Int32Array.from(candidates, (candidate) => {
-    const { namespace, jurisdiction } = candidate.cluster.record;
+    const { namespace, jurisdiction, region } = candidate.cluster.record;
     const { version, tags } = candidate.offered;
-    const own = { version, tags, namespace, jurisdiction, isTunnelled: isTunnelled(candidate.cluster.record) };
+    const own = { version, tags, namespace, jurisdiction, region, isTunnelled: isTunnelled(candidate.cluster.record) };
     return interned(indexOf, traitsKey(candidate), () => traits.push(own) - 1);
   });
   return { traits, traitsOf };
 }
 
 function traitsKey({ cluster: { record }, offered }: Candidate): string {
-  return JSON.stringify([offered.version, record.namespace, record.jurisdiction, isTunnelled(record), ...offered.tags]);
+  return JSON.stringify([
+    offered.version,
+    record.namespace,
+    record.jurisdiction,
+    record.region,
+    isTunnelled(record),
+    ...offered.tags,
+  ]);
 }
 
 function interned(indexOf: Map<string, number>, key: string, add: () => number): number {

@@ -3,11 +3,11 @@
  * as `decide`.
  */
 import { type CandidateTable, termsAt } from "./candidate-table.ts";
-import { scoreAt } from "./decide.ts";
 import { type LatencyColumn, slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
 import { RULES, type RuleName, removedBy, type Verdicts } from "./rules.ts";
 import { effectiveLoad, type FixedTerms } from "./score.ts";
+import { scoreAt } from "./shortlist.ts";
 
 export interface ExplainedCandidate {
   readonly cluster_id: string;

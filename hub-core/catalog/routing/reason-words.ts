@@ -1,6 +1,6 @@
 /** Phrases that explain why a cluster gets no clients or fewer clients. Each completes a sentence about the cluster. */
 import type { RuleName } from "./rules.ts";
-import type { SpillReason } from "./spill.ts";
+import type { SpillReason } from "./shares.ts";
 
 /** Phrases for ineligible clusters, by rule. */
 const REMOVED: Readonly<Record<RuleName, string>> = {

@@ -14,6 +14,7 @@ import {
 } from "../../base/types.ts";
 import type { ActiveAnswer } from "./active.ts";
 import type { CandidateTable } from "./candidate-table.ts";
+import { orOtherSide } from "./choices.ts";
 import { asOf } from "./data-age.ts";
 import { type Decision, decide } from "./decide.ts";
 import { pathTo } from "./dijkstra.ts";
@@ -26,11 +27,10 @@ import { type Overview, overviewOf } from "./overview.ts";
 import { answerPaths, answerTopology, type PathsAnswer } from "./paths.ts";
 import type { Position, PositionSource, RouteQuestion, RoutingRequest } from "./question.ts";
 import { type Basis, RoutingTables } from "./routing-tables.ts";
-import { type Selection, selectionOf } from "./selection.ts";
+import { idAt, type Selection, selectionOf } from "./selection.ts";
 import { SharedOutcomes } from "./shared-outcomes.ts";
-import { sharesOf } from "./shares.ts";
-import type { SpillReason } from "./spill.ts";
-import { fallbacksOf, type SplitAnswer, splitOf } from "./splits.ts";
+import { fractionsOf, furtherLevels, partsOf, type SpillReason, sharesOf } from "./shares.ts";
+import { type SplitAnswer, splitOf } from "./splits.ts";
 import { hasOneTarget, type RouteTarget, targetOf } from "./targets.ts";
 
 export interface RouteAnswer {
@@ -104,18 +104,31 @@ export function askRouter(router: Router, request: RouterRequest, now: Millis): 
 }
 
 /**
- * Returns the distribution of `route`'s choices over many clients without sticky keys. Empty if no cluster is eligible.
- * This is no method either, because a proxy does not need it.
+ * Returns the shares from which `route` draws a client. Empty if no cluster is eligible. This is no method either,
+ * because a proxy does not need it.
  */
 export function routeShares(router: Router, question: RouteQuestion, now: Millis): Share[] {
   const basis = router.basis(question, now);
-  if (!basis) return [];
+  if (!basis?.ranking.levels.length) return [];
   const { table, latency, ranking } = basis;
-  const by = ranking.spill ? "room" : ranking.tied.length > 1 ? "spread" : "score";
-  return Array.from(sharesOf(table, ranking, now), ([row, part]) => {
-    const { cluster } = table.candidates[row] as CandidateTable["candidates"][number];
-    return { to: cluster.record.clusterId, part, ms: latency.expected[slotAt(table, latency, row)] as number, by };
+  const shares = sharesOf(basis, ranking, now);
+  const by = shares.spilling.size > 0 ? "room" : ranking.equal.length > 1 ? "spread" : "score";
+  return Array.from(partsOf(shares), ([row, part]) => {
+    return { to: idAt(table, row), part, ms: latency.expected[slotAt(table, latency, row)] as number, by };
   });
+}
+
+/** Returns about `count` eligible clusters in levels of equal scores, best first, with their shares of their level. */
+export function routeLevels(
+  router: Router,
+  question: RouteQuestion,
+  count: number,
+  now: Millis,
+): Pick<Share, "to" | "part">[][] {
+  const basis = router.basis(question, now);
+  if (!basis) return [];
+  const levels = furtherLevels(basis, basis.ranking.isSticky, count, now);
+  return levels.map((level) => fractionsOf(level).map(([row, part]) => ({ to: idAt(basis.table, row), part })));
 }
 
 export class Router {
@@ -157,15 +170,15 @@ export class Router {
   route(question: RouteQuestion, now: Millis, heardAt: Millis = now): Reply<RouteAnswer> {
     const { catalog } = this.#options;
     const asked = this.#tables.basis(question, now);
-    const basis = this.#orOtherSide(asked, question, now);
+    const basis = orOtherSide(this.#tables, asked, question, now);
     if (!basis) {
       return this.#refuse(404, "service_unknown", `no cluster offers ${question.service}`, {
         service: question.service,
       });
     }
-    const { strategy, limit, sticky } = question;
+    const { limit, sticky } = question;
     const decisionId = question.decisionId ?? this.#drawId();
-    const decision = decide(basis.table, basis.ranking, { strategy, limit, sticky, decisionId }, now);
+    const decision = decide(basis, sticky ?? decisionId, limit, now);
     const age = now - this.#asOf(basis, decision?.ranked[0] ?? null, heardAt);
     if (question.maxAgeMs !== null && age > question.maxAgeMs) {
       return this.#refuse(503, "stale", `the routing data is ${age} ms old, which exceeds max_age_ms`, {
@@ -209,17 +222,7 @@ export class Router {
 
   /** Returns the ranking from which `route` would choose. */
   basis(question: RouteQuestion, now: Millis): Basis | null {
-    return this.#orOtherSide(this.#tables.basis(question, now), question, now);
-  }
-
-  /** Ignores the split instead of failing if the client's side has no eligible cluster. A stopped version comes last. */
-  #orOtherSide(asked: Basis | null, question: RouteQuestion, now: Millis): Basis | null {
-    if (!question.side || asked?.ranking.best.length !== 0) return asked;
-    for (const side of fallbacksOf(question.side.arms)) {
-      const others = this.#tables.basis({ ...question, side }, now);
-      if (others && others.ranking.best.length > 0) return others;
-    }
-    return this.#tables.basis({ ...question, side: null }, now);
+    return orOtherSide(this.#tables, this.#tables.basis(question, now), question, now);
   }
 
   /** Returns the same object for equal decisions where possible, and then freezes its `chosen`. */
@@ -234,7 +237,7 @@ export class Router {
       alternatives,
       ...this.#pathTo(this.#lastHub(basis, ranked[0] as number), position),
       selection: selectionOf(basis.table, decision),
-      ...(spilled && { spilled: spilledOf(basis, spilled) }),
+      ...(spilled && { spilled: { from: idAt(basis.table, spilled.from), because: spilled.because } }),
     };
     const mayShare = ranked.every((row) => hasOneTarget(basis, row));
     if (mayShare && this.#outcomes.add(basis.id, decision, outcome)) Object.freeze(chosen);
@@ -279,13 +282,6 @@ export class Router {
     this.#options.metrics.count("routing_decisions_total", 1, { outcome: code, source: "none" });
     return refused(status, code, detail, extra);
   }
-}
-
-function spilledOf(
-  { table }: Basis,
-  { from, because }: NonNullable<Decision["spilled"]>,
-): RouteAnswer["spilled"] & object {
-  return { from: (table.candidates[from] as CandidateTable["candidates"][number]).cluster.record.clusterId, because };
 }
 
 function hex(value: number): string {

@@ -9,7 +9,7 @@ import type { Coordinates, HubId, Millis } from "../../base/types.ts";
 import { cellKey, cellOf } from "../view/great-circle.ts";
 import { BoundedCache } from "./cache.ts";
 import type { CandidateTable } from "./candidate-table.ts";
-import { breadthOf, type Ranking, rank } from "./decide.ts";
+import { breadthOf } from "./decide.ts";
 import { type PathTree, shortestPathTree } from "./dijkstra.ts";
 import { type DecisionInputs, type Explanation, explain } from "./explain.ts";
 import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
@@ -18,6 +18,7 @@ import { type ClientVantage, LatencyModel, type Location } from "./latency-model
 import type { Position, RouteQuestion, Strategy } from "./question.ts";
 import { constraintsKey, evaluateRules, type Verdicts } from "./rules.ts";
 import { ServiceTable } from "./service-table.ts";
+import { type Ranking, rank } from "./shares.ts";
 
 /** Maximum array elements in all cached tables, columns and rankings, at about 10 bytes each. */
 const MAX_CELLS = 4_000_000;
@@ -139,7 +140,8 @@ export class RoutingTables {
     const table = source.current();
     if (table === null) return null;
     const breadth = breadthOf(limit);
-    const key = `basis/${service}/${strategy}/${breadth}/${columnKey(position, strategy)}/${constraintsKey(question)}`;
+    const isSticky = question.sticky !== null;
+    const key = `basis/${service}/${strategy}/${breadth}/${isSticky}/${columnKey(position, strategy)}/${constraintsKey(question)}`;
     const cached = this.#cache.get(key);
     if (cached?.kind === "basis" && cached.revision === source.revision && cached.model === model) {
       const { id, verdicts, latency, ranking } = cached.basis;
@@ -152,10 +154,9 @@ export class RoutingTables {
       verdicts,
       latency,
       strategy,
-      ranking: rank(table, verdicts, latency, strategy, breadth),
+      ranking: rank({ table, verdicts, latency, strategy }, breadth, isSticky),
     };
-    const { best, tied, stickyTied } = basis.ranking;
-    const weight = best.length + tied.length + stickyTied.length + Math.ceil(table.size / 10);
+    const weight = basis.ranking.levels.reduce((sum, { length }) => sum + 4 * length, Math.ceil(table.size / 10));
     this.#cache.set(key, { kind: "basis", basis, revision: source.revision, model }, weight);
     return { table, ...basis };
   }
@@ -251,5 +252,7 @@ function isRankedAlike(a: RouteQuestion, b: RouteQuestion): boolean {
   const isSamePlace =
     here.latitude === there.latitude && here.longitude === there.longitude && here.place === there.place;
   const isSameList = a.service === b.service && a.strategy === b.strategy && a.limit === b.limit;
-  return isSamePlace && isSameList && constraintsKey(a) === constraintsKey(b);
+  return (
+    isSamePlace && isSameList && (a.sticky === null) === (b.sticky === null) && constraintsKey(a) === constraintsKey(b)
+  );
 }

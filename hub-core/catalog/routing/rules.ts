@@ -13,7 +13,7 @@ import { isOn } from "./splits.ts";
 
 export type Constraints = Pick<
   RouteQuestion,
-  "version" | "tags" | "namespace" | "jurisdiction" | "exclude" | "side" | "tunnels" | "active"
+  "version" | "tags" | "namespace" | "jurisdiction" | "region" | "exclude" | "side" | "tunnels" | "active"
 >;
 
 /** The `service` rule is implicit, because a table contains only clusters that offer the service. */
@@ -79,14 +79,19 @@ export function removedBy(table: CandidateTable, { byTraits, byState }: Verdicts
 
 /** Cache key for the rule results. */
 export function constraintsKey(constraints: Constraints): string {
-  const { version, tags, namespace, jurisdiction, exclude, side, tunnels = false, active } = constraints;
-  if ((version ?? jurisdiction ?? side ?? null) === null && tags.length + exclude.length === 0 && active === undefined)
+  const { version, tags, namespace, jurisdiction, region, exclude, side, tunnels = false, active } = constraints;
+  if (
+    (version ?? jurisdiction ?? region ?? side ?? null) === null &&
+    tags.length + exclude.length === 0 &&
+    active === undefined
+  )
     return tunnels ? `${namespace ?? ""}+` : (namespace ?? "");
   return JSON.stringify([
     version,
     [...tags].sort(),
     namespace,
     jurisdiction,
+    region ?? null,
     [...exclude].sort(),
     side ?? null,
     tunnels,
@@ -130,6 +135,7 @@ function traitsRule(constraints: Constraints): (traits: Traits) => Verdict {
     // Fail closed: a cluster that declares no jurisdiction matches none.
     const elsewhere = constraints.jurisdiction !== null && traits.jurisdiction !== constraints.jurisdiction;
     if (elsewhere) return verdict("jurisdiction");
+    if (constraints.region && traits.region.toLowerCase() !== constraints.region) return EXCLUDED;
     if (traits.isTunnelled && !constraints.tunnels) return verdict("tunnel");
     return constraints.side && !isOn(constraints.side, traits) ? verdict("split") : ELIGIBLE;
   };

@@ -1,6 +1,7 @@
 /**
  * What a candidate costs, in milliseconds-equivalent: latency + load + health + cost + policy + tier. Lower is better.
- * Every term is a multiple of 1/64 ms below 2¹⁵ ms, so that sums are exact, in any order, in single precision as well.
+ * Every term is a multiple of 1/64 ms below 2¹⁶ ms, and a score is below 2¹⁸ ms. Sums are therefore exact, in any
+ * order, in single precision as well.
  */
 
 import { LAST_TIER } from "../../base/input/ranking-metadata.ts";
@@ -32,7 +33,7 @@ export interface Weights extends FixedTerms {
 
 /**
  * Load has little weight, because a cluster with spare capacity is as fast as an idle one, and a full one spills
- * clients (`spill.ts`).
+ * clients (`shares.ts`).
  */
 const EVEN: Weights = { latency: 1, load: 1 / 256, health: 1, cost: 1, policy: 1, tier: 1 };
 
@@ -47,10 +48,10 @@ export const STRATEGY_WEIGHTS = {
 export function weigh(terms: FixedTerms, weights: Weights): FixedTerms {
   return {
     load: term(terms.load * weights.load),
-    health: term(terms.health * weights.health),
+    health: terms.health * weights.health,
     cost: term(terms.cost * weights.cost),
     policy: term(terms.policy * weights.policy),
-    tier: term(terms.tier * weights.tier),
+    tier: terms.tier * weights.tier,
   };
 }
 
@@ -64,12 +65,22 @@ const SATURATED = 0.98;
 const WARNING_MS = 50;
 /** Penalty per priority tier. It exceeds latency, load and warning penalties combined, so tiers never overlap. */
 const RANK_MS = 6_000;
-/** Penalty for a cluster that no live hub checks. It ranks after all others, including backups. */
-const UNVOUCHED_MS = (LAST_TIER + 1) * RANK_MS;
+/** Penalty for a weight of 0, which ranks after all backups. */
+const WEIGHTLESS_MS = (LAST_TIER + 1) * RANK_MS;
+/** Penalty for a cluster that no live hub checks. It ranks after all others. */
+export const UNVOUCHED_MS = 2 * WEIGHTLESS_MS;
+/** A negative `policy_ms` can put a score this far below the penalty of its tier. */
+const BONUS_MS = 500;
 
-/** Returns the score without its tier penalties, in milliseconds. */
-export function withinRank(score: number): number {
-  return Math.max(0, score) % RANK_MS;
+/** Scores within 2 ms or 5 % of the best count as tied, because predictions are no more accurate than that. */
+const TIE_MS = 2;
+const TIE_FRACTION = 0.05;
+const WEIGHTED_TIE_MS = 50;
+
+/** Returns the highest score that ties with `best`. The penalties of tiers do not widen the margin. */
+export function tieCutoff(best: number, strategy: Strategy): number {
+  const withinRank = ((Math.max(0, best) + BONUS_MS) % RANK_MS) - BONUS_MS;
+  return best + Math.max(strategy === "weighted" ? WEIGHTED_TIE_MS : TIE_MS, withinRank * TIE_FRACTION);
 }
 
 /** Waiting grows as in an M/M/1 queue, ρ²/(1−ρ): 5 ms at half load, 32 at 0.8, 81 at 0.9. */
@@ -92,9 +103,19 @@ export function tierOf(cluster: ClusterView): number {
   return Math.min(LAST_TIER, Math.max(0, Math.trunc(declared(cluster, "priority"))));
 }
 
+interface Offer {
+  readonly cluster: ClusterView;
+  readonly offered: OfferedService;
+}
+
+/** The penalty of a last resort, which gets clients only if every cluster with a lower one is ineligible. */
+export function resortOf({ cluster, offered }: Offer): number {
+  return (offered.weight === 0 ? WEIGHTLESS_MS : 0) + (cluster.vouched ? 0 : UNVOUCHED_MS);
+}
+
 /** The part of the score that no distance outweighs. */
-export function rankOf(cluster: ClusterView): number {
-  return RANK_MS * tierOf(cluster) + (cluster.vouched ? 0 : UNVOUCHED_MS);
+export function rankOf(offer: Offer): number {
+  return RANK_MS * tierOf(offer.cluster) + resortOf(offer);
 }
 
 /** `cost`, `policy` and `tier` come from the cluster's metadata: `routing: {cost_ms?, policy_ms?, priority?}`. */
@@ -104,7 +125,7 @@ export function fixedTerms(cluster: ClusterView, offered: OfferedService): Fixed
     health: healthMs(cluster),
     cost: Math.max(0, declared(cluster, "cost_ms")),
     policy: declared(cluster, "policy_ms"),
-    tier: RANK_MS * tierOf(cluster),
+    tier: RANK_MS * tierOf(cluster) + (offered.weight === 0 ? WEIGHTLESS_MS : 0),
   };
 }
 

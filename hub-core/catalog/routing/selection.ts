@@ -60,6 +60,6 @@ function reasonOfRoom(table: CandidateTable, { by, spilled }: Decision): string 
     : `${own}; no cluster has room for it, so the excess is spread over all of them`;
 }
 
-function idAt(table: CandidateTable, row: number): ClusterId {
+export function idAt(table: CandidateTable, row: number): ClusterId {
   return (table.candidates[row] as CandidateTable["candidates"][number]).cluster.record.clusterId;
 }

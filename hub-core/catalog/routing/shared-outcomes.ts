@@ -5,7 +5,8 @@ import type { Decision } from "./decide.ts";
 /** These bounds keep the outcomes, and their JSON text at an edge, below a few megabytes. */
 const MAX_RANKINGS = 2_048;
 const MAX_TARGETS = 8_192;
-const MAX_PER_RANKING = 8;
+/** Eight equal clusters have 336 orders of three. */
+const MAX_PER_RANKING = 384;
 const MAX_SHARED_TARGETS = 8;
 
 interface Entry<Outcome> {
@@ -14,28 +15,41 @@ interface Entry<Outcome> {
 }
 
 export class SharedOutcomes<Outcome> {
-  /** By the id of the ranking. Searching a short list is faster than building a key for each decision. */
-  readonly #entries = new BoundedCache<Entry<Outcome>[], number>(MAX_RANKINGS, MAX_TARGETS);
+  /** By the id of the ranking, and then by `keyOf`. */
+  readonly #entries = new BoundedCache<{ byKey: Map<number, Entry<Outcome>>; targets: number }, number>(
+    MAX_RANKINGS,
+    MAX_TARGETS,
+  );
 
   get(ranking: number, decision: Decision): Outcome | undefined {
-    return this.#entries.get(ranking)?.find((entry) => isAlike(entry.decision, decision))?.outcome;
+    const entry = this.#entries.get(ranking)?.byKey.get(keyOf(decision));
+    return entry && isAlike(entry.decision, decision) ? entry.outcome : undefined;
   }
 
   /** Returns false if the outcome is too large, or the ranking has enough already. */
   add(ranking: number, decision: Decision, outcome: Outcome): boolean {
-    const entries = this.#entries.get(ranking) ?? [];
-    if (entries.length >= MAX_PER_RANKING || decision.ranked.length > MAX_SHARED_TARGETS) return false;
-    const targets = entries.reduce((sum, entry) => sum + entry.decision.ranked.length, decision.ranked.length);
-    this.#entries.set(ranking, [...entries, { decision, outcome }], targets);
+    const known = this.#entries.get(ranking) ?? { byKey: new Map<number, Entry<Outcome>>(), targets: 0 };
+    const key = keyOf(decision);
+    const isTooLarge = Math.max(decision.ranked.length, decision.equal.length) > MAX_SHARED_TARGETS;
+    if (isTooLarge || known.byKey.size >= MAX_PER_RANKING || known.byKey.has(key)) return false;
+    known.byKey.set(key, { decision, outcome });
+    known.targets += decision.ranked.length;
+    this.#entries.set(ranking, known, known.targets);
     return true;
   }
 }
 
-/** Within one ranking, the other rows follow from the first, and the tied rows from their number. */
+/** A small integer, which is much cheaper to build and to look up than a text. Decisions rarely have the same one. */
+function keyOf({ ranked, spilled, by }: Decision): number {
+  let key = (spilled?.from ?? -1) * 16 + by.length;
+  for (const row of ranked) key = (Math.imul(key, 1_021) + row) & 0x3fff_ffff;
+  return key;
+}
+
+/** Within one ranking, the tied rows follow from `by`. */
 function isAlike(a: Decision, b: Decision): boolean {
-  const hasSameRows = a.ranked[0] === b.ranked[0] && a.ranked.length === b.ranked.length;
-  const hasSameTies = a.equal.length === b.equal.length && a.marginMs === b.marginMs;
-  const hasSameReason =
-    a.by === b.by && a.spilled?.from === b.spilled?.from && a.spilled?.because === b.spilled?.because;
-  return hasSameRows && hasSameTies && hasSameReason;
+  const hasSameRows = a.ranked.length === b.ranked.length && a.ranked.every((row, i) => row === b.ranked[i]);
+  return (
+    hasSameRows && a.by === b.by && a.spilled?.from === b.spilled?.from && a.spilled?.because === b.spilled?.because
+  );
 }

@@ -1,66 +1,311 @@
-/** Computes analytically how `spread` and `settle` distribute many identical requests over the clusters. */
-import type { Millis } from "../../base/types.ts";
-import type { CandidateTable } from "./candidate-table.ts";
-import type { Ranking } from "./decide.ts";
-import { isVouched, type Spill } from "./spill.ts";
-import { LEAST_SHARE, rampShare } from "./spread.ts";
+/**
+ * The one rule by which clients are shared among clusters. Routes, proxies and local routing draw a client from its
+ * result (`decide.ts`), and DNS and simulations read the result as fractions (`partsOf`).
+ *
+ * 1. The clusters with the best scores are the clients' homes, and share the clients by weight and free capacity.
+ * 2. A home that is unavailable, nearly full or ramping up spills clients.
+ * 3. Spilled clients fill the room of the nearest levels, by the same weights. A cluster takes the fraction of all
+ *    displaced traffic that fits, so independent edges fill it without overloading it.
+ * 4. Clients that find no room overflow to all clusters.
+ *
+ * The calculation uses demand, which spilled traffic hardly changes. Using load would make the traffic oscillate
+ * (Mitzenmacher 2000, on stale load information).
+ */
+import type { DurationMs, Millis } from "../../base/types.ts";
+import { type Candidate, type CandidateTable, inFlight } from "./candidate-table.ts";
+import type { DecisionInputs } from "./explain.ts";
+import { slotAt } from "./latency-column.ts";
+import type { Strategy } from "./question.ts";
+import { type RuleName, removedBy } from "./rules.ts";
+import { resortOf, tieCutoff, UNVOUCHED_MS } from "./score.ts";
+import { type Level, levelsOf, type Scored, scoreAt, shortlistOf } from "./shortlist.ts";
 
-/** Each row's share of the clients without a sticky key. Empty if no cluster is eligible. */
-export type Shares = ReadonlyMap<number, number>;
+export type SpillReason = "nearly_full" | "returning" | "owner_away" | RuleName;
 
-export function sharesOf(table: CandidateTable, { best, tied, spill }: Ranking, now: Millis): Shares {
-  const shares = new Shared();
-  if (best.length === 0) return shares;
-  const back = (row: number) => rampShare(table.rampFrom[row] as number, table.rampUntil[row] as number, now);
-  if (!spill) return shares.divide(1, tied, (row) => (table.freeShare[row] as number) * back(row));
-  const homes = new Shared().divide(1, spill.homes, (row) => table.freeShare[row] as number);
-  // Traffic from clusters without spare capacity all spills to the same targets, so it is distributed in one pass.
-  let alike = 0;
-  for (const [home, part] of homes) {
-    const stay = spill.lost.has(home) ? 0 : part * (table.keeps[home] as number) * back(home);
-    if (stay > 0) shares.more(home, stay);
-    if (stay === part) continue;
-    if (isVouched(table, home) && table.room[home] === 0) alike += part - stay;
-    else passOn(table, spill, shares, { part: part - stay, home }, back);
-  }
-  if (alike > 0) passOn(table, spill, shares, { part: alike, home: null }, back);
-  return shares;
+/** The candidates ranked for one client position and set of constraints. Reusable until a row changes. */
+export interface Ranking {
+  /** The shares of sticky clients ignore the load, so that a change of load moves none of them. */
+  readonly isSticky: boolean;
+  /** The best eligible clusters. Empty if there is none. */
+  readonly levels: readonly Level[];
+  /** The first level, if the lost clusters were still there. */
+  readonly homes: Level;
+  /** The homes that are not lost. */
+  readonly equal: Level;
+  /** Maximum difference from the best score that still counts as a tie. */
+  readonly marginMs: DurationMs;
+  /** The unavailable clusters whose traffic the others must carry. */
+  readonly lost: ReadonlyMap<number, SpillReason>;
+  /** The eligible clusters that are nearly full or have a ramp-up. */
+  readonly strained: readonly number[];
+  /** The end of their last ramp-up. */
+  readonly rampsUntil: Millis;
+  /** The last result of `sharesOf`. */
+  shares: Shares | null;
 }
 
-function passOn(
+/** Clusters that divide clients in proportion to their weights. */
+export interface Pool {
+  readonly rows: Level;
+  readonly weights: readonly number[];
+}
+
+/** The clusters that have room for spilled clients. Their weights are their fractions of those clients. */
+export interface Room extends Pool {
+  /** The fraction that finds no room. */
+  readonly rest: number;
+}
+
+export interface Spilling {
+  /** The fraction of its clients that the home keeps. */
+  readonly keeps: number;
+  readonly because: SpillReason;
+  /** True if the home also serves those of its clients that find no room. */
+  takesRest: boolean;
+}
+
+export interface Shares {
+  /** The time for which the ramp-ups were evaluated. */
+  readonly at: Millis;
+  readonly homes: Pool;
+  /** The homes that spill clients. */
+  readonly spilling: ReadonlyMap<number, Spilling>;
+  readonly room: Room;
+  readonly overflow: Pool;
+  /** The levels of the ranking, which give a client its alternatives. */
+  readonly levels: readonly Pool[];
+  /** The results of `roomWithout`. */
+  readonly without: Map<number, Room>;
+}
+
+/** Strategies that spill traffic. `nearest` ignores load, and `least_loaded` already ranks by it. */
+const SPILLING: ReadonlySet<Strategy> = new Set(["best", "weighted"]);
+/** Spilled clients look for room among this many of the nearest clusters. */
+const FARTHEST = 256;
+/** The loss of one of more equals than this adds little to each of the others, so a failover ignores their room. */
+const FEW_EQUALS = 8;
+/** Initial traffic share of a recovered cluster. It grows linearly to 1. */
+const LEAST_RAMP = 0.05;
+/** A ramp-up grows in steps of this length, so that the requests of one step use the same shares. */
+const RAMP_STEP_MS = 100;
+/** A smaller fraction is a rounding error. */
+const LEAST_PART = 1e-9;
+const NO_ROOM: Room = { rows: [], weights: [], rest: 1 };
+
+/** Computes the part of the shares that does not depend on the time. The levels have at least `breadth` clusters. */
+export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean): Ranking {
+  const { table, verdicts, latency, strategy } = inputs;
+  const fixed = isSticky && SPILLING.has(strategy) ? table.steady : table.fixed[strategy];
+  const near = shortlistOf(inputs, fixed, breadth);
+  const best = near.reduce((a, b) => (b.score < a.score ? b : a), near[0] ?? { row: -1, score: Infinity });
+  // If not even the best cluster is being checked, all loads are out of date.
+  const isChecked = best.row >= 0 && isVouched(table, best.row);
+  const spills = isChecked && SPILLING.has(strategy);
+  const lost = new Map<number, SpillReason>();
+  const strained: number[] = [];
+  for (const row of table.strained) {
+    if (verdicts.byTraits[table.traitsOf[row] as number] !== 0) continue;
+    const loss = removedBy(table, verdicts, row) ?? (isChecked && !isVouched(table, row) ? "owner_away" : null);
+    if (loss === null) strained.push(row);
+    else if (spills && loss !== "excluded" && loss !== "standby" && table.asked[row] !== 0) lost.set(row, loss);
+  }
+  const absent = isSticky ? absentScores(inputs, fixed, isChecked) : [];
+  const levels = levelsOf(near, absent, strategy, breadth);
+  const former = Array.from(lost.keys(), (row) => ({ row, score: formerScore(inputs, table.steady, row, true) }));
+  const withLost = (): Scored[] => [...near.filter(({ row }) => !lost.has(row)), ...former];
+  const homes =
+    (lost.size === 0 ? levels[0] : levelsOf(withLost(), absent, strategy, 1)[0]?.toSorted((a, b) => a - b)) ?? [];
+  const equal = lost.size === 0 ? homes : homes.filter((row) => !lost.has(row));
+  const highest = equal.reduce((most, row) => Math.max(most, scoreAt(table, latency, strategy, row)), -Infinity);
+  return {
+    isSticky,
+    levels,
+    homes,
+    equal,
+    // The scores that an answer shows include the load, also for a sticky client.
+    marginMs: Math.max(tieCutoff(best.score, strategy), highest) - best.score,
+    lost,
+    strained,
+    rampsUntil: strained.reduce((last, row) => Math.max(last, table.rampUntil[row] as number), 0),
+    shares: null,
+  };
+}
+
+/** Returns how the clients of a ranking are shared at `now`. At least one cluster must be eligible. */
+export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis): Shares {
+  const at = now >= ranking.rampsUntil ? Infinity : Math.ceil(now / RAMP_STEP_MS) * RAMP_STEP_MS;
+  if (ranking.shares?.at === at) return ranking.shares;
+  const { table, strategy } = inputs;
+  const { isSticky, lost, strained } = ranking;
+  const weights = isSticky ? table.share : table.freeShare;
+  const levels = ranking.levels.map((rows) => poolOf(table, weights, rows, at));
+  const spilling = new Map<number, Spilling>();
+  const spills = SPILLING.has(strategy) && lost.size + strained.length > 0 && isVouched(table, bestOf(ranking));
+  for (const row of spills ? ranking.homes : []) {
+    const [keeps, ramp, loss] = [table.keeps[row] as number, rampAt(table, row, at), lost.get(row)];
+    const because = loss ?? (ramp < keeps ? "returning" : "nearly_full");
+    if (loss || keeps * ramp < 1)
+      spilling.set(row, { keeps: loss ? 0 : keeps * ramp, because, takesRest: loss === "owner_away" });
+  }
+  // A home that spills during its ramp-up must not also lose weight.
+  const homes = spilling.size === 0 ? (levels[0] as Pool) : poolOf(table, weights, ranking.homes, Infinity);
+  let room = NO_ROOM;
+  let overflow: Pool = NO_ROOM;
+  if (spilling.size > 0) {
+    const displaced = displacedAt(table, ranking, at);
+    room = fill(table, peersOf(table, levels), displaced, at, (row) => spilling.has(row));
+    if (room.rest > 0) {
+      const far = peersOf(table, furtherLevels(inputs, isSticky, FARTHEST, at));
+      room = fill(table, far, displaced, at, (row) => spilling.has(row));
+      overflow = poolOf(
+        table,
+        table.share,
+        far.flatMap(({ rows }) => rows),
+        at,
+      );
+      // If all clusters are ramping up, sending their clients around the world would spare none of them.
+      const isAllRamping = overflow.rows.every((row) => rampAt(table, row, at) < 1);
+      for (const home of spilling.values()) home.takesRest ||= isAllRamping && home.because === "returning";
+    }
+  }
+  ranking.shares = { at, homes, spilling, room, overflow, levels, without: new Map() };
+  return ranking.shares;
+}
+
+/**
+ * Returns the room that the clients of a home will be sent to once its failure is known. A proxy that notices the
+ * failure earlier sends them to the same clusters.
+ */
+export function roomWithout({ table, strategy }: DecisionInputs, ranking: Ranking, shares: Shares, home: number): Room {
+  const { at, spilling, levels, without } = shares;
+  const mayMatter = table.asked[home] !== 0 || ranking.strained.length > 0;
+  if (!mayMatter || ranking.equal.length > FEW_EQUALS || !SPILLING.has(strategy)) return NO_ROOM;
+  let room = without.get(home);
+  if (!room) {
+    const displaced = displacedAt(table, ranking, at) + (table.asked[home] as number) - spilledBy(table, home, at);
+    const isClosed = (row: number): boolean => row === home || spilling.has(row);
+    room = isVouched(table, home) ? fill(table, peersOf(table, levels), displaced, at, isClosed) : NO_ROOM;
+    without.set(home, room);
+  }
+  return room;
+}
+
+/** Returns each row's fraction of the clients. */
+export function partsOf({ homes, spilling, room, overflow }: Shares): Map<number, number> {
+  const parts = new Map<number, number>();
+  const add = (row: number, part: number): void => {
+    if (part > 0) parts.set(row, (parts.get(row) ?? 0) + part);
+  };
+  let [spilled, overflowing] = [0, 0];
+  for (const [row, part] of fractionsOf(homes)) {
+    const { keeps = 1, takesRest = false } = spilling.get(row) ?? {};
+    const rest = part * (1 - keeps) * room.rest;
+    add(row, part * keeps + (takesRest ? rest : 0));
+    spilled += part * (1 - keeps);
+    overflowing += takesRest ? 0 : rest;
+  }
+  for (const [row, part] of fractionsOf(room)) add(row, spilled * (1 - room.rest) * part);
+  for (const [row, part] of fractionsOf(overflow)) add(row, overflowing * part);
+  return parts;
+}
+
+export function fractionsOf({ rows, weights }: Pool): [row: number, part: number][] {
+  const all = weights.reduce((sum, weight) => sum + weight, 0);
+  return rows.map((row, i) => [row, (weights[i] as number) / all]);
+}
+
+/** Returns more levels than a ranking has. */
+export function furtherLevels(inputs: DecisionInputs, isSticky: boolean, breadth: number, at: Millis): Pool[] {
+  const { table } = inputs;
+  return rank(inputs, breadth, isSticky).levels.map((rows) =>
+    poolOf(table, isSticky ? table.share : table.freeShare, rows, at),
+  );
+}
+
+/** Pours `displaced` concurrent requests into the levels, best first. */
+function fill(
   table: CandidateTable,
-  { lost, others, displaced, returning }: Spill,
-  shares: Shared,
-  { part, home }: { readonly part: number; readonly home: number | null },
-  back: (row: number) => number,
-): void {
-  const away = (row: number) => (table.asked[row] as number) * (1 - (table.keeps[row] as number) * back(row));
-  let looking = returning.reduce((sum, row) => sum + away(row), displaced);
-  let left = part;
-  for (const row of others) {
-    if (row === home && lost.get(row) === "owner_away") return shares.more(row, left);
-    const room = row === home || !isVouched(table, row) ? 0 : (table.room[row] as number) * back(row);
-    if (room <= 0) continue;
-    if (looking <= room) return shares.more(row, left);
-    const taken = (left * room) / looking;
-    shares.more(row, taken);
-    left -= taken;
-    looking -= room;
+  levels: readonly Pool[],
+  displaced: number,
+  at: Millis,
+  isClosed: (row: number) => boolean,
+): Room {
+  const room = { rows: [] as number[], weights: [] as number[], rest: 1 };
+  for (const { rows, weights } of levels) {
+    const open: { row: number; weight: number; most: number }[] = [];
+    let all = 0;
+    for (let i = 0; i < rows.length; i++) {
+      const [row, weight] = [rows[i] as number, weights[i] as number];
+      if (table.room[row] === 0 || isClosed(row)) continue;
+      const most = Math.min(room.rest, (table.room[row] as number) / displaced) * rampAt(table, row, at);
+      open.push({ row, weight, most });
+      all += weight;
+    }
+    // Water-filling: the clusters that fill up first leave their excess to the others.
+    if (open.some(({ weight, most }) => most * all < room.rest * weight))
+      open.sort((a, b) => a.most / a.weight - b.most / b.weight);
+    for (const { row, weight, most } of open) {
+      const part = Math.min(most, room.rest * (weight / Math.max(weight, all)));
+      room.rows.push(row);
+      room.weights.push(part);
+      room.rest -= part;
+      all -= weight;
+    }
+    if (room.rest < LEAST_PART) return { ...room, rest: 0 };
   }
-  const vouched = others.filter((row) => isVouched(table, row));
-  shares.divide(left, vouched.length > 0 ? vouched : others, (row) => (table.share[row] as number) * back(row));
+  return room;
 }
 
-class Shared extends Map<number, number> {
-  more(row: number, part: number): void {
-    this.set(row, (this.get(row) ?? 0) + part);
-  }
+/** Leaves out the clusters that are a later resort than the best one. They get no spilled clients. */
+function peersOf(table: CandidateTable, levels: readonly Pool[]): Pool[] {
+  const resortAt = ({ rows }: Pool): number => resortOf(table.candidates[rows[0] as number] as Candidate);
+  const first = resortAt(levels[0] as Pool);
+  return levels.filter((level) => resortAt(level) === first);
+}
 
-  /** Divides `part` in proportion to the weights, as weighted rendezvous hashing does. */
-  divide(part: number, rows: readonly number[], weightOf: (row: number) => number): this {
-    const weights = rows.map((row) => Math.max(weightOf(row), LEAST_SHARE));
-    const all = weights.reduce((sum, weight) => sum + weight, 0);
-    for (const [i, row] of rows.entries()) this.more(row, (part * (weights[i] as number)) / all);
-    return this;
+/** Returns the concurrent requests that need another cluster than their home, from clients at all places. */
+function displacedAt(table: CandidateTable, { lost, strained }: Ranking, at: Millis): number {
+  let displaced = 0;
+  for (const row of lost.keys()) displaced += table.asked[row] as number;
+  for (const row of strained) displaced += spilledBy(table, row, at);
+  return displaced;
+}
+
+function spilledBy(table: CandidateTable, row: number, at: Millis): number {
+  return inFlight((table.asked[row] as number) * (1 - (table.keeps[row] as number) * rampAt(table, row, at)));
+}
+
+function poolOf(table: CandidateTable, weights: Float64Array, rows: Level, at: Millis): Pool {
+  return { rows, weights: rows.map((row) => (weights[row] as number) * rampAt(table, row, at)) };
+}
+
+function rampAt({ rampFrom, rampUntil }: CandidateTable, row: number, at: Millis): number {
+  if (at >= (rampUntil[row] as number)) return 1;
+  const from = rampFrom[row] as number;
+  return Math.max(LEAST_RAMP, (at - from) / Math.max(1, (rampUntil[row] as number) - from));
+}
+
+/** Returns the scores that the unavailable and excluded clusters had. */
+function absentScores(inputs: DecisionInputs, fixed: Float32Array, isChecked: boolean): number[] {
+  const { table, verdicts } = inputs;
+  const scores: number[] = [];
+  for (const row of verdicts.byState === table.stateRule ? table.strained : fixed.keys()) {
+    const isAbsent = verdicts.byState[row] !== 0 || (isChecked && table.strained.has(row) && !isVouched(table, row));
+    if (isAbsent && verdicts.byTraits[table.traitsOf[row] as number] === 0)
+      scores.push(formerScore(inputs, fixed, row, isChecked));
   }
+  return scores;
+}
+
+function formerScore({ table, latency }: DecisionInputs, fixed: Float32Array, row: number, isChecked: boolean): number {
+  const penalty = isChecked && !isVouched(table, row) ? UNVOUCHED_MS : 0;
+  return (latency.terms[slotAt(table, latency, row)] as number) + (fixed[row] as number) - penalty;
+}
+
+function bestOf({ levels }: Ranking): number {
+  return levels[0]?.[0] as number;
+}
+
+function isVouched(table: CandidateTable, row: number): boolean {
+  return (table.candidates[row] as Candidate).cluster.vouched;
 }

@@ -1,67 +1,99 @@
 /**
- * Collects the best few scores and all near-ties of the best in one pass. Scores above the threshold are skipped, so
- * most candidates cost one comparison. The threshold never rises.
+ * Finds the best clusters in one pass, and groups them into levels. A level is a group of clusters whose scores count
+ * as equal. Levels are always complete, so that a cluster's id never decides whether it is in one.
  */
+import type { CandidateTable } from "./candidate-table.ts";
+import type { DecisionInputs } from "./explain.ts";
+import { type LatencyColumn, slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
-import { stickyCutoff, tieCutoff } from "./spread.ts";
+import type { Verdicts } from "./rules.ts";
+import { tieCutoff } from "./score.ts";
 
-export class Shortlist {
-  readonly strategy: Strategy;
-  readonly #size: number;
-  /** The best rows so far, sorted by score. Equal scores keep their input order. */
-  readonly #rows: number[] = [];
-  readonly #scores: number[] = [];
-  /** All rows that were within the threshold when they were offered. */
-  readonly #near: number[] = [];
-  readonly #nearScores: number[] = [];
-  /** Highest score that counts as tied with the best so far. */
-  #nearness = -Infinity;
+export interface Scored {
+  readonly row: number;
+  readonly score: number;
+}
 
-  constructor(strategy: Strategy, size: number) {
-    this.strategy = strategy;
-    this.#size = size;
+/** Rows of the table, in ascending order. */
+export type Level = readonly number[];
+
+/** Returns the score of an eligible candidate. The sum has no rounding error (see score.ts). */
+export function scoreAt(table: CandidateTable, latency: LatencyColumn, strategy: Strategy, row: number): number {
+  return (latency.terms[slotAt(table, latency, row)] as number) + (table.fixed[strategy][row] as number);
+}
+
+/** Returns eligible rows that include the `size` best, and all that tie with one of those. */
+export function shortlistOf(
+  { table, verdicts, latency, strategy }: DecisionInputs,
+  fixed: Float32Array,
+  size: number,
+): Scored[] {
+  const { byTraits, byState } = verdicts;
+  const slotOf = latency.slotOf ?? table.locationOf;
+  const scan = { byTraits, byState, traitsOf: table.traitsOf, slotOf, terms: latency.terms };
+  const found: Scored[] = [];
+  const least: number[] = [];
+  // The threshold only falls, so most candidates cost one comparison.
+  let threshold = Infinity;
+  for (let row = nextWithin(scan, fixed, 0, threshold); row < table.size; ) {
+    const score = (scan.terms[slotOf[row] as number] as number) + (fixed[row] as number);
+    found.push({ row, score });
+    if (insertSorted(least, score, size) >= 0 && least.length === size)
+      threshold = tieCutoff(least[size - 1] as number, strategy);
+    row = nextWithin(scan, fixed, row + 1, threshold);
   }
+  return found.filter(({ score }) => score <= threshold);
+}
 
-  /** Adds a candidate whose score is within the threshold. Returns the new threshold. */
-  offer(row: number, score: number): number {
-    this.#near.push(row);
-    this.#nearScores.push(score);
-    const best = this.#scores[0];
-    if (best === undefined || score < best) {
-      this.#nearness = Math.max(tieCutoff(score, this.strategy), stickyCutoff(score));
-    }
-    this.#insert(row, score);
-    return this.#scores.length < this.#size ? Infinity : Math.max(this.#nearness, this.#scores.at(-1) as number);
-  }
+interface Scan extends Pick<Verdicts, "byTraits" | "byState">, Pick<LatencyColumn, "terms"> {
+  readonly traitsOf: Int32Array;
+  readonly slotOf: Int32Array;
+}
 
-  get best(): readonly number[] {
-    return this.#rows;
+/**
+ * Returns the first eligible row at or after `from` with a score of at most `threshold`, or the row count if there is
+ * none.
+ */
+function nextWithin(scan: Scan, fixed: Float32Array, from: number, threshold: number): number {
+  const { byTraits, byState, traitsOf, slotOf, terms } = scan;
+  // This is the hot loop, so `scoreAt` and `removedBy` are inlined.
+  for (let row = from; row < fixed.length; row++) {
+    const score = (terms[slotOf[row] as number] as number) + (fixed[row] as number);
+    if (score <= threshold && byState[row] === 0 && byTraits[traitsOf[row] as number] === 0) return row;
   }
+  return fixed.length;
+}
 
-  get leastScore(): number {
-    return this.#scores[0] ?? Infinity;
-  }
+/** Keeps the `size` lowest values in ascending order. Returns the index of `value`, or -1 if it is not among them. */
+export function insertSorted(sorted: number[], value: number, size: number): number {
+  if (sorted.length === size && value >= (sorted[size - 1] as number)) return -1;
+  let at = Math.min(sorted.length, size - 1);
+  for (; at > 0 && (sorted[at - 1] as number) > value; at--) sorted[at] = sorted[at - 1] as number;
+  sorted[at] = value;
+  return at;
+}
 
-  /** Returns the rows with a score of at most `cutoff`, in row order. */
-  within(cutoff: number): number[] {
-    return this.#near.filter((_, i) => (this.#nearScores[i] as number) <= cutoff);
+/**
+ * Returns the best levels, until they have `size` rows. Each begins at the lowest score that remains. `absent` are
+ * the scores of clusters that can begin a level but are in none, so that their absence does not regroup the others.
+ */
+export function levelsOf(
+  scored: readonly Scored[],
+  absent: readonly number[],
+  strategy: Strategy,
+  size: number,
+): Level[] {
+  const levels: Level[] = [];
+  for (let above = -Infinity, count = 0; count < size && count < scored.length; ) {
+    let least = Infinity;
+    for (const { score } of scored) if (score > above && score < least) least = score;
+    for (const score of absent) if (score > above && score < least) least = score;
+    const cutoff = tieCutoff(least, strategy);
+    const level: number[] = [];
+    for (const { row, score } of scored) if (score > above && score <= cutoff) level.push(row);
+    if (level.length > 0) levels.push(level);
+    count += level.length;
+    above = cutoff;
   }
-
-  #insert(row: number, score: number): void {
-    const rows = this.#rows;
-    const scores = this.#scores;
-    if (rows.length === this.#size) {
-      if (score >= (scores[rows.length - 1] as number)) return;
-    } else {
-      rows.push(row);
-      scores.push(score);
-    }
-    let at = rows.length - 1;
-    for (; at > 0 && (scores[at - 1] as number) > score; at--) {
-      rows[at] = rows[at - 1] as number;
-      scores[at] = scores[at - 1] as number;
-    }
-    rows[at] = row;
-    scores[at] = score;
-  }
+  return levels;
 }

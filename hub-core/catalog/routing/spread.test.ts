@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { RouteQuestion } from "./question.ts";
 import type { Router } from "./router.ts";
-import { rampShare, stickyCutoff } from "./spread.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
 import { plainQuestion } from "./testing/question.ts";
 import { routerOver } from "./testing/router.ts";
@@ -81,14 +80,6 @@ describe("near-ties", () => {
     }
   });
 
-  test("ROUTE-31: a score lies within its band, and all scores of a band share one cutoff", () => {
-    for (let score = 0; score < 500; score += 0.25) {
-      const end = stickyCutoff(score);
-      expect(end).toBeGreaterThan(score);
-      expect(stickyCutoff((score + end) / 2)).toBeCloseTo(end, 9);
-    }
-  });
-
   test("ROUTE-32: a returning cluster gets a share that grows with its ramp", () => {
     const ramping: ClusterSpec = { record: { stateSince: 0, rampUntil: 10_000 } };
     const router = routerOver(catalogOf({ old: {}, back: ramping }));
@@ -97,7 +88,6 @@ describe("near-ties", () => {
     expect(shares[1]).toBeGreaterThan(0.22);
     expect(shares[1]).toBeLessThan(0.28);
     expect(shares[2]).toBeGreaterThan(0.45);
-    expect(rampShare(0, 10_000, 10_000)).toBe(1);
   });
 
   test("ROUTE-33: a full cluster spills to the next, and nobody passes its capacity while any is left", () => {

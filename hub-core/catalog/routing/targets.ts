@@ -4,10 +4,10 @@ import { isHttp } from "../../base/network/endpoint-address.ts";
 import { hash32 } from "../../base/random.ts";
 import type { HubId } from "../../base/types.ts";
 import type { Candidate } from "./candidate-table.ts";
-import { scoreAt } from "./decide.ts";
 import { slotAt, sourceAt } from "./latency-column.ts";
 import type { LatencySource } from "./latency-model.ts";
 import type { Basis } from "./routing-tables.ts";
+import { scoreAt } from "./shortlist.ts";
 
 export interface RouteTarget {
   readonly cluster_id: string;

@@ -88,8 +88,8 @@ function firstChoices(eligible: readonly Offer[], arms: readonly Arm[]): Offer[]
   return sidesOf(arms).flatMap(({ side }) => {
     const choices = [side, ...fallbacksOf(arms)].map((each) => eligible.filter(({ offered }) => isOn(each, offered)));
     const chosen = choices.find((offers) => offers.length > 0) ?? eligible;
-    const best = chosen.reduce((least, { cluster }) => Math.min(least, rankOf(cluster)), Number.POSITIVE_INFINITY);
-    return chosen.filter(({ cluster }) => rankOf(cluster) === best);
+    const best = chosen.reduce((least, offer) => Math.min(least, rankOf(offer)), Number.POSITIVE_INFINITY);
+    return chosen.filter((offer) => rankOf(offer) === best);
   });
 }
 

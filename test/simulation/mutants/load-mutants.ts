@@ -19,17 +19,17 @@ const SCENARIO = [
 export const LOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "sends all clients of a lost cluster to the next best",
-    file: "hub-core/catalog/routing/spill.ts",
-    find: "if (drawOf(table, row, key.hash ^ TAKES) * looking <= room)",
-    replace: "if (room <= looking + room)",
+    file: "hub-core/catalog/routing/shares.ts",
+    find: "Math.min(room.rest, (table.room[row] as number) / displaced)",
+    replace: "Math.min(room.rest, Infinity / displaced)",
     scenario: SCENARIO,
     withinSeeds: 2,
   },
   {
     name: "forgets what a lost cluster carried",
-    file: "hub-core/catalog/routing/spill.ts",
-    find: "if (reason !== null && asked > 0) {",
-    replace: "if (reason !== null && asked < 0) {",
+    file: "hub-core/catalog/routing/shares.ts",
+    find: "table.asked[row] !== 0) lost.set",
+    replace: "table.asked[row] === -1) lost.set",
     scenario: SCENARIO,
     withinSeeds: 2,
   },

@@ -88,7 +88,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "returns to the replaced version after a hotfix",
-    file: "hub-core/catalog/routing/router.ts",
+    file: "hub-core/catalog/routing/choices.ts",
     find: "fallbacksOf(question.side.arms)",
     replace: "[]",
     scenario: acting("canary,hotfix"),

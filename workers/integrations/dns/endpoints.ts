@@ -4,7 +4,7 @@ import { usableEndpoints } from "../../../hub-core/base/checks/endpoints.ts";
 import type { Splits } from "../../../hub-core/base/config/index.ts";
 import type { CatalogView } from "../../../hub-core/base/machine/catalog-view.ts";
 import { addressOf } from "../../../hub-core/base/network/endpoint-address.ts";
-import type { ClusterId, Millis } from "../../../hub-core/base/types.ts";
+import type { Millis } from "../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import {
   onItsSide,
@@ -12,10 +12,9 @@ import {
   partOf,
   type RouteQuestion,
   type Router,
+  routeLevels,
   routeShares,
 } from "../../../hub-core/catalog/routing/index.ts";
-import { MAX_LIMIT } from "../../../hub-core/catalog/routing/question.ts";
-import { tieCutoff } from "../../../hub-core/catalog/routing/spread.ts";
 import { canonical, type DnsEndpoint, isDomainName, type ServiceName } from "../../../lib/dns/index.ts";
 import { randomUuid } from "../../../lib/http/random-ids.ts";
 
@@ -57,7 +56,8 @@ export function questionFor(name: ServiceName, client: Client, catalog: CatalogV
     tags: tag === "" ? [] : [spelled(tag, (record) => offerOf(record, service)?.tags ?? [])],
     namespace: name.namespace === null ? client.namespace : spelled(name.namespace, ({ namespace }) => [namespace]),
     part: partOf(service, client.address),
-    limit: MAX_LIMIT,
+    region: name.region,
+    limit: 1,
     strategy: "best",
     decisionId: randomUuid(),
     version: null,
@@ -69,18 +69,16 @@ export function questionFor(name: ServiceName, client: Client, catalog: CatalogV
   };
 }
 
-export function rankedEndpoints(
-  name: ServiceName,
-  question: RouteQuestion,
-  routing: Routing,
-  now: Millis,
-): DnsEndpoint[] {
-  const { shares, fallbacks } =
-    name.region === null ? rankEverywhere(question, routing, now) : rankInRegion(name.region, question, routing, now);
-  const clusters = [
-    ...[...shares].sort(([, a], [, b]) => b - a).map(([id, share]) => ({ id, share, priority: 1 })),
-    ...(name.isNearestOnly ? [] : fallbacks).map((id, index) => ({ id, share: 1, priority: index + 2 })),
-  ];
+export function rankedEndpoints(name: ServiceName, asked: RouteQuestion, routing: Routing, now: Millis): DnsEndpoint[] {
+  const question = onItsSide(asked, routing.splits);
+  const shares = routeShares(routing.router, question, now).sort((a, b) => b.part - a.part);
+  const used = new Set(shares.map(({ to }) => to));
+  const fallbacks = (name.isNearestOnly ? [] : routeLevels(routing.router, question, MAX_ENDPOINTS, now))
+    .map((level) => level.filter(({ to }) => !used.has(to)))
+    .filter((level) => level.length > 0);
+  const clusters = [shares, ...fallbacks].flatMap((level, index) =>
+    byWeight(level, ({ part }) => part).map(([{ to }, share]) => ({ id: to, share, priority: index + 1 })),
+  );
   const endpoints = clusters.slice(0, MAX_ENDPOINTS).flatMap(({ id, share, priority }) => {
     const record = routing.mirror.cluster(id)?.record;
     if (record === undefined) return [];
@@ -99,45 +97,6 @@ export function rankedEndpoints(
     });
   });
   return endpoints.slice(0, MAX_ENDPOINTS);
-}
-
-interface Ranking {
-  /** The clusters that get traffic now, with fractions that add up to 1. */
-  readonly shares: ReadonlyMap<ClusterId, number>;
-  /** The other healthy clusters, best first. */
-  readonly fallbacks: readonly ClusterId[];
-}
-
-function rankEverywhere(asked: RouteQuestion, { router, splits }: Routing, now: Millis): Ranking {
-  const question = onItsSide(asked, splits);
-  const reply = router.route(question, now);
-  if (!reply.ok) return { shares: new Map(), fallbacks: [] };
-  const { chosen, alternatives } = reply.value;
-  const shares = new Map(routeShares(router, question, now).map(({ to, part }) => [to, part]));
-  const named = [chosen, ...alternatives].map(({ cluster_id }) => cluster_id);
-  const all = named.length < MAX_LIMIT ? named : scored(question, router, now).map(({ id }) => id);
-  return { shares, fallbacks: all.filter((id) => !shares.has(id)) };
-}
-
-/** All healthy clusters, best first. A decision names only a few, but its explanation has the scores of all. */
-function scored(question: RouteQuestion, router: Router, now: Millis): { id: ClusterId; score: number }[] {
-  const reply = router.route({ ...question, limit: 1, explain: true }, now);
-  return ((reply.ok && reply.value.explain?.candidates) || [])
-    .flatMap(({ cluster_id: id, score }) => (score === undefined ? [] : [{ id, score }]))
-    .sort((a, b) => a.score - b.score);
-}
-
-/** Ranks the clusters of one region, by which the router cannot filter. */
-function rankInRegion(region: string, question: RouteQuestion, { router, mirror }: Routing, now: Millis): Ranking {
-  const ranked = scored(question, router, now).flatMap(({ id, score }) => {
-    const record = mirror.cluster(id)?.record;
-    if (record?.region.toLowerCase() !== region) return [];
-    return [{ id, score, weight: offerOf(record, question.service)?.weight ?? 0 }];
-  });
-  const cutoff = tieCutoff(ranked[0]?.score ?? 0, question.strategy);
-  const tied = ranked.filter(({ score }) => score <= cutoff);
-  const shares = new Map(byWeight(tied, ({ weight }) => weight).map(([{ id }, part]) => [id, part]));
-  return { shares, fallbacks: ranked.map(({ id }) => id).filter((id) => !shares.has(id)) };
 }
 
 /** Pairs each item with its fraction of the total. As in routing, items of weight 0 are used only when there is no other. */
