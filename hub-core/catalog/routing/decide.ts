@@ -11,7 +11,6 @@ import type { DecisionInputs } from "./explain.ts";
 import { MAX_LIMIT } from "./question.ts";
 import type { SelectedBy } from "./selection.ts";
 import { type Pool, type Ranking, roomWithout, type SpillReason, sharesOf } from "./shares.ts";
-import { insertSorted } from "./shortlist.ts";
 
 export interface Decision {
   /** Rows of the table: the chosen one first, then those to fail over to, `limit` in all. */
@@ -52,21 +51,20 @@ export function decide(
   const shares = sharesOf(basis, ranking, now);
   const hash = hash32(key);
   const count = Math.max(1, Math.min(MAX_LIMIT, limit));
-  const order: number[] = [];
-  race(table, shares.homes, hash, order, count, null);
-  const home = order[0] as number;
-  const spilling = shares.spilling.get(home);
+  const ranked: number[] = [];
+  // Without spills, the homes are the first level, and one race orders all of them.
+  const isPlain = shares.spilling.size === 0 && (count === 1 || !shares.heedsRoom);
+  const time = race(table, shares.homes, hash, ranked, isPlain ? count : 1, 0);
+  const home = ranked[0] as number;
+  const spilling = isPlain ? undefined : shares.spilling.get(home);
   const stays = !spilling || drawOf(table, home, hash ^ STAYS) < spilling.keeps;
-  const room = stays && count > 1 ? roomWithout(basis, ranking, shares, home) : shares.room;
-  const hasRoom = room.rest < 1 && drawOf(table, home, hash ^ FINDS_ROOM) >= room.rest;
-  const ranked = stays || (!hasRoom && spilling.takesRest) ? [home] : [];
-  if (hasRoom) race(table, room, hash, ranked, count, headStartOf(table, shares.homes, home, hash));
-  else if (ranked.length === 0) race(table, shares.overflow, hash ^ OVERFLOWS, ranked, 1, null);
-  // The race of the homes has already ordered the first level.
-  const isFirstKnown = shares.homes === shares.levels[0];
-  for (const row of isFirstKnown ? order : []) if (ranked.length < count && !ranked.includes(row)) ranked.push(row);
-  for (let i = Number(isFirstKnown); i < shares.levels.length && ranked.length < count; i++)
-    race(table, shares.levels[i] as Pool, hash, ranked, count, null);
+  const room = stays && count > 1 && shares.heedsRoom ? roomWithout(table, shares, home) : shares.room;
+  const hasRoom = room.rest === 0 || (room.rest < 1 && drawOf(table, home, hash ^ FINDS_ROOM) >= room.rest);
+  if (!stays && (hasRoom || !spilling.takesRest)) ranked.pop();
+  if (hasRoom) race(table, room, hash, ranked, count, time);
+  else if (ranked.length === 0) race(table, shares.overflow, hash ^ OVERFLOWS, ranked, 1, 0);
+  for (let i = Number(isPlain); i < shares.levels.length && ranked.length < count; i++)
+    race(table, shares.levels[i] as Pool, hash, ranked, count, 0);
   if (stays)
     return {
       ranked,
@@ -79,55 +77,47 @@ export function decide(
   return { ranked, by: hasRoom ? "room" : "overflow", equal: [], marginMs, spilled };
 }
 
-/** Returns the distance that a row has already run. */
-type HeadStart = (row: number) => number;
+/** The finishing times of the current race. Allocating them for each would take as long as the race. */
+const times = new Float64Array(MAX_LIMIT);
 
 /**
- * When a client leaves its home, the race goes on from the moment at which the home won. The remaining distances are
- * again exponentially distributed, so the new weights apply exactly. Clusters whose weights have kept their ratio
- * finish in the same order as if the home had never run.
+ * Appends the rows of `pool` that `ranked` lacks, in the order in which they finish, until it has `count`. Returns the
+ * winner's time.
+ *
+ * When a client leaves its home, the race goes on from the time `since` at which the home won. The other homes'
+ * remaining distances are again exponentially distributed, so the new weights apply exactly. Clusters whose weights
+ * have kept their ratio finish in the same order as if the home had never run.
  */
-function headStartOf(table: CandidateTable, { rows, weights }: Pool, home: number, hash: number): HeadStart {
-  const time = -Math.log(drawOf(table, home, hash)) / (weights[rows.indexOf(home)] as number);
-  return (row) => {
-    // The homes are in ascending order.
-    let [low, high] = [0, rows.length - 1];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((rows[middle] as number) < row) low = middle + 1;
-      else high = middle;
-    }
-    return rows[low] === row ? time * (weights[low] as number) : 0;
-  };
-}
-
-/** Appends the rows of `pool` that `ranked` lacks, in the order in which they finish, until it has `count`. */
-function race(
-  table: CandidateTable,
-  { rows, weights }: Pool,
-  hash: number,
-  ranked: number[],
-  count: number,
-  headStart: HeadStart | null,
-): void {
+function race(table: CandidateTable, pool: Pool, hash: number, ranked: number[], count: number, since: number): number {
+  const { rows, weights, asHomes } = pool;
   const before = ranked.length;
-  const places = count - before;
-  if (places <= 0) return;
-  const times: number[] = [];
+  if (before === count) return 0;
+  // No other row has run, so the time does not matter.
+  if (rows.length === 1) {
+    if (!ranked.includes(rows[0] as number)) ranked.push(rows[0] as number);
+    return 0;
+  }
   let slowest = Infinity;
   for (let i = 0; i < rows.length; i++) {
     const row = rows[i] as number;
     const weight = weights[i] as number;
     const draw = drawOf(table, row, hash);
-    const ahead = headStart ? headStart(row) : 0;
+    const ahead = asHomes === null ? 0 : since * (asHomes[i] as number);
     // −ln(u) is at least 1 − u, which spares most rows the logarithm.
-    if (1 - draw - ahead >= slowest * weight || ranked.includes(row)) continue;
-    const place = insertSorted(times, (-Math.log(draw) - ahead) / weight, places);
-    if (place < 0) continue;
-    for (let at = before + times.length - 1; at > before + place; at--) ranked[at] = ranked[at - 1] as number;
-    ranked[before + place] = row;
-    if (times.length === places) slowest = times[places - 1] as number;
+    if (1 - draw - ahead >= slowest * weight || (before > 0 && ranked.includes(row))) continue;
+    const time = (-Math.log(draw) - ahead) / weight;
+    if (time >= slowest) continue;
+    if (ranked.length < count) ranked.push(row);
+    let at = ranked.length - 1;
+    for (; at > before && (times[at - 1] as number) > time; at--) {
+      times[at] = times[at - 1] as number;
+      ranked[at] = ranked[at - 1] as number;
+    }
+    times[at] = time;
+    ranked[at] = row;
+    if (ranked.length === count) slowest = times[count - 1] as number;
   }
+  return times[before] as number;
 }
 
 /** Hashes a candidate and a key to a number in (0, 1), with the finalizer of MurmurHash3. */

@@ -56,7 +56,9 @@ export interface RouteAnswer {
 }
 
 /** The part of an answer that many decisions share. Callers must not change it. */
-type Outcome = Pick<RouteAnswer, "chosen" | "alternatives" | "path" | "path_latency_ms" | "selection" | "spilled">;
+type Outcome = Pick<RouteAnswer, "chosen" | "alternatives" | "path" | "path_latency_ms" | "selection"> & {
+  readonly spilled: RouteAnswer["spilled"];
+};
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 export interface RoutingAnswers {
@@ -230,16 +232,23 @@ export class Router {
     const { ranked, spilled } = decision;
     const cached = this.#outcomes.get(basis.id, decision);
     if (cached) return cached;
-    const [chosen, ...alternatives] = ranked.map((row) => targetOf(basis, key, row));
-    if (!chosen) throw new Error("invariant broken: a decision names a cluster");
+    const row = ranked[0] as number;
+    // The alternatives have many orders, but the path and the reason follow from the choice alone.
+    const alone =
+      ranked.length > 1 && hasOneTarget(basis, row)
+        ? this.#outcome(basis, { ...decision, ranked: [row] }, position, key)
+        : null;
+    const { path, path_latency_ms } = alone ?? this.#pathTo(this.#lastHub(basis, row), position);
+    const chosen = targetOf(basis, key, row);
     const outcome = {
       chosen,
-      alternatives,
-      ...this.#pathTo(this.#lastHub(basis, ranked[0] as number), position),
-      selection: selectionOf(basis.table, decision),
-      ...(spilled && { spilled: { from: idAt(basis.table, spilled.from), because: spilled.because } }),
+      alternatives: ranked.slice(1).map((other) => targetOf(basis, key, other)),
+      path,
+      path_latency_ms,
+      selection: alone?.selection ?? selectionOf(basis.table, decision),
+      spilled: spilled ? { from: idAt(basis.table, spilled.from), because: spilled.because } : undefined,
     };
-    const mayShare = ranked.every((row) => hasOneTarget(basis, row));
+    const mayShare = ranked.every((each) => hasOneTarget(basis, each));
     if (mayShare && this.#outcomes.add(basis.id, decision, outcome)) Object.freeze(chosen);
     return outcome;
   }

@@ -30,10 +30,12 @@ export class SharedOutcomes<Outcome> {
   add(ranking: number, decision: Decision, outcome: Outcome): boolean {
     const known = this.#entries.get(ranking) ?? { byKey: new Map<number, Entry<Outcome>>(), targets: 0 };
     const key = keyOf(decision);
-    const isTooLarge = Math.max(decision.ranked.length, decision.equal.length) > MAX_SHARED_TARGETS;
+    const { ranked, equal } = decision;
+    // With many equal clusters, an order hardly ever comes again.
+    const isTooLarge = ranked.length > 1 && Math.max(ranked.length, equal.length) > MAX_SHARED_TARGETS;
     if (isTooLarge || known.byKey.size >= MAX_PER_RANKING || known.byKey.has(key)) return false;
     known.byKey.set(key, { decision, outcome });
-    known.targets += decision.ranked.length;
+    known.targets += ranked.length;
     this.#entries.set(ranking, known, known.targets);
     return true;
   }
@@ -42,13 +44,14 @@ export class SharedOutcomes<Outcome> {
 /** A small integer, which is much cheaper to build and to look up than a text. Decisions rarely have the same one. */
 function keyOf({ ranked, spilled, by }: Decision): number {
   let key = (spilled?.from ?? -1) * 16 + by.length;
-  for (const row of ranked) key = (Math.imul(key, 1_021) + row) & 0x3fff_ffff;
+  for (let i = 0; i < ranked.length; i++) key = (Math.imul(key, 1_021) + (ranked[i] as number)) & 0x3fff_ffff;
   return key;
 }
 
 /** Within one ranking, the tied rows follow from `by`. */
 function isAlike(a: Decision, b: Decision): boolean {
-  const hasSameRows = a.ranked.length === b.ranked.length && a.ranked.every((row, i) => row === b.ranked[i]);
+  let hasSameRows = a.ranked.length === b.ranked.length;
+  for (let i = 0; i < a.ranked.length; i++) hasSameRows &&= a.ranked[i] === b.ranked[i];
   return (
     hasSameRows && a.by === b.by && a.spilled?.from === b.spilled?.from && a.spilled?.because === b.spilled?.because
   );

@@ -48,6 +48,8 @@ export interface Ranking {
 export interface Pool {
   readonly rows: Level;
   readonly weights: readonly number[];
+  /** For a room: the weights that its clusters have among the homes, or 0. */
+  readonly asHomes: readonly number[] | null;
 }
 
 /** The clusters that have room for spilled clients. Their weights are their fractions of those clients. */
@@ -70,11 +72,14 @@ export interface Shares {
   readonly homes: Pool;
   /** The homes that spill clients. */
   readonly spilling: ReadonlyMap<number, Spilling>;
-  readonly room: Room;
-  readonly overflow: Pool;
+  /** The concurrent requests that need another cluster than their home, from clients at all places. */
+  readonly displaced: number;
+  room: Room;
+  overflow: Pool;
   /** The levels of the ranking, which give a client its alternatives. */
   readonly levels: readonly Pool[];
-  /** The results of `roomWithout`. */
+  /** Whether a client's alternatives depend on `roomWithout`, and its results. */
+  readonly heedsRoom: boolean;
   readonly without: Map<number, Room>;
 }
 
@@ -90,7 +95,7 @@ const LEAST_RAMP = 0.05;
 const RAMP_STEP_MS = 100;
 /** A smaller fraction is a rounding error. */
 const LEAST_PART = 1e-9;
-const NO_ROOM: Room = { rows: [], weights: [], rest: 1 };
+const NO_ROOM: Room = { rows: [], weights: [], asHomes: null, rest: 1 };
 
 /** Computes the part of the shares that does not depend on the time. The levels have at least `breadth` clusters. */
 export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean): Ranking {
@@ -113,8 +118,7 @@ export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean)
   const levels = levelsOf(near, absent, strategy, breadth);
   const former = Array.from(lost.keys(), (row) => ({ row, score: formerScore(inputs, table.steady, row, true) }));
   const withLost = (): Scored[] => [...near.filter(({ row }) => !lost.has(row)), ...former];
-  const homes =
-    (lost.size === 0 ? levels[0] : levelsOf(withLost(), absent, strategy, 1)[0]?.toSorted((a, b) => a - b)) ?? [];
+  const homes = (lost.size === 0 ? levels[0] : levelsOf(withLost(), absent, strategy, 1)[0]) ?? [];
   const equal = lost.size === 0 ? homes : homes.filter((row) => !lost.has(row));
   const highest = equal.reduce((most, row) => Math.max(most, scoreAt(table, latency, strategy, row)), -Infinity);
   return {
@@ -140,8 +144,8 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
   const weights = isSticky ? table.share : table.freeShare;
   const levels = ranking.levels.map((rows) => poolOf(table, weights, rows, at));
   const spilling = new Map<number, Spilling>();
-  const spills = SPILLING.has(strategy) && lost.size + strained.length > 0 && isVouched(table, bestOf(ranking));
-  for (const row of spills ? ranking.homes : []) {
+  const spills = SPILLING.has(strategy) && isVouched(table, ranking.levels[0]?.[0] as number);
+  for (const row of spills && lost.size + strained.length > 0 ? ranking.homes : []) {
     const [keeps, ramp, loss] = [table.keeps[row] as number, rampAt(table, row, at), lost.get(row)];
     const because = loss ?? (ramp < keeps ? "returning" : "nearly_full");
     if (loss || keeps * ramp < 1)
@@ -149,43 +153,44 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
   }
   // A home that spills during its ramp-up must not also lose weight.
   const homes = spilling.size === 0 ? (levels[0] as Pool) : poolOf(table, weights, ranking.homes, Infinity);
-  let room = NO_ROOM;
-  let overflow: Pool = NO_ROOM;
-  if (spilling.size > 0) {
-    const displaced = displacedAt(table, ranking, at);
-    room = fill(table, peersOf(table, levels), displaced, at, (row) => spilling.has(row));
-    if (room.rest > 0) {
-      const far = peersOf(table, furtherLevels(inputs, isSticky, FARTHEST, at));
-      room = fill(table, far, displaced, at, (row) => spilling.has(row));
-      overflow = poolOf(
-        table,
-        table.share,
-        far.flatMap(({ rows }) => rows),
-        at,
-      );
-      // If all clusters are ramping up, sending their clients around the world would spare none of them.
-      const isAllRamping = overflow.rows.every((row) => rampAt(table, row, at) < 1);
-      for (const home of spilling.values()) home.takesRest ||= isAllRamping && home.because === "returning";
-    }
-  }
-  ranking.shares = { at, homes, spilling, room, overflow, levels, without: new Map() };
-  return ranking.shares;
+  let displaced = 0;
+  for (const row of lost.keys()) displaced += table.asked[row] as number;
+  for (const row of strained) displaced += spilledBy(table, row, at);
+  const mayLackRoom = (): boolean => strained.length > 0 || homes.rows.some((row) => table.asked[row] !== 0);
+  const heedsRoom = spills && ranking.equal.length <= FEW_EQUALS && mayLackRoom();
+  const shares: Shares = {
+    at,
+    homes,
+    spilling,
+    displaced,
+    room: NO_ROOM,
+    overflow: NO_ROOM,
+    levels,
+    heedsRoom,
+    without: new Map(),
+  };
+  ranking.shares = shares;
+  if (spilling.size > 0) shares.room = fill(table, shares, peersOf(table, levels), null);
+  if (spilling.size === 0 || shares.room.rest === 0) return shares;
+  const far = peersOf(table, furtherLevels(inputs, isSticky, FARTHEST, at));
+  const all = far.flatMap(({ rows }) => rows);
+  shares.room = fill(table, shares, far, null);
+  shares.overflow = poolOf(table, table.share, all, at);
+  // If all clusters are ramping up, sending their clients around the world would spare none of them.
+  const isAllRamping = all.every((row) => rampAt(table, row, at) < 1);
+  for (const home of spilling.values()) home.takesRest ||= isAllRamping && home.because === "returning";
+  return shares;
 }
 
 /**
  * Returns the room that the clients of a home will be sent to once its failure is known. A proxy that notices the
  * failure earlier sends them to the same clusters.
  */
-export function roomWithout({ table, strategy }: DecisionInputs, ranking: Ranking, shares: Shares, home: number): Room {
-  const { at, spilling, levels, without } = shares;
-  const mayMatter = table.asked[home] !== 0 || ranking.strained.length > 0;
-  if (!mayMatter || ranking.equal.length > FEW_EQUALS || !SPILLING.has(strategy)) return NO_ROOM;
-  let room = without.get(home);
+export function roomWithout(table: CandidateTable, shares: Shares, home: number): Room {
+  let room = shares.without.get(home);
   if (!room) {
-    const displaced = displacedAt(table, ranking, at) + (table.asked[home] as number) - spilledBy(table, home, at);
-    const isClosed = (row: number): boolean => row === home || spilling.has(row);
-    room = isVouched(table, home) ? fill(table, peersOf(table, levels), displaced, at, isClosed) : NO_ROOM;
-    without.set(home, room);
+    room = fill(table, shares, peersOf(table, shares.levels), home);
+    shares.without.set(home, room);
   }
   return room;
 }
@@ -222,21 +227,19 @@ export function furtherLevels(inputs: DecisionInputs, isSticky: boolean, breadth
   );
 }
 
-/** Pours `displaced` concurrent requests into the levels, best first. */
-function fill(
-  table: CandidateTable,
-  levels: readonly Pool[],
-  displaced: number,
-  at: Millis,
-  isClosed: (row: number) => boolean,
-): Room {
-  const room = { rows: [] as number[], weights: [] as number[], rest: 1 };
+/** Pours the displaced requests into the levels, best first. The requests of `failed` count as displaced too. */
+function fill(table: CandidateTable, shares: Shares, levels: readonly Pool[], failed: number | null): Room {
+  const { at, homes, spilling } = shares;
+  const kept = failed === null ? 0 : (table.asked[failed] as number) - spilledBy(table, failed, at);
+  const displaced = shares.displaced + kept;
+  const asHome = new Map(homes.rows.map((row, i) => [row, homes.weights[i] as number]));
+  const room = { rows: [] as number[], weights: [] as number[], asHomes: [] as number[], rest: 1 };
   for (const { rows, weights } of levels) {
     const open: { row: number; weight: number; most: number }[] = [];
     let all = 0;
     for (let i = 0; i < rows.length; i++) {
       const [row, weight] = [rows[i] as number, weights[i] as number];
-      if (table.room[row] === 0 || isClosed(row)) continue;
+      if (table.room[row] === 0 || row === failed || spilling.has(row)) continue;
       const most = Math.min(room.rest, (table.room[row] as number) / displaced) * rampAt(table, row, at);
       open.push({ row, weight, most });
       all += weight;
@@ -248,10 +251,13 @@ function fill(
       const part = Math.min(most, room.rest * (weight / Math.max(weight, all)));
       room.rows.push(row);
       room.weights.push(part);
+      room.asHomes.push(asHome.get(row) ?? 0);
       room.rest -= part;
       all -= weight;
     }
-    if (room.rest < LEAST_PART) return { ...room, rest: 0 };
+    if (room.rest >= LEAST_PART) continue;
+    room.rest = 0;
+    break;
   }
   return room;
 }
@@ -263,20 +269,12 @@ function peersOf(table: CandidateTable, levels: readonly Pool[]): Pool[] {
   return levels.filter((level) => resortAt(level) === first);
 }
 
-/** Returns the concurrent requests that need another cluster than their home, from clients at all places. */
-function displacedAt(table: CandidateTable, { lost, strained }: Ranking, at: Millis): number {
-  let displaced = 0;
-  for (const row of lost.keys()) displaced += table.asked[row] as number;
-  for (const row of strained) displaced += spilledBy(table, row, at);
-  return displaced;
-}
-
 function spilledBy(table: CandidateTable, row: number, at: Millis): number {
   return inFlight((table.asked[row] as number) * (1 - (table.keeps[row] as number) * rampAt(table, row, at)));
 }
 
 function poolOf(table: CandidateTable, weights: Float64Array, rows: Level, at: Millis): Pool {
-  return { rows, weights: rows.map((row) => (weights[row] as number) * rampAt(table, row, at)) };
+  return { rows, weights: rows.map((row) => (weights[row] as number) * rampAt(table, row, at)), asHomes: null };
 }
 
 function rampAt({ rampFrom, rampUntil }: CandidateTable, row: number, at: Millis): number {
@@ -300,10 +298,6 @@ function absentScores(inputs: DecisionInputs, fixed: Float32Array, isChecked: bo
 function formerScore({ table, latency }: DecisionInputs, fixed: Float32Array, row: number, isChecked: boolean): number {
   const penalty = isChecked && !isVouched(table, row) ? UNVOUCHED_MS : 0;
   return (latency.terms[slotAt(table, latency, row)] as number) + (fixed[row] as number) - penalty;
-}
-
-function bestOf({ levels }: Ranking): number {
-  return levels[0]?.[0] as number;
 }
 
 function isVouched(table: CandidateTable, row: number): boolean {

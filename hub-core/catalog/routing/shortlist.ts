@@ -14,7 +14,7 @@ export interface Scored {
   readonly score: number;
 }
 
-/** Rows of the table, in ascending order. */
+/** Rows of the table. */
 export type Level = readonly number[];
 
 /** Returns the score of an eligible candidate. The sum has no rounding error (see score.ts). */
@@ -38,8 +38,8 @@ export function shortlistOf(
   for (let row = nextWithin(scan, fixed, 0, threshold); row < table.size; ) {
     const score = (scan.terms[slotOf[row] as number] as number) + (fixed[row] as number);
     found.push({ row, score });
-    if (insertSorted(least, score, size) >= 0 && least.length === size)
-      threshold = tieCutoff(least[size - 1] as number, strategy);
+    insertSorted(least, score, size);
+    if (least.length === size) threshold = tieCutoff(least[size - 1] as number, strategy);
     row = nextWithin(scan, fixed, row + 1, threshold);
   }
   return found.filter(({ score }) => score <= threshold);
@@ -64,13 +64,12 @@ function nextWithin(scan: Scan, fixed: Float32Array, from: number, threshold: nu
   return fixed.length;
 }
 
-/** Keeps the `size` lowest values in ascending order. Returns the index of `value`, or -1 if it is not among them. */
-export function insertSorted(sorted: number[], value: number, size: number): number {
-  if (sorted.length === size && value >= (sorted[size - 1] as number)) return -1;
+/** Keeps the `size` lowest values in ascending order. */
+function insertSorted(sorted: number[], value: number, size: number): void {
+  if (sorted.length === size && value >= (sorted[size - 1] as number)) return;
   let at = Math.min(sorted.length, size - 1);
   for (; at > 0 && (sorted[at - 1] as number) > value; at--) sorted[at] = sorted[at - 1] as number;
   sorted[at] = value;
-  return at;
 }
 
 /**
