@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { BENCHMARKS, splitArguments } from "./list.ts";
 
-const HELPERS = ["azure-regions.ts", "list.ts", "main.ts", "process-use.ts", "table.ts"];
+const HELPERS = ["list.ts", "main.ts", "process-use.ts", "table.ts"];
 
 test("the list has exactly the programs of this folder", () => {
   const programs = readdirSync(import.meta.dirname).filter(

@@ -31,11 +31,11 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   outages: "what clients see while a hub, a disk, a link or a region is lost",
   overload: "what is served and who is harmed at two and five times the capacity, next to etcd",
   "own-servers": "commands and failed requests while three servers are set up, lose power and are changed",
-  "path-quality": "how often estimated latencies choose the wrong region",
   planet: "start and recovery of the default planet",
   postgres: "two PostgreSQL servers behind a single_active service, while the active one's region is cut off",
   propagation: "the time until a change reaches the edges of five regions",
   "region-memory": "the memory of a full region",
+  "route-quality": "how often running edges choose the wrong cluster, judged by real round trips",
   "route-steps": "where the time of a route goes, from a constant string to the edge",
   routing: "the CPU time of one routing decision",
   scale: "211 hubs with 20,000 clusters in the simulator, and one of their regions on workerd",
@@ -51,9 +51,9 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   traffic: "what counting adds to a request to a site",
 };
 
-const SWITCHES = ["--quick", "--json"];
+const SWITCHES = ["--quick", "--json", "--keep", "--list"];
 
-/** Separates the names of benchmarks from their options. Every option except the two switches takes a value. */
+/** Separates the names of benchmarks from their options. Every option except the switches takes a value. */
 export function splitArguments(all: readonly string[]): { names: string[]; options: string[] } {
   const isName = (argument: string, at: number): boolean => {
     const previous = all[at - 1] ?? "";

@@ -1,5 +1,5 @@
 /** Where Azure's regions are: the city of each, as Microsoft names it publicly. */
-import type { Coordinates } from "../../hub-core/base/types.ts";
+import type { Coordinates } from "../../../hub-core/base/types.ts";
 
 export const AZURE_REGIONS: Readonly<Record<string, Coordinates>> = Object.fromEntries(
   (

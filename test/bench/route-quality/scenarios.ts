@@ -1,0 +1,312 @@
+/** What happens in each scenario, and which figures it is judged by. Each scenario has a federation of its own. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Behaviour, Cdn } from "./clusters.ts";
+import { dice, shuffled } from "./dice.ts";
+import {
+  type Answers,
+  answersOf,
+  flaps,
+  isWrong,
+  keyOf,
+  NO_CLUSTER,
+  offeredFor,
+  type Question,
+  questionsOf,
+  settlingMs,
+  type Trip,
+} from "./exam.ts";
+import { type Aim, choices, duration, type Finding, HALF, NO_AIM, NO_WORSE, sideEffects } from "./findings.ts";
+import { msBetween } from "./matrix.ts";
+import { kmBetween } from "./places.ts";
+import type { Caller, Job, Region, Setting, Stage } from "./stage.ts";
+import { type Pace, Traffic, type Way } from "./traffic.ts";
+
+export interface Scenario {
+  readonly about: string;
+  /** Roughly how long it runs. The longest scenarios start first. */
+  readonly minutes: number;
+  /** It needs a data centre in each caller's place. */
+  readonly needsEdges?: boolean;
+  readonly setting: (job: Job) => Setting;
+  readonly play: (stage: Stage) => Promise<Finding[]>;
+}
+
+const SECOND = 1_000;
+const MINUTE = 60_000;
+const MANY_SERVICES: Pace = { services: 40, everyMs: 12 * SECOND };
+const BUSY_SERVICES: Pace = { services: 10, everyMs: 2 * SECOND };
+/** Time for the answers to the last requests of a period. */
+const IN_FLIGHT_MS = 3 * SECOND;
+const EVERYWHERE = "routes from all places";
+
+type Pages = (job: Job) => (place: number) => Behaviour;
+
+/** Puts the places into a random order, so that `rank % 4 === 0` selects exactly a quarter. */
+function ranks({ exam, seed }: Job, purpose: string): number[] {
+  return shuffled([...exam.matrix.places.keys()], dice(seed, purpose));
+}
+
+const pagesOf =
+  (pageMs: number): Pages =>
+  () =>
+  () => ({ pageMs });
+
+const someSlow: Pages = (job) => {
+  const rank = ranks(job, "pages");
+  return (place) => ({ pageMs: (rank[place] ?? 0) % 4 === 0 ? 200 : 0 });
+};
+
+const CDNS: readonly Cdn[] = ["passing", "caching", "hidden"];
+
+const someBehindCdn: Pages = (job) => {
+  const rank = ranks(job, "cdn");
+  return (place) => ({ pageMs: 0, cdn: CDNS[(rank[place] ?? 0) % (3 * CDNS.length)] });
+};
+
+const callersOf = ({ exam }: Job, count?: number): Caller[] => exam.callers.slice(0, count).map((place) => ({ place }));
+
+/** The hubs' checks and links are the only evidence. The worse of two rounds of questions counts. */
+function checks(about: string, pages: Pages, more: Setting = {}): Scenario {
+  return {
+    about,
+    minutes: 3,
+    setting: (job) => ({ behaviour: pages(job), ...more }),
+    async play(stage) {
+      const { job } = stage;
+      const rounds = [];
+      for (const waitMs of job.isQuick ? [45 * SECOND] : [70 * SECOND, 50 * SECOND]) {
+        await sleep(waitMs);
+        rounds.push(choices(job, EVERYWHERE, questionsOf(job.exam), await stage.ask(), NO_WORSE));
+      }
+      return [rounds.reduce((worst, round) => (round.value > worst.value ? round : worst))];
+    },
+  };
+}
+
+async function started(stage: Stage, way: Way, pace: Pace): Promise<Traffic> {
+  const traffic = new Traffic(stage, pace);
+  await traffic.start(way);
+  return traffic;
+}
+
+function costsOf(stage: Stage, traffic: Traffic): Finding[] {
+  const trips = traffic.trips().flat();
+  const failed = trips.filter(({ reached }) => reached === NO_CLUSTER).length;
+  return [
+    {
+      subject: "real requests that failed",
+      unit: "%",
+      value: (100 * failed) / trips.length,
+      limit: 1,
+      questions: trips.length,
+    },
+    ...sideEffects(stage.job.exam, traffic.questions, stage.clusters.visits, traffic.now),
+  ];
+}
+
+/** Five minutes of traffic. A quick run is too short for the aim of halving, so it only demands no harm. */
+function learning(about: string, way: Way, pages = someSlow, fullAim: Aim = HALF): Scenario {
+  return {
+    about,
+    minutes: 6,
+    needsEdges: way !== "agent",
+    setting: (job) => ({ behaviour: pages(job), callers: callersOf(job, job.isQuick ? 4 : undefined) }),
+    async play(stage) {
+      const { job } = stage;
+      const [endMs, aim] = job.isQuick ? [MINUTE, NO_WORSE] : [5 * MINUTE, fullAim];
+      const traffic = await started(
+        stage,
+        way,
+        job.isQuick ? { ...MANY_SERVICES, everyMs: 6 * SECOND } : MANY_SERVICES,
+      );
+      const own = traffic.questions.flat();
+      await traffic.sleepUntil(endMs);
+      const atCallers = await stage.ask(own);
+      await traffic.sleepUntil(endMs + IN_FLIGHT_MS);
+      const reached = answersOf(traffic.trips(endMs - 40 * SECOND, endMs).flat());
+      return [
+        choices(job, "real requests", own, reached, aim),
+        choices(job, "routes from the callers' places", own, atCallers, aim),
+        choices(job, EVERYWHERE, questionsOf(job.exam), await stage.ask(), NO_WORSE),
+        ...costsOf(stage, traffic),
+      ];
+    },
+  };
+}
+
+const SLOWER_MS = 100;
+/** A slowed cluster must be at least this much worse than the next one, so that leaving it is clearly right. */
+const CLEARLY_WORSE_MS = 30;
+
+/** For one caller, the cluster on which most of its questions depend, and those questions. */
+function busiestPath(job: Job, questions: readonly Question[], reached: Answers): { to: number; affected: Question[] } {
+  const { exam, map } = job;
+  const dependsOn = (question: Question, cluster: number): boolean => {
+    const others = offeredFor(exam, question).filter((other) => other !== cluster);
+    const ms = (to: number): number => msBetween(exam.matrix, question.place, to);
+    const isOnlyChoice = [reached, map].every((answers) => answers[keyOf(question)]?.every((to) => to === cluster));
+    const isOnlyRight = others.every((other) => isWrong(exam, question, other));
+    return isOnlyChoice && isOnlyRight && Math.min(...others.map(ms)) + CLEARLY_WORSE_MS < ms(cluster) + SLOWER_MS;
+  };
+  return exam.matrix.places
+    .map((_, to) => ({ to, affected: questions.filter((question) => dependsOn(question, to)) }))
+    .reduce((most, path) => (path.affected.length > most.affected.length ? path : most));
+}
+
+function slowPath(about: string, way: Way): Scenario {
+  return {
+    about,
+    minutes: 7,
+    needsEdges: way !== "agent",
+    setting: (job) => ({ behaviour: someSlow(job), callers: callersOf(job, 6) }),
+    async play(stage) {
+      const [slowAt, healAt, endAt] = [120 * SECOND, 220 * SECOND, 370 * SECOND];
+      const traffic = await started(stage, way, BUSY_SERVICES);
+      await traffic.sleepUntil(slowAt);
+      const before = answersOf(traffic.trips(slowAt - 30 * SECOND).flat());
+      const paths = traffic.questions.map((questions) => busiestPath(stage.job, questions, before));
+      const slowed = new Map(paths.flatMap(({ to, affected }) => affected.map((question) => [keyOf(question), to])));
+      if (slowed.size === 0) throw new Error("no caller depends on one path, so try another seed");
+      const slowBy = (ms: number): void => {
+        for (const { to, affected } of paths) if (affected[0]) stage.network.slow(affected[0].place, to, ms);
+      };
+      slowBy(SLOWER_MS);
+      await traffic.sleepUntil(healAt);
+      slowBy(0);
+      await traffic.sleepUntil(endAt + IN_FLIGHT_MS);
+      const settling = (from: number, to: number, isBad: (trip: Trip) => boolean): number => {
+        const trips = traffic.trips(from, to).flat();
+        return settlingMs(
+          trips.filter((trip) => slowed.has(keyOf(trip))),
+          from,
+          isBad,
+        );
+      };
+      const usesPath = (trip: Trip): boolean => trip.reached === slowed.get(keyOf(trip));
+      const backMs = settling(healAt, endAt, (trip) => !usesPath(trip));
+      return [
+        duration("the last request on a slow path", settling(slowAt, healAt, usesPath), MINUTE, slowed.size),
+        duration("the last detour after its recovery", backMs, 2 * MINUTE, slowed.size),
+        ...costsOf(stage, traffic),
+      ];
+    },
+  };
+}
+
+const jitter: Scenario = {
+  about: "agents, and each packet takes up to 15 ms longer",
+  minutes: 6,
+  setting: (job) => ({ behaviour: someSlow(job), callers: callersOf(job, 6) }),
+  async play(stage) {
+    const { job } = stage;
+    const [watchAt, endAt] = [3 * MINUTE, 5 * MINUTE];
+    stage.network.jitter(15);
+    const traffic = await started(stage, "agent", MANY_SERVICES);
+    const own = traffic.questions.flat();
+    // Without a sticky key, the product spreads requests over equal clusters on purpose.
+    const rounds: Answers[] = [];
+    for (let at = watchAt; at <= endAt; at += 10 * SECOND) {
+      await traffic.sleepUntil(at);
+      rounds.push(await stage.ask(own, "one-client"));
+    }
+    const flapping = own.filter((question) => flaps(rounds.flatMap((round) => round[keyOf(question)] ?? [])));
+    const value = (100 * flapping.length) / own.length;
+    return [
+      { subject: "sticky routes that flap", unit: "%", value, limit: 1, questions: own.length },
+      choices(job, "real requests", own, answersOf(traffic.trips(watchAt).flat()), NO_WORSE),
+      choices(job, EVERYWHERE, questionsOf(job.exam), await stage.ask(), NO_WORSE),
+      ...costsOf(stage, traffic),
+    ];
+  },
+};
+
+const deadRegion: Scenario = {
+  about: "the link between two regions is 250 ms slower, and then one of them dies",
+  minutes: 6,
+  setting: () => ({ unused: "eu-west" }),
+  async play(stage) {
+    const { job, regions, network } = stage;
+    const [dying, other] = ["eu-west", "us-east"].map((id) => regions.find((at) => at.id === id)) as [Region, Region];
+    const km = (place: number): number => kmBetween(stage.placeOf(place), dying.declared);
+    const byDistance = [...job.exam.matrix.places.keys()].sort((a, b) => km(a) - km(b));
+    const near = questionsOf(job.exam, byDistance.slice(0, 10));
+    network.slow(dying.place, other.place, 250);
+    await sleep(150 * SECOND);
+    const during = await stage.ask(near);
+    await stage.mpreg("chaos", "kill", dying.id);
+    network.slow(dying.place, other.place, 0);
+    await sleep(2 * MINUTE);
+    const after = await stage.ask(near);
+    return [
+      choices(job, "routes from nearby, while it is slow", near, during, NO_AIM),
+      choices(job, "routes from nearby, 2 minutes after its death", near, after, NO_WORSE),
+      choices(job, EVERYWHERE, questionsOf(job.exam), await stage.ask(), NO_WORSE),
+    ];
+  },
+};
+
+/** Two agents are faulty. The first is alone in its place, and the second shares its place with a sound agent. */
+function badReporter(about: string, faulty: (job: Job, place: number) => Caller): Scenario {
+  return {
+    about,
+    minutes: 5,
+    setting(job) {
+      const [alone = 0, shared = 0] = job.exam.callers;
+      return { callers: [faulty(job, alone), faulty(job, shared), { place: shared }] };
+    },
+    async play(stage) {
+      const { job } = stage;
+      const [alone = 0, shared = 0] = job.exam.callers;
+      const endAt = 3 * MINUTE;
+      await sleep(30 * SECOND);
+      const before = await stage.ask(questionsOf(job.exam, [alone, shared]));
+      const traffic = await started(stage, "agent", { ...MANY_SERVICES, everyMs: 6 * SECOND });
+      await traffic.sleepUntil(endAt + IN_FLIGHT_MS);
+      const after = await stage.ask();
+      // One question is two points here, so a choice that the hubs' links had already changed must not count.
+      const unharmed = (subject: string, questions: readonly Question[], answers: Answers): Finding => {
+        const earlier = choices(job, subject, questions, before, NO_AIM).value;
+        return choices(job, subject, questions, answers, (map) => NO_WORSE(Math.max(map, earlier)));
+      };
+      const sound = answersOf(traffic.trips(MINUTE, endAt)[2] ?? []);
+      return [
+        unharmed("routes from a place with only that agent", questionsOf(job.exam, [alone]), after),
+        unharmed("routes from a place with a sound agent too", questionsOf(job.exam, [shared]), after),
+        unharmed("real requests of the sound agent", traffic.questions[2] ?? [], sound),
+        choices(job, EVERYWHERE, questionsOf(job.exam), after, NO_WORSE),
+      ];
+    },
+  };
+}
+
+/** An agent that runs in the place with the median distance from the one that it claims. */
+function misplaced({ exam: { matrix } }: Job, claims: number): Caller {
+  const byDistance = [...matrix.places.keys()].sort(
+    (a, b) => msBetween(matrix, claims, a) - msBetween(matrix, claims, b),
+  );
+  return { place: byDistance[byDistance.length >> 1] as number, claims };
+}
+
+export const SCENARIOS: Readonly<Record<string, Scenario>> = {
+  "fast-pages": checks("checks of pages that answer at once", pagesOf(0)),
+  "even-pages": checks("checks of pages that take 50 ms", pagesOf(50)),
+  "slow-pages": checks("checks, and a quarter of the pages take 200 ms", someSlow),
+  neighbours: checks("only other services have checks, and their pages take 250 ms", () => () => ({ pageMs: null }), {
+    neighbourPageMs: 250,
+  }),
+  cdn: checks("checks, and a third of the clusters are behind a CDN", someBehindCdn),
+  hints: checks("checks from hubs that run where their location hint leads", pagesOf(0), { followsHints: true }),
+  planet: checks("the same with the 25 hubs of planet.yaml", pagesOf(0), { followsHints: true, topology: "planet" }),
+  agent: learning("traffic through the agent's proxy", "agent"),
+  client: learning("traffic through the client's fetch", "client"),
+  "local-client": learning("the same with local routing", "local-client"),
+  edge: learning("traffic through the edge's proxy", "edge"),
+  "cdn-agent": learning("agents, and a third of the clusters are behind a CDN", "agent", someBehindCdn, NO_WORSE),
+  "cdn-edge": learning("the same through the edge's proxy", "edge", someBehindCdn, NO_WORSE),
+  "slow-agent": slowPath("a path of each agent gets 100 ms slower, and recovers", "agent"),
+  "slow-edge": slowPath("the same through the edge's proxy", "edge"),
+  jitter,
+  "dead-region": deadRegion,
+  "bad-link": badReporter("an agent's own link adds 80 ms", (_, place) => ({ place, extraMs: 80 })),
+  "wrong-place": badReporter("an agent runs far from the place that it claims", misplaced),
+};
