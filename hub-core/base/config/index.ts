@@ -30,7 +30,7 @@ export { hostAndPort, isWildcard, type NodeFile, parseNodeFile, schemeOf, type T
 export { type Observability, resolveObservability, type Signal } from "./observability.ts";
 export { areasNear, failureDomains, missingHintWarnings, placementWarnings, substituteFor } from "./placement.ts";
 export { largestCitiesOf } from "./places/gazetteer.ts";
-export { findPlace, type Place, suggestPlace } from "./places.ts";
+export { findAirport, findPlace, type Place, suggestPlace } from "./places.ts";
 export { type Meter, PRICES } from "./prices.ts";
 export type { PrivateNetwork } from "./private-networks.ts";
 export { resolveRouting } from "./resolve-settings.ts";

@@ -2,8 +2,12 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { greatCircleKm } from "../network/great-circle.ts";
 import { CLOUD_REGIONS, DATA_CENTRES } from "./places/cloud-regions.ts";
+import { areasCalled } from "./places/gazetteer.ts";
+import { keyOfName, nameKey } from "./places/name-key.ts";
+import { PackedLines } from "./places/packed-lines.ts";
 import released from "./places/released-places.json" with { type: "json" };
-import { findPlace, suggestPlace } from "./places.ts";
+import { AREAS, CITIES } from "./places/world.ts";
+import { findAirport, findPlace, suggestPlace } from "./places.ts";
 
 test.each([
   ["Köln", "Cologne, NW, DE"],
@@ -118,6 +122,40 @@ test("CONFIG-18: a state, a country or an unknown data centre is not taken for a
   const meant = ["Florida, CU", "Washington", "Singapore", "LIM", "la-paz"].map((query) => findPlace(query)?.country);
   expect(meant).toEqual(["CU", "US", "SG", "PE", "BO"]);
   for (const [code, place] of Object.entries(DATA_CENTRES)) expect(findPlace(place), code).toBeDefined();
+});
+
+const linesOf = (list: typeof AREAS): string[] => new PackedLines(list, keyOfName).containing("");
+const capitalized = (name: string): string => name.charAt(0).toUpperCase() + name.slice(1);
+
+test("CONFIG-18: no name of a state or country, in any letter case, is read as a place elsewhere", () => {
+  const elsewhere = linesOf(AREAS).flatMap((line) => {
+    const [name = "", area = ""] = line.split(" ");
+    if (!/^[a-z]{3,}$/.test(name) || area.toLowerCase().endsWith(`.${name}`)) return [];
+    return [name, capitalized(name), name.toUpperCase()].filter((query) => {
+      const place = findPlace(query);
+      return place && !areasCalled(name).some((each) => each.startsWith(place.country));
+    });
+  });
+  // In capitals, it is the code of Genoa's airport.
+  expect(elsewhere).toEqual(["GOA"]);
+  for (const query of ["Vaud", "vaud", "antioquia", "Mie", "Var", "Antioquia", "Edo", "Samar", "Rakai", "USA"])
+    expect(findPlace(query), query).toBeUndefined();
+  expect(findPlace("Goa")?.label).toMatch(/, GA, IN$/);
+});
+
+test("CONFIG-18: the name of a large city is never read as an airport code, unless it is written like one", () => {
+  const large = linesOf(CITIES).filter((line) => /^[A-Z][a-z]{2,3};.*;\d{3,}$/.test(line));
+  expect(large.length).toBeGreaterThan(100);
+  for (const [name = ""] of large.map((line) => line.split(";")))
+    expect(nameKey(findPlace(name)?.name ?? "unknown"), name).toBe(nameKey(name));
+  const meant = ["Man", "MAN", "man", "Lira", "LIRA", "Lhr", "PAE", "SAL", "sal"].map(
+    (query) => findPlace(query)?.country,
+  );
+  expect(meant).toEqual(["CI", "GB", "GB", "UG", "IT", "GB", "US", "SV", "SV"]);
+});
+
+test("CONFIG-18: the code of a data centre is always an airport", () => {
+  expect(["GOA", "ABA", "USA", "SBG"].map((code) => findAirport(code)?.country)).toEqual(["IT", "RU", "US", "ID"]);
 });
 
 test("every listed cloud region has a place, and its zones have the same one", () => {

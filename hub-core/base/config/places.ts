@@ -5,7 +5,9 @@ import { nearestOf } from "./edit-distance.ts";
 import { type Candidate, citiesMeant, cityAtBeginning } from "./places/city-search.ts";
 import { cityInRegion, codeInRegion, placesOfRegion, regionIds } from "./places/cloud-region.ts";
 import { DATA_CENTRES } from "./places/cloud-regions.ts";
-import { areasCalled, type City, isWithin, largeCityLike, largestCityIn } from "./places/gazetteer.ts";
+import { areasCalled, type City, cityOfAirport, isWithin, largeCityLike, largestCityIn } from "./places/gazetteer.ts";
+import { nameKey } from "./places/name-key.ts";
+import { countryOfState } from "./places/other-states.ts";
 
 export interface Place {
   readonly name: string;
@@ -47,7 +49,7 @@ export function findPlace(query: string): Place | undefined {
 export function suggestPlace(query: string): string | undefined {
   const asked = query.slice(0, LONGEST_QUERY).trim();
   if (/\d/.test(asked)) return nearestOf(asked, regionIds()) ?? findPlace(withoutPostcode(asked))?.label;
-  const country = largestCityIn(asked);
+  const country = largestCityIn(asked) ?? largestCityIn(countryOfState(asked) ?? "");
   if (country) return labelOf(country);
   const beginning = cityAtBeginning(asked);
   if (beginning) return labelOf(beginning.city);
@@ -76,24 +78,46 @@ function dataCentre(query: string): Place | undefined {
   return place && { ...place, matched: "cloud-region", others: [] };
 }
 
+/** Returns the city of an airport, such as a Cloudflare data centre's, whatever else its code could mean. */
+export function findAirport(code: string): Place | undefined {
+  const airport = cityOfAirport(code);
+  return airport && placeOf([{ ...airport, matched: "airport" }]);
+}
+
 /** The name of a state or a country never means a town elsewhere, such as Florida in Cuba. */
 function cityPlace(query: string): Place | undefined {
   const name = query.trim().replace(/[\s,]+(usa?|united states)$/i, "");
-  // Shorter names are codes, which countries share with airports.
-  const areas = name.length > 3 ? areasCalled(name) : [];
   const cities = citiesMeant(query);
-  const city = cities[0]?.city;
-  if (!city) return undefined;
-  const fits = (area: string): boolean =>
-    isWithin(city, area) || (area.startsWith(city.country) && city.population >= WELL_KNOWN_POPULATION);
-  return areas.length === 0 || areas.some(fits) ? placeOf(cities) : undefined;
+  const areas = areasMeant(name, cities[0]?.matched === "airport");
+  const isNamesake = (city: City): boolean =>
+    nameKey(city.name) === nameKey(name) && city.population >= WELL_KNOWN_POPULATION;
+  const fits = ({ city, matched }: Candidate): boolean =>
+    matched === "city" &&
+    areas.some((area) => isWithin(city, area) || (area.startsWith(city.country) && isNamesake(city)));
+  return placeOf(areas.length === 0 ? cities : cities.filter(fits));
+}
+
+/**
+ * Returns the areas that `name` means. If it is also an airport code, capitals mean the airport: `GOA` is Genoa. In
+ * lower case, three letters mean the airport too, unless the gazetteer knows the state.
+ */
+function areasMeant(name: string, isAirport: boolean): string[] {
+  const key = nameKey(name);
+  // The code of an area, such as SIN for Sinaloa, is no name.
+  const areas = key.length <= 2 ? [] : areasCalled(name).filter((area) => area.slice(3).toLowerCase() !== key);
+  if (isAirport && name === name.toUpperCase()) return areas.filter((area) => !area.includes("."));
+  const other = isAirport && /^[a-z]{3}$/.test(name) ? undefined : countryOfState(name);
+  return other ? [...areas, other] : areas;
 }
 
 function placeInRegionId(query: string): Place | undefined {
   const named = cityInRegion(query);
   if (named === null) return undefined;
   const { city, country } = named;
-  const place = placeOf(citiesMeant(country === null ? city : `${city}, ${country}`));
+  // Any five letters look like a country and a code, and may then spell another name: `Rakai` gives `Kaira`, for Cairo.
+  const fits = (found: Candidate): boolean =>
+    country === null || areasCalled(country).some((area) => isWithin(found.city, area));
+  const place = placeOf(citiesMeant(country === null ? city : `${city}, ${country}`).filter(fits));
   return place && { ...place, matched: "cloud-region", others: [] };
 }
 

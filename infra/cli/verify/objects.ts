@@ -1,6 +1,6 @@
 /** Checks of where and when the platform runs Durable Objects. */
 import type { ListedHub } from "../../../client/answers.ts";
-import { findPlace, substituteFor } from "../../../hub-core/base/config/index.ts";
+import { findAirport, substituteFor } from "../../../hub-core/base/config/index.ts";
 import { greatCircleKm } from "../../../hub-core/base/network/great-circle.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
@@ -48,7 +48,7 @@ async function locate(
     const advice = "Check that /cdn-cgi/trace answers at the region's url.";
     return { finding: { status: "warning", found: `${hub} could not determine its data centre`, advice } };
   }
-  const place = findPlace(code);
+  const place = findAirport(code);
   if (!place) {
     const advice = "Look up the airport code, and compare it with the hub's coordinates.";
     return { code, finding: { status: "warning", found: `${hub} runs in ${code}, whose position is unknown`, advice } };

@@ -1,5 +1,6 @@
 /** Finds cities by name, optionally with a state or country: `Portland, OR`, `Paris (France)`, `London Ontario`. */
 import { areasCalled, byWeight, citiesCalled, cityOfAirport, isWithin, type NamedCity } from "./gazetteer.ts";
+import { nameKey } from "./name-key.ts";
 
 export interface Candidate extends NamedCity {
   readonly matched: "city" | "airport";
@@ -7,6 +8,8 @@ export interface Candidate extends NamedCity {
 
 /** A city can be qualified by at most a state and a country. */
 const MOST_AREAS = 2;
+/** The name of a smaller city does not beat the code of a larger one. */
+const LARGE_CITY = 100_000;
 /** Limits the search, which tries every way to split the words. */
 const MOST_WORDS = 12;
 
@@ -49,9 +52,19 @@ function called(name: string): Candidate[] {
   const candidates = citiesSpelled(name).map((found) => ({ ...found, matched: "city" as const }));
   const airport = cityOfAirport(name);
   if (!airport) return candidates;
-  const others = candidates.filter(({ city, weight }) => city.name !== airport.city.name || weight > airport.weight);
+  const isOwnName = ({ city }: NamedCity): boolean => nameKey(city.name) === nameKey(name);
+  // `PAE` is a code rather than another name of Chongqing.
+  const rivals = /^[A-Z]{3}$/.test(name) ? candidates.filter(isOwnName) : candidates;
+  const others = rivals.filter(({ city, weight }) => city.name !== airport.city.name || weight > airport.weight);
   const all = [...others, ...(others.some(({ city }) => city.name === airport.city.name) ? [] : [airport])];
-  return byWeight(all).map((found) => ({ ...found, matched: found === airport ? "airport" : "city" }));
+  // `Man` is written like a name, so it is that city, although Manchester is larger.
+  const named = /^[A-Z][a-z]+$/.test(name)
+    ? others.filter((found) => isOwnName(found) && found.city.population >= LARGE_CITY)
+    : [];
+  return [...new Set([...named, ...byWeight(all)])].map((found) => ({
+    ...found,
+    matched: found === airport ? "airport" : "city",
+  }));
 }
 
 function citiesSpelled(name: string): NamedCity[] {
