@@ -2,6 +2,7 @@
 
 import type { ClientResponse } from "hono/client";
 import { randomUuid } from "../lib/http/random-ids.ts";
+import { joinTags } from "../lib/http/tag-list.ts";
 import { Edges, type EdgesOptions, type SendOptions } from "./edges.ts";
 import { ProblemError, problemOf } from "./errors.ts";
 import { type IncidentMethods, incidentMethods } from "./incidents.ts";
@@ -126,6 +127,7 @@ function withKey(init: RequestInit = {}): RequestInit {
 function toQuery<T extends object>(given: T): Record<string, string> & { service: string } {
   const said = Object.entries(given).flatMap(([name, value]) => {
     if (value === undefined || value === null) return [];
+    if (name === "tags" && Array.isArray(value)) return [[name, joinTags(value.map(String))]];
     return [[name, typeof value === "boolean" ? String(Number(value)) : String(value)]];
   });
   return Object.fromEntries(said);

@@ -23,6 +23,8 @@ export class LocalCatalog {
   readonly #slice: Slice;
   readonly #copy: SliceCopy;
   readonly #router: Router;
+  /** Keeps the caller on one side of a split if the edge does not know its address, as on a node of an older version. */
+  readonly #ownName: string;
   readonly #services: ReadonlySet<string>;
   /** Null for a place that the edge does not know. */
   readonly #places = new Map<string, Slice["places"][number] | null>();
@@ -32,6 +34,7 @@ export class LocalCatalog {
     this.askedAt = askedAt;
     this.#answeredAt = Date.parse(slice.answered_at);
     this.#slice = slice;
+    this.#ownName = previous ? previous.#ownName : randomUuid();
     this.#services = new Set(request.services);
     for (const from of request.places) this.#places.set(from, null);
     for (const place of slice.places) this.#places.set(place.from, place);
@@ -62,7 +65,7 @@ export class LocalCatalog {
 
   /** Returns null if the slice lacks what the question needs, such as the lease of a `single_active` service. */
   decide(question: Question, now: Millis): Decision | ProblemError | null {
-    const { constraints, from } = question;
+    const { constraints, from, ignored } = question;
     const { caller, splits, single_active, catalog_version, data_age_ms } = this.#slice;
     const place = from === null ? undefined : this.#places.get(from);
     if (!this.includes(question) || place === null) return null;
@@ -72,13 +75,19 @@ export class LocalCatalog {
     const position: Position = place
       ? { source: "place", place: place.name, ...place.coordinates }
       : (question.position ?? (caller.position as Position));
-    const part = partOf(constraints.service, constraints.sticky ?? caller.address);
+    const part = partOf(constraints.service, constraints.sticky ?? caller.address ?? this.#ownName);
     const asked = onItsSide({ position, part, decisionId: `local-${randomUuid()}`, ...constraints }, splits);
     // Maintenance windows and ramp-ups are in the federation's time, and the caller's clock may be wrong.
     const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
     const reply = this.#router.route(asked, edgeNow, this.#answeredAt - data_age_ms);
-    if (!reply.ok) return errorOf(reply.problem, catalog_version);
-    const decision = Object.assign(reply.value, ownCopies(reply.value), { catalog_version, synced: true }) as Decision;
+    const named = ignored.length > 0 && { ignored_parameters: [...ignored] };
+    if (!reply.ok) return errorOf({ ...reply.problem, extra: { ...reply.problem.extra, ...named } }, catalog_version);
+    const decision = Object.assign(
+      reply.value,
+      ownCopies(reply.value),
+      { catalog_version, synced: true },
+      named,
+    ) as Decision;
     const label = place?.label ?? question.position?.place;
     if (label) decision.position.place = label;
     if (place?.others.length) decision.position.other_places = [...place.others];

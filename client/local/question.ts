@@ -11,14 +11,18 @@ import {
   type RouteQuestion,
   STRATEGIES,
 } from "../../hub-core/catalog/routing/index.ts";
+import { ignoredAmong } from "../../lib/http/route-parameters.ts";
+import { splitTags } from "../../lib/http/tag-list.ts";
 import type { RouteQuery } from "../local-routing.ts";
 
 export interface Question {
   readonly constraints: Omit<RouteQuestion, "position" | "decisionId">;
   /** Null if the position comes from `from` or from the caller's address. */
   readonly position: Position | null;
-  /** The name of a place, in lower case. */
+  /** The name of a place. */
   readonly from: string | null;
+  /** The unknown parameters. */
+  readonly ignored: readonly string[];
 }
 
 const ID = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
@@ -33,7 +37,7 @@ export function readQuestion(query: RouteQuery): Question | null {
   const { service = "", lat, lon, from = null, limit = "3", explain = "0", max_age_ms: maxAge = null } = query;
   const { namespace = null, jurisdiction = null, sticky = null } = query;
   const version = query.version?.trim() === "" ? "*" : (query.version ?? null);
-  const tags = listOf(query.tags);
+  const tags = splitTags(query.tags ?? "").concat(query.tag?.trim() || []);
   const exclude = listOf(query.exclude);
   const strategyName = query.strategy?.toLowerCase().replace("-", "_") ?? "best";
   const strategy = STRATEGIES.find((name) => name === strategyName);
@@ -67,18 +71,22 @@ export function readQuestion(query: RouteQuery): Question | null {
       limit: Number(limit),
       explain: explain === "1",
     },
+    ignored: ignoredAmong(Object.keys(query)),
     ...(hasPosition
       ? { position: { latitude: Number(lat), longitude: Number(lon), source: "query" }, from: null }
       : readPlace(from)),
   };
 }
 
-/** Coordinates need no edge. The edge ignores case and surrounding spaces, so such spellings share one entry. */
+/**
+ * Coordinates need no edge. Spellings that the edge reads alike share one entry. It ignores the letter case, except in a
+ * name that could be an airport code.
+ */
 function readPlace(from: string | null): Pick<Question, "position" | "from"> {
   if (from === null) return { position: null, from };
   const at = /\d/.test(from) && writtenCoordinates(from);
   if (at) return { position: { source: "place", place: coordinatesLabel(at), ...at }, from: null };
-  const name = from.trim().toLowerCase();
+  const name = /^\s*[a-z]{3,4}\s*$/i.test(from) ? from.trim() : from.trim().toLowerCase();
   // An empty or overlong name would make every update invalid.
   return { position: null, from: fits(name, 128) ? name : from };
 }

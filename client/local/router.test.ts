@@ -1,6 +1,7 @@
 import { build } from "esbuild";
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { tagSchema } from "../../hub-core/base/input/schemas.ts";
 import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
 import { clusterView } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { REVOKED_SUBJECTS } from "../../hub-core/hub/index.ts";
@@ -104,7 +105,8 @@ test("a query is read as the edge reads it, or else left to the edge", () => {
       const query = { ...API, lat: "1", lon: "2", [name]: value };
       const [own, { data }] = [readQuestion(query), routeQuerySchema.safeParse(query)];
       expect(own !== null, `${name}=${value}`).toBe(data !== undefined);
-      if (own?.position && data) expect(questionOf(data, own.position, new Headers())).toMatchObject(own.constraints);
+      if (own?.position && data)
+        expect(questionOf(data, own.position, { clientAddress: null })).toMatchObject(own.constraints);
     }
 });
 
@@ -235,4 +237,40 @@ test("the client loads the router only on demand", async () => {
     for (const { path, kind } of metafile.inputs[file]?.imports ?? []) if (kind !== "dynamic-import") loaded.add(path);
   expect(loaded).toContain("client/local-routing.ts");
   expect([...loaded].filter((path) => /^(client\/local|hub-core\/catalog)\//.test(path))).toEqual([]);
+});
+
+test("ROUTE-6: the edge and a local router find every tag that a registration accepts", async () => {
+  const text = fc.string({ unit: fc.constantFrom(...'a,\\ %2C+&="`'), minLength: 1, maxLength: 6 });
+  const tags = fc.uniqueArray(
+    text.filter((tag) => tagSchema.safeParse(tag).success),
+    { minLength: 1, maxLength: 3 },
+  );
+  const samples = [["zones=a,b"], ["a\\", "b"], ["a\\,b"], ...fc.sample(tags, 30)];
+  for (const [i, all] of samples.entries())
+    edge.catalog.putCluster(clusterView(`t${i}`, { service: { name: "tagged", tags: [...all, `n${i}`] } }));
+  const [remote, local] = [connect({ edges: edge.edges, transport: "http" }), await client()];
+  for (const [i, all] of samples.entries()) {
+    const question = { service: "tagged", tags: [...all, `n${i}`] };
+    const literal = new URLSearchParams([["service", "tagged"], ...question.tags.map((tag) => ["tag", tag])]);
+    const answers = [await remote.route(question), await (await fetch(`${edge.edges[0]}/api/route?${literal}`)).json()];
+    expect(answers).toMatchObject([{ chosen: { cluster_id: `t${i}` } }, { chosen: { cluster_id: `t${i}` } }]);
+    expect(await local.route(question)).toMatchObject({ ...LOCAL, chosen: { cluster_id: `t${i}` } });
+  }
+  expect((await fetch(`${edge.edges[0]}/api/route?service=tagged&tag=n0,zones=a,b`)).status).toBe(503);
+});
+
+test("ROUTE-39: the edge and a local router name the parameters that they do not know", async () => {
+  const misspelt = { ...API, verison: "2", Tags: "gpu" };
+  const named = { ignored_parameters: ["verison", "Tags"] };
+  for (const mpreg of [connect({ edges: edge.edges, transport: "http" }), await client()]) {
+    expect(await mpreg.route(API)).not.toHaveProperty("ignored_parameters");
+    expect(await mpreg.route(misspelt)).toMatchObject(named);
+    await expect(mpreg.route({ ...misspelt, version: "9" })).rejects.toMatchObject({ problem: named });
+  }
+});
+
+test("CONFIG-18: a local router tells an airport code from a name, as the edge does", async () => {
+  const mpreg = await client();
+  expect(await mpreg.route({ ...API, from: "GOA" })).toMatchObject({ ...LOCAL, position: { place: "Genoa, IT" } });
+  expect((await mpreg.route({ ...API, from: "Goa" })).position.place).toMatch(/, GA, IN$/);
 });

@@ -30,6 +30,8 @@ export interface Env {
   readonly OUTSIDE?: Pick<Fetcher, "fetch">;
   /** Nodes only: the `Validity` of the node's own certificate, in JSON. */
   readonly MPREG_CERTIFICATE?: string;
+  /** Nodes only: `network.trusted_proxies`, with spaces between the entries. */
+  readonly MPREG_TRUSTED_PROXIES?: string;
   /** The platform's per-client rate limiter. Without it, each isolate counts requests separately. */
   readonly CLIENT_RATE?: RateLimit;
   /** Static files of the web console. */

@@ -37,6 +37,8 @@ export interface Handshake {
   readonly origin: string;
   readonly headers: HeaderMap;
   readonly network: Position;
+  /** The client's address. The sessions that an older build opened lack it. */
+  readonly address?: string | null;
   /** The hub named by a `/hubs/{id}` path prefix, if any. */
   readonly addressed: HubId | null;
   readonly openedAt: Millis;

@@ -150,6 +150,7 @@ async function configOf(
         MPREG_CERTIFICATE: JSON.stringify(validityOf(new X509Certificate(certificates.keyPair.cert))),
       }),
       MPREG_SELF_HOSTED: "1",
+      MPREG_TRUSTED_PROXIES: node.sites.trustedProxies.join(" "),
       CLOUDFLARE_API_BASE_URL: process.env.CLOUDFLARE_API_BASE_URL ?? "",
       MPREG_LOG_LEVEL: settings.monitoring.logLevel,
       ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),

@@ -5,6 +5,7 @@ import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, STRATEGIES } from "../../hub-core/catalog/routing/index.ts";
 import { choice } from "./choice.ts";
+import { splitTags } from "./tag-list.ts";
 
 /** A decimal number in a query, such as `0.10000000000000001` or `1e-7`. An empty value is an error, not zero. */
 const number = z
@@ -17,14 +18,16 @@ export const wholeNumber = z
   .regex(/^\d{1,12}$/, "a whole number")
   .transform(Number);
 
-/** A list parameter, given as `?tags=a,b` or `?tags=a&tags=b`. */
-function list(item: z.ZodString, max: number) {
+/** A parameter that may be repeated. `split` reads the items of one value. */
+function list(item: z.ZodString, max: number, split: (value: string) => string[]) {
   return z
     .union([z.string(), z.array(z.string())])
-    .transform((given) => (Array.isArray(given) ? given : [given]).flatMap((each) => each.split(",")))
+    .transform((given) => (Array.isArray(given) ? given : [given]).flatMap(split))
     .transform((items) => items.map((each) => each.trim()).filter((each) => each !== ""))
     .pipe(z.array(item).max(max));
 }
+
+const MAX_TAGS = 32;
 
 export const routeQuerySchema = z
   .object({
@@ -37,9 +40,13 @@ export const routeQuerySchema = z
       .max(128)
       .optional()
       .openapi({ description: "A city, an IATA code, a cloud region or a hub id" }),
-    tags: list(tagSchema, 32)
+    tags: list(tagSchema, MAX_TAGS, splitTags).optional().openapi({
+      type: "string",
+      description: "Comma-separated tags. The service must have all of them. `\\,` is a comma within a tag",
+    }),
+    tag: list(tagSchema, MAX_TAGS, (tag) => [tag])
       .optional()
-      .openapi({ type: "string", description: "Comma-separated tags. The service must have all of them" }),
+      .openapi({ type: "string", description: "One more tag, which may contain commas. It can be repeated" }),
     version: z
       .string()
       .max(128)
@@ -53,7 +60,7 @@ export const routeQuerySchema = z
       .openapi({ description: "An exact version or an npm-style range: ^1.2, ~1.2.3, 1.x, >=1.2 <2, 1.x || 3.x, *" }),
     namespace: idSchema.optional().openapi({ description: `Default: ${DEFAULT_NAMESPACE}` }),
     jurisdiction: idSchema.optional(),
-    exclude: list(idSchema, MAX_EXCLUDED)
+    exclude: list(idSchema, MAX_EXCLUDED, (ids) => ids.split(","))
       .optional()
       .openapi({ type: "string", description: "Comma-separated ids of clusters to avoid" }),
     sticky: z.string().min(1).max(256).optional(),
@@ -65,4 +72,8 @@ export const routeQuerySchema = z
   .refine(({ lat, lon }) => (lat === undefined) === (lon === undefined), {
     path: ["lat"],
     message: "lat and lon go together",
+  })
+  .refine(({ tag = [], tags = [] }) => tag.length + tags.length <= MAX_TAGS, {
+    path: ["tag"],
+    message: `at most ${MAX_TAGS} tags in tag and tags together`,
   });

@@ -7,7 +7,17 @@ import { routeQuerySchema } from "../http/route-query.ts";
 import { type RequestedPath, requestedPath } from "./requested-path.ts";
 import { MAX_PASSES, passesOf } from "./upstream-request.ts";
 
-const NAMES = ["tags", "version", "namespace", "jurisdiction", "exclude", "sticky", "strategy", "max_age_ms"] as const;
+const NAMES = [
+  "tags",
+  "tag",
+  "version",
+  "namespace",
+  "jurisdiction",
+  "exclude",
+  "sticky",
+  "strategy",
+  "max_age_ms",
+] as const;
 
 export const CONSTRAINT_HEADERS = Object.fromEntries(
   NAMES.map((name) => [name, `x-mpreg-${name.replaceAll("_", "-")}`]),
@@ -39,8 +49,10 @@ export function readCall(
 }
 
 /** Whether the caller influences which cluster it gets. With `sticky`, it can try keys until one leads to a version. */
-export function isSteered({ version, tags, exclude, jurisdiction, sticky, strategy }: Query): boolean {
-  return Boolean(version || tags?.length || exclude?.length || jurisdiction || sticky) || strategy !== "best";
+export function isSteered({ version, tags, tag, exclude, jurisdiction, sticky, strategy }: Query): boolean {
+  return (
+    Boolean(version || tags?.length || tag?.length || exclude?.length || jurisdiction || sticky) || strategy !== "best"
+  );
 }
 
 function constraintsOf(service: string, headers: HeaderReader): Judged {

@@ -118,6 +118,7 @@ export async function startEdge(
     handovers: new Handovers("one-hub", [PEER_KEY]),
     otherRegions: new OtherRegions(),
     network: { latitude: 39, longitude: -77, source: "region", place: "us-east" },
+    clientAddress: null,
     findPlace: withFederation(deployment.federation, findWorldPlace),
     assets: null,
     clusters: null,

@@ -127,7 +127,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
     "The addresses that the hubs publish in DNS for this node. The default is the host of `advertise_url`.",
   "network.access_log": "The file of a node's [access log](../operation/OWN-MACHINES.md#access-log).",
   "network.trusted_proxies":
-    "Addresses or networks of the proxies in front of a node's sites. The node accepts `X-Forwarded-For` and `X-Forwarded-Proto` only from these proxies.",
+    "Addresses or networks of the proxies in front of a node. Its sites, and the [splits](ROUTES.md#splits) of its API, accept `X-Forwarded-For` and `X-Forwarded-Proto` only from these proxies.",
   "network.advertise_url": "The URL at which other machines reach a node. The default is its listen address.",
   "network.seeds": "The addresses that a node dials to join the federation.",
   "network.max_connections_per_node": "The maximum number of links per hub.",

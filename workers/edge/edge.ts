@@ -17,6 +17,7 @@ import { anyone } from "../pipeline/auth/index.ts";
 import { bindingsOf, networkOf } from "../pipeline/bindings.ts";
 import type { EdgeBindings } from "../pipeline/edge-env.ts";
 import {
+  clientAddressOf,
   defect,
   headOf,
   invalid,
@@ -125,7 +126,9 @@ function dispatch(incoming: Incoming, { hub, path }: Address, handover: Handover
   const { apps } = incoming.edge;
   const { isolate, ctx } = scope;
   const network = (): Position => networkOf(request, isolate, handover.client);
-  const bindings = bindingsOf(scope, { addressed: hub, handover, network }, target.search);
+  const address = (): string | null =>
+    handover.address ?? clientAddressOf(head.headers, request.cf, scope.env.MPREG_TRUSTED_PROXIES);
+  const bindings = bindingsOf(scope, { addressed: hub, handover, network, address }, target.search);
   const addressed = hub === null ? request : new Request(withPath(head.url, path), request);
   if (hasTicket(target.search)) return dispatchTicket(apps, addressed, bindings, scope);
   if (hub === null)

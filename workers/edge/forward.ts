@@ -30,7 +30,7 @@ export async function forwardTo(
   }
   const edge = edgeName(region.id, hosted);
   const withinMs = forwardedWithin(new URL(url).pathname, federation.settings, bindings.feature?.rules?.timeoutMs);
-  const handover = { ...bindings.handover, client: bindings.network };
+  const handover = { ...bindings.handover, client: bindings.network, address: bindings.clientAddress };
   const answer = await forward(request, to, { edge, handovers, withinMs, telemetry, caller }, handover);
   const outcome = answer instanceof Response ? answer : answer.problem;
   count(bindings, { method, route: "forwarded", status: outcome.status, startedAt });

@@ -166,7 +166,7 @@ export async function handOn(
   { withinMs, idempotencyKey, instead }: AskOptions = {},
 ): Promise<Response | Refusal> {
   if (c.env.session) return c.env.session.refuseForwarding();
-  const { deployment, hubs, network: client, handovers, telemetry, caller } = c.env;
+  const { deployment, hubs, network: client, clientAddress: address, handovers, telemetry, caller } = c.env;
   const to = redirects > MAX_REDIRECTS ? null : await locateHub(hub, deployment, hubs);
   if (!to) return unsettled(hub).reply;
   const { method, url, body } = instead ?? (await ownRequest(c));
@@ -180,7 +180,7 @@ export async function handOn(
     caller,
     withinMs: withinMs ?? forwardedWithin(new URL(url).pathname, deployment.federation.settings),
   };
-  return forward(new Request(url, { method, headers, body }), to, sender, { passed: [], redirects, client });
+  return forward(new Request(url, { method, headers, body }), to, sender, { passed: [], redirects, client, address });
 }
 
 async function ownRequest({ req }: HubContext): Promise<Instead> {

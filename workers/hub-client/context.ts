@@ -22,6 +22,8 @@ export interface HubAccess {
   caller: Caller;
   /** The client's position according to IP geolocation. */
   readonly network: Position;
+  /** Identifies the client for traffic splits. Null if its address is unknown. */
+  readonly clientAddress: string | null;
   readonly hubs: Hubs;
   readonly telemetry: Telemetry;
   /** The hub named by a `/hubs/{id}` path prefix, if any. */

@@ -1,5 +1,5 @@
 /**
- * Metadata of a forwarded request: the edges that it has passed and the client's position. It travels in a short-lived
+ * Metadata of a forwarded request: the edges that it has passed and the client's position and address. It travels in a short-lived
  * JWT signed with the peer key, so that clients cannot forge it.
  */
 import { errors, type JWTPayload, SignJWT } from "jose";
@@ -21,6 +21,8 @@ export interface Handover {
   readonly redirects: number;
   /** The client's position, as determined by the first edge. */
   readonly client: Coordinates | null;
+  /** The client's address, as determined by the first edge. Older edges omit it. */
+  readonly address?: string | null;
 }
 
 /** The value for a request that was not forwarded. */
@@ -36,13 +38,18 @@ export class Handovers {
     this.#keys = new FederationKeys(keys);
   }
 
-  async write(headers: Headers, to: HubId, { passed, redirects, client }: Handover, now = Date.now()): Promise<void> {
+  async write(
+    headers: Headers,
+    to: HubId,
+    { passed, redirects, client, address }: Handover,
+    now = Date.now(),
+  ): Promise<void> {
     headers.delete(HANDOVER_HEADER);
     if (this.#keys.size === 0) return;
     const issuedAt = Math.floor(now / 1_000);
     const at = client && { latitude: client.latitude, longitude: client.longitude };
     const token = await this.#keys.sign(
-      new SignJWT({ passed, redirects, client: at })
+      new SignJWT({ passed, redirects, client: at, address })
         .setProtectedHeader({ alg: "HS256", typ: TYPE })
         .setIssuer(this.#federation)
         .setAudience(to)
@@ -77,10 +84,11 @@ export class Handovers {
   }
 }
 
-function handoverOf({ passed, redirects, client }: JWTPayload): Handover {
+function handoverOf({ passed, redirects, client, address }: JWTPayload): Handover {
   return {
     passed: Array.isArray(passed) ? passed.map(String) : [],
     redirects: typeof redirects === "number" ? redirects : 0,
     client: (client as Coordinates | null | undefined) ?? null,
+    ...(typeof address === "string" && { address }),
   };
 }

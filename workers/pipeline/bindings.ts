@@ -17,6 +17,7 @@ import type { RequestScope } from "./request-scope.ts";
 interface Arrival extends Pick<EdgeBindings, "addressed" | "handover" | "session"> {
   /** The client's position, or a function that determines it on first use. */
   readonly network: Position | (() => Position);
+  readonly address: () => string | null;
 }
 
 /** Geolocates the client of an HTTP request. `forwarded` is its position according to the previous edge. */
@@ -62,15 +63,17 @@ class Bindings implements EdgeBindings {
   readonly session: EdgeBindings["session"];
   readonly #scope: RequestScope;
   readonly #search: string;
+  readonly #address: Arrival["address"];
   #network: Arrival["network"];
   #hubs: Hubs | null = null;
 
-  constructor(scope: RequestScope, { addressed, handover, network, session }: Arrival, search: string) {
+  constructor(scope: RequestScope, { addressed, handover, network, address, session }: Arrival, search: string) {
     const { env, isolate, caller, telemetry } = scope;
     this.#scope = scope;
     this.#search = search;
     this.session = session;
     this.#network = network;
+    this.#address = address;
     this.caller = caller;
     this.telemetry = telemetry;
     this.addressed = addressed;
@@ -136,6 +139,10 @@ class Bindings implements EdgeBindings {
 
   get tunnelUrl(): string | null {
     return this.#scope.env.MPREG_TUNNEL_URL || null;
+  }
+
+  get clientAddress(): string | null {
+    return this.#address();
   }
 
   get network(): Position {

@@ -49,7 +49,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   const added = feature?.rules?.proxyHeaders(namespace, service);
   if (method === "TRACE" && Object.keys(added ?? {}).length > 0) return sendProblem(c, SHOWS_SECRETS);
   const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
-  const direct = questionOf({ ...query, limit: CANDIDATES }, network, given);
+  const direct = questionOf({ ...query, limit: CANDIDATES }, network, c.env);
   const question = tunnels ? { ...direct, tunnels: true } : direct;
   const headers = upstreamHeaders(request, url, { requestId: caller.requestId, tokens: security }, given);
   // The federation's token is gone by now, and the service's own headers are not the client's.

@@ -3,6 +3,8 @@
 import { LocalRouter } from "../../../client/local/router.ts";
 import type { RouteQuery } from "../../../client/local-routing.ts";
 import { isLoopback } from "../../../hub-core/base/config/index.ts";
+import { ROUTE_PARAMETERS } from "../../../lib/http/route-parameters.ts";
+import { joinTags, splitTags } from "../../../lib/http/tag-list.ts";
 import { escapedBytes } from "../../base/http/header-list.ts";
 import type { Incoming } from "../../base/http/incoming.ts";
 import { HttpServer } from "../../base/http/server.ts";
@@ -12,7 +14,7 @@ import { LocalProxy } from "./proxy.ts";
 
 /** Time that open requests get to finish when the agent stops. */
 const DRAIN_MS = 10_000;
-const LISTS = ["tags", "exclude"];
+const LISTS = ["tags", "tag", "exclude"];
 
 /** Resolves when the server listens. */
 export async function serveRouting(at: ListenAddress, context: AgentContext): Promise<AgentPart> {
@@ -87,11 +89,13 @@ function localUrl({ target: path, headers }: Incoming): URL {
 function queryOf(parameters: URLSearchParams): RouteQuery {
   const query = new Map<string, string>();
   for (const [name, value] of parameters) {
-    const before = query.get(name);
-    if (before !== undefined && !LISTS.includes(name))
+    if (query.has(name) && ROUTE_PARAMETERS.includes(name) && !LISTS.includes(name))
       throw refusal(400, "invalid_request", `query.${name}: is given more than once`, `query.${name}`);
-    query.set(name, before === undefined ? value : `${before},${value}`);
+    query.set(name, value);
   }
+  if (query.has("exclude")) query.set("exclude", parameters.getAll("exclude").join());
+  if (query.delete("tag") || query.has("tags"))
+    query.set("tags", joinTags([...parameters.getAll("tags").flatMap(splitTags), ...parameters.getAll("tag")]));
   return Object.fromEntries(query);
 }
 

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { Decision, EdgeApi } from "../../../client/typed.ts";
+import { joinTags, splitTags } from "../../../lib/http/tag-list.ts";
 import { call, type InputOf, problemError } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
@@ -17,6 +18,7 @@ interface RouteOptions extends TargetOptions {
   readonly lat?: string;
   readonly lon?: string;
   readonly tags?: string;
+  readonly tag?: readonly string[];
   readonly serviceVersion?: string;
   readonly namespace?: string;
   readonly jurisdiction?: string;
@@ -40,6 +42,10 @@ export function routeCommand(command: Command): Command {
     .option("--lat <degrees>", "the client's latitude, instead of --from")
     .option("--lon <degrees>", "the client's longitude")
     .option("--tags <tags>", "tags that the service must have, separated by commas")
+    .option("--tag <tag>", "one more tag, which may contain commas; can be repeated", (tag, before: string[] = []) => [
+      ...before,
+      tag,
+    ])
     .option("--service-version <version>", "a version or a range, such as ^2.4")
     .option("--namespace <namespace>", "the namespace that the cluster must be in")
     .option("--jurisdiction <jurisdiction>", "the jurisdiction that the cluster must be in")
@@ -80,7 +86,7 @@ export function query(options: Omit<RouteOptions, "stateDir">): RouteQuery {
     from: options.from?.trim(),
     lat: position && String(position.latitude),
     lon: position && String(position.longitude),
-    tags: options.tags && separateNames(options.tags).join(),
+    tags: joinTags([...splitTags(options.tags ?? ""), ...(options.tag ?? [])]) || undefined,
     version: options.serviceVersion?.trim(),
     namespace: options.namespace?.trim(),
     jurisdiction: options.jurisdiction?.trim(),

@@ -11,7 +11,6 @@ import { mirrorUnlessRevoked, requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
   body,
-  clientOf,
   coordinatesSchema,
   idSchema,
   json,
@@ -181,7 +180,7 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     splits: splitsFor(splits, services, namespaces),
     ...(singleActive.length > 0 && { single_active: singleActive }),
     places: resolve(places, findPlace),
-    caller: { position: network, address: clientOf(c.req.raw.headers), namespaces },
+    caller: { position: network, address: c.env.clientAddress, namespaces },
     proxy: { ...proxySettings(settings), ...(limits.length > 0 && { services: limits }) },
   };
   return c.json(slice, 200);

@@ -19,6 +19,7 @@ import { anyone } from "../../pipeline/auth/index.ts";
 import { bindingsOf } from "../../pipeline/bindings.ts";
 import {
   bodyTooLarge,
+  clientOf,
   clientRefusal,
   defect,
   exceededLimit,
@@ -112,7 +113,7 @@ interface Received {
 /** Describes the request as the HTTP request that means the same. */
 function receive(
   hub: SessionHub,
-  { origin, addressed, network, headers: ofHandshake }: Handshake,
+  { origin, addressed, network, address: known, headers: ofHandshake }: Handshake,
   request: SessionRequest,
   retryKey: string | null,
   client: SessionClient,
@@ -123,7 +124,8 @@ function receive(
   const head = { method: request.method, url, headers };
   const { pathname, search } = askedOf(url);
   const scope = new SessionScope(hub, anyone(requestIdOf(headers), continued(headers)), client);
-  const env = bindingsOf(scope, { addressed, network, handover: FROM_CLIENT, session: scope }, search);
+  const address = (): string | null => known ?? clientOf(headers);
+  const env = bindingsOf(scope, { addressed, network, address, handover: FROM_CLIENT, session: scope }, search);
   const c = new PlainCall(env, head, pathname.includes("%") ? getPath({ url } as Request) : pathname, request.body);
   return { c, scope, head, unfit: problem ?? (SESSION_ROUTES.test(pathname) ? null : OTHER_ROUTE) };
 }

@@ -49,7 +49,7 @@ export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   return sendProblem(c, problem, { "retry-after": "5" });
 };
 
-function handshakeOf({ req, env: { network, addressed } }: Context<EdgeEnv>): Handshake {
+function handshakeOf({ req, env: { network, clientAddress, addressed } }: Context<EdgeEnv>): Handshake {
   const headers = Object.fromEntries(Object.entries(req.header()).filter(([name]) => KEPT_HEADERS.includes(name)));
-  return { origin: new URL(req.url).origin, headers, network, addressed, openedAt: Date.now() };
+  return { origin: new URL(req.url).origin, headers, network, address: clientAddress, addressed, openedAt: Date.now() };
 }

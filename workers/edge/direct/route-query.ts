@@ -3,6 +3,7 @@
  * and cached. Unusual or invalid queries fall back to the full path.
  */
 import type { z } from "@hono/zod-openapi";
+import { ignoredAmong } from "../../../lib/http/route-parameters.ts";
 import { routeQuerySchema } from "../../api/routing/route/index.ts";
 
 export type RouteQuery = z.output<typeof routeQuerySchema>;
@@ -61,6 +62,6 @@ function judge(text: string): RouteQuery | null {
   const named = Object.fromEntries(parameters);
   const isList = Object.keys(named).length < parameters.length;
   const hasOwn = "lat" in named || "lon" in named || "sticky" in named;
-  if (isList || hasOwn) return null;
+  if (isList || hasOwn || ignoredAmong(Object.keys(named)).length > 0) return null;
   return routeQuerySchema.safeParse(named).data ?? null;
 }

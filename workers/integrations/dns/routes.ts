@@ -22,7 +22,7 @@ import { outsideNamespaces } from "../../api/routing/route/index.ts";
 import { clientPosition } from "../../base/position/index.ts";
 import { mirrorUnlessRevoked } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
-import { clientOf, invalid, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
+import { invalid, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
 import { type clientSchema, DNS_JSON, DNS_MESSAGE, getDnsQuery, getEndpoints, postDnsQuery } from "./descriptions.ts";
 import { questionFor, rankedEndpoints } from "./endpoints.ts";
 import { jsonForm, recordType } from "./json-form.ts";
@@ -88,7 +88,7 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
   if (!mirrored.ok) return mirrored;
   const routing = mirrored.value;
   if (routing === null) return refused(503, "hub_unreachable", "this edge has not received the catalog from a hub yet");
-  const client = { position: found.position, address: clientOf(c.req.raw.headers), namespace: query.namespace ?? null };
+  const client = { position: found.position, address: c.env.clientAddress, namespace: query.namespace ?? null };
   const question = questionFor(name, client, routing.mirror);
   const outside = outsideNamespaces(
     question ?? { namespace: name.namespace ?? client.namespace },

@@ -6,6 +6,7 @@ export { HeaderCopy, type HeaderReader, hasBody, headOf, type RequestHead } from
 export { REQUEST_ID_HEADER, requestIdOf } from "../../../lib/http/request-id.ts";
 export { bodyLimit, MAX_BACKUP_BYTES, MAX_BODY_BYTES, MAX_KEYS_BODY_BYTES, takesKeys } from "./body-limit.ts";
 export { type Check, checkOf } from "./check.ts";
+export { clientAddressOf } from "./client-address.ts";
 export { clientOf, clientRefusal } from "./client-rate.ts";
 export { crossOrigin, proxyPreflight } from "./cross-origin.ts";
 export { defect, failed, unknownRoute } from "./errors.ts";

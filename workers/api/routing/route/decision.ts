@@ -4,6 +4,7 @@ import { answered, type Refusal, refused } from "../../../../hub-core/base/probl
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../hub-core/base/types.ts";
 import { NO_ACTIVE_CLUSTER, noActiveCluster, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import { type ReplyTo, TOKEN_REVOKED } from "../../../../hub-core/hub/index.ts";
+import { joinTags } from "../../../../lib/http/tag-list.ts";
 import { within } from "../../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../../base/awaitable.ts";
 import type { Telemetry } from "../../../base/telemetry/index.ts";
@@ -68,7 +69,7 @@ export function queryOf(question: RouteQuestion): URLSearchParams {
     service: rest.service,
     lat: position.latitude,
     lon: position.longitude,
-    tags: tags.length > 0 ? tags.join() : null,
+    tags: tags.length > 0 ? joinTags(tags) : null,
     version: rest.version,
     namespace: rest.namespace,
     jurisdiction: rest.jurisdiction,

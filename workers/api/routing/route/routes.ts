@@ -1,26 +1,18 @@
 /** HTTP routes for routing decisions, paths, topology and latency reports. */
 
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
-import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import { type LatencyObservation, partOf, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { randomUuid } from "../../../../lib/http/random-ids.ts";
+import { ignoredIn } from "../../../../lib/http/route-parameters.ts";
 import { routeQuerySchema } from "../../../../lib/http/route-query.ts";
 import { type Awaitable, andThen } from "../../../base/awaitable.ts";
 import { clientPosition, coordinatesOf, type PlaceFinder, withPlaceTaken } from "../../../base/position/index.ts";
 import { ask, askSynced, writeOptions } from "../../../hub-client/index.ts";
 import { opens, requires } from "../../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../../pipeline/edge-env.ts";
-import {
-  body,
-  clientOf,
-  type HeaderReader,
-  idempotencyHeader,
-  jsonOf,
-  problems,
-  refuseInvalid,
-  sendProblem,
-} from "../../../pipeline/http/index.ts";
+import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../../pipeline/http/index.ts";
 import { operation, routesOf } from "../../../pipeline/operation.ts";
 import { decisionOf } from "./decision.ts";
 import {
@@ -50,10 +42,15 @@ export const getRoute = operation(describedRoute, (c, { query }): Awaitable<Repl
   const startedAt = Date.now();
   const found = clientPosition(query, () => c.env.network, c.env.findPlace);
   if (!found.ok) return found;
-  const headers: HeaderReader = { get: (name) => c.req.header(name) ?? null };
-  return andThen(decisionOf(c, questionOf(query, found.position, headers)), (reply) => {
+  const ignored = ignoredIn(c.req.url);
+  return andThen(decisionOf(c, questionOf(query, found.position, c.env)), (reply) => {
     c.header("server-timing", `hub;dur=${Date.now() - startedAt}`);
-    return reply.ok ? answered(withPlaceTaken(reply.value, found.taken) as Decision) : reply;
+    if (!reply.ok) {
+      const { status, code, detail, extra } = reply.problem;
+      return ignored ? refused(status, code, detail, { ...extra, ignored_parameters: ignored }) : reply;
+    }
+    const decision = withPlaceTaken(reply.value, found.taken) as Decision;
+    return answered(ignored ? { ...decision, ignored_parameters: ignored } : decision);
   });
 });
 
@@ -134,18 +131,18 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
 export function questionOf(
   query: z.output<typeof routeQuerySchema>,
   position: RouteQuestion["position"],
-  headers: HeaderReader,
+  client: { readonly clientAddress: string | null },
 ): RouteQuestion {
   return {
     service: query.service,
     position,
-    tags: query.tags ?? [],
+    tags: query.tag ? [...(query.tags ?? []), ...query.tag] : (query.tags ?? []),
     version: query.version ?? null,
     namespace: query.namespace ?? null,
     jurisdiction: query.jurisdiction ?? null,
     exclude: query.exclude ?? [],
     sticky: query.sticky ?? null,
-    part: partOf(query.service, query.sticky ?? clientOf(headers)),
+    part: partOf(query.service, query.sticky ?? client.clientAddress),
     limit: query.limit,
     maxAgeMs: query.max_age_ms ?? null,
     explain: query.explain === "1",

@@ -81,6 +81,7 @@ export interface Decision extends AnswerTo<"route"> {
   readonly chosen: Reachable;
   readonly alternatives: readonly Reachable[];
   readonly position: AnswerTo<"route">["position"] & Partial<PlaceTaken>;
+  readonly ignored_parameters?: readonly string[];
 }
 
 export const decisionSchema = z
@@ -141,6 +142,10 @@ export const decisionSchema = z
           "The traffic split that the client was assigned to. `kept` is false if none of the split's clusters is eligible",
       }),
     explain: explanationSchema.optional(),
+    ignored_parameters: z
+      .array(z.string())
+      .optional()
+      .openapi({ description: "The first 16 parameters of the request that the edge does not know" }),
   })
   .openapi("Decision");
 
