@@ -13,7 +13,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   detection: "the time until hubs notice a failed hub, simulated",
   "detection-real": "the time until hubs notice a failed hub, on workerd",
   "dns-failover": "how long curl and Chromium are harmed when a server loses power, with Knot and Unbound",
-  edge: "routes and proxied requests per second, next to a minimal Worker",
+  edge: "routes and proxied requests per second, open and with a token, next to a bare Hono Worker",
   ejections: "how rarely the hubs eject a copy that is not sick, simulated",
   failures: "the requests that a sick copy harms, next to HAProxy",
   gate: "routes and proxied requests per second, with and without the gate",

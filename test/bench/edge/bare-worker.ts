@@ -1,7 +1,7 @@
-/** The baselines of the edge benchmark: the least that a Worker can do to answer a request, or to forward it. */
+/** The least that a Worker can do to answer a request, or to forward it. */
 import { DurableObject } from "cloudflare:workers";
 
-interface Env {
+export interface BareEnv {
   /** The text of one route, so that both sides send the same number of bytes in the body. */
   readonly CONSTANT: string;
   readonly ORIGIN: string;
@@ -11,7 +11,7 @@ interface Env {
 export class HubObject extends DurableObject {}
 
 export default {
-  fetch(request: Request, { CONSTANT, ORIGIN }: Env): Response | Promise<Response> {
+  fetch(request: Request, { CONSTANT, ORIGIN }: BareEnv): Response | Promise<Response> {
     const { url } = request;
     if (url.endsWith("/forward")) return fetch(ORIGIN, request as RequestInit);
     return url.endsWith("/least") ? withRuntimeCalls(request, ORIGIN) : new Response(CONSTANT);

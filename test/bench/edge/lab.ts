@@ -17,6 +17,13 @@ const SET_BY_RUNTIME = ["content-length", "content-encoding", "transfer-encoding
 
 type Variables = Readonly<Record<string, string>>;
 
+/** `entry` can wrap the edge in another script. */
+interface EdgeOptions extends Pick<WorkerOptions, "entry" | "gate"> {
+  readonly vars?: Variables;
+  /** Closes routes and the proxy to callers without a token. */
+  readonly needsToken?: boolean;
+}
+
 const planet = await loadTopology(DEFAULT_TOPOLOGY);
 /** The rate limit still counts every request, but never refuses one. */
 const limits = { ...planet.settings.limits, maxRequestsPerClient: 1_000_000 };
@@ -48,14 +55,18 @@ export class Lab {
     return new Lab(await mkdtemp(join(tmpdir(), "mpreg-edge-")), origin);
   }
 
-  /** `more` can wrap the edge in another script. */
-  async startEdge(more: Pick<WorkerOptions, "entry" | "gate"> & { readonly vars?: Variables } = {}): Promise<Runtime> {
+  async startEdge(more: EdgeOptions = {}): Promise<Runtime> {
+    const { security } = topology.settings;
+    const settings = {
+      ...topology.settings,
+      security: more.needsToken ? { ...security, open: ["/health"] } : security,
+    };
     const edge = await this.#start({
       ...more,
       vars: (url) => ({
         ...more.vars,
         MPREG_REGION: REGION,
-        MPREG_FEDERATION: JSON.stringify({ ...topology, clusters: [] }),
+        MPREG_FEDERATION: JSON.stringify({ ...topology, settings, clusters: [] }),
         MPREG_REGION_URLS: JSON.stringify({ [REGION]: url }),
         MPREG_LOG_LEVEL: "error",
         MPREG_SELF_HOSTED: "1",
@@ -68,10 +79,10 @@ export class Lab {
     return edge;
   }
 
-  async startBare(edge: Runtime): Promise<Runtime> {
+  async startBare(edge: Runtime, worker: "bare-worker.ts" | "hono-worker.ts" = "bare-worker.ts"): Promise<Runtime> {
     const route = await fetch(edge.url + ROUTE);
     const vars = { CONSTANT: await route.text(), ORIGIN: this.#originUrl };
-    return this.#start({ entry: join(import.meta.dirname, "bare-worker.ts"), vars: () => vars });
+    return this.#start({ entry: join(import.meta.dirname, worker), vars: () => vars });
   }
 
   /** Starts a Worker that imitates the response of `edge` to `path`. */
@@ -102,9 +113,12 @@ export class Lab {
   }
 }
 
+export function tokenOf(role: "viewer" | "operator"): Promise<string> {
+  return issueToken(SECRET, planet.settings.security, { role, subject: "bench", expiresInMs: 3_600_000 });
+}
+
 async function registerClusters(edgeUrl: string, url: string): Promise<void> {
-  const claims = { role: "operator", subject: "bench", expiresInMs: 60_000 } as const;
-  const token = await issueToken(SECRET, planet.settings.security, claims);
+  const token = await tokenOf("operator");
   const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
   for (const { id: cluster_id, coordinates, services } of topology.clusters) {
     const offered = services.map(({ name, version, tags }) => ({ name, ...(version && { version }), tags }));

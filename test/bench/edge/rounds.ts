@@ -27,6 +27,7 @@ export interface Subject {
   readonly title: string;
   readonly url: string;
   readonly visitors?: readonly Visitor[];
+  readonly token?: string;
   /** The CPU time that the server has used so far. */
   readonly cpuMs: () => number;
   readonly rounds: Round[];
@@ -38,11 +39,11 @@ export function subject(title: string, runtime: Runtime, path: string): Subject 
 
 /** The subjects take turns, so that a disturbance affects all of them alike. */
 export async function alternate(subjects: readonly Subject[], schedule = USUAL): Promise<void> {
-  for (const { url, visitors } of subjects) await wrk(url, schedule.warmUpSeconds, visitors);
+  for (const { url, visitors, token } of subjects) await wrk(url, schedule.warmUpSeconds, visitors, token);
   for (let round = 0; round < schedule.rounds; round++) {
-    for (const { url, visitors, cpuMs, rounds } of subjects) {
+    for (const { url, visitors, token, cpuMs, rounds } of subjects) {
       const before = cpuMs();
-      const load = await wrk(url, schedule.roundSeconds, visitors);
+      const load = await wrk(url, schedule.roundSeconds, visitors, token);
       rounds.push({ ...load, cpuMs: cpuMs() - before });
     }
   }

@@ -25,8 +25,14 @@ export function isWrkInstalled(): boolean {
 }
 
 /** Throws if a request fails, because an error is cheaper than an answer and would raise the rate. */
-export async function wrk(url: string, seconds: number, visitors: readonly Visitor[] = []): Promise<Load> {
+export async function wrk(
+  url: string,
+  seconds: number,
+  visitors: readonly Visitor[] = [],
+  token?: string,
+): Promise<Load> {
   const flags = ["--threads=1", `--connections=${CONNECTIONS}`, `--duration=${Math.ceil(seconds)}s`, "--timeout=10s"];
+  if (token) flags.push(`--header=Authorization: Bearer ${token}`);
   const pairs = visitors.flatMap(({ host, cookie }) => [host, cookie]);
   const running = promisify(execFile)("wrk", [...flags, `--script=${SCRIPT}`, url, "--", ...pairs]);
   // wrk takes only whole seconds, but it also reports when it is interrupted after its first line.
