@@ -127,8 +127,13 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     const gateWaitedMs = Math.round(performance.now() - this.#since);
     connection.reader.hasNoBody = this.#call.request.method === "HEAD";
     this.#connection = connection;
-    const head = forRuntime(this.#call.request, this.#listener, gateWaitedMs >= NOTED_WAIT_MS ? { gateWaitedMs } : {});
-    socket.write(head + (this.#held ?? []).map((piece) => piece.toString("latin1")).join(""), "latin1");
+    let text = forRuntime(
+      this.#call.request,
+      this.#listener,
+      gateWaitedMs >= NOTED_WAIT_MS ? { gateWaitedMs } : undefined,
+    );
+    for (const piece of this.#held ?? []) text += piece.toString("latin1");
+    socket.write(text, "latin1");
     this.#isConnected = false;
     if (socket.connecting) socket.once("connect", () => this.#connection === connection && this.#connected());
     else this.#connected();

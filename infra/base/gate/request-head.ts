@@ -17,13 +17,14 @@ export interface Client {
   readonly isSecure: boolean;
 }
 
-export function forRuntime({ method, target, text, headers, isHttp10 }: Head, client: Client, note: GateNote): string {
+export function forRuntime({ method, target, text, headers, isHttp10 }: Head, client: Client, note?: GateNote): string {
   const escaped = target.replace(UNESCAPED, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
   const rest = text.slice(method.length + 1 + target.length, -2);
   const own = headers.has(CF_HEADER) || headers.has(SCHEME_HEADER) ? rest.replace(TRUSTED, "") : rest;
   // workerd requires this header, and HTTP/1.0 clients may omit it.
   const host = isHttp10 && !headers.has("host") ? "Host: localhost\r\n" : "";
   const scheme = client.isSecure ? `${SCHEME_HEADER}: https\r\n` : "";
-  const cf = JSON.stringify({ clientIp: client.address, ...note });
+  // An IP address needs no escaping.
+  const cf = note ? JSON.stringify({ clientIp: client.address, ...note }) : `{"clientIp":"${client.address}"}`;
   return `${method} ${escaped}${own}${host}${scheme}${CF_HEADER}: ${cf}\r\n\r\n`;
 }

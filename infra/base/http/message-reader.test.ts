@@ -3,7 +3,7 @@ import { Duplex } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { MalformedMessage, MessageReader } from "./message-reader.ts";
+import { MalformedMessage, MessageReader, WantedFields } from "./message-reader.ts";
 
 /** Reads one message in pieces of `size` bytes. */
 function parsed(kind: "request" | "response", text: string, size = text.length): object | null {
@@ -134,4 +134,33 @@ test("node:http finds the same requests in any input, as far as both accept it",
   });
   await fc.assert(agree, { numRuns: 500 });
   expect(compared).toBeGreaterThan(500);
+});
+
+test("a reader that wants only some headers frames and refuses responses like one that lists all", () => {
+  const outcome = (text: string, wanted?: WantedFields): unknown => {
+    const reader = new MessageReader("response", 1_000, wanted);
+    const seen: unknown[] = [];
+    try {
+      const rest = reader.read(Buffer.from(text, "latin1"), {
+        head: ({ headers, hasBody }) => seen.push(headers.all("a"), hasBody),
+        body: (bytes) => seen.push(bytes.toString()),
+      });
+      return [seen, rest?.toString(), reader.keepAlive];
+    } catch (error) {
+      return String(error);
+    }
+  };
+  const line = fc.tuple(
+    fc.constantFrom("a", "A", "ab", "b-a", "Content-Length", "transfer-encoding", "Connection", " a", "(", ""),
+    fc.constantFrom(":", ": ", ":\t ", " : "),
+    fc.constantFrom("2", "3 ", "2, 2", "chunked", "close", "a: 1", "\0", "\xa0", ""),
+    fc.constantFrom("\r\n", "\r\n", "\r\n", "\n", "\r"),
+  );
+  fc.assert(
+    fc.property(fc.array(line, { maxLength: 4 }), (lines) => {
+      const text = `HTTP/1.1 200 OK\r\n${lines.flat().join("")}\r\n0\r\n\r\n`;
+      expect(outcome(text, new WantedFields(["a"]))).toEqual(outcome(text));
+    }),
+    { numRuns: 1_000 },
+  );
 });

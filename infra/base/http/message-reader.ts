@@ -39,12 +39,33 @@ type Stage = "head" | "sized" | "until-close" | "chunk-size" | "chunk" | "chunk-
 const REQUEST_LINE = /^([\w!#$%&'*+.^`|~-]+) ([!-~\x80-\xff]+) HTTP\/1\.([01])\r\n/;
 const STATUS_LINE = /^HTTP\/1\.([01]) +([1-9]\d\d)(?: ([^\r\n]*))?\r\n/;
 const FIELD = /([\w!#$%&'*+.^`|~-]+):[ \t]*(?![ \t])([^\r\n]*)\r\n/y;
+const MAX_FIELDS = 1_000;
+const ALL_FIELDS = new RegExp(`(?:[\\w!#$%&'*+.^\`|~-]+:[^\\r\\n\\0]*\\r\\n){0,${MAX_FIELDS}}\\r\\n$`, "y");
 const CHUNK_SIZE = /^([\da-f]{1,16})[ \t]*(;[^\r\n\0]*)?\r\n$/i;
 const EMPTY_LINE = /\n\r?\n/;
 const HEAD_END = Buffer.from("\r\n\r\n");
+const SHORT_BYTES = 2_048;
 const FRAMING = ["content-length", "transfer-encoding"];
-const MAX_FIELDS = 1_000;
 const [TAB, LF, CR, SPACE] = [9, 10, 13, 32];
+
+/** Finds a few headers and those of the framing. That is much faster than listing all, for a head that passes unchanged. */
+export class WantedFields {
+  readonly #field: RegExp;
+
+  constructor(names: readonly string[]) {
+    this.#field = new RegExp(`\\n(${[...names, ...FRAMING, "connection"].join("|")}):[ \\t]*([^\\r]*)`, "gi");
+  }
+
+  /** Returns null unless valid lines lead from `from` to the final empty line. */
+  of(text: string, from: number): HeaderList | null {
+    ALL_FIELDS.lastIndex = from;
+    if (!ALL_FIELDS.test(text)) return null;
+    const headers = new HeaderList();
+    this.#field.lastIndex = from - 1;
+    for (let field = this.#field.exec(text); field; field = this.#field.exec(text)) append(headers, field);
+    return headers;
+  }
+}
 
 export class MessageReader {
   /** Whether the connection can be reused after the latest message. */
@@ -54,6 +75,7 @@ export class MessageReader {
   hasNoBody = false;
   readonly #isRequest: boolean;
   readonly #maxHeadBytes: number;
+  readonly #wanted: WantedFields | undefined;
   #stage: Stage = "head";
   /** An incomplete head or line. */
   #text = "";
@@ -63,7 +85,9 @@ export class MessageReader {
   /** The missing bytes of the body or the chunk. */
   #left = 0;
 
-  constructor(kind: "request" | "response", maxHeadBytes: number) {
+  /** With `wanted`, a response's `headers` may lack all others. */
+  constructor(kind: "request" | "response", maxHeadBytes: number, wanted?: WantedFields) {
+    this.#wanted = wanted;
     this.#isRequest = kind === "request";
     this.#maxHeadBytes = maxHeadBytes;
   }
@@ -97,7 +121,8 @@ export class MessageReader {
       // A client that speaks TLS would otherwise wait for the timeout.
       if ((bytes[at] as number) <= SPACE) throw new MalformedMessage("it does not begin with text");
     }
-    const found = bytes.indexOf(HEAD_END, at);
+    // Copying a short body along with its head is cheaper than a search in the buffer.
+    const found = bytes.length - at <= SHORT_BYTES ? -1 : bytes.indexOf(HEAD_END, at);
     const piece = bytes.toString("latin1", at, found < 0 ? bytes.length : found + HEAD_END.length);
     const end = EMPTY_LINE.exec(this.#tail + piece);
     const length = end ? end.index + end[0].length - this.#tail.length : piece.length;
@@ -131,7 +156,7 @@ export class MessageReader {
 
   #response(text: string, mayRepair = true): Head {
     const line = STATUS_LINE.exec(text);
-    const headers = line && fieldsOf(text, line[0].length);
+    const headers = line && (this.#wanted?.of(text, line[0].length) ?? fieldsOf(text, line[0].length));
     if (!headers && mayRepair) return this.#response(repaired(text), false);
     if (!line || !headers) throw new MalformedMessage(line ? "a header is invalid" : "the status line is invalid");
     const status = Number(line[2]);
@@ -222,14 +247,18 @@ function fieldsOf(lines: string, from: number): HeaderList | null {
   while (FIELD.lastIndex !== text.length - 2) {
     const field = FIELD.exec(text);
     if (!field) return null;
-    const value = field[2] as string;
-    let end = value.length;
-    // `trimEnd` would also remove the byte A0, with which UTF-8 characters can end.
-    while (end > 0 && (value.charCodeAt(end - 1) === SPACE || value.charCodeAt(end - 1) === TAB)) end -= 1;
-    headers.appendParsed(field[1] as string, value.slice(0, end));
+    append(headers, field);
     if (headers.names.length > MAX_FIELDS) throw new MalformedMessage(`there are over ${MAX_FIELDS} headers`, true);
   }
   return headers;
+}
+
+function append(headers: HeaderList, field: RegExpExecArray): void {
+  const value = field[2] as string;
+  let end = value.length;
+  // `trimEnd` would also remove the byte A0, with which UTF-8 characters can end.
+  while (end > 0 && (value.charCodeAt(end - 1) === SPACE || value.charCodeAt(end - 1) === TAB)) end -= 1;
+  headers.appendParsed(field[1] as string, value.slice(0, end));
 }
 
 /** An application that copies another server's headers repeats those that its own server adds. Browsers accept that. */

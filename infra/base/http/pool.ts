@@ -28,24 +28,25 @@ export class Connection {
   idleSince = 0;
   #error: Error | null = null;
 
-  constructor(socket: Socket, pool: Pool | null, maxHeadBytes = MAX_HEAD_BYTES) {
+  constructor(socket: Socket, pool: Pool | null, reader = new MessageReader("response", MAX_HEAD_BYTES)) {
     const closed = (error?: Error | null): void => {
       socket.destroy();
       if (this.user) this.user.closed(this.#error ?? error ?? null);
       else pool?.lost(this);
     };
     this.socket = socket;
-    this.reader = new MessageReader("response", maxHeadBytes);
+    this.reader = reader;
     socket.allowHalfOpen = true;
     // Bytes that nobody asked for, such as a 408, must not become the next response.
-    this.#onData = (bytes) => (this.user ? this.user.received(bytes) : closed());
+    this.receive = (bytes) => (this.user ? this.user.received(bytes) : closed());
     // Node can report a reset as a normal end, which would make a cut body look complete. A write reveals it.
     this.#onEnd = () => void (this.reader.endsWithConnection ? socket.write(NO_BYTES, closed) : closed());
-    socket.on("data", this.#onData).on("end", this.#onEnd).on("error", closed);
+    socket.on("data", this.receive).on("end", this.#onEnd).on("error", closed);
     socket.on("close", () => closed()).on("drain", () => this.user?.drained());
   }
 
-  readonly #onData: (bytes: Buffer) => void;
+  /** A socket with the option `onread` emits no data, so its owner must call this. */
+  readonly receive: (bytes: Buffer) => void;
   readonly #onEnd: () => void;
 
   outliveWriteErrors(): void {
@@ -56,7 +57,7 @@ export class Connection {
 
   /** Gives up the socket after an upgrade. `rest` has already been read from it. */
   detach(rest: Buffer): Socket {
-    this.socket.pause().off("data", this.#onData).off("end", this.#onEnd).unshift(rest);
+    this.socket.pause().off("data", this.receive).off("end", this.#onEnd).unshift(rest);
     return this.socket;
   }
 }
