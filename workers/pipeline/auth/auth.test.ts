@@ -118,7 +118,7 @@ test("without RBAC every token is an admin token, so none may have the longer li
       "; token_expiry allows 3600 s at most",
     );
   }
-  expect(await reasonFor(await token({ iat, roles: ["viewer"] }), keys, to)).toBe("good");
+  expect(await reasonFor(await token({ iat, exp: iat + 3_600, roles: ["viewer"] }), keys, to)).toBe("good");
 });
 
 test("a token is for its issuer's federation, and for its audience where there is one", async () => {

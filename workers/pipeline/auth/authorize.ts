@@ -1,12 +1,13 @@
 /** Authenticates a request and checks the caller's permission for the route. */
 import { bearerToken } from "../../../durable-objects/links/index.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
+import { type Awaitable, andThen } from "../../base/awaitable.ts";
 import type { Call } from "../edge-env.ts";
 import type { HttpProblem } from "../http/index.ts";
 import { identified } from "./caller.ts";
 import { refuseRemoteWhenAuthIsOff } from "./off.ts";
 import { includes, type Role, roleWithin, verbOf } from "./roles.ts";
-import { identify, type User } from "./user-token.ts";
+import { type Identified, identify, type User } from "./user-token.ts";
 
 /**
  * The scope of a route's writes. `federation` requires a token that is not limited to namespaces. With `namespace`, the
@@ -16,7 +17,7 @@ import { identify, type User } from "./user-token.ts";
 export type Reach = "federation" | "namespace" | "agent";
 
 /** Sets `c.env.caller` from the request's token. Returns null if the caller has `role`. */
-export async function authorize(c: Call, role: Role, reach: Reach = "federation"): Promise<HttpProblem | null> {
+export function authorize(c: Call, role: Role, reach: Reach = "federation"): Awaitable<HttpProblem | null> {
   const { env, req } = c;
   const { security } = env.deployment.federation.settings;
   if (security.method === "none") {
@@ -30,22 +31,28 @@ export async function authorize(c: Call, role: Role, reach: Reach = "federation"
     const detail = `send a token with the role ${role} as Authorization: Bearer … (mpreg token --role ${role} prints one)${forAgents}`;
     return challenge({ status: 401, code: "unauthenticated", detail });
   }
-  const who = await identify(token, env.tokenKeys, security);
+  return andThen(identify(token, env.tokenKeys, security), (who) => admit(c, who, role, reach));
+}
+
+function admit({ env, req }: Call, who: Identified, role: Role, reach: Reach): Awaitable<HttpProblem | null> {
+  const { security } = env.deployment.federation.settings;
   if (!who.ok && who.isAway)
     return { status: 503, code: "issuer_unreachable", detail: who.reason, headers: { "retry-after": "5" } };
   if (!who.ok) return challenge({ status: 401, code: "unauthenticated", detail: who.reason }, "invalid_token");
   const held = security.rbacEnabled || who.role === "agent" ? who.role : "admin";
-  const lacking = missingPermission({ ...who, role: held }, role, reach);
-  env.caller = identified(env.caller, { ...who, role: roleWithin(held, who.verbs) });
+  const lacking = missingPermission(who, held, role, reach);
+  env.caller = identified(env.caller, who, roleWithin(held, who.verbs));
   if (security.requiresAgentTokens && held !== "agent") env.caller = { ...env.caller, isNoAgent: true };
   if (!lacking) return null;
-  if (role === "admin")
-    await env.hubs.ask({ kind: "audit-note", action: "refused", target: `${req.method} ${req.path}` });
-  return challenge({ status: 403, code: "forbidden", detail: lacking }, "insufficient_scope");
+  const problem = challenge({ status: 403, code: "forbidden", detail: lacking }, "insufficient_scope");
+  if (role !== "admin") return problem;
+  return env.hubs
+    .ask({ kind: "audit-note", action: "refused", target: `${req.method} ${req.path}` })
+    .then(() => problem);
 }
 
-function missingPermission(user: User, needed: Role, reach: Reach): string | null {
-  const { role: held, whyNoRole, verbs, namespaces } = user;
+function missingPermission(user: User, held: User["role"], needed: Role, reach: Reach): string | null {
+  const { whyNoRole, verbs, namespaces } = user;
   if (held === null) return `this needs the role ${needed}; the token has none, because ${whyNoRole}`;
   if (held === "agent" ? reach !== "agent" : !includes(held, needed))
     return `this needs the role ${needed}; the token has ${held}`;

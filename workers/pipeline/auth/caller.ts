@@ -6,10 +6,9 @@ export function anyone(requestId: string, trace: string): Caller {
   return { subject: "", role: null, tokenId: null, issuedAt: null, requestId, trace };
 }
 
-export function identified(
-  before: Caller,
-  { subject, role, tokenId, issuedAt, expiresAt, namespaces, clusters, services }: User,
-): Caller {
-  const limits = { namespaces, ...(clusters && { clusters }), ...(services && { services }) };
-  return { ...before, subject, role, tokenId, issuedAt, expiresAt, ...limits };
+/** `role` is the one that the token has after its limits. */
+export function identified({ requestId, trace }: Caller, user: User, role: User["role"]): Caller {
+  const { subject, tokenId, issuedAt, expiresAt, namespaces, clusters, services } = user;
+  const caller = { subject, role, tokenId, issuedAt, requestId, trace, expiresAt, namespaces };
+  return clusters ? { ...caller, clusters, ...(services && { services }) } : caller;
 }

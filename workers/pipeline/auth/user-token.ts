@@ -5,6 +5,7 @@ import type { SecurityConfig } from "../../../hub-core/base/config/index.ts";
 import { namesFault } from "../../../hub-core/base/namespaces.ts";
 import { isForFederation } from "../../../hub-core/base/network/oidc.ts";
 import { DEFAULT_NAMESPACE, type DurationMs, type Millis } from "../../../hub-core/base/types.ts";
+import type { Awaitable } from "../../base/awaitable.ts";
 import { IssuerUnreachable } from "./published-keys.ts";
 import { type HeldRole, VERBS, type Verb } from "./roles.ts";
 import { type RoleRules, roleOf, whyNoRole } from "./roles-claim.ts";
@@ -61,7 +62,13 @@ interface Judged {
 /** Verified tokens per key set, oldest first. Every request is still checked for a revocation. */
 const remembered = new WeakMap<TokenKeys, BoundedMap<string, Judged>>();
 
-export async function identify(token: string, keys: TokenKeys, rules: TokenRules): Promise<Identified> {
+/** Returns no promise for a remembered token, so that a route from the mirror runs in one go. */
+export function identify(token: string, keys: TokenKeys, rules: TokenRules): Awaitable<Identified> {
+  const before = remembered.get(keys)?.get(token);
+  return before && before.goodUntil > Date.now() ? before.who : verify(token, keys, rules);
+}
+
+async function verify(token: string, keys: TokenKeys, rules: TokenRules): Promise<Identified> {
   if (keys.secrets.length === 0 && keys.issuer === null && keys.provider === null)
     return { ok: false, reason: "this deployment has no key to check tokens with" };
   if (token.length > MAX_TOKEN_BYTES)
@@ -71,8 +78,6 @@ export async function identify(token: string, keys: TokenKeys, rules: TokenRules
     };
   const good = remembered.get(keys) ?? new BoundedMap<string, Judged>(MAX_REMEMBERED);
   remembered.set(keys, good);
-  const before = good.get(token);
-  if (before && before.goodUntil > Date.now()) return before.who;
   good.delete(token);
   const judged = await judge(token, keys, rules);
   if (judged.who.ok) good.set(token, judged);
