@@ -46,6 +46,8 @@ export interface Passing {
   readonly tokens: Pick<Federation["settings"]["security"], "issuer" | "audience"> & {
     readonly oidc?: OidcConfig | null;
   };
+  /** True if the request's token is already known to be one of them. */
+  readonly isVerified?: boolean;
 }
 
 /** `given` is a copy of the request's headers, if the caller already has one. */
@@ -67,7 +69,7 @@ export function rewriteRequest(
   given: NamedHeaders,
   peer: string | null,
   url: URL,
-  { requestId, tokens }: Passing,
+  { requestId, tokens, isVerified }: Passing,
 ): void {
   // Trust `cf-connecting-ip` only on Cloudflare. Elsewhere any client can set it.
   const known = peer === null ? given.get("cf-connecting-ip") : null;
@@ -77,7 +79,7 @@ export function rewriteRequest(
     const isSpoofed = known !== null && OTHER_FORWARDED.test(name);
     if (name === "host" || isSpoofed || hopByHop.includes(name) || OWN.test(name)) headers.delete(name);
   }
-  if (isOurs(bearerToken(given.get("authorization")), tokens)) headers.delete("authorization");
+  if (isVerified || isOurs(bearerToken(given.get("authorization")), tokens)) headers.delete("authorization");
   const kept = (name: string): string | null => (hopByHop.includes(name) ? null : given.get(name));
   const client = known ?? peer;
   const passed = kept("x-forwarded-for");

@@ -105,3 +105,16 @@ test("on Cloudflare the proxy skips clusters with IP literals", async () => {
   const url = (id: string) => (id === "a" ? "http://203.0.113.7:8080" : `https://${id}.example`);
   await destinations({ a: "1.0.0", b: "1.0.0" }, { url }, async (to) => expect(ids(to.named)).toBe("b"));
 });
+
+test("the other endpoints of a cluster follow the mirror's changes", async () => {
+  const siblings = await destinations({ a: "1" }, {}, async (to, _, env) => {
+    const mirror = new MemoryCatalog();
+    Object.assign(env, { sync: { held: { mirror } } });
+    return [["a"], ["a", "b"], ["a", "c"]].map((hosts) => {
+      const endpoints = hosts.map((host) => ({ url: `https://${host}.example`, weight: 1 }));
+      mirror.putCluster(clusterView("a", { record: { endpoints } }));
+      return to.withSiblings(to.named).map(({ url }) => new URL(url).hostname[0]);
+    });
+  });
+  expect(siblings).toEqual([["a"], ["a", "b"], ["a", "c"]]);
+});

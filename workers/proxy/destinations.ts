@@ -2,9 +2,12 @@
 
 import type { Context } from "hono";
 import { reachOf } from "../../durable-objects/deployment/index.ts";
+import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import type { ClusterId } from "../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../hub-core/base/wire/catalog.ts";
+import type { Mirror } from "../../hub-core/catalog/mirror/index.ts";
 import { partOf, type RouteAnswer, type RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import { type Target, withSiblings } from "../../lib/proxy/candidates.ts";
@@ -16,6 +19,7 @@ import type { EdgeEnv } from "../pipeline/edge-env.ts";
 export const CANDIDATES = 3;
 /** Clusters in later decisions. There are more, because several failures suggest a wider outage. */
 const FURTHER_CANDIDATES = 8;
+const MAX_DECODED = 256;
 
 export class Destinations {
   readonly #c: Context<EdgeEnv>;
@@ -55,8 +59,8 @@ export class Destinations {
   withSiblings(targets: readonly Target[]): Target[] {
     const mirror = this.#c.env.sync.held?.mirror;
     return withSiblings(targets, (id) => {
-      const record = mirror?.cluster(id)?.record;
-      if (!record || record.endpoints.length < 2) return undefined;
+      const record = mirror && recordWithSiblings(mirror, id);
+      if (!record) return undefined;
       const isAllowed = (url: string): boolean =>
         mayFetch(url, this.#reach) && (this.#question.tunnels === true || !isTunnel(url));
       return usableEndpoints(record, this.#question.service).filter(({ url }) => isAllowed(url));
@@ -85,6 +89,25 @@ export class Destinations {
     this.#isLast = namesAll(decision, question);
     return found;
   }
+}
+
+interface Decoded {
+  readonly version: number;
+  readonly records: BoundedMap<ClusterId, ClusterRecord | null>;
+}
+
+const decoded = new WeakMap<Mirror, Decoded>();
+
+/** Returns null for a cluster with one endpoint. It keeps the result, because a mirror decodes a record at each read. */
+function recordWithSiblings(mirror: Mirror, id: ClusterId): ClusterRecord | null {
+  if (decoded.get(mirror)?.version !== mirror.version)
+    decoded.set(mirror, { version: mirror.version, records: new BoundedMap(MAX_DECODED) });
+  const { records } = decoded.get(mirror) as Decoded;
+  if (!records.has(id)) {
+    const record = mirror.cluster(id)?.record;
+    records.set(id, record && record.endpoints.length > 1 ? record : null);
+  }
+  return records.get(id) ?? null;
 }
 
 /** Whether the decision lists every eligible cluster. With a traffic split, it lists only one side's. */

@@ -51,7 +51,8 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
   const direct = questionOf({ ...query, limit: CANDIDATES }, network, c.env);
   const question = tunnels ? { ...direct, tunnels: true } : direct;
-  const headers = upstreamHeaders(request, url, { requestId: caller.requestId, tokens: security }, given);
+  const passing = { requestId: caller.requestId, tokens: security, isVerified: caller.expiresAt !== undefined };
+  const headers = upstreamHeaders(request, url, passing, given);
   // The federation's token is gone by now, and the service's own headers are not the client's.
   const isAnsweredOnce = !declared?.retriesWithCredentials && hasCredentials(headers);
   for (const name in added) headers.set(name, added[name] as string);
