@@ -12,7 +12,7 @@
  *   --only    runs these scenarios, on the first default matrix or on each given one. --list names them
  *   --jobs    the number of federations that run at the same time
  *   --keep    keeps the folder with the logs
- *   --quick   three short scenarios on a small generated matrix
+ *   --quick   two short scenarios on a small generated matrix
  *
  * Exits with 1 if an aim is missed, and with 2 if it cannot run. It needs Linux, cc, ip, unshare and /dev/net/tun.
  */
@@ -21,7 +21,7 @@ import { once } from "node:events";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { basename, extname, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Readable } from "node:stream";
 import { parseArgs } from "node:util";
 import pLimit from "p-limit";
 import { messageOf } from "../../infra/base/errors.ts";
@@ -50,15 +50,16 @@ const DATA = join(import.meta.dirname, "../../../shared/data");
 const AZURE = "latency/azure-p50-2026-az-scout.csv";
 /** A network of Europe, one of North America and one of three continents. */
 const ZOO = ["Geant2011", "Uunet", "Tinet"].map((name) => `topology-zoo/${name}.graphml`);
-const QUICK = ["slow-pages", "cdn", "agent"];
+const QUICK = ["slow-pages", "agent"];
 const ON_FURTHER_MATRICES = ["agent"];
-/** A federation needs the most CPU time while it starts. */
-const BETWEEN_STARTS_MS = 6_000;
 const GIVE_UP_AFTER_MS = 15 * 60_000;
 const UNSHARE = [
   ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
   ...["--net", "--pid", "--fork", "--kill-child", "--mount-proc"],
 ];
+
+/** A federation needs most of its CPU time to start. On a busy machine, this also lowers the number that run at once. */
+const oneStartAtATime = pLimit(1);
 
 function refuse(message: string): never {
   console.error(`route-quality: ${message}`);
@@ -113,7 +114,7 @@ function planRuns(truths: readonly Truth[]): Run[] {
     const hasEdges = callers.every((place) => hasDataCentre(matrix.places[place] as Place));
     const names = only ?? (at > 0 ? ON_FURTHER_MATRICES : options.quick ? QUICK : all);
     return names.flatMap((scenario) => {
-      if (hasEdges || !SCENARIOS[scenario]?.needsEdges) return [{ truth, scenario }];
+      if (hasEdges || (SCENARIOS[scenario]?.ways ?? []).every((way) => way === "agent")) return [{ truth, scenario }];
       console.error(`Skipped ${scenario}, because ${truth.name} has too few places with a data centre`);
       return [];
     });
@@ -131,10 +132,15 @@ async function play({ truth, scenario }: Run, map: Answers): Promise<Outcome> {
   // The user's own MPREG_URL or MPREG_TOKEN must not reach the commands of a scenario.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^MPREG_|_proxy$/i.test(name)));
   const limits = { detached: true, timeout: GIVE_UP_AFTER_MS, killSignal: "SIGKILL" } as const;
-  const child = spawn("unshare", [...UNSHARE, ...program], { env, stdio: ["ignore", log, log], ...limits });
+  const { exited } = await oneStartAtATime(async () => {
+    const child = spawn("unshare", [...UNSHARE, ...program], { env, stdio: ["ignore", log, log, "pipe"], ...limits });
+    children.add(child);
+    const exited = once(child, "exit");
+    await Promise.race([once(child.stdio[3] as Readable, "data"), exited]);
+    return { exited };
+  });
   closeSync(log);
-  children.add(child);
-  const [code] = await once(child, "exit");
+  const [code] = await exited;
   if (code !== 0) throw new Error(`${scenario} could not run:\n${readFileSync(logFile, "utf8").slice(-2_000)}`);
   const outcome = JSON.parse(readFileSync(join(directory, "outcome.json"), "utf8")) as Outcome;
   const missed = outcome.findings.filter(isMissed).map(({ subject }) => `, missed: ${subject}`);
@@ -145,7 +151,6 @@ async function play({ truth, scenario }: Run, map: Answers): Promise<Outcome> {
 async function playAll(runs: readonly Run[]): Promise<Map<Run, Outcome | null>> {
   const maps = new Map<Truth, Promise<Outcome>>();
   const outcomes = new Map<Run, Outcome | null>(runs.map((run) => [run, null]));
-  let turn = Promise.resolve();
   const minutesOf = ({ scenario }: Run): number => SCENARIOS[scenario]?.minutes ?? 0;
   const longestFirst = runs.toSorted((a, b) => minutesOf(b) - minutesOf(a));
   await pLimit(jobs).map(longestFirst, async (run) => {
@@ -153,9 +158,6 @@ async function playAll(runs: readonly Run[]): Promise<Map<Run, Outcome | null>> 
       const mapAlone = maps.get(run.truth) ?? play({ ...run, scenario: "map" }, {});
       maps.set(run.truth, mapAlone);
       const { map } = await mapAlone;
-      const previous = turn;
-      turn = previous.then(() => sleep(BETWEEN_STARTS_MS));
-      await previous;
       outcomes.set(run, await play(run, map));
     } catch (error) {
       console.error(messageOf(error));
@@ -187,7 +189,7 @@ function report(outcomes: ReadonlyMap<Run, Outcome | null>): void {
     );
     const notes = [
       `A percentage counts wrong choices, which are more than ${TOLERANCE.ms} ms and more than ${100 * TOLERANCE.share} % slower than the best of five clusters.`,
-      `Traffic comes from ${exam.callers.map((place) => places[place]?.name).join(", ")}.`,
+      `Callers are in the first few of ${exam.callers.map((place) => places[place]?.name).join(", ")}.`,
       `${sum("late")} of ${sum("delivered")} packets were more than 2 ms late.`,
     ];
     const title = `Route quality of ${product.root} on ${name}: ${places.length} places, seed ${seed}`;
@@ -202,7 +204,7 @@ if (options.list) {
   process.exit(0);
 }
 const seed = wholeNumber("seed", 1);
-const jobs = wholeNumber("jobs", Math.min(24, 5 * availableParallelism()));
+const jobs = wholeNumber("jobs", Math.min(24, 4 * availableParallelism()));
 const product =
   findProduct(process.env.MPREG || undefined) ??
   refuse(`MPREG is "${process.env.MPREG}", expected the command mpreg or the folder of a checkout or a package`);

@@ -21,7 +21,7 @@ export const NO_WORSE: Aim = (map) => map + 1;
 export const HALF: Aim = (map) => map / 2;
 export const NO_AIM: Aim = () => null;
 
-/** The judge's reading of "a few": less than one a second, while a caller uses 40 services. */
+/** The judge's reading of "a few": less than one a second, while a caller uses 50 services. */
 const MOST_PROBES_A_MINUTE = 60;
 
 export function isMissed({ value, limit }: Finding): boolean {

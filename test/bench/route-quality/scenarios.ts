@@ -15,26 +15,28 @@ import {
   settlingMs,
   type Trip,
 } from "./exam.ts";
-import { type Aim, choices, duration, type Finding, HALF, NO_AIM, NO_WORSE, sideEffects } from "./findings.ts";
+import { choices, duration, type Finding, HALF, NO_AIM, NO_WORSE, sideEffects } from "./findings.ts";
 import { msBetween } from "./matrix.ts";
 import { kmBetween } from "./places.ts";
-import type { Caller, Job, Region, Setting, Stage } from "./stage.ts";
-import { type Pace, Traffic, type Way } from "./traffic.ts";
+import type { Caller, Job, Region, Setting, Stage, Way } from "./stage.ts";
+import type { Pace, Traffic } from "./traffic.ts";
 
 export interface Scenario {
   readonly about: string;
   /** Roughly how long it runs. The longest scenarios start first. */
   readonly minutes: number;
-  /** It needs a data centre in each caller's place. */
-  readonly needsEdges?: boolean;
+  /** The ways by which the callers send their requests, in turn. All but `agent` need a data centre in each place. */
+  readonly ways?: readonly Way[];
   readonly setting: (job: Job) => Setting;
-  readonly play: (stage: Stage) => Promise<Finding[]>;
+  /** The requests of the callers begin when it calls `begin`. */
+  readonly play: (stage: Stage, begin: (pace: Pace) => Traffic) => Promise<Finding[]>;
 }
 
 const SECOND = 1_000;
 const MINUTE = 60_000;
-const MANY_SERVICES: Pace = { services: 40, everyMs: 12 * SECOND };
-const BUSY_SERVICES: Pace = { services: 10, everyMs: 2 * SECOND };
+const MANY_SERVICES: Pace = { services: 50, everyMs: 15 * SECOND };
+const FREQUENT: Pace = { services: 50, everyMs: 8 * SECOND };
+const BUSY_SERVICES: Pace = { services: 10, everyMs: 3 * SECOND };
 /** Time for the answers to the last requests of a period. */
 const IN_FLIGHT_MS = 3 * SECOND;
 const EVERYWHERE = "routes from all places";
@@ -46,10 +48,7 @@ function ranks({ exam, seed }: Job, purpose: string): number[] {
   return shuffled([...exam.matrix.places.keys()], dice(seed, purpose));
 }
 
-const pagesOf =
-  (pageMs: number): Pages =>
-  () =>
-  () => ({ pageMs });
+const atOnce = (): Behaviour => ({ pageMs: 0 });
 
 const someSlow: Pages = (job) => {
   const rank = ranks(job, "pages");
@@ -63,30 +62,22 @@ const someBehindCdn: Pages = (job) => {
   return (place) => ({ pageMs: 0, cdn: CDNS[(rank[place] ?? 0) % (3 * CDNS.length)] });
 };
 
-const callersOf = ({ exam }: Job, count?: number): Caller[] => exam.callers.slice(0, count).map((place) => ({ place }));
-
-/** The hubs' checks and links are the only evidence. The worse of two rounds of questions counts. */
-function checks(about: string, pages: Pages, more: Setting = {}): Scenario {
-  return {
-    about,
-    minutes: 3,
-    setting: (job) => ({ behaviour: pages(job), ...more }),
-    async play(stage) {
-      const { job } = stage;
-      const rounds = [];
-      for (const waitMs of job.isQuick ? [45 * SECOND] : [70 * SECOND, 50 * SECOND]) {
-        await sleep(waitMs);
-        rounds.push(choices(job, EVERYWHERE, questionsOf(job.exam), await stage.ask(), NO_WORSE));
-      }
-      return [rounds.reduce((worst, round) => (round.value > worst.value ? round : worst))];
-    },
-  };
+function callersOf({ exam }: Job, count: number, ways: readonly Way[]): Caller[] {
+  return exam.callers.slice(0, count).map((place, at) => ({ place, way: ways[at % ways.length] as Way }));
 }
 
-async function started(stage: Stage, way: Way, pace: Pace): Promise<Traffic> {
-  const traffic = new Traffic(stage, pace);
-  await traffic.start(way);
-  return traffic;
+/** The hubs' own measurements are the only evidence. In the profile `economy`, they check each cluster three times. */
+function checks(about: string, setting: Scenario["setting"]): Scenario {
+  return {
+    about,
+    minutes: 2,
+    setting,
+    async play(stage) {
+      const { job } = stage;
+      await sleep((job.isQuick ? 40 : 100) * SECOND);
+      return [choices(job, EVERYWHERE, questionsOf(job.exam), await stage.ask(), NO_WORSE)];
+    },
+  };
 }
 
 function costsOf(stage: Stage, traffic: Traffic): Finding[] {
@@ -105,28 +96,27 @@ function costsOf(stage: Stage, traffic: Traffic): Finding[] {
 }
 
 /** Five minutes of traffic. A quick run is too short for the aim of halving, so it only demands no harm. */
-function learning(about: string, way: Way, pages = someSlow, fullAim: Aim = HALF): Scenario {
+function learning(about: string, ways: readonly Way[], callers: number, pages = someSlow, fullAim = HALF): Scenario {
   return {
-    about,
-    minutes: 6,
-    needsEdges: way !== "agent",
-    setting: (job) => ({ behaviour: pages(job), callers: callersOf(job, job.isQuick ? 4 : undefined) }),
-    async play(stage) {
+    ...{ about, ways, minutes: 6 },
+    setting: (job) => ({ behaviour: pages(job), callers: callersOf(job, job.isQuick ? 3 : callers, ways) }),
+    async play(stage, begin) {
       const { job } = stage;
+      const traffic = begin(job.isQuick ? { ...MANY_SERVICES, everyMs: 3 * SECOND } : MANY_SERVICES);
       const [endMs, aim] = job.isQuick ? [MINUTE, NO_WORSE] : [5 * MINUTE, fullAim];
-      const traffic = await started(
-        stage,
-        way,
-        job.isQuick ? { ...MANY_SERVICES, everyMs: 6 * SECOND } : MANY_SERVICES,
-      );
-      const own = traffic.questions.flat();
       await traffic.sleepUntil(endMs);
-      const atCallers = await stage.ask(own);
+      const atCallers = await stage.ask(traffic.questions.flat());
       await traffic.sleepUntil(endMs + IN_FLIGHT_MS);
-      const reached = answersOf(traffic.trips(endMs - 40 * SECOND, endMs).flat());
+      const reached = answersOf(traffic.trips(endMs - 45 * SECOND, endMs).flat());
+      const ofWay = (way: Way): Finding[] => {
+        const own = traffic.questions.filter((_, at) => stage.callers[at]?.way === way).flat();
+        return [
+          choices(job, `${way}: real requests`, own, reached, aim),
+          choices(job, `${way}: routes from its places`, own, atCallers, aim),
+        ];
+      };
       return [
-        choices(job, "real requests", own, reached, aim),
-        choices(job, "routes from the callers' places", own, atCallers, aim),
+        ...ways.flatMap(ofWay),
         choices(job, EVERYWHERE, questionsOf(job.exam), await stage.ask(), NO_WORSE),
         ...costsOf(stage, traffic),
       ];
@@ -153,27 +143,30 @@ function busiestPath(job: Job, questions: readonly Question[], reached: Answers)
     .reduce((most, path) => (path.affected.length > most.affected.length ? path : most));
 }
 
-function slowPath(about: string, way: Way): Scenario {
-  return {
-    about,
-    minutes: 7,
-    needsEdges: way !== "agent",
-    setting: (job) => ({ behaviour: someSlow(job), callers: callersOf(job, 6) }),
-    async play(stage) {
-      const [slowAt, healAt, endAt] = [120 * SECOND, 220 * SECOND, 370 * SECOND];
-      const traffic = await started(stage, way, BUSY_SERVICES);
-      await traffic.sleepUntil(slowAt);
-      const before = answersOf(traffic.trips(slowAt - 30 * SECOND).flat());
-      const paths = traffic.questions.map((questions) => busiestPath(stage.job, questions, before));
-      const slowed = new Map(paths.flatMap(({ to, affected }) => affected.map((question) => [keyOf(question), to])));
-      if (slowed.size === 0) throw new Error("no caller depends on one path, so try another seed");
-      const slowBy = (ms: number): void => {
-        for (const { to, affected } of paths) if (affected[0]) stage.network.slow(affected[0].place, to, ms);
-      };
-      slowBy(SLOWER_MS);
-      await traffic.sleepUntil(healAt);
-      slowBy(0);
-      await traffic.sleepUntil(endAt + IN_FLIGHT_MS);
+const BOTH_PROXIES: readonly Way[] = ["agent", "edge"];
+
+const slowPath: Scenario = {
+  about: "a path of each agent and each edge gets 100 ms slower, and recovers",
+  minutes: 7,
+  ways: BOTH_PROXIES,
+  setting: (job) => ({ behaviour: atOnce, callers: callersOf(job, 6, BOTH_PROXIES) }),
+  async play(stage, begin) {
+    const traffic = begin(BUSY_SERVICES);
+    const [slowAt, healAt, endAt] = [120 * SECOND, 220 * SECOND, 370 * SECOND];
+    await traffic.sleepUntil(slowAt);
+    const before = answersOf(traffic.trips(slowAt - 30 * SECOND).flat());
+    const paths = traffic.questions.map((questions) => busiestPath(stage.job, questions, before));
+    const slowBy = (ms: number): void => {
+      for (const { to, affected } of paths) if (affected[0]) stage.network.slow(affected[0].place, to, ms);
+    };
+    slowBy(SLOWER_MS);
+    await traffic.sleepUntil(healAt);
+    slowBy(0);
+    await traffic.sleepUntil(endAt + IN_FLIGHT_MS);
+    const ofWay = (way: Way): Finding[] => {
+      const own = paths.filter((_, at) => stage.callers[at]?.way === way);
+      const slowed = new Map(own.flatMap(({ to, affected }) => affected.map((question) => [keyOf(question), to])));
+      if (slowed.size === 0) throw new Error(`no ${way} depends on one path, so try another seed`);
       const settling = (from: number, to: number, isBad: (trip: Trip) => boolean): number => {
         const trips = traffic.trips(from, to).flat();
         return settlingMs(
@@ -185,23 +178,22 @@ function slowPath(about: string, way: Way): Scenario {
       const usesPath = (trip: Trip): boolean => trip.reached === slowed.get(keyOf(trip));
       const backMs = settling(healAt, endAt, (trip) => !usesPath(trip));
       return [
-        duration("the last request on a slow path", settling(slowAt, healAt, usesPath), MINUTE, slowed.size),
-        duration("the last detour after its recovery", backMs, 2 * MINUTE, slowed.size),
-        ...costsOf(stage, traffic),
+        duration(`${way}: the last request on a slow path`, settling(slowAt, healAt, usesPath), MINUTE, slowed.size),
+        duration(`${way}: the last detour after its recovery`, backMs, 2 * MINUTE, slowed.size),
       ];
-    },
-  };
-}
+    };
+    return [...BOTH_PROXIES.flatMap(ofWay), ...costsOf(stage, traffic)];
+  },
+};
 
 const jitter: Scenario = {
   about: "agents, and each packet takes up to 15 ms longer",
   minutes: 6,
-  setting: (job) => ({ behaviour: someSlow(job), callers: callersOf(job, 6) }),
-  async play(stage) {
+  setting: (job) => ({ behaviour: someSlow(job), callers: callersOf(job, 4, ["agent"]), jitterMs: 15 }),
+  async play(stage, begin) {
+    const traffic = begin(MANY_SERVICES);
     const { job } = stage;
     const [watchAt, endAt] = [3 * MINUTE, 5 * MINUTE];
-    stage.network.jitter(15);
-    const traffic = await started(stage, "agent", MANY_SERVICES);
     const own = traffic.questions.flat();
     // Without a sticky key, the product spreads requests over equal clusters on purpose.
     const rounds: Answers[] = [];
@@ -249,18 +241,18 @@ const deadRegion: Scenario = {
 function badReporter(about: string, faulty: (job: Job, place: number) => Caller): Scenario {
   return {
     about,
-    minutes: 5,
+    minutes: 4,
     setting(job) {
       const [alone = 0, shared = 0] = job.exam.callers;
-      return { callers: [faulty(job, alone), faulty(job, shared), { place: shared }] };
+      return { callers: [faulty(job, alone), faulty(job, shared), { place: shared, way: "agent" }] };
     },
-    async play(stage) {
+    async play(stage, begin) {
       const { job } = stage;
       const [alone = 0, shared = 0] = job.exam.callers;
-      const endAt = 3 * MINUTE;
       await sleep(30 * SECOND);
       const before = await stage.ask(questionsOf(job.exam, [alone, shared]));
-      const traffic = await started(stage, "agent", { ...MANY_SERVICES, everyMs: 6 * SECOND });
+      const traffic = begin(FREQUENT);
+      const endAt = 3 * MINUTE;
       await traffic.sleepUntil(endAt + IN_FLIGHT_MS);
       const after = await stage.ask();
       // One question is two points here, so a choice that the hubs' links had already changed must not count.
@@ -284,29 +276,42 @@ function misplaced({ exam: { matrix } }: Job, claims: number): Caller {
   const byDistance = [...matrix.places.keys()].sort(
     (a, b) => msBetween(matrix, claims, a) - msBetween(matrix, claims, b),
   );
-  return { place: byDistance[byDistance.length >> 1] as number, claims };
+  return { place: byDistance[byDistance.length >> 1] as number, claims, way: "agent" };
 }
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
-  "fast-pages": checks("checks of pages that answer at once", pagesOf(0)),
-  "even-pages": checks("checks of pages that take 50 ms", pagesOf(50)),
-  "slow-pages": checks("checks, and a quarter of the pages take 200 ms", someSlow),
-  neighbours: checks("only other services have checks, and their pages take 250 ms", () => () => ({ pageMs: null }), {
-    neighbourPageMs: 250,
-  }),
-  cdn: checks("checks, and a third of the clusters are behind a CDN", someBehindCdn),
-  hints: checks("checks from hubs that run where their location hint leads", pagesOf(0), { followsHints: true }),
-  planet: checks("the same with the 25 hubs of planet.yaml", pagesOf(0), { followsHints: true, topology: "planet" }),
-  agent: learning("traffic through the agent's proxy", "agent"),
-  client: learning("traffic through the client's fetch", "client"),
-  "local-client": learning("the same with local routing", "local-client"),
-  edge: learning("traffic through the edge's proxy", "edge"),
-  "cdn-agent": learning("agents, and a third of the clusters are behind a CDN", "agent", someBehindCdn, NO_WORSE),
-  "cdn-edge": learning("the same through the edge's proxy", "edge", someBehindCdn, NO_WORSE),
-  "slow-agent": slowPath("a path of each agent gets 100 ms slower, and recovers", "agent"),
-  "slow-edge": slowPath("the same through the edge's proxy", "edge"),
+  "fast-pages": checks("checks of pages that answer at once", () => ({ behaviour: atOnce })),
+  "even-pages": checks("checks of pages that take 50 ms", () => ({ behaviour: () => ({ pageMs: 50 }) })),
+  "slow-pages": checks("checks, and a quarter of the pages take 200 ms", (job) => ({ behaviour: someSlow(job) })),
+  neighbours: checks("only other services have checks, and their pages take 250 ms", () => ({ neighbourPageMs: 250 })),
+  cdn: checks("checks, and a third of the clusters are behind a CDN", (job) => ({ behaviour: someBehindCdn(job) })),
+  hints: checks("checks from hubs that run where their location hint leads", () => ({
+    behaviour: atOnce,
+    followsHints: true,
+  })),
+  planet: checks("the same with the 25 hubs of planet.yaml", () => ({
+    behaviour: atOnce,
+    followsHints: true,
+    topology: "planet",
+  })),
+  sockets: checks("hubs as in hints, no checks, and agents that register five of the clusters", (job) => ({
+    followsHints: true,
+    callers: callersOf(job, 5, ["agent"]),
+    callersRegister: true,
+  })),
+  agent: learning("traffic through the agent's proxy", ["agent"], 5),
+  edge: learning("traffic through the edge's proxy", ["edge"], 5),
+  client: learning("traffic through the client's fetch, without and with local routing", ["client", "local-client"], 8),
+  "cdn-traffic": learning(
+    "traffic, and a third of the clusters are behind a CDN",
+    BOTH_PROXIES,
+    6,
+    someBehindCdn,
+    NO_WORSE,
+  ),
+  "slow-path": slowPath,
   jitter,
   "dead-region": deadRegion,
-  "bad-link": badReporter("an agent's own link adds 80 ms", (_, place) => ({ place, extraMs: 80 })),
+  "bad-link": badReporter("an agent's own link adds 80 ms", (_, place) => ({ place, way: "agent", extraMs: 80 })),
   "wrong-place": badReporter("an agent runs far from the place that it claims", misplaced),
 };

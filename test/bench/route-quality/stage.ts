@@ -1,5 +1,5 @@
 /** A running federation of a shipped topology, with its network and its clusters. The judge uses only its public interfaces. */
-import { execFile } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -11,7 +11,7 @@ import { type Answers, type Exam, keyOf, NO_CLUSTER, type Question, questionsOf 
 import { send, until } from "./http.ts";
 import type { Layout } from "./layout.ts";
 import { withOutposts } from "./matrix.ts";
-import { Network, type Party } from "./network.ts";
+import { environmentOf, Network, type Party } from "./network.ts";
 import { hintedDataCentre, indexOfNearest, nearestDataCentre, type Place } from "./places.ts";
 import { type Product, writeWorker } from "./product.ts";
 
@@ -29,7 +29,10 @@ export interface Job {
   readonly directory: string;
 }
 
+export type Way = "agent" | "client" | "local-client" | "edge";
+
 export interface Caller extends Party {
+  readonly way: Way;
   /** The place that the caller is configured with, if that is not where it runs. */
   readonly claims?: number;
 }
@@ -43,9 +46,12 @@ export interface Setting {
   readonly behaviour?: (place: number) => Behaviour;
   /** Adds a second cluster to each place, for another service, whose health page takes this long. */
   readonly neighbourPageMs?: number;
+  readonly jitterMs?: number;
   /** A region that gets no clusters and no callers. */
   readonly unused?: string;
   readonly callers?: readonly Caller[];
+  /** Each caller is an agent that registers the cluster of its place, and keeps a socket to a hub. */
+  readonly callersRegister?: boolean;
 }
 
 export interface Region {
@@ -80,7 +86,8 @@ export class Stage {
   readonly clusters: Clusters;
   readonly #used: readonly Region[];
   readonly #behaviours = new Map<number, Behaviour>();
-  #viewer = "";
+  readonly #setting: Setting;
+  viewerToken = "";
 
   constructor(job: Job, setting: Setting) {
     const { places } = job.exam.matrix;
@@ -90,6 +97,7 @@ export class Stage {
     );
     this.job = job;
     this.callers = setting.callers ?? [];
+    this.#setting = setting;
     this.regions = topology.regions.map(({ id, coordinates }, at) => ({
       ...{ id, declared: coordinates },
       ...{ party: FIRST.region + at, port: PORT + 1 + at, place: places.length + at },
@@ -128,15 +136,17 @@ export class Stage {
   async start(): Promise<void> {
     await this.clusters.listen();
     await this.network.verify(FIRST.judge, FIRST.cluster + 1, CLUSTER_PORT);
+    this.network.jitter(this.#setting.jitterMs ?? 0);
     const files = ["--topology", "federation.yaml", "--worker", join(this.job.directory, "worker.mjs")];
     await this.mpreg("start", "--detach", "--port", String(PORT), "--site-processes", "0", ...files);
-    const operator = await this.token("operator");
-    this.#viewer = await this.token("viewer");
+    const { tokens } = JSON.parse(readFileSync(join(this.job.directory, ".mpreg/federation.json"), "utf8"));
+    const { operator, viewer } = tokens as { operator: string; viewer: string };
+    this.viewerToken = viewer;
     const registered = await Promise.all([...this.#behaviours].map((entry) => this.#register(operator, ...entry)));
     const count = registered.filter(Boolean).length;
     for (const { id, port } of this.#used) {
       await until(READY_WITHIN_MS, async () => {
-        const { status, text } = await send(`http://127.0.0.1:${port}/api/clusters?limit=500`, this.#viewer);
+        const { status, text } = await send(`http://127.0.0.1:${port}/api/clusters?limit=500`, viewer);
         if (status !== 200) return `${id} does not list the clusters: ${text}`;
         const { clusters } = JSON.parse(text) as { clusters: { state: string }[] };
         const healthy = clusters.filter(({ state }) => state === "passing").length;
@@ -150,8 +160,14 @@ export class Stage {
     return (await promisify(execFile)(process.execPath, [product.command, ...words], { cwd: directory })).stdout.trim();
   }
 
-  token(role: string): Promise<string> {
-    return this.mpreg("token", "issue", "--role", role, "--subject", `the-${role}s`);
+  /** Runs a program of Node in the place of the caller with this index, until the scenario ends. */
+  launch(caller: number, words: readonly string[], token: string): void {
+    const { tools, directory } = this.job;
+    const env = { ...process.env, ...environmentOf(tools, FIRST.caller + caller), MPREG_TOKEN: token };
+    // Linux may share the cores by session. In the judge's session, the callers would delay the clusters' answers.
+    spawn(process.execPath, words, { cwd: directory, env, stdio: "inherit", detached: true }).on("exit", (code) => {
+      throw new Error(`${words.join(" ")} has ended with the status ${code}`);
+    });
   }
 
   placeOf(place: number): Place {
@@ -174,7 +190,7 @@ export class Stage {
         answers[keyOf(question)] = decision ? choicesOf(decision) : [NO_CLUSTER];
       }
     };
-    await Promise.all([askInTurn(), askInTurn(), askInTurn()]);
+    await Promise.all([askInTurn(), askInTurn()]);
     return answers;
   }
 
@@ -185,7 +201,7 @@ export class Stage {
     let decision: Decision | null = null;
     await until(30_000, async () => {
       const url = `http://127.0.0.1:${this.regionNear(place).port}/api/route?${query}`;
-      const { status, text } = await send(url, this.#viewer);
+      const { status, text } = await send(url, this.viewerToken);
       if (status === 200) decision = JSON.parse(text) as Decision;
       return status === 200 || text.includes("no_eligible_cluster") ? null : `${url} answers ${status} ${text}`;
     });
@@ -202,6 +218,16 @@ export class Stage {
     const { latitude, longitude } = this.placeOf(place);
     const region = this.regionNear(place);
     const url = `http://${addressOf(party)}:${CLUSTER_PORT}`;
+    const agent = this.callers.findIndex((caller) => caller.place === place);
+    if (this.#setting.callersRegister && agent >= 0) {
+      const file = `cluster-${party}.yaml`;
+      const cluster = { id: `cluster-${party}`, coordinates: { latitude, longitude }, endpoints: [url] };
+      const offers = services.map((name) => ({ name }));
+      writeFileSync(join(this.job.directory, file), stringify({ cluster, services: offers, edges: [urlOf(region)] }));
+      const own = await this.mpreg("token", "issue", "--role", "agent", "--cluster", cluster.id);
+      this.launch(agent, [this.job.product.command, "agent", "--config", file], own);
+      return true;
+    }
     const check = { url: url + HEALTH_PATH, timeout_ms: 5_000, ...(this.job.isQuick && { interval_ms: 5_000 }) };
     const cluster = {
       cluster_id: `cluster-${party}`,

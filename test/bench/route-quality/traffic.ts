@@ -1,15 +1,11 @@
 /** Real requests from the callers' places, and the programs through which they go. */
-import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FIRST } from "./addresses.ts";
 import { dice, shuffled } from "./dice.ts";
 import { NO_CLUSTER, type Question, questionsOf, type Trip } from "./exam.ts";
 import { send, until } from "./http.ts";
-import { environmentOf } from "./network.ts";
 import { type Caller, type Stage, serviceName, urlOf } from "./stage.ts";
-
-export type Way = "agent" | "client" | "local-client" | "edge";
 
 export interface Pace {
   /** How many services each caller uses. */
@@ -25,21 +21,50 @@ interface Entrance {
 
 const FIRST_PORT = 9_000;
 
+/** Starts each caller's agent, client or edge. */
+export function openEntrances(stage: Stage): Promise<Entrance[]> {
+  return Promise.all(stage.callers.map((caller, at) => open(stage, caller, at)));
+}
+
+async function open(stage: Stage, { way, place, claims = place }: Caller, at: number): Promise<Entrance> {
+  const token = stage.viewerToken;
+  const { product } = stage.job;
+  const region = stage.regionNear(claims);
+  const edge = urlOf(region, FIRST.edge + at, FIRST.caller + at);
+  // A region's isolates share one thread here, so the start of one would hold up the requests of all others.
+  if (way !== "agent")
+    await until(180_000, async () => ((await send(`${edge}/health`, null)).status === 200 ? null : `${edge} is down`));
+  if (way === "edge") return { url: edge, token };
+  const port = String(FIRST_PORT + at);
+  const { latitude, longitude } = stage.placeOf(claims);
+  const options = { edges: [urlOf(region, FIRST.edge + at)], localRouting: way === "local-client" };
+  const words =
+    way === "agent"
+      ? [product.command, "agent", "--routing", port, `--place=${latitude},${longitude}`, "--url", urlOf(region)]
+      : [join(import.meta.dirname, "client-program.ts"), product.client, port, JSON.stringify(options)];
+  stage.launch(at, words, token);
+  const url = `http://127.0.0.1:${port}`;
+  await until(180_000, async () => ((await send(url, null)).status === 0 ? `no ${way} listens at ${url}` : null));
+  return { url, token: null };
+}
+
+/** The requests begin at once, and continue until the scenario's process ends. */
 export class Traffic {
   /** By the index of the caller. A question has the place that the caller claims. */
   readonly questions: readonly (readonly Question[])[];
   readonly #trips: Trip[][];
   readonly #stage: Stage;
   readonly #pace: Pace;
-  #beganAt = 0;
+  readonly #beganAt = performance.now();
 
-  constructor(stage: Stage, pace: Pace) {
+  constructor(stage: Stage, entrances: readonly Entrance[], pace: Pace) {
     this.#stage = stage;
     this.#pace = pace;
     this.questions = stage.callers.map(({ place, claims = place }) =>
       questionsOf(stage.job.exam, [claims], pace.services),
     );
     this.#trips = stage.callers.map(() => []);
+    for (const [at, entrance] of entrances.entries()) void this.#call(entrance, at);
   }
 
   /** Milliseconds since the first request. The times of trips use the same clock. */
@@ -54,38 +79,6 @@ export class Traffic {
   /** The answered or failed requests that were sent in a period, by the index of the caller. */
   trips(from = 0, to = Infinity): Trip[][] {
     return this.#trips.map((trips) => trips.filter(({ sentAt }) => sentAt >= from && sentAt < to));
-  }
-
-  /** The requests continue until the scenario's process ends. */
-  async start(way: Way): Promise<void> {
-    const token = await this.#stage.token("viewer");
-    const entrances = await Promise.all(this.#stage.callers.map((caller, at) => this.#open(way, token, caller, at)));
-    this.#beganAt = performance.now();
-    for (const [at, entrance] of entrances.entries()) void this.#call(entrance, at);
-  }
-
-  async #open(way: Way, token: string, { place, claims = place }: Caller, at: number): Promise<Entrance> {
-    const { product, tools, directory } = this.#stage.job;
-    const region = this.#stage.regionNear(claims);
-    if (way === "edge") return { url: urlOf(region, FIRST.edge + at, FIRST.caller + at), token };
-    const port = String(FIRST_PORT + at);
-    const { latitude, longitude } = this.#stage.placeOf(claims);
-    const options = { edges: [urlOf(region, FIRST.edge + at)], localRouting: way === "local-client" };
-    const words =
-      way === "agent"
-        ? [product.command, "agent", "--routing", port, `--place=${latitude},${longitude}`, "--url", urlOf(region)]
-        : [join(import.meta.dirname, "client-program.ts"), product.client, port, JSON.stringify(options)];
-    const env = { ...process.env, ...environmentOf(tools, FIRST.caller + at), MPREG_TOKEN: token };
-    // Linux may share the cores by session. In the judge's session, the callers would delay the clusters' answers.
-    spawn(process.execPath, words, { cwd: directory, env, stdio: "inherit", detached: true }).on(
-      "exit",
-      (code, signal) => {
-        throw new Error(`the ${way} at port ${port} has ended with ${code ?? signal}`);
-      },
-    );
-    const url = `http://127.0.0.1:${port}`;
-    await until(180_000, async () => ((await send(url, null)).status === 0 ? `no ${way} listens at ${url}` : null));
-    return { url, token: null };
   }
 
   /** Requests leave on schedule, without waiting for earlier answers. */
