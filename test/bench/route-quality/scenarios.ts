@@ -8,7 +8,6 @@ import {
   flaps,
   isWrong,
   keyOf,
-  NO_CLUSTER,
   offeredFor,
   type Question,
   questionsOf,
@@ -81,16 +80,9 @@ function checks(about: string, setting: Scenario["setting"]): Scenario {
 }
 
 function costsOf(stage: Stage, traffic: Traffic): Finding[] {
-  const trips = traffic.trips().flat();
-  const failed = trips.filter(({ reached }) => reached === NO_CLUSTER).length;
+  const questions = traffic.trips().flat().length + traffic.failed;
   return [
-    {
-      subject: "real requests that failed",
-      unit: "%",
-      value: (100 * failed) / trips.length,
-      limit: 1,
-      questions: trips.length,
-    },
+    { subject: "real requests that failed", unit: "%", value: (100 * traffic.failed) / questions, limit: 1, questions },
     ...sideEffects(stage.job.exam, traffic.questions, stage.clusters.visits, traffic.now),
   ];
 }

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { FIRST } from "./addresses.ts";
 import { dice, shuffled } from "./dice.ts";
-import { NO_CLUSTER, type Question, questionsOf, type Trip } from "./exam.ts";
+import { type Question, questionsOf, type Trip } from "./exam.ts";
 import { send, until } from "./http.ts";
 import { type Caller, type Stage, serviceName, urlOf } from "./stage.ts";
 
@@ -52,6 +52,8 @@ async function open(stage: Stage, { way, place, claims = place }: Caller, at: nu
 export class Traffic {
   /** By the index of the caller. A question has the place that the caller claims. */
   readonly questions: readonly (readonly Question[])[];
+  /** Requests that no cluster answered. An overloaded machine causes them, so they do not count as choices. */
+  failed = 0;
   readonly #trips: Trip[][];
   readonly #stage: Stage;
   readonly #pace: Pace;
@@ -76,7 +78,7 @@ export class Traffic {
     return sleep(Math.max(0, ms - this.now));
   }
 
-  /** The answered or failed requests that were sent in a period, by the index of the caller. */
+  /** The answered requests that were sent in a period, by the index of the caller. */
   trips(from = 0, to = Infinity): Trip[][] {
     return this.#trips.map((trips) => trips.filter(({ sentAt }) => sentAt >= from && sentAt < to));
   }
@@ -91,8 +93,9 @@ export class Traffic {
       const path = `/proxy/${serviceName(question.service)}${this.#stage.clusters.issue(question.service)}`;
       const sentAt = this.now;
       void send(url + path, token).then(({ status, text }) => {
-        if (status !== 200) console.error(`${url}${path}: ${status} ${text}`);
-        this.#trips[at]?.push({ ...question, sentAt, reached: status === 200 ? +text - FIRST.cluster : NO_CLUSTER });
+        if (status === 200) return this.#trips[at]?.push({ ...question, sentAt, reached: +text - FIRST.cluster });
+        this.failed += 1;
+        return console.error(`${url}${path}: ${status} ${text}`);
       });
     }
   }
