@@ -301,6 +301,17 @@ test("each request is checked for role, verbs, namespace, expiry and revocation"
   await eventually("the token is revoked", async () => (await write("a/1")) === 401 || undefined);
 });
 
+test("ROUTE-82: once a session has acknowledged a revocation, an edge with a lease refuses the token", async () => {
+  const region = await oneRegion("security: { authorization: { open: [/health] } }");
+  const headers = { authorization: `Bearer ${await userToken("viewer", "lost")}` };
+  const route = async (): Promise<number> => (await call(region, "/api/route?service=none", { headers })).status;
+  await eventually("the edge has its mirror", async () => (await route()) === 404 || undefined);
+  const ask = await open(token, region);
+  const times = { revoked_at: new Date().toISOString(), expires_at: new Date(Date.now() + 600_000).toISOString() };
+  const written = await ask("PUT", "/api/state/mpreg/revoked/subjects/lost", { body: JSON.stringify(times) });
+  expect([written.status, await route()]).toEqual([201, 401]);
+});
+
 test("a browser opens a session with a ticket, and has the permissions of its token", async () => {
   const { body } = await call(us, "/api/tickets", { method: "POST", role: "viewer", body: { path: "/api/session" } });
   const socket = new WebSocket(`ws://${us.url.host}${(body as { path: string }).path}`);

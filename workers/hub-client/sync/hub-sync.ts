@@ -57,7 +57,7 @@ interface Heard {
 /** An attempt to renew the lease on the revocations, which all waiting requests share. */
 interface Renewal {
   readonly at: Millis;
-  readonly ended: PromiseWithResolvers<void>;
+  readonly ended: PromiseWithResolvers<unknown>;
 }
 
 export class HubSync {
@@ -126,6 +126,8 @@ export class HubSync {
     // While the hubs are silent, most requests should not wait.
     if (!this.#renewal || now >= this.#renewal.at + REVOCATION_LEASE_MS) {
       this.#renewal = { at: now, ended: Promise.withResolvers() };
+      // A promise cannot be resolved after the request that made it has ended, so that request stays until it is.
+      client.keep(within(PATIENCE_MS, this.#renewal.ended.promise).then(this.#renewal.ended.resolve));
       if (this.#revoked.isLeased && !this.isCrowded) client.keep(this.#askAllIfLate(client.hubs, this.#renewal));
     }
     const patienceMs = this.#renewal.at + PATIENCE_MS - now;
@@ -152,7 +154,7 @@ export class HubSync {
   }
 
   #endRenewal(): void {
-    this.#renewal?.ended.resolve();
+    this.#renewal?.ended.resolve(null);
     this.#renewal = null;
   }
 
