@@ -3,12 +3,13 @@ import { execFile } from "node:child_process";
 import { readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { connect } from "../../client/index.ts";
 import { freePort } from "../ports.ts";
 import { until } from "./local-planet.ts";
 import { type Node, NodeProcesses } from "./node-process.ts";
 import { PATIENCE_MS } from "./questions.ts";
-import { type Copy, sitesFile, startCopy, visit } from "./visitors.ts";
+import { type Copy, pageOf, sitesFile, startCopy, visit } from "./visitors.ts";
 
 const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
 const port = await freePort();
@@ -53,7 +54,11 @@ const accessLog = (): string => join(processes.directory, "logs/access.log");
 async function apply(): Promise<void> {
   const file = join(processes.directory, "sites.yaml");
   await writeFile(file, sitesFile({ Dublin: copy }));
-  await promisify(execFile)(process.execPath, [COMMAND, "apply", file, "--url", URLS.first], {
+  await command("apply", file);
+}
+
+async function command(...args: string[]): Promise<void> {
+  await promisify(execFile)(process.execPath, [COMMAND, ...args, "--url", URLS.first], {
     env: { MPREG_TOKEN: token, PATH: process.env.PATH },
   });
 }
@@ -105,6 +110,51 @@ test.each([
     const seen = await visit(url, { localAddress, headers });
     expect(seen.headers).toMatchObject({ "x-forwarded-for": address, "x-forwarded-proto": scheme });
   }
+});
+
+test("ROUTE-38: a split gives a client one version however it asks, and only a trusted proxy can name the client", async () => {
+  const mpreg = connect({ edges: [URLS.second], token, transport: "session" });
+  const splits = JSON.stringify({ split: [{ version: "^2", share: 0.5 }] });
+  await command("config", "set", "routing.splits", splits);
+  const copies = await Promise.all([1, 2].map((n) => startCopy(`split-${n}`)));
+  for (const [i, { url, kill }] of copies.entries()) {
+    const services = [{ name: "split", version: `${i + 1}.0.0` }];
+    const json = {
+      cluster_id: `split-${i + 1}`,
+      coordinates: { latitude: 53, longitude: -6 },
+      endpoints: [{ url }],
+      services,
+    };
+    await mpreg.call(({ api }) => api.clusters.$post({ json, header: {} }));
+    onTestFinished(kill);
+  }
+  const paths = [
+    "/api/route?service=split",
+    "/hubs/first/api/route?service=split",
+    "/proxy/split/",
+    "/api/dns?name=split.nearest.mpreg",
+  ];
+  const versionsOf = async (localAddress: string, claimed: readonly string[]): Promise<string[]> => {
+    const pages = claimed.flatMap((address) => {
+      const headers = { authorization: `Bearer ${token}`, "x-forwarded-for": address, "cf-connecting-ip": address };
+      return paths.map((path) => pageOf(URLS.second, { host: "127.0.0.1", path, localAddress, headers }));
+    });
+    return [...new Set((await Promise.all(pages)).map((page) => /split-\d/.exec(page)?.[0] ?? page))].sort();
+  };
+  const clients = Array.from({ length: 8 }, (_, i) => `203.0.113.${i}`);
+  const ofEach = async (): Promise<string[]> => {
+    const all = await Promise.all(clients.map((client) => versionsOf("127.0.0.2", [client, client])));
+    return [...new Set(all.map(String))].sort();
+  };
+  await expect.poll(ofEach, { timeout: PATIENCE_MS }).toEqual(["split-1", "split-2"]);
+  expect(await versionsOf("127.0.0.3", clients)).toHaveLength(1);
+  const own = await versionsOf("127.0.0.1", clients);
+  const ended = new AbortController();
+  onTestFinished(() => ended.abort());
+  const local = connect({ edges: [URLS.second], token, localRouting: { signal: ended.signal } });
+  for (let i = 0; i < 10; i++)
+    for (const each of [mpreg, local])
+      expect([(await each.route({ service: "split" })).chosen.cluster_id]).toEqual(own);
 });
 
 test("the access log has a line for each request, and follows a rotation", async () => {

@@ -1,4 +1,4 @@
-/** The steps of a route that also a site takes. It needs no path and no reason, so its script lacks the router. */
+/** The steps of a route up to its clusters. A proxy that needs no path and no reason can do without the router. */
 import type { Millis } from "../../base/types.ts";
 import { decide } from "./decide.ts";
 import type { RouteQuestion } from "./question.ts";

@@ -56,7 +56,7 @@ export function decide(
   const isPlain = shares.spilling.size === 0 && (count === 1 || !shares.heedsRoom);
   const time = race(table, shares.homes, hash, ranked, isPlain ? count : 1, 0);
   const home = ranked[0] as number;
-  const spilling = isPlain ? undefined : shares.spilling.get(home);
+  const spilling = shares.spilling.size === 0 ? undefined : shares.spilling.get(home);
   const stays = !spilling || drawOf(table, home, hash ^ STAYS) < spilling.keeps;
   const room = stays && count > 1 && shares.heedsRoom ? roomWithout(table, shares, home) : shares.room;
   const hasRoom = room.rest === 0 || (room.rest < 1 && drawOf(table, home, hash ^ FINDS_ROOM) >= room.rest);
@@ -94,7 +94,7 @@ function race(table: CandidateTable, pool: Pool, hash: number, ranked: number[],
   if (before === count) return 0;
   // No other row has run, so the time does not matter.
   if (rows.length === 1) {
-    if (!ranked.includes(rows[0] as number)) ranked.push(rows[0] as number);
+    if (!isAmong(ranked, before, rows[0] as number)) ranked.push(rows[0] as number);
     return 0;
   }
   let slowest = Infinity;
@@ -104,7 +104,7 @@ function race(table: CandidateTable, pool: Pool, hash: number, ranked: number[],
     const draw = drawOf(table, row, hash);
     const ahead = asHomes === null ? 0 : since * (asHomes[i] as number);
     // −ln(u) is at least 1 − u, which spares most rows the logarithm.
-    if (1 - draw - ahead >= slowest * weight || (before > 0 && ranked.includes(row))) continue;
+    if (1 - draw - ahead >= slowest * weight || isAmong(ranked, before, row)) continue;
     const time = (-Math.log(draw) - ahead) / weight;
     if (time >= slowest) continue;
     if (ranked.length < count) ranked.push(row);
@@ -118,6 +118,12 @@ function race(table: CandidateTable, pool: Pool, hash: number, ranked: number[],
     if (ranked.length === count) slowest = times[count - 1] as number;
   }
   return times[before] as number;
+}
+
+/** Faster than `includes`, which is a call into the runtime. */
+function isAmong(ranked: readonly number[], count: number, row: number): boolean {
+  for (let i = 0; i < count; i++) if (ranked[i] === row) return true;
+  return false;
 }
 
 /** Hashes a candidate and a key to a number in (0, 1), with the finalizer of MurmurHash3. */

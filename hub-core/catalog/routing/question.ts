@@ -37,7 +37,7 @@ export interface RouteQuestion {
   readonly namespace: string | null;
   /** Accept only clusters that declare exactly this jurisdiction. */
   readonly jurisdiction: string | null;
-  /** Accept only the clusters of this region, given in lower case. Only DNS names ask for one. */
+  /** Accept only the clusters of this region, given in lower case. */
   readonly region?: string | null;
   readonly exclude: readonly ClusterId[];
   /** True if the asker forwards the request itself, and may use tunnels. A client cannot reach a tunnelled cluster. */

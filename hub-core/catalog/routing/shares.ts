@@ -1,6 +1,6 @@
 /**
  * The one rule by which clients are shared among clusters. Routes, proxies and local routing draw a client from its
- * result (`decide.ts`), and DNS and simulations read the result as fractions (`partsOf`).
+ * result (`decide.ts`), and name servers and simulations read the result as fractions (`partsOf`).
  *
  * 1. The clusters with the best scores are the clients' homes, and share the clients by weight and free capacity.
  * 2. A home that is unavailable, nearly full or ramping up spills clients.

@@ -13,6 +13,7 @@ import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { TestEdge } from "../../../client/local/edge.test-helper.ts";
+import type { ClusterView } from "../../../hub-core/base/machine/catalog-view.ts";
 import { clusterView } from "../../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
 import { signed } from "../../../test/api/edge-in-process.ts";
@@ -88,6 +89,19 @@ test("routes and proxied requests use the agent's place and namespace, also with
     ids[1],
   );
   expect(await send("/proxy/other")).toMatchObject({ status: 503, json: { code: "catalog_unavailable" } });
+});
+
+test("ROUTE-6: routes and proxied requests can ask for a tag with a comma, and unknown parameters are named", async () => {
+  const { edge, ids, send } = await start([echo, echo]);
+  const { record } = edge.catalog.cluster(ids[1] as string) as ClusterView;
+  const services = record.services.map((offered) => ({ ...offered, tags: ["zones=a,b", "gpu"] }));
+  edge.catalog.putCluster(clusterView(record.clusterId, { record: { ...record, services } }));
+  for (const query of ["tag=zones=a,b&tag=gpu", "tags=gpu&tag=zones=a,b", "tags=zones=a%5C,b&tags=gpu"]) {
+    const { json } = await send(`/api/route?service=api&${query}&x=1&x=2`);
+    expect(json).toMatchObject({ chosen: { cluster_id: ids[1] }, ignored_parameters: ["x"] });
+  }
+  for (const headers of [{ "x-mpreg-tag": "zones=a,b" }, { "x-mpreg-tags": "gpu, zones=a\\,b" }])
+    expect((await send("/proxy/api", { headers })).headers["x-mpreg-cluster"]).toBe(ids[1]);
 });
 
 test("the proxy keeps compressed bodies, rewrites redirects and cookies, and removes the federation's token", async () => {

@@ -77,3 +77,9 @@ test("route says on which side of a split a client is, and whether it could stay
     "split: one of the 95 % of clients that belong to the others, of which none may be used now",
   );
 });
+
+test("--tag keeps a comma within its tag", async () => {
+  await printed({}, "route", "--service", "checkout", "--tags", "gpu, gold", "--tag", "zones=a,b", "--tag", "c");
+  const asked = new URL(edge.asked.at(-1)?.url ?? "", "http://edge").searchParams;
+  expect(asked.get("tags")).toBe("gpu,gold,zones=a\\,b,c");
+});
