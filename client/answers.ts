@@ -25,6 +25,7 @@ export type ServiceDetail = AnswerOf<EdgeApi["api"]["services"][":name"]["$get"]
 export type Slice = AnswerOf<EdgeApi["api"]["catalog"]["slice"]["$post"]>;
 type SliceInput = InferRequestType<EdgeApi["api"]["catalog"]["slice"]["$post"]>["json"];
 export type SliceRequest = { [Field in keyof SliceInput]-?: NonNullable<SliceInput[Field]> };
+export type ProbeRules = AnswerOf<EdgeApi["api"]["latency"]["paths"]["$post"]>;
 export type Topology = AnswerOf<EdgeApi["api"]["topology"]["$get"]>;
 export type Consequences = AnswerOf<EdgeApi["api"]["simulate"]["$post"]>;
 export type WeakSpots = AnswerOf<EdgeApi["api"]["weak-spots"]["$get"]>;

@@ -7,7 +7,13 @@ import { Edges, type EdgesOptions, type SendOptions } from "./edges.ts";
 import { ProblemError, problemOf } from "./errors.ts";
 import { type IncidentMethods, incidentMethods } from "./incidents.ts";
 import { type FollowOptions, follow, type LiveView } from "./live-view.ts";
-import { type LocalRoutingOptions, routeLocally } from "./local-routing.ts";
+import {
+  type LocalRoutingOptions,
+  type RouteQuery,
+  routeLocally,
+  withLearning,
+  withMeasured,
+} from "./local-routing.ts";
 import { type LockMethods, lockMethods } from "./locks.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
 import { type RegisteredCluster, type RegisterOptions, type Registration, register } from "./registration.ts";
@@ -54,6 +60,8 @@ export interface ConnectOptions extends EdgesOptions {
   readonly transport?: Transport;
   /** Makes `route` decide in this process, from a copy of the catalog. It needs a token with the role `viewer`. */
   readonly localRouting?: boolean | LocalRoutingOptions;
+  /** In Node, the client times TCP handshakes with the clusters that the program calls after `route`. False stops that. */
+  readonly probes?: boolean;
 }
 
 export interface Client extends SiteMethods, IncidentMethods, WhatIfMethods, LockMethods {
@@ -90,6 +98,7 @@ export function connect(options: ConnectOptions): Client {
   };
   const call = caller({});
   const local = options.localRouting ? routeLocally(options, options.localRouting) : null;
+  const route = withLearning(options, local ?? ((query, own) => askRoute(call, withMeasured(query, own))));
   const within = (ttlMs: number): Client["call"] => caller({ ttlMs });
   const client: Client = {
     call,
@@ -103,10 +112,7 @@ export function connect(options: ConnectOptions): Client {
     ...incidentMethods(call),
     ...siteMethods(call, caller({ withinMs: APPLY_WITHIN_MS })),
     ...whatIfMethods(caller({ withinMs: APPLY_WITHIN_MS })),
-    route: (question) =>
-      local
-        ? local(toQuery(question))
-        : (call((edge) => edge.api.route.$get({ query: toQuery(question) })) as Promise<Decision>),
+    route: (question) => route(toQuery(question)),
     fetch: (service, path, init) => {
       const to = `/proxy/${encodeURIComponent(service)}${path.startsWith("/") ? path : `/${path}`}`;
       return edges.send(to, init, { isStream: true, anyAnswer: true, withinMs: SERVICE_WITHIN_MS });
@@ -114,6 +120,10 @@ export function connect(options: ConnectOptions): Client {
     watch: (watched) => watch(edges, watched, exactNumber),
   };
   return client;
+}
+
+function askRoute(call: Client["call"], query: RouteQuery): Promise<Decision> {
+  return call((edge) => edge.api.route.$get({ query: query as RouteQuery & { service: string } })) as Promise<Decision>;
 }
 
 /** Adds an Idempotency-Key to a POST, so that it can be retried safely. */

@@ -1,5 +1,8 @@
-/** The `localRouting` option. The router is loaded only for clients that set it. */
+/** The optional parts of `route`. The router is loaded only for `localRouting`, and the learner only in Node. */
+import type { OwnPaths } from "../hub-core/catalog/routing/evidence.ts";
+import { measuredText } from "../lib/paths/measured-parameter.ts";
 import type { EdgesOptions } from "./edges.ts";
+import { hasBuiltins } from "./node-builtins.ts";
 import type { Decision } from "./typed.ts";
 
 export interface LocalRoutingOptions {
@@ -18,13 +21,30 @@ export interface LocalRoutingOptions {
 /** The query parameters of `GET /api/route`. */
 export type RouteQuery = Readonly<Record<string, string>>;
 
+/** `own` has the caller's measurements of the service's clusters. */
+export type Route = (query: RouteQuery, own?: OwnPaths) => Promise<Decision>;
+
+export function withMeasured(query: RouteQuery, own: OwnPaths | undefined): RouteQuery {
+  return own ? { measured: measuredText(own.paths), ...query } : query;
+}
+
+export function withLearning(options: EdgesOptions & { readonly probes?: boolean }, route: Route): Route {
+  if (!hasBuiltins()) return route;
+  let learning: Route | undefined;
+  return async (query) => {
+    if (learning) return learning(query);
+    // The first request does not wait for the learner, and a bundle without it still routes.
+    const decision = await route(query);
+    const loaded = await import("./paths/index.ts").catch(() => null);
+    learning ??= loaded?.learning(options, route) ?? route;
+    return decision;
+  };
+}
+
 const MIN_REFRESH_MS = 10;
 const MAX_REFRESH_MS = 3_600_000;
 
-export function routeLocally(
-  edges: EdgesOptions,
-  given: true | LocalRoutingOptions,
-): (query: RouteQuery) => Promise<Decision> {
+export function routeLocally(edges: EdgesOptions, given: true | LocalRoutingOptions): Route {
   const options = given === true ? {} : given;
   checkTypes(options);
   const { refreshMs = MIN_REFRESH_MS, maxAgeMs = 0 } = options;
@@ -34,7 +54,7 @@ export function routeLocally(
   const loading = import("./local/router.ts").then(({ LocalRouter }) => new LocalRouter(edges, options));
   // Each call of `route` reports the failure.
   loading.catch(() => undefined);
-  return async (query) => (await loading).route(query);
+  return async (query, own) => (await loading).route(query, own);
 }
 
 /** Without this, a mistake in a JavaScript program would surface later, in a background update. */

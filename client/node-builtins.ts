@@ -1,7 +1,9 @@
-/** The modules of Node that reach a forward proxy. They are declared here, because the client must also compile without Node's types. */
+/** The modules of Node that reach a forward proxy, and that measure round trips. They are declared here, because the client must also compile without Node's types. */
 
 export interface NodeSocket {
   once(event: string, listener: (...values: never[]) => void): this;
+  on(event: string, listener: () => void): this;
+  unref(): this;
   setKeepAlive(isEnabled: boolean, afterMs: number): this;
   setNoDelay(): this;
   destroy(error?: Error): void;
@@ -18,7 +20,12 @@ interface Builtins {
   };
   "node:tls": { connect(options: object): NodeSocket };
   "node:http": { request(options: object): Pick<NodeSocket, "once"> & { end(): void } };
+  "node:diagnostics_channel": { subscribe(name: string, listener: (message: never) => void): void };
   "node:querystring": { unescape(text: string): string };
+}
+
+export function hasBuiltins(): boolean {
+  return typeof (globalThis as { process?: { getBuiltinModule?: unknown } }).process?.getBuiltinModule === "function";
 }
 
 export function builtin<Name extends keyof Builtins>(name: Name): Builtins[Name] {

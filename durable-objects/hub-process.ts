@@ -2,7 +2,7 @@
 
 import { connect } from "cloudflare:sockets";
 import type { AuditFilter, AuditPage } from "../hub-core/admin/audit/index.ts";
-import { type HubConfig, hubIdentity } from "../hub-core/base/config/index.ts";
+import { findAirport, type HubConfig, hubIdentity } from "../hub-core/base/config/index.ts";
 import type { Check, CheckOutcome, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import { answered, type Reply } from "../hub-core/base/problem.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
@@ -20,6 +20,7 @@ import { AwakeTime } from "./awake-time.ts";
 import { CheckQueue, checkByName, checkBySupervisor, httpCheck } from "./checks/index.ts";
 import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf, reachOf } from "./deployment/index.ts";
+import { dataCentreOf } from "./diagnostics/index.ts";
 import { callDns } from "./dns/index.ts";
 import {
   CallBudget,
@@ -48,6 +49,8 @@ const AGENTS_PER_CLUSTER = 2;
 const SOCKETS_PER_CONNECTION = 4;
 /** The machine is measured when a timer fires anyway, at most this often. */
 const MEASURE_EVERY_MS = 10_000;
+/** The wait after an attempt to find the hub's data centre has failed. */
+const LOCATE_AGAIN_MS = 600_000;
 /** Agents and edges of older builds send no times. */
 const AT_ONCE: Arrival = { delayMs: 0, waits: [] };
 
@@ -88,6 +91,7 @@ export class HubProcess {
   });
   readonly #senders = new SenderClocks();
   #measuredAt: Millis = 0;
+  #locateAt: Millis = 0;
   #lastRequest = 0;
   #storageFailed = false;
 
@@ -150,6 +154,19 @@ export class HubProcess {
     const sockets = this.#o.ctx.getWebSockets();
     this.#runner.feed({ kind: "start", kept: PeerLinks.peersOf(sockets) });
     for (const socket of sockets) this.sessions.adopt(socket) || this.agents.adopt(socket) || this.links.adopt(socket);
+    void this.#locate();
+  }
+
+  /** An object can move only when it restarts, so one answer is enough. A server stays where its file says. */
+  async #locate(): Promise<void> {
+    const { deployment, env } = this.#o;
+    if (env.OUTSIDE || Date.now() < this.#locateAt) return;
+    this.#locateAt = env.MPREG_SELF_HOSTED ? Infinity : Date.now() + LOCATE_AGAIN_MS;
+    const code = await this.#awake.during(this.calls.check(() => dataCentreOf(deployment)));
+    const place = code === null ? undefined : findAirport(code);
+    if (code === null || !place) return;
+    this.#locateAt = Infinity;
+    this.#runner.feed({ kind: "located", dataCentre: { code, coordinates: place.coordinates } });
   }
 
   /** Returns one reply per request, in request order. */
@@ -226,6 +243,7 @@ export class HubProcess {
     this.#timers.rang();
     // This must follow `rang()`, which sets the next alarm and would overwrite one that the call budget requests.
     this.calls.invokedByAlarm();
+    void this.#locate();
     this.#store.archive.expire(Date.now(), this.#o.deployment.federation.settings.monitoring.auditRetentionMs);
   }
 

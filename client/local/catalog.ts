@@ -7,6 +7,7 @@ import { Random } from "../../hub-core/base/random.ts";
 import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../hub-core/base/types.ts";
 import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
+import { ownPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import { onItsSide, type Position, partOf, type RouteAnswer, Router } from "../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
@@ -65,7 +66,7 @@ export class LocalCatalog {
 
   /** Returns null if the slice lacks what the question needs, such as the lease of a `single_active` service. */
   decide(question: Question, now: Millis): Decision | ProblemError | null {
-    const { constraints, from, ignored } = question;
+    const { constraints, from, ignored, measured } = question;
     const { caller, splits, single_active, catalog_version, data_age_ms } = this.#slice;
     const place = from === null ? undefined : this.#places.get(from);
     if (!this.includes(question) || place === null) return null;
@@ -76,7 +77,8 @@ export class LocalCatalog {
       ? { source: "place", place: place.name, ...place.coordinates }
       : (question.position ?? (caller.position as Position));
     const part = partOf(constraints.service, constraints.sticky ?? caller.address ?? this.#ownName);
-    const asked = onItsSide({ position, part, decisionId: `local-${randomUuid()}`, ...constraints }, splits);
+    const own = measured.length > 0 ? ownPaths(position, measured) : constraints.own;
+    const asked = onItsSide({ position, part, decisionId: `local-${randomUuid()}`, ...constraints, own }, splits);
     // Maintenance windows and ramp-ups are in the federation's time, and the caller's clock may be wrong.
     const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
     const reply = this.#router.route(asked, edgeNow, this.#answeredAt - data_age_ms);

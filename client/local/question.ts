@@ -4,6 +4,7 @@
  */
 import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { coordinatesLabel, writtenCoordinates } from "../../hub-core/base/input/written-coordinates.ts";
+import { MAX_PATHS_OF_SERVICE, type MeasuredPath, type OwnPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import {
   MAX_EXCLUDED,
   MAX_LIMIT,
@@ -13,6 +14,7 @@ import {
 } from "../../hub-core/catalog/routing/index.ts";
 import { ignoredAmong } from "../../lib/http/route-parameters.ts";
 import { splitTags } from "../../lib/http/tag-list.ts";
+import { measuredPathOf } from "../../lib/paths/measured-parameter.ts";
 import type { RouteQuery } from "../local-routing.ts";
 
 export interface Question {
@@ -21,6 +23,8 @@ export interface Question {
   readonly position: Position | null;
   /** The name of a place. */
   readonly from: string | null;
+  /** The parameter of that name. It takes the place of the caller's own measurements. */
+  readonly measured: readonly MeasuredPath[];
   /** The unknown parameters. */
   readonly ignored: readonly string[];
 }
@@ -33,16 +37,19 @@ const MAX_TAGS = 32;
 
 export const isId = (text: string): boolean => ID.test(text);
 
-export function readQuestion(query: RouteQuery): Question | null {
+export function readQuestion(query: RouteQuery, own?: OwnPaths): Question | null {
   const { service = "", lat, lon, from = null, limit = "3", explain = "0", max_age_ms: maxAge = null } = query;
   const { namespace = null, jurisdiction = null, sticky = null } = query;
   const version = query.version?.trim() === "" ? "*" : (query.version ?? null);
   const tags = splitTags(query.tags ?? "").concat(query.tag?.trim() || []);
   const exclude = listOf(query.exclude);
+  const measured = listOf(query.measured).map(measuredPathOf);
   const strategyName = query.strategy?.toLowerCase().replace("-", "_") ?? "best";
   const strategy = STRATEGIES.find((name) => name === strategyName);
   const hasPosition = lat !== undefined || lon !== undefined;
   const isValid =
+    measured.length <= MAX_PATHS_OF_SERVICE &&
+    !measured.includes(null) &&
     [service, namespace, jurisdiction, ...exclude].every((id) => id === null || isId(id)) &&
     exclude.length <= MAX_EXCLUDED &&
     tags.length <= MAX_TAGS &&
@@ -68,9 +75,11 @@ export function readQuestion(query: RouteQuery): Question | null {
       sticky,
       strategy,
       maxAgeMs,
+      own,
       limit: Number(limit),
       explain: explain === "1",
     },
+    measured: measured as MeasuredPath[],
     ignored: ignoredAmong(Object.keys(query)),
     ...(hasPosition
       ? { position: { latitude: Number(lat), longitude: Number(lon), source: "query" }, from: null }

@@ -3,11 +3,12 @@
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
+import type { OwnPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
 import { Edges, type EdgesOptions } from "../edges.ts";
 import { ProblemError, problemOf, UnreachableError } from "../errors.ts";
-import type { LocalRoutingOptions, RouteQuery } from "../local-routing.ts";
+import { type LocalRoutingOptions, type RouteQuery, withMeasured } from "../local-routing.ts";
 import { MajorityEdges } from "../majority-edges.ts";
 import { isTransient } from "../retry.ts";
 import { steadyNow } from "../steady-clock.ts";
@@ -80,9 +81,10 @@ export class LocalRouter {
     return this.#failure;
   }
 
-  async route(query: RouteQuery): Promise<Decision> {
+  async route(given: RouteQuery, paths?: OwnPaths): Promise<Decision> {
+    const query = withMeasured(given, paths);
     if (this.#signal?.aborted) return askRoute(this.#edges, query);
-    const question = readQuestion(query);
+    const question = readQuestion(given, paths);
     if (question === null) return this.#routeAtEdge(query);
     // An update that is already running may not include this question, so it can take a second one.
     for (let round = 0; round < 2 && this.#needsUpdate(question); round++) await this.update();
@@ -103,8 +105,8 @@ export class LocalRouter {
   }
 
   /** Never asks an edge. Returns null if the copy has no cluster for the query. */
-  routeFromCopy(query: RouteQuery): Decision | null {
-    const question = readQuestion(query);
+  routeFromCopy(query: RouteQuery, paths?: OwnPaths): Decision | null {
+    const question = readQuestion(query, paths);
     const own = question && this.#catalog?.decide(question, steadyNow());
     return !own || own instanceof ProblemError ? null : own;
   }

@@ -28,6 +28,7 @@ import type {
 import type { Reply } from "../base/problem.ts";
 import type { LogEvent, LogFields, LogLevel } from "../base/telemetry/log-events.ts";
 import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "../base/types.ts";
+import type { DataCentre } from "../base/wire/catalog.ts";
 import type { RecordKind } from "../base/wire/record-kind.ts";
 import type { LinkId, Opened, PeerProof } from "../protocols/links/index.ts";
 import type { AnyFeature } from "./feature.ts";
@@ -50,6 +51,8 @@ export type HubEvent =
   | { readonly kind: "checked"; readonly clusterId: ClusterId; readonly token: number; readonly outcome: CheckOutcome }
   /** Provides addresses of other hubs from an external source, such as an operator. */
   | { readonly kind: "introduce"; readonly hubs: readonly HubIdentity[] }
+  /** The runner has found out where the platform runs the hub. */
+  | { readonly kind: "located"; readonly dataCentre: DataCentre }
   /** Reports free storage. `shortage` is null if there is space, otherwise a clause that starts the error message. */
   | { readonly kind: "storage"; readonly shortage: string | null }
   /** A batch of client requests. Their consensus writes are appended to the log together. */

@@ -196,7 +196,7 @@ function reportLatency(id: string, first: number, count: number): unknown {
   return world.replies.get(id);
 }
 
-test("ROUTE-43: a report counts for a day, and is forgotten then", () => {
+test("LAT-10: a report counts for a day, and is forgotten then", () => {
   world.run(5_000);
   const at = world.now;
   reportLatency("told", 0, 1);
@@ -205,21 +205,39 @@ test("ROUTE-43: a report counts for a day, and is forgotten then", () => {
   expect(told.map(({ expiresAt }) => expiresAt)).toEqual([at + 24 * 3_600_000]);
 });
 
-test("ROUTE-65: a response time is used only if it is below the predicted round trip", () => {
+test("LAT-9: the time that two callers agree on reaches all hubs, is not stored, and ends within two minutes", () => {
+  register("r-west", "c");
   world.run(5_000);
-  const tell = (id: string, rttMs: number): unknown => {
-    const coordinates = { latitude: 60, longitude: 60 };
-    const observations = [{ from: "office", coordinates, to: "r-west", rttMs }];
-    world.ask("g", id, { kind: "latency-bounds", observations });
+  const vote = (voter: string): void => {
+    const paths = [{ to: "c", rttMs: 300, ageMs: 0 }];
+    world.ask("g", voter, { kind: "paths-measured", voter, at: { latitude: 60, longitude: 60 }, paths });
     world.run(1_000);
-    return (world.replies.get(id) as { value: { accepted: number } }).value.accepted;
   };
-  expect(tell("a slow service", 2_000)).toBe(0);
-  const expected = [...Array(60)].map((_, i) => 300 - 5 * i).find((ms) => tell(`${ms}`, ms) === 1) ?? 0;
-  expect(expected).toBeGreaterThan(20);
-  expect(tell("the same again", expected)).toBe(0);
-  expect(tell("hardly less", expected - 2)).toBe(0);
-  expect(tell("faster than light", 1)).toBe(0);
+  const known = () => [...hub("r-west").registry.catalog.latencies()].map(({ record }) => record.rttMs);
+  vote("first");
+  expect(known()).toEqual([]);
+  vote("second");
+  expect(known()).toEqual([300]);
+  const written = world.trace.flatMap(({ effects }) => effects).filter((effect) => effect.kind === "persist");
+  expect(JSON.stringify(written)).not.toContain("latency/");
+  world.run(110_000);
+  expect(known()).toEqual([]);
+});
+
+test("LAT-5: other hubs learn in which data centre a hub runs, and how far that is from its declared place", () => {
+  world.run(5_000);
+  const { latitude, longitude } = hub("r-west").self.coordinates;
+  world.tell("r-west", {
+    kind: "located",
+    dataCentre: { code: "MIA", coordinates: { latitude: latitude + 9, longitude } },
+  });
+  world.run(1_000);
+  world.ask("g", "status", { kind: "registry-status" });
+  expect(world.replies.get("status")).toMatchObject({
+    value: {
+      hubs: expect.arrayContaining([expect.objectContaining({ data_centre: { code: "MIA", distance_km: 1_001 } })]),
+    },
+  });
 });
 
 test("ROUTE-45: a report for which there is no room is refused with the limit, and nothing of it is taken", () => {

@@ -12,12 +12,11 @@ import type { HubConfig } from "../base/config/hub-config.ts";
 import { LocalHealth } from "../base/load/local-health.ts";
 import { Random } from "../base/random.ts";
 import { Metrics } from "../base/telemetry/metrics.ts";
-import { Beat } from "../base/time/beat.ts";
 import type { HubId, HubIdentity, Millis } from "../base/types.ts";
 import { Majority, MirrorSource, MirrorWaits, Pacer } from "../catalog/mirror/index.ts";
 import type { Registry } from "../catalog/registry/index.ts";
 import { DecisionLog } from "../catalog/replay/index.ts";
-import { LatencyProber, Router } from "../catalog/routing/index.ts";
+import { CallerVotes, Router } from "../catalog/routing/index.ts";
 import { Coordination } from "../protocols/coordination/index.ts";
 import { TestMessages } from "../protocols/gossip/index.ts";
 import type { Links } from "../protocols/links/index.ts";
@@ -78,7 +77,7 @@ export class Hub {
   readonly lean: LeanRole;
   readonly claims: Claims;
   readonly router: Router;
-  readonly latencyProber: LatencyProber;
+  readonly callerVotes = new CallerVotes();
   readonly mirror: MirrorSource;
   readonly majority: Majority;
   readonly pacer = new Pacer();
@@ -150,7 +149,6 @@ export class Hub {
     this.waits = new MirrorWaits(catalog, this.mirror, this.pacer);
     this.decided = new DecisionLog(this.mirror);
     this.router = new Router({ self, catalog, config: config.limits, metrics, random });
-    this.latencyProber = new LatencyProber(self, catalog, () => this.router.model, new Beat(config.network.restMs));
     this.tests = new TestMessages({ self, random, limit: MAX_TEST_MESSAGES, resendMs: config.gossip.intervalMs });
 
     this.decisions = new Decisions({ config, file: options.config, hub: this });

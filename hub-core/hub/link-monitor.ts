@@ -42,7 +42,9 @@ export class LinkMonitor {
       const other = this.#hub.find(peer);
       if (other) this.#hub.groupFor(other)?.gossip.peerUpdated({ hubId: peer, region: other.region, rttMs });
     }
-    this.#hub.registry.selfRecords.setLinks(measured, ctx);
+    // The record has its own window of samples, and a second one would delay the news of a slow link.
+    const latest = measured.map((link) => ({ ...link, rttMs: quality(link.peer)?.latestMs ?? link.rttMs }));
+    this.#hub.registry.selfRecords.setLinks(latest, ctx);
     excuseFormer(this.#hub, ctx);
   }
 }

@@ -4,7 +4,6 @@ import { followDecisions } from "../admin/decisions/enforce.ts";
 import type { Notice } from "../base/machine/outbox.ts";
 import { type DurationMs, type HubIdentity, invariant, type Millis, unreachable } from "../base/types.ts";
 import { isDetailKey, type Rumor } from "../base/wire/catalog.ts";
-import { REPORT_FRESH_MS } from "../catalog/routing/index.ts";
 import type { LinkEvent } from "../protocols/links/index.ts";
 import { answer, answerAfterLeaving } from "./answer.ts";
 import { Cleanup } from "./cleanup.ts";
@@ -39,7 +38,7 @@ export class Steps {
     this.#hub = hub;
     this.#linkMonitor = new LinkMonitor(hub, hub.now);
     this.#cleanup = new Cleanup(hub);
-    this.#machines = [hub.registry, hub.eventual, hub.tests, hub.latencyProber, hub.agreement, hub.audit];
+    this.#machines = [hub.registry, hub.eventual, hub.tests, hub.agreement, hub.audit];
   }
 
   take(event: HubEvent): Effect[] {
@@ -112,12 +111,14 @@ export class Steps {
       case "timer":
         return;
       case "checked":
-        if (!hub.features.offer(event, ctx)) checked(hub, event, ctx);
+        if (!hub.features.offer(event, ctx)) hub.registry.checked(event.clusterId, event.token, event.outcome, ctx);
         return;
       case "introduce":
         hub.founding.introduced(event.hubs);
         introduce(hub, event.hubs, ctx);
         return hub.agreement.catalogChanged(ctx);
+      case "located":
+        return hub.registry.selfRecords.setDataCentre(event.dataCentre, ctx);
       case "storage":
         hub.storage.shortage = event.shortage;
         return;
@@ -279,19 +280,6 @@ function isAboutPeer({ self, registry }: Pick<Hub, "registry" | "self">, { origi
   if (body.kind !== "hub" && body.kind !== "hub-state") return false;
   const other = registry.catalog.hub(body.kind === "hub" ? origin : body.hubId);
   return !other || other.hubId === self.parent || other.parent === self.parent || other.parent === self.hubId;
-}
-
-function checked(
-  hub: Pick<Hub, "metrics" | "registry" | "latencyProber">,
-  event: Extract<HubEvent, { kind: "checked" }>,
-  ctx: StepContext,
-): void {
-  const { clusterId, token, outcome } = event;
-  const { latencyProber } = hub;
-  if (!latencyProber.awaits(token)) return hub.registry.checked(clusterId, token, outcome, ctx);
-  hub.metrics.count("routing_soundings_total", 1, { outcome: outcome.kind });
-  const publication = latencyProber.checked(token, outcome, ctx);
-  if (publication) hub.registry.publish(publication.key, publication.record, "bulk", ctx.now + REPORT_FRESH_MS, ctx);
 }
 
 function introduce(

@@ -11,6 +11,7 @@ export const ROUTE_PARAMETERS: readonly string[] = [
   "namespace",
   "jurisdiction",
   "exclude",
+  "measured",
   "sticky",
   "limit",
   "max_age_ms",

@@ -3,7 +3,9 @@ import { z } from "@hono/zod-openapi";
 import { idSchema, tagSchema } from "../../hub-core/base/input/schemas.ts";
 import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
+import { MAX_PATHS_OF_SERVICE, type MeasuredPath } from "../../hub-core/catalog/routing/evidence.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, STRATEGIES } from "../../hub-core/catalog/routing/index.ts";
+import { measuredPathOf } from "../paths/measured-parameter.ts";
 import { choice } from "./choice.ts";
 import { splitTags } from "./tag-list.ts";
 
@@ -28,6 +30,7 @@ function list(item: z.ZodString, max: number, split: (value: string) => string[]
 }
 
 const MAX_TAGS = 32;
+const MEASURED_FORM = "CLUSTER=MS@UNIX-SECONDS for a handshake, or CLUSTER<MS@UNIX-SECONDS for a response";
 
 export const routeQuerySchema = z
   .object({
@@ -63,6 +66,10 @@ export const routeQuerySchema = z
     exclude: list(idSchema, MAX_EXCLUDED, (ids) => ids.split(","))
       .optional()
       .openapi({ type: "string", description: "Comma-separated ids of clusters to avoid" }),
+    measured: list(z.string(), MAX_PATHS_OF_SERVICE, (paths) => paths.split(","))
+      .pipe(z.array(z.string().transform(measuredPathOf).pipe(z.custom<MeasuredPath>(Boolean, MEASURED_FORM))))
+      .optional()
+      .openapi({ type: "string", description: `The caller's own round trips, for this answer only: ${MEASURED_FORM}` }),
     sticky: z.string().min(1).max(256).optional(),
     limit: wholeNumber.pipe(z.int().min(1).max(MAX_LIMIT)).default(3).openapi({ type: "integer" }),
     max_age_ms: wholeNumber.pipe(z.int().min(0)).optional().openapi({ type: "integer" }),

@@ -14,6 +14,7 @@ import { HeldSites } from "../../workers/edge-sites/held-sites.ts";
 import { SiteState } from "../../workers/edge-sites/state.ts";
 import { FROM_CLIENT, Handovers, Hubs, OtherRegions, onBehalfOf } from "../../workers/hub-client/index.ts";
 import { HubSync, isRevocable } from "../../workers/hub-client/sync/index.ts";
+import { EdgePaths } from "../../workers/isolate/edge-paths.ts";
 import { CatalogFeeds } from "../../workers/isolate/watch/feeds.ts";
 import { SharedPolls } from "../../workers/isolate/watch/shared-polls.ts";
 import { anyone, tokenKeysOf } from "../../workers/pipeline/auth/index.ts";
@@ -109,11 +110,12 @@ export async function startEdge(
     tunnelUrl: null,
     reporter: {
       unreachable: (clusterId) => void lone.ask({ kind: "cluster-check", clusterId }),
-      latencyBounds: (observations) => void lone.ask({ kind: "latency-bounds", observations }),
+      pathsMeasured: (report) => void lone.ask({ kind: "paths-measured", ...report }),
       flushCounts: async () => undefined,
       flushDecisions: async () => undefined,
     },
     keep: () => undefined,
+    paths: new EdgePaths(deployment.region, false),
     handover: FROM_CLIENT,
     handovers: new Handovers("one-hub", [PEER_KEY]),
     otherRegions: new OtherRegions(),

@@ -202,6 +202,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "proxy.retry_budget": "The extra load that retries may cause, as a share of all requests.",
   "proxy.private_endpoints":
     "Whether the proxy may connect to private addresses. By default, only an edge on loopback may.",
+  "proxy.probes":
+    "Whether edges, agents and clients [time TCP handshakes](ROUTES.md#probes) with the clusters that they use, and with close alternatives.",
   "proxy.sandbox_pages": "Whether proxied pages run in a [browser sandbox](../guides/PROXY.md#browsers).",
   "proxy.site_freshness":
     "How old the [catalog of a busy site Worker](SITE-REQUESTS.md#updates-and-the-stored-copy) may get. The default depends on the platform and the profile.",

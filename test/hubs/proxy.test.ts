@@ -319,3 +319,25 @@ test.each(["known", "unknown"])(
     expect([answer.status, ...asked]).toEqual([521, "near"]);
   },
 );
+
+test("LAT-11: the proxy times handshakes with the clusters that it uses, and routes at its place name them", async () => {
+  let [requests, probes] = [0, 0];
+  for (const id of ["probed-a", "probed-b"]) {
+    const server = await cluster(id, "probed", 39, (_, response) => void response.end(String(++requests)));
+    server.on("connection", (socket) => socket.on("close", () => (probes += Number(socket.bytesRead === 0))));
+  }
+  const kinds = async (position: string): Promise<unknown[]> => {
+    const answer = await fetch(new URL(`/api/route?service=probed&explain=1&${position}`, us.url));
+    const { explain } = (await answer.json()) as { explain: { candidates: { evidence?: { kind: string } }[] } };
+    return explain.candidates.map(({ evidence }) => evidence?.kind);
+  };
+  let sent = 0;
+  await eventually("both clusters are measured", async () => {
+    expect((await fetch(new URL("/proxy/probed/", us.url), { method: "POST" })).status).toBe(200);
+    sent += 1;
+    return (await kinds("lat=39&lon=-77")).every((kind) => kind === "connection") || undefined;
+  });
+  await eventually("the probes have closed", async () => probes >= 6 || undefined);
+  expect(requests).toBe(sent);
+  expect(await kinds("from=Chicago")).toEqual([undefined, undefined]);
+}, 60_000);

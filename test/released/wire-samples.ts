@@ -39,6 +39,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       leaving: false,
       declaredStamp: 14,
       isLean: true,
+      dataCentre: { code: "i", coordinates: { latitude: 15.5, longitude: 16.5 } },
     },
     bytes: {
       1: "01020161c08db701c096b1020101620163030405940a01016407",
@@ -47,6 +48,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       7: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d00",
       8: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e",
       12: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e01",
+      13: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e01010169c08be40ec094de0f",
     },
   },
   cluster: {
@@ -106,8 +108,15 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     bytes: { 1: "050101611ef40304", 2: "050101611ef403bc0504" },
   },
   latency: {
-    sample: { from: "a", coordinates: { latitude: 1.5, longitude: 2.5 }, to: "b", rttMs: 3.5, observedAt: 4 },
-    bytes: { 1: "06016101c08db701c096b10201624604" },
+    sample: {
+      from: "a",
+      coordinates: { latitude: 1.5, longitude: 2.5 },
+      to: "b",
+      rttMs: 3.5,
+      observedAt: 4,
+      callers: 5,
+    },
+    bytes: { 1: "06016101c08db701c096b10201624604", 13: "06016101c08db701c096b1020162460405" },
   },
   summary: {
     sample: {

@@ -121,6 +121,8 @@ export function describeEvent(event: HubEvent): string | number {
       return `${event.url} ${event.results.map(({ state }) => state)}`;
     case "measured":
       return "";
+    case "located":
+      return event.dataCentre.code;
     case "introduce":
       return event.hubs.length;
     case "storage":

@@ -10,6 +10,7 @@ import {
 import { type Caller, type ReplyTo, TOKEN_REVOKED } from "../../hub-core/hub/index.ts";
 import type { Awaitable } from "../base/awaitable.ts";
 import { type Held, type HubClient, type HubSync, isRevocable } from "../hub-client/sync/index.ts";
+import type { EdgePaths } from "./edge-paths.ts";
 import type { FeatureState } from "./feature-state.ts";
 import { OwnWrites } from "./own-writes.ts";
 
@@ -28,9 +29,11 @@ export interface Decided {
 export class EdgeRouter {
   readonly writes: OwnWrites;
   readonly #sync: HubSync;
+  readonly #paths: Pick<EdgePaths, "informed">;
   readonly #feature: FeatureState | null;
 
-  constructor(sync: HubSync, feature: FeatureState | null) {
+  constructor(sync: HubSync, feature: FeatureState | null, paths: Pick<EdgePaths, "informed">) {
+    this.#paths = paths;
     this.#feature = feature;
     this.#sync = sync;
     this.writes = new OwnWrites(
@@ -63,7 +66,7 @@ export class EdgeRouter {
     if (asked.active === undefined && rules?.isSingleActive(asked.namespace, asked.service))
       return { reply: noActiveCluster(asked.service), hubId, doubt: "none" };
     if (!mirror.covers(asked.service)) return null;
-    const question = onItsSide(asked, splits);
+    const question = onItsSide(this.#paths.informed(asked), splits);
     const reply = router.route(question, at, heardAt);
     // A hub has newer data for a caller who finds the mirror too old.
     const isTooOld = !reply.ok && (reply.problem.code === "stale" || at - heardAt > (asked.maxAgeMs ?? Infinity));

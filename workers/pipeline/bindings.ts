@@ -116,6 +116,10 @@ class Bindings implements EdgeBindings {
     return REVOCATION_WAIT_MS;
   }
 
+  get paths(): EdgeBindings["paths"] {
+    return this.#scope.isolate.paths;
+  }
+
   get checkEnv(): EdgeBindings["checkEnv"] {
     return this.#scope.env;
   }
@@ -181,7 +185,7 @@ function reporterOf({ isolate, hubs, keep, telemetry }: RequestScope): Reporter 
       const sent = doubts.add(cluster, owner, send, Date.now());
       if (sent) keep(sent);
     },
-    latencyBounds: (observations) => keep(hubs.among(sync.candidates).ask({ kind: "latency-bounds", observations })),
+    pathsMeasured: (report) => keep(hubs.among(sync.candidates).ask({ kind: "paths-measured", ...report })),
     flushCounts: () => sync.reports.flushCounts(hubs.among(sync.candidates)),
     flushDecisions: () => sync.reports.flushDecisions(hubs),
   };

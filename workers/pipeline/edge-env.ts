@@ -2,11 +2,12 @@
 
 import type { Env } from "../../durable-objects/deployment/index.ts";
 import type { ClusterId, DurationMs, HubId } from "../../hub-core/base/types.ts";
-import type { LatencyObservation, RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
+import type { CallerReport, RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
 import type { Awaitable } from "../base/awaitable.ts";
 import type { PlaceFinder } from "../base/position/index.ts";
 import type { ContextWith, HubAccess } from "../hub-client/index.ts";
 import type { Held, HubClient, HubSync, Verdict } from "../hub-client/sync/index.ts";
+import type { EdgePaths } from "../isolate/edge-paths.ts";
 import type { Decided } from "../isolate/edge-router.ts";
 import type { FeatureState } from "../isolate/feature-state.ts";
 import type { CatalogFeeds } from "../isolate/watch/feeds.ts";
@@ -18,7 +19,7 @@ import type { BodyVariables } from "./http/index.ts";
 export interface Reporter {
   /** Reports an unreachable cluster to its owner in the background. The owner then checks it immediately. */
   unreachable(cluster: ClusterId, owner: HubId): void;
-  latencyBounds(observations: readonly LatencyObservation[]): void;
+  pathsMeasured(report: CallerReport): void;
   /** Sends buffered metrics now, for a request that is about to read them. */
   flushCounts(): Promise<void>;
   flushDecisions(): Promise<void>;
@@ -49,11 +50,12 @@ export interface EdgeBindings extends RoutingAccess {
   verdict(): Verdict;
   /** Syncs if the caller's token may not be checked against those revocations any more. Call it after `mirrored`. */
   renewed(): Promise<unknown> | null;
-  readonly sync: Pick<HubSync, "held" | "catalog" | "isFresh" | "wasAnswered" | "reportNext">;
+  readonly sync: Pick<HubSync, "held" | "candidates" | "catalog" | "isFresh" | "wasAnswered" | "reportNext">;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;
   readonly sharedPolls: SharedPolls;
   readonly reporter: Reporter;
+  readonly paths: EdgePaths;
   /** Lets work go on after the response. */
   readonly keep: (work: Promise<unknown>) => void;
   readonly findPlace: PlaceFinder;

@@ -8,6 +8,7 @@ import { isolateMetrics } from "../base/telemetry/index.ts";
 import { Arrivals, Calls, Handovers, HubLoad, OtherRegions, widestFirst } from "../hub-client/index.ts";
 import { HubSync } from "../hub-client/sync/index.ts";
 import { Doubts } from "../isolate/doubts/doubts.ts";
+import { EdgePaths } from "../isolate/edge-paths.ts";
 import { EdgeRouter } from "../isolate/edge-router.ts";
 import type { FeatureState, StateOf } from "../isolate/feature-state.ts";
 import { edgeThrottles } from "../isolate/throttles.ts";
@@ -31,6 +32,7 @@ export interface Isolate {
   readonly throttles: ReturnType<typeof edgeThrottles>;
   readonly sync: HubSync;
   readonly router: EdgeRouter;
+  readonly paths: EdgePaths;
   readonly catalogFeeds: CatalogFeeds;
   readonly sharedPolls: SharedPolls;
   readonly doubts: Doubts;
@@ -52,6 +54,7 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
   const feature = stateOf?.(env, deployment) ?? null;
   const full = widest.filter((id) => !deployment.lean.has(id));
   const sync = new HubSync(full, federation.settings, isolateMetrics, feature);
+  const paths = new EdgePaths(deployment.region, !env.CLUSTERS);
   const isolate: Isolate = {
     deployment,
     here,
@@ -66,7 +69,8 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
     load: new HubLoad(),
     throttles: edgeThrottles(),
     sync,
-    router: new EdgeRouter(sync, feature),
+    router: new EdgeRouter(sync, feature, paths),
+    paths,
     catalogFeeds: new CatalogFeeds(sync.catalog),
     sharedPolls: new SharedPolls(),
     doubts: new Doubts(() => sync.isolates),

@@ -43,6 +43,15 @@ export class Destinations {
     return this.#decision;
   }
 
+  get question(): RouteQuestion {
+    return this.#question;
+  }
+
+  /** Whether the proxy's address rules allow this endpoint. */
+  mayUse(url: string): boolean {
+    return mayFetch(url, this.#reach);
+  }
+
   get named(): Target[] {
     return reachable(this.#decision, this.#reach);
   }

@@ -2,7 +2,7 @@
 
 import type { Context } from "hono";
 import type { Problem } from "../../hub-core/base/problem.ts";
-import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/base/types.ts";
+import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import { noActiveCluster } from "../../hub-core/catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../hub-core/catalog/view/service-health.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
@@ -20,7 +20,7 @@ import { decisionOf, questionOf } from "../api/routing/route/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
 import { headOf, sendProblem } from "../pipeline/http/index.ts";
 import { CANDIDATES, Destinations } from "./destinations.ts";
-import { LatencyBounds } from "./latency-bounds.ts";
+import { learnPath } from "./path-learning.ts";
 import { FetchTransport, UNCACHED } from "./transport.ts";
 
 /** Status for a client disconnect, as in nginx. It appears only in logs and metrics. */
@@ -49,7 +49,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   const added = feature?.rules?.proxyHeaders(namespace, service);
   if (method === "TRACE" && Object.keys(added ?? {}).length > 0) return sendProblem(c, SHOWS_SECRETS);
   const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
-  const direct = questionOf({ ...query, limit: CANDIDATES }, network, c.env);
+  const direct = c.env.paths.informed(questionOf({ ...query, limit: CANDIDATES }, network, c.env), true);
   const question = tunnels ? { ...direct, tunnels: true } : direct;
   const passing = { requestId: caller.requestId, tokens: security, isVerified: caller.expiresAt !== undefined };
   const headers = upstreamHeaders(request, url, passing, given);
@@ -90,7 +90,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
         named: destinations.withSiblings(named.length > 0 ? named : await destinations.beyondNamed()),
         stats: statsOf(namespace, service),
         others: async (than) => destinations.withSiblings(await destinations.others(than)),
-        judged: (target, end) => learn(c, target, end),
+        judged: (target, end) => learn(c, destinations, target, end),
       };
     },
     async answer(answer, outcome) {
@@ -126,29 +126,15 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   });
 }
 
-function learn(c: Context<EdgeEnv>, target: Target, end: AttemptEnd): void {
+function learn(c: Context<EdgeEnv>, destinations: Destinations, target: Target, end: AttemptEnd): void {
   const { telemetry } = c.env;
   telemetry.metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
   if (end.isEjected) telemetry.metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
   if (end.isDoubtful) c.env.reporter.unreachable(target.cluster_id, target.hub_id);
-  // Uploads and cached responses (RFC 9111 §5.1) do not reflect the latency to the cluster.
-  if (end.ending === "answered" && !c.req.raw.body && end.answer?.headers.get("age") === null)
-    reportLatencyBounds(c, target, end.tookMs);
-}
-
-const latencyBounds = new LatencyBounds();
-
-/** Reports latency bounds measured from this edge's location, which `cf.colo` gives as an airport code. */
-function reportLatencyBounds({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs: DurationMs): void {
-  const known = latencyBounds.answered(cluster_id, tookMs, Date.now());
-  if (known.length === 0) return;
-  const { region } = env.deployment;
-  const colo = (req.raw.cf as { readonly colo?: unknown } | undefined)?.colo;
-  const found = typeof colo === "string" ? env.findPlace(colo) : null;
-  const here = found?.ok
-    ? { from: colo as string, coordinates: found.coordinates }
-    : { from: region.id, coordinates: region.coordinates };
-  env.reporter.latencyBounds(known.map((bound) => ({ ...here, ...bound })));
+  const { decision } = destinations;
+  if (end.ending !== "answered" || !end.answer || decision.active) return;
+  const response = { clusterId: target.cluster_id, tookMs: end.tookMs, headers: end.answer.headers };
+  learnPath(c.env, { colo: c.req.raw.cf?.colo, destinations, ...response });
 }
 
 /** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */

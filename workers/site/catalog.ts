@@ -8,6 +8,7 @@ import { type ClusterId, invariant, type Millis } from "../../hub-core/base/type
 import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
 import {
   armsOf,
+  askedOf,
   choicesOf,
   isStopped,
   onItsSide,
@@ -117,7 +118,7 @@ export class SiteCatalog {
   best(service: Service, asker: Asker, exclude: readonly ClusterId[], now: Millis): Target[] {
     const { position, address, sticky, active } = asker;
     const { name } = service.rules;
-    const { splits } = this.snapshot;
+    const { splits, asked_at: askedAt = now } = this.snapshot;
     const question = {
       service: name,
       namespace: service.namespace,
@@ -136,7 +137,7 @@ export class SiteCatalog {
       decisionId: null,
     } as const;
     const asked = active === undefined ? onItsSide(question, splits) : { ...question, active };
-    const named = choicesOf(this.#tables, asked, sticky ?? String(seed()), now);
+    const named = choicesOf(this.#tables, askedOf(asked, askedAt, now), sticky ?? String(seed()), now);
     const targets = named.filter(({ url }) => mayFetch(url, this.#reach)) as Target[];
     if (targets.length > 0 || named.length === 0) return targets;
     return this.best(service, asker, [...exclude, ...named.map(({ cluster_id }) => cluster_id)], now);

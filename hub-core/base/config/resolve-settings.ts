@@ -49,6 +49,7 @@ export function resolveSettings(sections: Sections, profile: Profile | null): Se
       retryPart: proxy.retry_budget ?? 0.1,
       privateEndpoints: proxy.private_endpoints ?? null,
       sandboxPages: proxy.sandbox_pages ?? true,
+      probes: proxy.probes ?? true,
       siteFreshnessMs: msOrNull(proxy.site_freshness),
     },
     limits: {

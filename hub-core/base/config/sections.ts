@@ -185,6 +185,7 @@ const proxySection = z.strictObject({
   private_endpoints: z.boolean().optional(),
   /** Sandboxes proxied pages, because all services and the console would otherwise share one origin and its cookies. */
   sandbox_pages: z.boolean().optional(),
+  probes: z.boolean().optional(),
   /** A longer time would save nothing, because the call that reports traffic also updates the catalog. */
   site_freshness: seconds(MIN_FEED_INTERVAL_MS / 1_000, MAX_REPORT_DELAY_MS / 1_000).optional(),
 });

@@ -34,6 +34,8 @@ export interface ProxyConfig {
   /** Null allows private addresses only if the edge listens on loopback. */
   readonly privateEndpoints: boolean | null;
   readonly sandboxPages: boolean;
+  /** Whether edges, agents and clients may time handshakes with clusters. */
+  readonly probes: boolean;
   /** Null leaves it to the proxy, which knows whether its calls are billed. */
   readonly siteFreshnessMs: DurationMs | null;
 }

@@ -48,18 +48,6 @@ export interface ClusterView {
   readonly vouched: boolean;
 }
 
-/** The round-trip time from a cluster's owner to the cluster, measured by health checks. */
-export interface Check extends Pick<ClusterRecord, "clusterId" | "coordinates" | "checkRttMs"> {
-  readonly owner: HubId;
-}
-
-/** The sum of the round trips that were measured between two grid cells, in microseconds. */
-export interface PairSum {
-  readonly pair: number;
-  readonly us: number;
-  readonly count: number;
-}
-
 export interface CatalogView {
   /**
    * Increases with every change that can affect a reply. It is comparable only within one run of one hub. It serves as
@@ -67,8 +55,8 @@ export interface CatalogView {
    */
   readonly version: number;
   /**
-   * Increases with every change that can affect the hub graph or a latency prediction: hub states and positions, links,
-   * reported round trips, and a cluster's position, owner or measured round trip. Load changes do not count.
+   * Increases with every change that can affect the hub graph or the latency model: hub states and positions, links, and
+   * reported round trips. Changes of clusters do not count.
    */
   readonly networkVersion: number;
   /** When the newest applied change was made, by its origin's clock. */
@@ -91,10 +79,6 @@ export interface CatalogView {
   coordinatorOf(parent: HubId): Coordinator | null;
   clusters(): Iterable<ClusterView>;
   cluster(id: ClusterId): ClusterView | undefined;
-  /** Returns the health check latency of every cluster. */
-  checks(): Iterable<Check>;
-  /** A view that lacks some clusters has the sums of all clusters' checks, so that it predicts the same latencies. */
-  readonly checkSums?: ReadonlyMap<number, PairSum> | undefined;
   services(): Iterable<string>;
   clustersOffering(service: string): Iterable<ClusterView>;
   /** Returns the link measurements that each hub has published. */
@@ -102,12 +86,4 @@ export interface CatalogView {
   latencies(): Iterable<{ readonly origin: HubId; readonly record: LatencyRecord }>;
   summaries(): Iterable<SummaryRecord>;
   regions(): Iterable<RegionId>;
-}
-
-/** Derives the result of `checks()` from a list of clusters. */
-export function* checksOf(clusters: Iterable<ClusterView>): Iterable<Check> {
-  for (const { owner, record } of clusters) {
-    const { clusterId, coordinates, checkRttMs } = record;
-    yield { owner, clusterId, coordinates, checkRttMs };
-  }
 }

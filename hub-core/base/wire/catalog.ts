@@ -38,6 +38,7 @@ import {
   COMPACTION_SINCE,
   DECLARATIONS_SINCE,
   ENDPOINT_HEALTH_SINCE,
+  EVIDENCE_SINCE,
   LEAN_SINCE,
   LEAVING_SINCE,
   READINESS_SINCE,
@@ -214,6 +215,8 @@ export const hubRecord = coreKind({
     declaredStamp: since(DECLARATIONS_SINCE, uint, 0),
     /** True while the hub lacks the details of other regions. */
     isLean: since(LEAN_SINCE, bool, false),
+    /** The data centre in which Cloudflare runs the hub, with its airport code. Null if unknown. */
+    dataCentre: since(EVIDENCE_SINCE, nullable(struct({ code: id, coordinates })), null),
   },
 });
 
@@ -344,7 +347,7 @@ export const linksRecord = coreKind({
   },
 });
 
-/** A round-trip time reported through the API, from a place, region, hub or cluster to a hub or cluster. */
+/** A round-trip time from a place, region, hub or cluster to a hub or cluster. */
 export const latencyRecord = coreKind({
   tag: 6,
   since: 1,
@@ -362,6 +365,8 @@ export const latencyRecord = coreKind({
     to: id,
     rttMs: rtt,
     observedAt: uint,
+    /** The number of callers that have measured the time, or 0 if it was reported through the API. */
+    callers: since(EVIDENCE_SINCE, uint, 0),
   },
 });
 
@@ -546,6 +551,7 @@ export const recordBody: Codec<RecordBody> = {
 };
 
 export type HubRecord = Extract<RecordBody, { kind: "hub" }>;
+export type DataCentre = NonNullable<HubRecord["dataCentre"]>;
 export type ClusterRecord = Extract<RecordBody, { kind: "cluster" }>;
 export type ClusterTombstone = Extract<RecordBody, { kind: "tombstone" }>;
 export type Withdrawal = Extract<RecordBody, { kind: "withdrawn" }>;

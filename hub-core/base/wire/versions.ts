@@ -21,6 +21,7 @@
  * 12: Adds lean hubs, with a hub's `isLean`, outlines in gossip, the messages about claims, a summary's `catalog`, the
  *    `echoed` of confirmations, and assignments of declared clusters.
  * 13: Says that the hub's edge outlasts the leases on revocations before it acknowledges one.
+ *    Adds a hub's `dataCentre`, and a latency's `callers`.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.
@@ -44,6 +45,9 @@ export const OWN_ROOM_SINCE = 11;
 export const REGIONS_SINCE = 11;
 export const LEAN_SINCE = 12;
 export const REVOCATION_LEASES_SINCE = 13;
+export const EVIDENCE_SINCE = 13;
+/** The version of the catalog slices that are stored. The previous build must read them after a rollback. */
+export const STORED_SLICE_VERSION = 12;
 
 export interface VersionRange {
   readonly oldest: number;

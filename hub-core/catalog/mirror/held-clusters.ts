@@ -1,5 +1,5 @@
 /** Stores a mirror's clusters as plain objects. `PackedClusters` is the compact alternative. */
-import { type Check, type ClusterView, checksOf } from "../../base/machine/catalog-view.ts";
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { ServiceIndex } from "../view/service-index.ts";
 
@@ -8,7 +8,6 @@ export interface ClusterStore {
   values(): Iterable<ClusterView>;
   /** The clusters as they are now, however late the result is iterated. */
   snapshot(): Iterable<ClusterView>;
-  checks(): Iterable<Check>;
   services(): Iterable<string>;
   offering(service: string): Iterable<ClusterView>;
   put(view: ClusterView): void;
@@ -29,10 +28,6 @@ export class HeldClusters implements ClusterStore {
 
   snapshot(): Iterable<ClusterView> {
     return [...this.values()];
-  }
-
-  checks(): Iterable<Check> {
-    return checksOf(this.values());
   }
 
   services(): Iterable<string> {

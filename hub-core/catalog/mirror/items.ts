@@ -29,14 +29,19 @@ import {
   variant,
   Writer,
 } from "../../base/wire/codec.ts";
+import { EVIDENCE_SINCE } from "../../base/wire/versions.ts";
+import { measuringPlace } from "../view/position-of.ts";
 
 export const clusterBody = union({ cluster: clusterRecord });
 
-const { isLean: _, ...routedFields } = hubRecord.fields;
+const { isLean: _, dataCentre: __, ...routedFields } = hubRecord.fields;
 const routedHub = union({ hub: variant(hubRecord.tag, routedFields) });
 
-/** Leaves out `isLean`, so that the previous build reads the slices that this one has stored. */
-const hubBody: Codec<HubRecord> = { write: routedHub.write, read: (r) => ({ ...routedHub.read(r), isLean: false }) };
+/** Leaves out the newer fields, so that earlier builds read the slices that this one has stored. */
+const hubBody: Codec<HubRecord> = {
+  write: routedHub.write,
+  read: (r) => ({ ...routedHub.read(r), isLean: false, dataCentre: null }),
+};
 
 const KINDS = ["hub", "cluster", "links", "latency", "coordinator"] as const;
 
@@ -67,7 +72,11 @@ export type ItemKind = (typeof KINDS)[number];
 
 export function encodeItems(items: Iterable<Item>, protocolVersion: number): Uint8Array<ArrayBuffer> {
   const writer = Writer.borrow(protocolVersion);
-  for (const one of items) item.write(writer, one);
+  for (const one of items) {
+    // An older reader would take the callers' time for a report, and apply it to other services.
+    if (protocolVersion >= EVIDENCE_SINCE || one.kind !== "latency" || one.record.callers === 0)
+      item.write(writer, one);
+  }
   const bytes = writer.finish();
   writer.giveBack();
   return bytes;
@@ -92,7 +101,8 @@ export function hubItem(hub: HubView, since: number): Item {
     state,
     incarnation,
     since,
-    record: record && withoutVolatileFields(record),
+    // The item has the declared coordinates already, so those of its record are free to say where the hub runs.
+    record: record && { ...withoutVolatileFields(record), coordinates: measuringPlace(hub) },
   };
 }
 

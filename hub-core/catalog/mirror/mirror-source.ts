@@ -1,10 +1,9 @@
 /** The hub's side of mirroring. It computes catalog changes on demand, so it costs nothing while no edge polls. */
-import type { CatalogView, ClusterView, HubView, PairSum } from "../../base/machine/catalog-view.ts";
+import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId, Millis } from "../../base/types.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { ChangeJournal } from "../view/change-journal.ts";
-import { reportedIds } from "../view/position-of.ts";
-import { CheckSums } from "./check-sums.ts";
+import { measuringPlace } from "../view/position-of.ts";
 import {
   clusterItem,
   consulClusterItem,
@@ -68,8 +67,8 @@ export interface MirrorAnswer {
    * first.
    */
   readonly part?: SnapshotPart & { readonly isLast: boolean };
-  /** Set if the answer covers only these services. Without a snapshot, `sums` has only those that have changed. */
-  readonly only?: { readonly services: readonly string[]; readonly sums: readonly PairSum[] };
+  /** Set if the answer covers only these services. Edges of version 0.3.0 expect `sums`, which is empty. */
+  readonly only?: { readonly services: readonly string[]; readonly sums: readonly never[] };
 }
 
 const JOURNAL_ENTRIES = 4_096;
@@ -119,7 +118,6 @@ export class MirrorSource {
   #reviewedAt = -1;
   #whole: { readonly version: number; readonly form: Form; readonly bytes: Uint8Array<ArrayBuffer> } | null = null;
   #parts: Parts | null = null;
-  #sums: CheckSums | null = null;
 
   constructor(self: HubId, catalog: CatalogView) {
     this.#self = self;
@@ -152,40 +150,36 @@ export class MirrorSource {
   }
 
   #partialSnapshot({ services }: PartialRequest, form: Form): Content | null {
-    const clusters = this.#needsParts() && this.#clustersFor(services, reportedIds(this.#catalog), form);
+    const clusters = this.#needsParts() && this.#clustersFor(services, form);
     if (!clusters) return null;
-    this.#sums ??= new CheckSums(this.#catalog);
     const whole = encodeItems([...Array.from(this.#held.values(), ({ item }) => item), ...clusters], form.protocol);
-    return { whole, changes: new Uint8Array(), only: { services, sums: this.#sums.all() } };
+    return { whole, changes: new Uint8Array(), only: { services, sums: [] } };
   }
 
   #partialChanges({ services, standing, added }: PartialRequest, form: Form): Content | null {
     if (!this.#isFollowedAt(standing)) return null;
     const changed = this.#catalog.changedSince(standing.version);
     const others = this.#journal.since(standing.version)?.map((key) => this.#other(key));
-    const sums = this.#sums?.since(standing.version);
-    if (!changed || !others || !sums) return null;
-    const named = others.flatMap((item) => (item.kind === "latency" ? [item.record.from, item.record.to] : []));
-    const fresh = this.#clustersFor(added, named, form);
+    if (!changed || !others) return null;
+    const fresh = this.#clustersFor(added, form);
     if (!fresh) return null;
-    const [wanted, reported] = [new Set(services), changed.length > 0 ? reportedIds(this.#catalog) : null];
+    const wanted = new Set(services);
     // The hub does not know which clusters the edge has, and any of them may have dropped its service.
     const clusters = changed.map((id): Item => {
       const view = this.#catalog.cluster(id);
-      const isWanted = view && (reported?.has(id) || view.record.services.some(({ name }) => wanted.has(name)));
-      return isWanted ? itemOf(view, form) : { kind: "gone", what: "cluster", name: id };
+      const isWanted = view?.record.services.some(({ name }) => wanted.has(name));
+      return view && isWanted ? itemOf(view, form) : { kind: "gone", what: "cluster", name: id };
     });
     const changes = encodeItems([...others, ...clusters, ...fresh], form.protocol);
-    return { whole: null, changes, only: { services, sums } };
+    return { whole: null, changes, only: { services, sums: [] } };
   }
 
-  /** Returns the clusters of `services` and those among `ids`, or null if they are too many. */
-  #clustersFor(services: readonly string[], ids: Iterable<string>, form: Form): Item[] | null {
-    const catalog = this.#catalog;
-    const named = [...ids].flatMap((id) => catalog.cluster(id) ?? []);
+  /** Returns the clusters of `services`, or null if they are too many. */
+  #clustersFor(services: readonly string[], form: Form): Item[] | null {
     const views = new Map<ClusterId, ClusterView>();
-    for (const some of [named, ...services.map((name) => catalog.clustersOffering(name))])
-      for (const view of some) if (views.set(view.record.clusterId, view).size > MAX_PARTIAL_CLUSTERS) return null;
+    for (const name of services)
+      for (const view of this.#catalog.clustersOffering(name))
+        if (views.set(view.record.clusterId, view).size > MAX_PARTIAL_CLUSTERS) return null;
     return Array.from(views.values(), (view) => itemOf(view, form));
   }
 
@@ -302,6 +296,7 @@ function itemOf(view: ClusterView, { withConsul }: Form): Item {
   return withConsul ? consulClusterItem(view) : clusterItem(view);
 }
 
-function markOf({ record, ...hub }: HubView, since: Millis): string {
-  return JSON.stringify([hub, since, record?.startedAt, record?.cutOffSince, record?.draining]);
+function markOf(view: HubView, since: Millis): string {
+  const { record, ...hub } = view;
+  return JSON.stringify([hub, since, measuringPlace(view), record?.startedAt, record?.cutOffSince, record?.draining]);
 }

@@ -184,6 +184,7 @@ test("ROUTE-51: a partial mirror gives exactly the hub's answer, while other ser
     else if (round % 11 === 0)
       catalog.putLatency("h0", {
         kind: "latency",
+        callers: 0,
         from: `p${round}`,
         coordinates: anyPlace(),
         to: id,

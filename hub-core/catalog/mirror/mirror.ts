@@ -1,12 +1,5 @@
 /** The edge's copy of one hub's catalog, from which routes, watches and Consul's look-ups are answered. */
-import type {
-  CatalogView,
-  Check,
-  ClusterView,
-  Coordinator,
-  HubView,
-  PairSum,
-} from "../../base/machine/catalog-view.ts";
+import type { CatalogView, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
 import { type ClusterId, type HubId, type Millis, type RegionId, unreachable } from "../../base/types.ts";
 import type { LatencyRecord, LinksRecord, SummaryRecord } from "../../base/wire/catalog.ts";
 import { ChangeJournal } from "../view/change-journal.ts";
@@ -22,11 +15,8 @@ type Gone = Extract<Item, { kind: "gone" }>;
 
 export class Mirror implements CatalogView {
   readonly hubId: HubId;
-  readonly checkSums: Map<number, PairSum> | undefined;
   /** The services of a partial mirror. */
   #services: ReadonlySet<string> | null = null;
-  /** Counts the clusters that have joined a partial mirror. Their checks are new here, but not at the hub. */
-  #joined = 0;
   #version: number;
   #networkVersion: number;
   #changedAt: Millis;
@@ -41,7 +31,6 @@ export class Mirror implements CatalogView {
   constructor(answer: MirrorAnswer, clusters: ClusterStore = new HeldClusters()) {
     this.#clusters = clusters;
     this.hubId = answer.hub_id;
-    this.checkSums = answer.only && new Map();
     this.#cover(answer.only);
     this.#version = answer.version;
     this.#networkVersion = answer.network_version;
@@ -78,7 +67,6 @@ export class Mirror implements CatalogView {
     this.#cover(only);
     for (const item of items) {
       if (only && item.kind === "gone" && item.what === "cluster" && !this.cluster(item.name)) continue;
-      if (only && item.kind === "cluster" && !this.cluster(item.record.clusterId)) this.#joined += 1;
       const cluster = this.#take(item);
       if (cluster !== null) this.#journal.add(version, cluster);
     }
@@ -89,7 +77,7 @@ export class Mirror implements CatalogView {
   }
 
   get networkVersion(): number {
-    return this.#networkVersion + this.#joined;
+    return this.#networkVersion;
   }
 
   get changedAt(): Millis {
@@ -130,10 +118,6 @@ export class Mirror implements CatalogView {
     return this.#clusters.get(id);
   }
 
-  checks(): Iterable<Check> {
-    return this.#clusters.checks();
-  }
-
   services(): Iterable<string> {
     return this.#clusters.services();
   }
@@ -159,12 +143,7 @@ export class Mirror implements CatalogView {
   }
 
   #cover(only: MirrorAnswer["only"]): void {
-    if (!only) return;
-    this.#services = new Set(only.services);
-    for (const sum of only.sums) {
-      if (sum.count > 0) this.checkSums?.set(sum.pair, sum);
-      else this.checkSums?.delete(sum.pair);
-    }
+    if (only) this.#services = new Set(only.services);
   }
 
   /** Applies an item. Returns the cluster's id if the item concerns a cluster. */

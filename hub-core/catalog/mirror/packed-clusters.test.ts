@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { clusterView } from "../routing/testing/memory-catalog.ts";
-import { type ClusterStore, HeldClusters } from "./held-clusters.ts";
+import { HeldClusters } from "./held-clusters.ts";
 import { PackedClusters } from "./packed-clusters.ts";
 
 const name = fc.oneof(fc.constantFrom("a", "é", "eu-west", "1"), fc.string({ minLength: 1, maxLength: 20 }));
@@ -55,16 +55,6 @@ test("packed clusters and their snapshots read back unchanged after any puts and
         new Map([...views].map((view) => [view.record.clusterId, view] as const));
       expect(byId(packed.values())).toEqual(byId(held.values()));
       for (const [ofPacked, ofHeld] of snapshots) expect(byId(ofPacked)).toEqual(byId(ofHeld));
-      const checks = (store: ClusterStore) =>
-        new Set(
-          Array.from(store.checks(), ({ clusterId, owner, coordinates, checkRttMs }) => [
-            clusterId,
-            owner,
-            coordinates,
-            checkRttMs,
-          ]),
-        );
-      expect(checks(packed)).toEqual(checks(held));
       expect(new Set(packed.services())).toEqual(new Set(held.services()));
       for (const service of held.services())
         expect(byId(packed.offering(service))).toEqual(byId(held.offering(service)));

@@ -2,8 +2,8 @@
  * Stores an edge's clusters as packed bytes. Objects would need 14 times as much memory, and an isolate has only 128
  * MB. Records are decoded on demand. Routing decisions read the router's own tables instead.
  */
-import type { Check, ClusterView } from "../../base/machine/catalog-view.ts";
-import type { ClusterId, Coordinates, DurationMs, HubId } from "../../base/types.ts";
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
+import type { ClusterId } from "../../base/types.ts";
 import { hashBytes } from "../../base/wire/bytes.ts";
 import {
   type ClusterRecord,
@@ -23,13 +23,17 @@ import { RowList } from "./row-list.ts";
 import { SharedParts } from "./shared-parts.ts";
 import { SELF, SharedTexts, SharingReader, SharingWriter } from "./shared-texts.ts";
 
-/**
- * The fields that the latency model reads from every cluster. They come first in a record, so that the rest need not be
- * decoded.
- */
-const check = struct({ owner: id, coordinates, checkRttMs: nullable(rtt) });
 /** Fields that differ between otherwise identical clusters. The remaining fields are deduplicated. */
-const own = struct({ vouched: bool, incarnation: uint, stateSince: uint, updatedAt: uint, load });
+const own = struct({
+  owner: id,
+  vouched: bool,
+  coordinates,
+  checkRttMs: nullable(rtt),
+  incarnation: uint,
+  stateSince: uint,
+  updatedAt: uint,
+  load,
+});
 const ownOfService = struct({ load, demand: load });
 
 const NOTHING_OWN = {
@@ -43,25 +47,6 @@ const NOTHING_OWN = {
 } satisfies Partial<ClusterRecord>;
 const LEAST_BYTES = 4_096;
 const GROWTH = 1.05;
-
-/** Decodes the cluster id lazily, because most scans do not need it. */
-class PackedCheck implements Check {
-  readonly owner: HubId;
-  readonly coordinates: Coordinates;
-  readonly checkRttMs: DurationMs | null;
-  readonly #name: () => ClusterId;
-
-  constructor({ owner, coordinates, checkRttMs }: Omit<Check, "clusterId">, name: () => ClusterId) {
-    this.owner = owner;
-    this.coordinates = coordinates;
-    this.checkRttMs = checkRttMs;
-    this.#name = name;
-  }
-
-  get clusterId(): ClusterId {
-    return this.#name();
-  }
-}
 
 export class PackedClusters implements ClusterStore {
   readonly #texts = new SharedTexts();
@@ -105,15 +90,6 @@ export class PackedClusters implements ClusterStore {
       yield this.#decode(new SharingReader(this.#texts, bytes.subarray(starts.at(i)), NEWEST_VERSION));
   }
 
-  *checks(): Iterable<Check> {
-    for (let row = 0; row < this.#starts.size; row++) {
-      if (this.#lengths.at(row) === 0) continue;
-      const reader = this.#readerAt(row);
-      reader.passOver();
-      yield new PackedCheck(check.read(reader), () => this.#readerAt(row).writtenOut());
-    }
-  }
-
   services(): Iterable<string> {
     return this.#offering.keys();
   }
@@ -154,12 +130,11 @@ export class PackedClusters implements ClusterStore {
 
   #decode(reader: SharingReader): ClusterView {
     const clusterId = reader.writtenOut();
-    const { owner, ...checked } = check.read(reader);
-    const { vouched, ...mine } = own.read(reader);
+    const { owner, vouched, ...mine } = own.read(reader);
     const record = clusterBody.read(this.#alike.read(reader, this.#texts));
     const services = record.services.map((service) => ({ ...service, ...ownOfService.read(reader) }));
     const endpoints = record.endpoints.map(({ url, weight }) => ({ url: url.replaceAll(SELF, clusterId), weight }));
-    return { owner, vouched, record: Object.assign(record, { clusterId, ...checked, ...mine, services, endpoints }) };
+    return { owner, vouched, record: Object.assign(record, { clusterId, ...mine, services, endpoints }) };
   }
 
   #write(row: number, key: Uint8Array, { owner, vouched, record }: ClusterView): void {
@@ -171,8 +146,7 @@ export class PackedClusters implements ClusterStore {
     const services = record.services.map((service) => ({ ...service, load: 0, demand: 0 }));
     writer.cut(0);
     writer.raw(key);
-    check.write(writer, { owner, ...record });
-    own.write(writer, { vouched, ...record });
+    own.write(writer, { owner, vouched, ...record });
     this.#alike.write(writer, (part) => clusterBody.write(part, { ...record, ...NOTHING_OWN, services, endpoints }));
     for (const service of record.services) ownOfService.write(writer, service);
     const bytes = writer.finish();

@@ -60,11 +60,6 @@ export class SharingReader extends Reader {
     return super.text(this.varint());
   }
 
-  /** Skips a string that was written without interning. */
-  passOver(): void {
-    for (let left = this.varint(); left > 0; left--) this.u8();
-  }
-
   override text(length: number): string {
     return length === SHARED ? this.#shared.at(this.varint()) : super.text(length);
   }

@@ -6,8 +6,7 @@ import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.t
 import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { hash32 } from "../../base/random.ts";
 import type { ClusterId } from "../../base/types.ts";
-import { CLUSTER_DEFAULTS } from "../../base/wire/catalog.ts";
-import { clusterItem, encodeItems, hubItem, type Item, latencyItem, linksItem } from "./items.ts";
+import { clusterItem, encodeItems, hubItem, type Item, latencyItem, latencyName, linksItem } from "./items.ts";
 
 export interface Section {
   readonly digest: string;
@@ -38,14 +37,15 @@ export class SliceSource {
     this.#catalog = catalog;
   }
 
-  /** If two sections contain the same cluster, the later one counts. */
   sections(services: readonly string[], namespaces: Namespaces, protocol: number): Section[] {
     const catalog = this.#catalog;
     const scope = JSON.stringify(namespaces);
     return [
       this.#section("hubs", protocol, () => cutHubs(catalog)),
       this.#section("links", protocol, () => cutLinks(catalog)),
-      this.#section(`measurements/${scope}`, protocol, () => cutMeasurements(catalog, namespaces)),
+      this.#section(`measurements/${scope}/${services}`, protocol, () =>
+        cutMeasurements(catalog, services, namespaces),
+      ),
       ...services.map((name) =>
         this.#section(`service/${name}/${scope}`, protocol, () => cutService(catalog, name, namespaces)),
       ),
@@ -116,45 +116,23 @@ function cutLinks(catalog: CatalogView): Cut {
   };
 }
 
-/**
- * The latency model learns from the round trips to all clusters, so a caller needs them all to predict what the edge predicts. Each
- * measured cluster is reduced to its position and its hub. Outside the caller's namespaces it also loses its id.
- */
-function cutMeasurements(catalog: CatalogView, namespaces: Namespaces): Cut {
+/** The reported round trips that end at a hub, or at a cluster of the slice. */
+function cutMeasurements(catalog: CatalogView, services: readonly string[], namespaces: Namespaces): Cut {
   const { networkVersion } = catalog;
-  const reports = sortedBy(catalog.latencies(), ({ origin, record }) => `${origin}|${record.from}|${record.to}`);
-  const reported = new Set(reports.flatMap(({ record }) => [record.from, record.to]));
-  const isHidden = (id: ClusterId): boolean => namespaces !== null && !isVisible(catalog.cluster(id), namespaces);
-  const names = new Map<ClusterId, string>();
-  const items: Item[] = [];
-  for (const check of sortedBy(catalog.checks(), ({ clusterId }) => clusterId)) {
-    const { owner, coordinates, checkRttMs } = check;
-    if (checkRttMs === null && !reported.has(check.clusterId)) continue;
-    const clusterId = isHidden(check.clusterId) ? `#${names.size}` : check.clusterId;
-    names.set(check.clusterId, clusterId);
-    const record = {
-      ...CLUSTER_DEFAULTS,
-      coordinates,
-      checkRttMs,
-      reason: "",
-      clusterId,
-      homeHub: owner,
-      region: "-",
-      endpoints: [],
-      services: [],
-    };
-    items.push(clusterItem({ owner, vouched: true, record }));
-  }
-  for (const { origin, record } of reports) {
-    const to = catalog.hub(record.to) ? record.to : names.get(record.to);
-    const from = catalog.hub(record.from) ? record.from : (names.get(record.from) ?? record.from);
-    if (to !== undefined) items.push(latencyItem(origin, { ...record, from, to }));
-  }
-  const hasMovedNamespace = (id: ClusterId): boolean => names.has(id) && isHidden(id) === (names.get(id) === id);
-  return {
-    items,
-    isOutdated: (changed) => catalog.networkVersion !== networkVersion || changed.some(hasMovedNamespace),
+  const isInSlice = (id: ClusterId): boolean => {
+    const cluster = catalog.cluster(id);
+    return isVisible(cluster, namespaces) && cluster.record.services.some(({ name }) => services.includes(name));
   };
+  const reports = sortedBy(catalog.latencies(), ({ origin, record }) => latencyName(origin, record));
+  const wanted = new Map(reports.map(({ record: { to } }) => [to, catalog.hub(to) !== undefined || isInSlice(to)]));
+  const items = reports.flatMap(({ origin, record }, index) => {
+    const source = catalog.cluster(record.from);
+    // A report may start at a cluster of another namespace, whose id the caller must not see.
+    const from = source && !covers(namespaces, source.record.namespace) ? `#${index}` : record.from;
+    return wanted.get(record.to) ? latencyItem(origin, { ...record, from }) : [];
+  });
+  const hasChanged = (id: ClusterId): boolean => wanted.get(id) === !isInSlice(id);
+  return { items, isOutdated: (changed) => catalog.networkVersion !== networkVersion || changed.some(hasChanged) };
 }
 
 function cutService(catalog: CatalogView, service: string, namespaces: Namespaces): Cut {
@@ -168,7 +146,7 @@ function cutService(catalog: CatalogView, service: string, namespaces: Namespace
   };
 }
 
-function isVisible(cluster: ClusterView | undefined, namespaces: Namespaces): boolean {
+function isVisible(cluster: ClusterView | undefined, namespaces: Namespaces): cluster is ClusterView {
   return cluster !== undefined && covers(namespaces, cluster.record.namespace);
 }
 

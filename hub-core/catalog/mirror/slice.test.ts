@@ -64,6 +64,7 @@ test("after any changes, a slice decides like the catalog and names no cluster o
         else
           catalog.putLatency(`h${step}`, {
             kind: "latency",
+            callers: 0,
             from: "Lyon",
             coordinates: LYON,
             to: id,

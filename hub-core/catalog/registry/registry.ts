@@ -601,7 +601,9 @@ export class Registry {
 
   /** Appends a record to this hub's log. Returns false if the limit for this kind of record is reached. */
   publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean {
-    return this.#log.publish({ key, body, priority, expiresAt, durable: this.#store.kinds.isDurable(key) }, ctx);
+    // The times of callers expire within two minutes, so storing them would only cost writes.
+    const durable = this.#store.kinds.isDurable(key) && !(body.kind === "latency" && body.callers > 0);
+    return this.#log.publish({ key, body, priority, expiresAt, durable }, ctx);
   }
 
   /** Publishes a feature's record, with the key, priority and expiry that its kind declares. */

@@ -390,6 +390,20 @@ test("REG-25: links are published with their minimum round trip on every signifi
   expect(told()).toBe(8);
 });
 
+test("REG-25: a link that slows down by 100 ms is published within 40 s, and its recovery at once", () => {
+  const world = new World({ hubs: [hub("h", "local", "r", null)] });
+  const node = world.node("h");
+  const measure = (rttMs: number, times: number) => {
+    for (let i = 0; i < times; i++) {
+      world.run(5_000);
+      const links = [{ peer: "p", rttMs, loss: 0, utilisation: 0 }];
+      node.registry.selfRecords.setLinks(links, contextAt(world.now, world.outbox(node)));
+    }
+    return [...node.registry.catalog.links()].map(({ record }) => record.links[0]?.rttMs);
+  };
+  expect([measure(70, 20), measure(170, 6), measure(170, 1), measure(70, 1)].flat()).toEqual([70, 70, 170, 70]);
+});
+
 test("REG-25: link round-trip times survive a restart despite slow first samples", () => {
   const world = new World({ hubs: [hub("h", "local", "r", null)] });
   const node = world.node("h");
@@ -453,7 +467,15 @@ test("REG-6: the hub's own log has a limit for each kind: latencies are refused,
   const publish = (key: string, body: Parameters<typeof node.registry.publish>[1]) =>
     node.registry.publish(key, body, "bulk", world.now + 60_000, contextAt(world.now, world.outbox(node)));
   const latency = (i: number) =>
-    publish(`latency/x${i}/y`, { kind: "latency", from: `x${i}`, coordinates: null, to: "y", rttMs: 1, observedAt: 1 });
+    publish(`latency/x${i}/y`, {
+      kind: "latency",
+      callers: 0,
+      from: `x${i}`,
+      coordinates: null,
+      to: "y",
+      rttMs: 1,
+      observedAt: 1,
+    });
   for (let i = 0; i < 1_000; i++) expect(latency(i)).toBe(true);
   expect(latency(1_000)).toBe(false);
   expect(latency(7)).toBe(true);

@@ -20,7 +20,7 @@ const places = fc.record({
   longitude: fc.double({ min: -180, max: 180, noNaN: true }),
 });
 
-test("ROUTE-40: the map names each waypoint once, its corridors lead to waypoints, and each is reached from each", () => {
+test("LAT-1: the map names each waypoint once, its corridors lead to waypoints, and each is reached from each", () => {
   const names = WAYPOINTS.map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
   for (const { name, onwards } of WAYPOINTS) {
@@ -33,7 +33,7 @@ test("ROUTE-40: the map names each waypoint once, its corridors lead to waypoint
     expect(pathSourceOf(pathEndOf(unitVector(from))).toWaypoint.every(Number.isFinite)).toBe(true);
 });
 
-test("ROUTE-40: cable distance is symmetric and never shorter than the great circle", () => {
+test("LAT-1: cable distance is symmetric and never shorter than the great circle", () => {
   fc.assert(
     fc.property(places, places, (a, b) => {
       const km = way(a, b);
@@ -43,13 +43,13 @@ test("ROUTE-40: cable distance is symmetric and never shorter than the great cir
   );
 });
 
-test("ROUTE-40: oceans with cables are crossed straight, those without are gone round", () => {
+test("LAT-1: oceans with cables are crossed straight, those without are gone round", () => {
   expect(detour(LONDON, NEW_YORK)).toBeLessThan(1.5);
   expect(detour(SAO_PAULO, CAPE_TOWN)).toBeGreaterThan(2);
   expect(detour(SAO_PAULO, MUMBAI)).toBeGreaterThan(1.6);
 });
 
-test("ROUTE-40: nearby places are connected overland, regardless of waypoints", () => {
+test("LAT-1: nearby places are connected overland, regardless of waypoints", () => {
   const yakutsk = { latitude: 62, longitude: 129.7 };
   const magadan = { latitude: 59.6, longitude: 150.8 };
   expect(detour(yakutsk, magadan)).toBeCloseTo(1.5, 1);

@@ -4,6 +4,7 @@
  * no cable.
  */
 
+import type { Coordinates } from "../../base/types.ts";
 import { arcKm, fibreMs, type UnitVector, unitVector } from "../view/great-circle.ts";
 import { WAYPOINTS } from "./cable-map.ts";
 import { shortestPathTree } from "./dijkstra.ts";
@@ -86,6 +87,11 @@ export function cableKm(from: PathSource, to: PathEnd): number {
 /** Estimates the round-trip time in ms from the cable distance alone. */
 export function geographicMs(from: PathSource, to: PathEnd): number {
   return fibreMs(cableKm(from, to)) + BASE_MS;
+}
+
+/** Like `geographicMs`, for a single pair of places. */
+export function mapMs(from: Coordinates, to: Coordinates): number {
+  return geographicMs(pathSourceOf(pathEndOf(unitVector(from))), pathEndOf(unitVector(to)));
 }
 
 /** The distances in km from one waypoint to all. They are computed on demand, because all pairs would delay every start. */

@@ -2,7 +2,9 @@
  * Explains a decision by listing each candidate with its score terms or the rule that removed it. Uses the same inputs
  * as `decide`.
  */
+import { isoTime } from "../../base/time/iso-time.ts";
 import { type CandidateTable, termsAt } from "./candidate-table.ts";
+import type { Evidence, EvidenceKind } from "./evidence.ts";
 import { type LatencyColumn, slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
 import { RULES, type RuleName, removedBy, type Verdicts } from "./rules.ts";
@@ -16,12 +18,22 @@ export interface ExplainedCandidate {
   readonly score?: number;
   /** The terms add up to the score exactly, in any order. */
   readonly terms?: { readonly latency: number } & FixedTerms;
+  /** The measurement behind the latency term. Absent if that term comes from the map. */
+  readonly evidence?: ExplainedEvidence;
   /** Set if the candidate counted as tied with the best. See `Selection`. */
   readonly equal?: true;
   /** Fraction of the cluster's capacity that is in use. */
   readonly load?: number;
   /** Client demand as a multiple of the cluster's capacity. */
   readonly demand?: number;
+}
+
+interface ExplainedEvidence {
+  readonly kind: EvidenceKind;
+  readonly source: string;
+  readonly to: string;
+  readonly rtt_ms: number;
+  readonly observed_at: string;
 }
 
 export interface Explanation {
@@ -59,13 +71,23 @@ function explained({ table, verdicts, latency, strategy }: DecisionInputs, row: 
   const cluster_id = cluster.record.clusterId;
   const rule = removedBy(table, verdicts, row);
   if (rule !== null) return { cluster_id, eligible: false, filtered_by: rule };
-  const latencyTerm = latency.terms[slotAt(table, latency, row)] as number;
+  const slot = slotAt(table, latency, row);
+  const latencyTerm = latency.terms[slot] as number;
+  const evidence = latency.evidence.get(slot);
   return {
     cluster_id,
     eligible: true,
     score: scoreAt(table, latency, strategy, row),
     terms: { latency: latencyTerm, ...termsAt(table, row, strategy) },
+    ...(evidence && { evidence: explainedEvidence(evidence, table) }),
     load: effectiveLoad(cluster, offered),
     demand: offered.demand,
   };
+}
+
+function explainedEvidence(evidence: Evidence, { candidates, rowOf }: CandidateTable): ExplainedEvidence {
+  const { kind, source, to, rttMs, observedAt } = evidence;
+  // A check's time is part of the cluster's record, which is renewed more often than the column.
+  const checked = kind === "check" ? candidates[rowOf.get(to) as number]?.cluster.record.updatedAt : undefined;
+  return { kind, source, to, rtt_ms: rttMs, observed_at: isoTime(checked ?? observedAt) };
 }

@@ -7,7 +7,7 @@ import type { HubId } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { unitVector } from "../view/great-circle.ts";
 import { buildGraph, type Graph, type NodePath } from "./graph.ts";
-import type { ClientVantage, LatencyModel, Location } from "./latency-model.ts";
+import { type ClientVantage, type LatencyModel, type Location, locationOf, predict } from "./latency-model.ts";
 
 type EdgeKind = "parent" | "sibling" | "link";
 
@@ -111,9 +111,9 @@ function estimator(hubs: readonly HubView[], model: LatencyModel): Estimate {
   const clients: ClientVantage[] = [];
   const locations: Location[] = [];
   return (a, b) => {
-    clients[a] ??= model.client({ ...(hubs[a] as HubView).coordinates, source: "request" });
-    locations[b] ??= model.location((hubs[b] as HubView).coordinates);
-    return model.predict(clients[a], locations[b]).ms;
+    clients[a] ??= model.client((hubs[a] as HubView).coordinates);
+    locations[b] ??= locationOf((hubs[b] as HubView).coordinates);
+    return predict(clients[a], locations[b]).ms;
   };
 }
 

@@ -1,11 +1,13 @@
 /** Public API of routing. Other modules import only this file. */
 export { NO_ACTIVE_CLUSTER, noActiveCluster } from "./active.ts";
+export { type CallerReport, CallerVotes } from "./caller-votes.ts";
 export { choicesOf } from "./choices.ts";
+export { EVIDENCE_KINDS, EVIDENCE_MS, MAX_PATHS } from "./evidence.ts";
 export { vantageKey } from "./latency-column.ts";
 export { REPORT_FRESH_MS } from "./latency-model.ts";
-export { LATENCY_PROBE_INTERVAL_MS, LatencyProber } from "./latency-prober.ts";
-export { latencyRecords, shorterThan } from "./latency-report.ts";
+export { latencyRecords, MAX_RTT_MS } from "./latency-report.ts";
 export {
+  askedOf,
   type LatencyObservation,
   MAX_EXCLUDED,
   MAX_LIMIT,
@@ -17,6 +19,7 @@ export {
 } from "./question.ts";
 export {
   askRouter,
+  expectedMs,
   type RouteAnswer,
   Router,
   type RoutingAnswers,

@@ -1,18 +1,31 @@
 /**
  * Expected latencies from one client to all candidates of a table. There is one slot per location, and one per cluster
- * that was measured directly from the client's place. Load changes do not invalidate it.
+ * for which there is evidence. Load changes do not invalidate it.
  */
 
+import type { DurationMs } from "../../base/types.ts";
 import { cellKey, cellOf } from "../view/great-circle.ts";
-import type { CandidateTable } from "./candidate-table.ts";
+import { mapMs } from "./cable-distance.ts";
+import type { Candidate, CandidateTable } from "./candidate-table.ts";
+import {
+  accessDelayMs,
+  CLEARLY_MS,
+  EVIDENCE_KINDS,
+  type Evidence,
+  isImpossible,
+  type OwnPaths,
+  undercuts,
+} from "./evidence.ts";
 import {
   type ClientVantage,
   LATENCY_SOURCES,
-  type LatencyModel,
   type LatencySource,
   type Location,
+  type Prediction,
+  predict,
+  type Reported,
 } from "./latency-model.ts";
-import type { Position, Strategy } from "./question.ts";
+import type { Position, RouteQuestion, Strategy } from "./question.ts";
 import { STRATEGY_WEIGHTS, term } from "./score.ts";
 
 export interface LatencyColumn {
@@ -24,9 +37,12 @@ export interface LatencyColumn {
   readonly terms: Float32Array;
   /** Index into LATENCY_SOURCES. */
   readonly source: Uint8Array;
+  /** By slot. The time of any other slot comes from the map. */
+  readonly evidence: ReadonlyMap<number, Evidence>;
 }
 
-const MEASURED = LATENCY_SOURCES.indexOf("measured");
+/** The parts of a question on which a column depends. */
+export type Viewpoint = Pick<RouteQuestion, "position" | "strategy" | "own" | "isStale">;
 
 /** Cache key for a client position. Clients with the same key get the same latency predictions. */
 export function vantageKey(position: Position): string {
@@ -34,42 +50,100 @@ export function vantageKey(position: Position): string {
 }
 
 /** Cache key for a column, valid while the table's shape and the latency model are unchanged. */
-export function columnKey(position: Position, strategy: Strategy): string {
-  return `${STRATEGY_WEIGHTS[strategy].latency}/${vantageKey(position)}`;
+export function columnKey({ position, strategy, own, isStale }: Viewpoint): string {
+  return `${STRATEGY_WEIGHTS[strategy].latency}/${isStale ? "stale" : ""}/${own?.key ?? ""}/${vantageKey(position)}`;
 }
 
-/**
- * Predicts the latency from one client to every candidate. `locations` are the table's locations, prepared with
- * `model.location`.
- */
+/** Predicts the latency from one client to every candidate. `locations` are the table's, prepared by `locationOf`. */
 export function buildLatencyColumn(
   table: CandidateTable,
   locations: readonly Location[],
-  model: LatencyModel,
   client: ClientVantage,
   strategy: Strategy,
+  own?: OwnPaths,
 ): LatencyColumn {
-  const reported = [...(client.reports ?? [])].flatMap(([id, ms]) => {
-    const row = table.rowOf.get(id);
-    return row === undefined ? [] : [{ row, ms }];
-  });
-  const slots = locations.length + reported.length;
+  const slots = locations.map((location) => predict(client, location));
+  const estimateOf = (row: number): DurationMs => (slots[table.locationOf[row] as number] as Prediction).ms;
+  const measured = evidenceByRow(table, client, own, estimateOf);
+  const slotOf = measured.size === 0 ? null : table.locationOf.slice();
+  if (slotOf) for (const [row, prediction] of withNeighbours(table, measured)) slotOf[row] = slots.push(prediction) - 1;
+  const delayMs = own ? accessDelayOf(table, own) : 0;
+  const expected = Float32Array.from(slots, ({ ms, evidence }) => term(isOwn(evidence) ? ms : ms + delayMs));
   const weight = STRATEGY_WEIGHTS[strategy].latency;
-  const slotOf = reported.length === 0 ? null : table.locationOf.slice();
-  const expected = new Float32Array(slots);
-  const source = new Uint8Array(slots);
-  locations.forEach((location, slot) => {
-    const prediction = model.predict(client, location);
-    expected[slot] = term(prediction.ms);
-    source[slot] = LATENCY_SOURCES.indexOf(prediction.source);
+  return {
+    slotOf,
+    expected,
+    terms: expected.map((ms) => term(ms * weight)),
+    source: Uint8Array.from(slots, ({ source }) => LATENCY_SOURCES.indexOf(source)),
+    evidence: new Map(slots.flatMap(({ evidence }, slot) => (evidence ? [[slot, evidence] as const] : []))),
+  };
+}
+
+/** Returns the strongest usable evidence about each cluster that has some. */
+function evidenceByRow(
+  table: CandidateTable,
+  { reported, checkers }: ClientVantage,
+  own: OwnPaths | undefined,
+  estimateOf: (row: number) => DurationMs,
+): Map<number, Evidence> {
+  const best = new Map<number, Evidence>();
+  const offer = (evidence: Reported): void => {
+    const { kind, from, to, rttMs } = evidence;
+    const row = table.rowOf.get(to);
+    if (row === undefined || (from && isImpossible(from, recordAt(table, row).coordinates, rttMs))) return;
+    if ((kind === "response" || kind === "check") && !undercuts(rttMs, estimateOf(row))) return;
+    const known = best.get(row);
+    if (!known || EVIDENCE_KINDS.indexOf(kind) < EVIDENCE_KINDS.indexOf(known.kind)) best.set(row, evidence);
+  };
+  if (own) for (const path of own.paths) offer({ ...path, source: "this caller", from: own.at });
+  for (const evidence of reported.values()) offer(evidence);
+  for (const { cluster } of checkers.size === 0 ? [] : table.candidates) {
+    const { clusterId: to, checkRttMs: rttMs, updatedAt: observedAt } = cluster.record;
+    const from = checkers.get(cluster.owner);
+    if (from && rttMs !== null) offer({ kind: "check", source: cluster.owner, to, rttMs, observedAt, from });
+  }
+  return best;
+}
+
+/**
+ * Gives the clusters of one namespace at one location the same time, unless one is clearly slower or was reported to
+ * differ. Otherwise noise, or the mere lack of a measurement, would override their weights.
+ */
+function withNeighbours(table: CandidateTable, measured: ReadonlyMap<number, Evidence>): Map<number, Prediction> {
+  const groupOf = (row: number): string => `${table.locationOf[row]}/${recordAt(table, row).namespace}`;
+  const fastest = new Map<string, Evidence>();
+  for (const [row, evidence] of measured) {
+    const known = fastest.get(groupOf(row));
+    if (!known || (evidence.rttMs - known.rttMs || (evidence.to < known.to ? -1 : 1)) < 0)
+      fastest.set(groupOf(row), evidence);
+  }
+  const locations = new Set(Array.from(measured.keys(), (row) => table.locationOf[row]));
+  const predictions = new Map<number, Prediction>();
+  table.locationOf.forEach((location, row) => {
+    const shared = locations.has(location) && fastest.get(groupOf(row));
+    if (!shared) return;
+    const its = measured.get(row);
+    const evidence = its && (its.kind === "report" || its.rttMs > shared.rttMs + CLEARLY_MS) ? its : shared;
+    predictions.set(row, { ms: evidence.rttMs, source: its ? "measured" : "estimated", evidence });
   });
-  reported.forEach(({ row, ms }, i) => {
-    const slot = locations.length + i;
-    if (slotOf) slotOf[row] = slot;
-    expected[slot] = term(ms);
-    source[slot] = MEASURED;
-  });
-  return { slotOf, expected, terms: expected.map((ms) => term(ms * weight)), source };
+  return predictions;
+}
+
+function accessDelayOf(table: CandidateTable, { at, paths }: OwnPaths): DurationMs {
+  return accessDelayMs(
+    paths.flatMap(({ to, kind, rttMs }) => {
+      const row = table.rowOf.get(to);
+      return row === undefined || kind !== "connection" ? [] : rttMs - mapMs(at, recordAt(table, row).coordinates);
+    }),
+  );
+}
+
+function isOwn(evidence: Evidence | null): boolean {
+  return evidence?.kind === "connection" || evidence?.kind === "response";
+}
+
+function recordAt(table: CandidateTable, row: number): Candidate["cluster"]["record"] {
+  return (table.candidates[row] as Candidate).cluster.record;
 }
 
 export function slotAt(table: CandidateTable, column: LatencyColumn, row: number): number {

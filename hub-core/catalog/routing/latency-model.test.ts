@@ -1,36 +1,78 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { greatCircleKm } from "../../base/network/great-circle.ts";
+import { fibreRttMs, greatCircleKm } from "../../base/network/great-circle.ts";
 import type { Coordinates } from "../../base/types.ts";
 import type { LatencyRecord } from "../../base/wire/catalog.ts";
-import { arcKm, fibreMs, unitVector } from "../view/great-circle.ts";
-import { geographicMs, pathEndOf, pathSourceOf } from "./cable-distance.ts";
-import { factor, solve } from "./cholesky.ts";
-import { Kriging } from "./kriging.ts";
-import { LatencyModel, REPORT_FRESH_MS } from "./latency-model.ts";
-import { latencyRecords } from "./latency-report.ts";
+import { NEWEST_VERSION, STORED_SLICE_VERSION } from "../../base/wire/versions.ts";
+import { SliceCopy, SliceSource } from "../mirror/index.ts";
+import { hubRecord } from "../registry/records/records.test-helper.ts";
+import { arcKm, unitVector } from "../view/great-circle.ts";
+import { EVIDENCE_MS, type MeasuredPath, ownPaths } from "./evidence.ts";
+import { REPORT_FRESH_MS } from "./latency-model.ts";
+import type { RouteQuestion } from "./question.ts";
+import type { Router } from "./router.ts";
 import { clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
+import { plainQuestion } from "./testing/question.ts";
+import { routerOver } from "./testing/router.ts";
 
-const LONDON = { latitude: 51.5, longitude: -0.1 };
-const PARIS = { latitude: 48.85, longitude: 2.35 };
-const TOKYO = { latitude: 35.7, longitude: 139.7 };
-const OSAKA = { latitude: 34.7, longitude: 135.5 };
+const AT = {
+  dublin: { latitude: 53.35, longitude: -6.25 },
+  london: { latitude: 51.5, longitude: -0.1 },
+  reading: { latitude: 51.45, longitude: -0.95 },
+  frankfurt: { latitude: 50.1, longitude: 8.7 },
+  virginia: { latitude: 39, longitude: -77.5 },
+  singapore: { latitude: 1.35, longitude: 103.8 },
+  miami: { latitude: 25.75, longitude: -80.2 },
+  saoPaulo: { latitude: -23.55, longitude: -46.65 },
+};
+type Name = keyof typeof AT;
 
 const places = fc.record({
   latitude: fc.double({ min: -90, max: 90, noNaN: true }),
   longitude: fc.double({ min: -180, max: 180, noNaN: true }),
 });
 
-function geographic(from: Coordinates, to: Coordinates): number {
-  return geographicMs(pathSourceOf(pathEndOf(unitVector(from))), pathEndOf(unitVector(to)));
+function catalogOf(...names: Name[]): MemoryCatalog {
+  const catalog = new MemoryCatalog();
+  for (const name of names) catalog.putCluster(clusterView(name, { at: AT[name] }));
+  return catalog;
 }
 
-function report(from: string, to: string, rttMs: number, observedAt = 0): LatencyRecord {
-  return { kind: "latency", from, coordinates: null, to, rttMs, observedAt };
+function explained(router: Router, from: Coordinates, more: Partial<RouteQuestion> = {}, now = 0) {
+  const reply = router.route({ ...plainQuestion("api", from), explain: true, ...more }, now, 0);
+  if (!reply.ok) throw new Error(reply.problem.detail);
+  const eligible = reply.value.explain?.candidates.filter(({ eligible }) => eligible) ?? [];
+  return {
+    chosen: reply.value.chosen,
+    ms: Object.fromEntries(eligible.map(({ cluster_id, terms }) => [cluster_id, terms?.latency as number])),
+    evidence: Object.fromEntries(eligible.map(({ cluster_id, evidence }) => [cluster_id, evidence])),
+  };
 }
 
-describe("geography", () => {
-  test("ROUTE-40: distances from unit vectors are the haversine's", () => {
+const seen = (catalog: MemoryCatalog, from: Coordinates, more: Partial<RouteQuestion> = {}, now = 0) =>
+  explained(routerOver(catalog), from, more, now);
+
+function report(from: Name, to: string, rttMs: number, more: Partial<LatencyRecord> = {}): LatencyRecord {
+  return { kind: "latency", from, coordinates: AT[from], to, rttMs, observedAt: 0, callers: 0, ...more };
+}
+
+function own(from: Name, times: Record<string, number>, kind: MeasuredPath["kind"] = "connection") {
+  const paths = Object.entries(times).map(([to, rttMs]) => ({ to, kind, rttMs, observedAt: 7_000 }));
+  return { own: ownPaths(AT[from], paths) };
+}
+
+/** Adds two hubs of different regions, and the times that each has for their link. */
+function linked(catalog: MemoryCatalog, a: Name, b: Name, there: number, back = there, suffix = ""): MemoryCatalog {
+  const [one, other] = [`hub-${a}${suffix}`, `hub-${b}${suffix}`];
+  return catalog
+    .putHub(hubView({ hubId: one, at: AT[a], region: a }))
+    .putHub(hubView({ hubId: other, at: AT[b], region: b }))
+    .putLinks(one, [{ peer: other, rttMs: there, loss: 0, utilisation: 0 }])
+    .putLinks(other, [{ peer: one, rttMs: back, loss: 0, utilisation: 0 }]);
+}
+
+describe("the map", () => {
+  test("LAT-1: distances from unit vectors are the haversine's", () => {
     fc.assert(
       fc.property(places, places, (a, b) => {
         // Near the antipode both forms lose digits: asin is steep there.
@@ -39,249 +81,201 @@ describe("geography", () => {
     );
   });
 
-  test("ROUTE-40: with nothing measured, a prediction is geographic and never faster than light in fibre", () => {
-    const model = LatencyModel.of(new MemoryCatalog());
+  test("LAT-2: no expected time is faster than light, whatever was measured", () => {
+    const time = fc.double({ min: 0.1, max: 400, noNaN: true });
     fc.assert(
-      fc.property(places, places, (a, b) => {
-        const { ms, source } = model.between(a, b);
-        expect(source).toBe("geographic");
-        expect(ms).toBeGreaterThanOrEqual(fibreMs(greatCircleKm(a, b)) - 0.1);
-      }),
-    );
-  });
-});
-
-describe("a round trip faster than light", () => {
-  const NAIROBI = { latitude: -1.29, longitude: 36.82 };
-  const JOHANNESBURG = { latitude: -26.2, longitude: 28.05 };
-  const floor = fibreMs(greatCircleKm(NAIROBI, JOHANNESBURG));
-  /** Hubs of one region that run in one room, though they state two cities. */
-  const oneRoom = (): MemoryCatalog =>
-    new MemoryCatalog()
-      .putHub(hubView({ hubId: "nbo", at: NAIROBI }))
-      .putHub(hubView({ hubId: "jnb", at: JOHANNESBURG }))
-      .putLinks("nbo", [{ peer: "jnb", rttMs: 1, loss: 0, utilisation: 0 }]);
-
-  test("ROUTE-47: is not used as a measurement", () => {
-    const { ms, source } = LatencyModel.of(oneRoom()).between(NAIROBI, JOHANNESBURG);
-    expect(source).toBe("geographic");
-    expect(ms).toBeGreaterThan(floor);
-  });
-
-  test("ROUTE-47: does not make a distant cluster appear near", () => {
-    const at = { latitude: -26.1, longitude: 28.2 };
-    const catalog = oneRoom().putCluster(clusterView("c", { at, owner: "jnb", record: { checkRttMs: 1.5 } }));
-    const model = LatencyModel.of(catalog);
-    const { ms, source } = model.predict(
-      model.client({ ...NAIROBI, source: "place", place: "nbo" }),
-      model.location(at),
-    );
-    expect(source).not.toBe("measured");
-    expect(ms).toBeGreaterThan(floor);
-  });
-
-  test("ROUTE-47: is ignored in both checks and reports", () => {
-    const catalog = oneRoom().putCluster(
-      clusterView("c", { at: JOHANNESBURG, owner: "nbo", record: { checkRttMs: 1 } }),
-    );
-    catalog.putLatency("nbo", report("nbo", "c", 2)).putLatency("nbo", report("somewhere", "c", 2));
-    const model = LatencyModel.of(catalog);
-    expect(model.measured(model.client({ ...NAIROBI, source: "place", place: "nbo" }), "c")).toBeNull();
-    expect(model.measured(model.client({ ...NAIROBI, source: "place", place: "somewhere" }), "c")).toBe(2);
-  });
-
-  test("ROUTE-40: no prediction is faster than light, whatever was measured", () => {
-    const rtts = fc.array(fc.double({ min: 0.1, max: 400, noNaN: true }), { minLength: 3, maxLength: 3 });
-    fc.assert(
-      fc.property(rtts, places, places, ([a, b, c], from, to) => {
-        const catalog = oneRoom().putHub(hubView({ hubId: "lon", at: LONDON }));
-        catalog.putLinks("nbo", [
-          { peer: "jnb", rttMs: a as number, loss: 0, utilisation: 0 },
-          { peer: "lon", rttMs: b as number, loss: 0, utilisation: 0 },
-        ]);
-        catalog.putLinks("jnb", [{ peer: "lon", rttMs: c as number, loss: 0, utilisation: 0 }]);
-        const model = LatencyModel.of(catalog);
+      fc.property(places, places, fc.tuple(time, time, time, time), (from, at, [checkRttMs, told, mine, link]) => {
+        const catalog = new MemoryCatalog()
+          .putHub(hubView({ hubId: "hub", at: from, region: "a" }))
+          .putHub(hubView({ hubId: "far", at, region: "b" }))
+          .putLinks("hub", [{ peer: "far", rttMs: link, loss: 0, utilisation: 0 }])
+          .putLinks("far", [{ peer: "hub", rttMs: link, loss: 0, utilisation: 0 }])
+          .putCluster(clusterView("c", { at, record: { checkRttMs } }))
+          .putLatency("hub", report("dublin", "c", told, { coordinates: from }));
+        const measured = { own: ownPaths(from, [{ to: "c", kind: "connection", rttMs: mine, observedAt: 0 }]) };
         // Cells are some km wide.
-        for (const [x, y] of [
-          [NAIROBI, JOHANNESBURG],
-          [NAIROBI, LONDON],
-          [from, to],
-        ] as const) {
-          expect(model.between(x, y).ms).toBeGreaterThanOrEqual(fibreMs(greatCircleKm(x, y)) - 0.1);
-        }
+        expect(seen(catalog, from, measured).ms.c).toBeGreaterThanOrEqual(fibreRttMs(from, at) - 0.1);
       }),
     );
   });
 });
 
-describe("kriging", () => {
-  test("ROUTE-41: the factor solves the system it was made from", () => {
-    const values = fc.array(fc.double({ min: -1, max: 1, noNaN: true }), { minLength: 20, maxLength: 20 });
+describe("upper bounds", () => {
+  const checked = (checkRttMs: number): MemoryCatalog =>
+    catalogOf("london")
+      .putHub(hubView({ hubId: "hub", at: AT.dublin }))
+      .putCluster(clusterView("virginia", { at: AT.virginia, record: { checkRttMs, updatedAt: 5_000 } }));
+  const byMap = seen(catalogOf("london", "virginia"), AT.dublin).ms;
+
+  test("LAT-3: a slow health page or a slow response changes nothing", () => {
+    expect(seen(checked(250), AT.dublin).ms).toEqual(byMap);
+    expect(seen(checked(250), AT.dublin, own("dublin", { london: 250 }, "response")).ms).toEqual(byMap);
+  });
+
+  test("LAT-3: a check well below the map counts for its own cluster, at its hub's place, while that hub lives", () => {
+    const catalog = checked(55);
+    expect(seen(catalog, AT.dublin).ms).toEqual({ ...byMap, virginia: 55 });
+    expect(seen(catalog, AT.dublin).evidence).toEqual({
+      london: undefined,
+      virginia: { kind: "check", source: "hub", to: "virginia", rtt_ms: 55, observed_at: "1970-01-01T00:00:05.000Z" },
+    });
+    expect(seen(catalog, AT.london).evidence.virginia).toBeUndefined();
+    catalog.putHub(hubView({ hubId: "hub", at: AT.dublin, state: "failed" }));
+    expect(seen(catalog, AT.dublin).ms).toEqual(byMap);
+  });
+});
+
+describe("isolation", () => {
+  test("LAT-4: nothing about another service or namespace changes a service's times", () => {
+    const foreign = fc.record({
+      at: fc.constantFrom(...Object.values(AT)),
+      isSameName: fc.boolean(),
+      checkRttMs: fc.integer({ min: 1, max: 500 }),
+      rttMs: fc.integer({ min: 1, max: 500 }),
+      callers: fc.constantFrom(0, 3),
+    });
+    const ours = () => catalogOf("london", "frankfurt", "virginia").putHub(hubView({ hubId: "hub", at: AT.dublin }));
+    const before = seen(ours(), AT.dublin).ms;
     fc.assert(
-      fc.property(values, (entries) => {
-        const n = 4;
-        const matrix = new Float64Array(n * n);
-        for (let i = 0; i < n; i++) {
-          for (let j = 0; j < n; j++) {
-            let sum = i === j ? 0.5 : 0;
-            for (let k = 0; k < n; k++) sum += (entries[i * n + k] as number) * (entries[j * n + k] as number);
-            matrix[i * n + j] = sum;
-          }
+      fc.property(fc.array(foreign, { minLength: 1 }), (others) => {
+        const catalog = ours();
+        for (const [i, { at, isSameName, checkRttMs, rttMs, callers }] of others.entries()) {
+          const differs = isSameName ? { record: { checkRttMs, namespace: "finance" } } : { service: { name: "db" } };
+          catalog.putCluster(clusterView(`other-${i}`, { at, record: { checkRttMs }, ...differs }));
+          catalog.putLatency("hub", report("dublin", `other-${i}`, rttMs, { callers }));
         }
-        const b = Float64Array.from(entries.slice(16));
-        const lower = matrix.slice();
-        expect(factor(lower, n)).toBe(true);
-        const x = solve(lower, n, b);
-        for (let i = 0; i < n; i++) {
-          let sum = 0;
-          for (let k = 0; k < n; k++) sum += (matrix[i * n + k] as number) * (x[k] as number);
-          expect(sum).toBeCloseTo(b[i] as number, 6);
-        }
+        expect(seen(catalog, AT.dublin).ms).toEqual(before);
       }),
     );
   });
 
-  test("ROUTE-41: a matrix that is not positive definite is refused", () => {
-    expect(factor(Float64Array.from([1, 2, 2, 1]), 2)).toBe(false);
-  });
-
-  test("ROUTE-41: a measured pair is predicted close to its measurement, and its neighbours are drawn towards it", () => {
-    const at = [LONDON, TOKYO, PARIS, OSAKA].map(unitVector);
-    const kriging = Kriging.fit(at.slice(0, 2), [{ a: 0, b: 1, rttMs: 400, priorMs: 200 }]);
-    if (!kriging) throw new Error("there is an observation");
-    const slowdown = (a: number, b: number): number => {
-      const [from, to] = [a, b].map((i) => kriging.affinity(at[i] as (typeof at)[number]));
-      if (!from || !to) throw new Error("four places");
-      return kriging.slowdown(kriging.vantage(from), to);
-    };
-    expect(Math.abs(slowdown(0, 1) / 2 - 1)).toBeLessThan(0.05);
-    expect(slowdown(2, 3)).toBeGreaterThan(1.3);
-    expect(slowdown(2, 3)).toBeCloseTo(slowdown(3, 2), 9);
-  });
-
-  test("ROUTE-41: what was measured is less uncertain than what was not", () => {
-    const at = [LONDON, TOKYO, PARIS].map(unitVector);
-    const kriging = Kriging.fit(at, [{ a: 0, b: 1, rttMs: 200, priorMs: 200 }]);
-    const [london, tokyo, paris] = at.map((place) => kriging?.affinity(place));
-    if (!kriging || !london || !tokyo || !paris) throw new Error("three places");
-    expect(kriging.deviation(london, tokyo)).toBeLessThan(0.06);
-    expect(kriging.deviation(paris, tokyo)).toBeGreaterThan(kriging.deviation(london, tokyo));
+  test("LAT-4: a caller's own times change only its own answer, also in a router that has cached them", () => {
+    const router = routerOver(catalogOf("london", "frankfurt"));
+    const slow = own("dublin", { london: 120, frankfurt: 24 });
+    const chosen = [slow, {}, slow].map((more) => explained(router, AT.dublin, more).chosen.cluster_id);
+    expect(chosen).toEqual(["frankfurt", "london", "frankfurt"]);
   });
 });
 
-describe("the source of a prediction", () => {
-  const hubs = (): MemoryCatalog =>
-    new MemoryCatalog()
-      .putHub(hubView({ hubId: "lon", at: LONDON }))
-      .putHub(hubView({ hubId: "tyo", at: TOKYO }))
-      .putLinks("lon", [{ peer: "tyo", rttMs: 260, loss: 0, utilisation: 0 }]);
+describe("links between hubs", () => {
+  const slow = (there = 320, back = there) =>
+    linked(catalogOf("virginia", "singapore"), "dublin", "virginia", there, back);
+  const byMap = seen(catalogOf("virginia", "singapore"), AT.london).ms;
 
-  test("ROUTE-42: measured beats estimated beats geographic, and a report counts for its own pair only", () => {
-    const catalog = hubs().putLatency("lon", report("LHR", "c", 33));
-    const model = LatencyModel.of(catalog);
-    const client = model.client({ ...LONDON, source: "place", place: "LHR" });
-    expect(model.measured(client, "c")).toBe(33);
-    expect(model.measured(client, "other")).toBeNull();
-    expect(model.measured(model.client({ ...LONDON, source: "query" }), "c")).toBeNull();
-    const estimated = model.predict(client, model.location(OSAKA));
-    expect(estimated.source).toBe("estimated");
-    expect(estimated.ms).toBeGreaterThan(geographic(LONDON, OSAKA) * 1.1);
-    expect(model.predict(client, model.location({ latitude: -33, longitude: -70 })).source).toBe("geographic");
+  test("LAT-6: a link that both ends find slow counts near its ends, and an ordinary one does not count", () => {
+    expect(seen(slow(), AT.london).chosen.cluster_id).toBe("singapore");
+    expect(seen(slow(), AT.london).evidence.virginia).toMatchObject({
+      kind: "link",
+      source: "hub-dublin",
+      rtt_ms: 320,
+    });
+    expect(seen(slow(), AT.frankfurt).evidence.virginia).toBeUndefined();
+    for (const catalog of [slow(95), slow(60), slow(320, 75)]) expect(seen(catalog, AT.london).ms).toEqual(byMap);
   });
 
-  test("ROUTE-42: between two places that hubs measured, the measurement itself is the answer", () => {
-    const model = LatencyModel.of(hubs());
-    expect(model.between(LONDON, TOKYO)).toEqual({ ms: 260, source: "measured" });
-    expect(model.between(TOKYO, LONDON)).toEqual({ ms: 260, source: "measured" });
-    expect(model.between(LONDON, OSAKA).source).toBe("estimated");
+  test("LAT-6: a slow link does not count beside an ordinary one between the same places", () => {
+    expect(seen(linked(slow(), "dublin", "virginia", 75, 75, "-2"), AT.london).ms).toEqual(byMap);
   });
 
-  test("ROUTE-43: old reports do not count, and of several the newest does", () => {
-    const catalog = new MemoryCatalog();
+  test.each(["dublin", "virginia"] as const)("LAT-10: a slow link ends with its hub in %s", (name) => {
+    const catalog = slow().putHub(hubView({ hubId: `hub-${name}`, at: AT[name], region: name, state: "failed" }));
+    expect(seen(catalog, AT.london).ms).toEqual(byMap);
+  });
+
+  test("LAT-10: in a catalog that gets no updates, only reports outlast two minutes", () => {
+    const catalog = slow()
+      .putCluster(clusterView("frankfurt", { at: AT.frankfurt }))
+      .putLatency("h", report("london", "singapore", 200, { callers: 2 }))
+      .putLatency("h", report("london", "frankfurt", 40));
+    const router = routerOver(catalog);
+    const kinds = (now: number) =>
+      Object.values(explained(router, AT.london, {}, now).evidence).map((evidence) => evidence?.kind);
+    expect(kinds(EVIDENCE_MS)).toEqual(["report", "callers", "link"]);
+    expect(kinds(120_000)).toEqual(["report", undefined, undefined]);
+  });
+
+  test.each([STORED_SLICE_VERSION, NEWEST_VERSION])(
+    "LAT-5: a hub's link counts for the data centre in which it runs, also in a slice of version %i",
+    (protocol) => {
+      const catalog = linked(catalogOf("dublin"), "saoPaulo", "dublin", 400);
+      const record = hubRecord({ coordinates: AT.saoPaulo, dataCentre: { code: "MIA", coordinates: AT.miami } });
+      catalog.putHub({ ...hubView({ hubId: "hub-saoPaulo", at: AT.saoPaulo, region: "sa" }), record });
+      const copy = new SliceCopy();
+      const sections = new SliceSource(catalog).sections(["api"], null, protocol);
+      copy.apply({ sections, protocol_version: protocol, changed_at: 0 });
+      for (const router of [routerOver(catalog), routerOver(copy.mirror)]) {
+        expect(explained(router, AT.saoPaulo).evidence.dublin).toBeUndefined();
+        expect(explained(router, AT.miami).evidence.dublin?.kind).toBe("link");
+      }
+    },
+  );
+
+  test("LAT-5: no link of a hub counts if one of them is faster than light", () => {
+    const catalog = linked(catalogOf("singapore"), "saoPaulo", "singapore", 900);
+    expect(seen(catalog, AT.saoPaulo).evidence.singapore?.kind).toBe("link");
+    const link = (peer: string, rttMs: number) => ({ peer, rttMs, loss: 0, utilisation: 0 });
+    catalog
+      .putHub(hubView({ hubId: "hub-virginia", at: AT.virginia, region: "us" }))
+      .putLinks("hub-virginia", [link("hub-saoPaulo", 28)])
+      .putLinks("hub-saoPaulo", [link("hub-singapore", 900), link("hub-virginia", 28)]);
+    expect(seen(catalog, AT.saoPaulo).evidence.singapore).toBeUndefined();
+  });
+});
+
+describe("the order of evidence", () => {
+  test("LAT-7: own handshakes come before a report, and a report before the time of other callers", () => {
+    const catalog = catalogOf("frankfurt").putLatency("h", report("london", "frankfurt", 31, { callers: 2 }));
+    expect(seen(catalog, AT.london).evidence.frankfurt).toMatchObject({ kind: "callers", rtt_ms: 31 });
+    catalog.putLatency("h", report("reading", "frankfurt", 22));
+    expect(seen(catalog, AT.london).chosen).toMatchObject({ expected_latency_ms: 22, latency_source: "measured" });
+    expect(seen(catalog, AT.london, own("london", { frankfurt: 13 })).evidence.frankfurt).toEqual({
+      kind: "connection",
+      source: "this caller",
+      to: "frankfurt",
+      rtt_ms: 13,
+      observed_at: "1970-01-01T00:00:07.000Z",
+    });
+    expect(seen(catalog, AT.london, own("london", { frankfurt: 1 })).ms.frankfurt).toBe(22);
+    expect(seen(catalog, AT.dublin).chosen.latency_source).toBe("geographic");
+  });
+
+  test("LAT-7: a report about a hub applies to the clusters at that hub's place", () => {
+    const catalog = catalogOf("frankfurt", "virginia").putHub(hubView({ hubId: "hub", at: AT.frankfurt }));
+    const { ms } = seen(catalog, AT.london);
+    expect(seen(catalog.putLatency("h", report("london", "hub", 90)), AT.london).ms).toEqual({ ...ms, frankfurt: 90 });
+  });
+
+  test("LAT-10: old reports do not count, and of several the newest does", () => {
+    const catalog = catalogOf("frankfurt", "dublin");
     catalog.changedAt = REPORT_FRESH_MS + 10;
-    catalog.putLatency("h", report("LHR", "old", 5, 9)).putLatency("h", report("LHR", "c", 7, 20));
-    catalog.putLatency("h", report("LHR", "c", 9, 30)).putLatency("h", report("LHR", "c", 1, 25));
-    const model = LatencyModel.of(catalog);
-    const client = model.client({ ...LONDON, source: "place", place: "LHR" });
-    expect(model.measured(client, "old")).toBeNull();
-    expect(model.measured(client, "c")).toBe(9);
+    catalog.putLatency("h", report("london", "dublin", 50, { observedAt: 9 }));
+    for (const [rttMs, observedAt] of [
+      [17, 20],
+      [19, 30],
+      [11, 25],
+    ] as const)
+      catalog.putLatency("h", report("london", "frankfurt", rttMs, { observedAt }));
+    const { ms, evidence } = seen(catalog, AT.london);
+    expect([ms.frankfurt, evidence.dublin]).toEqual([19, undefined]);
   });
 
-  test("ROUTE-43: a hub's health checks are reports from that hub", () => {
-    const catalog = hubs().putCluster(clusterView("c", { at: LONDON, owner: "lon", record: { checkRttMs: 4 } }));
-    const model = LatencyModel.of(catalog);
-    expect(model.measured(model.client({ ...LONDON, source: "place", place: "lon" }), "c")).toBe(4);
-    catalog.putLatency("lon", report("lon", "c", 9, 50));
-    const told = LatencyModel.of(catalog);
-    expect(told.measured(told.client({ ...LONDON, source: "place", place: "lon" }), "c")).toBe(4);
-  });
-
-  test("ROUTE-44: jitter does not refit the model, a move does, and a kept fit equals a fresh one", () => {
-    const catalog = hubs();
-    const first = LatencyModel.of(catalog);
-    catalog.putLinks("lon", [{ peer: "tyo", rttMs: 260.1, loss: 0, utilisation: 0 }]);
-    const second = LatencyModel.of(catalog, first);
-    expect(second.fingerprint).toBe(first.fingerprint);
-    expect(second.between(PARIS, OSAKA)).toEqual(LatencyModel.of(catalog).between(PARIS, OSAKA));
-    catalog.putLinks("lon", [{ peer: "tyo", rttMs: 300, loss: 0, utilisation: 0 }]);
-    const third = LatencyModel.of(catalog, second);
-    expect(third.fingerprint).not.toBe(first.fingerprint);
-    expect(third.between(PARIS, OSAKA).ms).toBeGreaterThan(first.between(PARIS, OSAKA).ms);
-  });
-});
-
-describe("reports from outside", () => {
-  const catalog = new MemoryCatalog()
-    .putHub(hubView({ hubId: "lon", at: LONDON, region: "eu" }))
-    .putCluster(clusterView("c", { at: PARIS }));
-
-  test("ROUTE-45: become records, with the position of a hub or cluster filled in", () => {
-    const observations = [
-      { from: "lon", coordinates: null, to: "c", rttMs: 8.04 },
-      { from: "eu", coordinates: null, to: "c", rttMs: 9 },
-    ];
-    expect(latencyRecords(observations, catalog, 77)).toEqual({
-      ok: true,
-      status: 200,
-      value: {
-        publications: [
-          {
-            key: "latency/lon/c",
-            record: { kind: "latency", from: "lon", coordinates: LONDON, to: "c", rttMs: 8, observedAt: 77 },
-          },
-          {
-            key: "latency/eu/c",
-            record: { kind: "latency", from: "eu", coordinates: null, to: "c", rttMs: 9, observedAt: 77 },
-          },
-        ],
-        ignored: [],
-      },
+  test("LAT-8: clusters at one place stay equal unless one is clearly slower", () => {
+    const catalog = new MemoryCatalog();
+    for (const id of ["a", "b", "c", "d"]) catalog.putCluster(clusterView(id, { at: AT.frankfurt }));
+    expect(seen(catalog, AT.london, own("london", { a: 11, b: 19, c: 111 })).ms).toEqual({
+      a: 11,
+      b: 11,
+      c: 111,
+      d: 11,
     });
   });
 
-  test("ROUTE-47: an observation faster than light is listed as ignored, and the others are accepted", () => {
-    const observations = [
-      { from: "lon", coordinates: null, to: "c", rttMs: 1 },
-      { from: "lon", coordinates: null, to: "c", rttMs: 8 },
-    ];
-    expect(latencyRecords(observations, catalog, 0)).toMatchObject({
-      value: {
-        publications: [{ record: { rttMs: 8 } }],
-        ignored: [{ path: "[0].rtt_ms", message: expect.stringContaining("light in fibre needs 3.5") }],
-      },
-    });
-  });
-
-  test("ROUTE-45: one invalid observation rejects the report, and all errors are listed", () => {
-    const observations = [
-      { from: "lon", coordinates: null, to: "c", rttMs: 8 },
-      { from: "nowhere", coordinates: null, to: "nobody", rttMs: -1 },
-    ];
-    const reply = latencyRecords(observations, catalog, 0);
-    expect(reply).toMatchObject({
-      ok: false,
-      problem: { extra: { errors: [{ path: "[1].from" }, { path: "[1].to" }, { path: "[1].rtt_ms" }] } },
-    });
-    expect(latencyRecords([], catalog, 0).ok).toBe(false);
+  test("LAT-8: a slow access link does not favour the clusters that the caller has not measured", () => {
+    const catalog = catalogOf("london", "frankfurt", "virginia");
+    const { ms } = seen(catalog, AT.dublin);
+    const slow = own("dublin", { london: (ms.london as number) + 200, frankfurt: (ms.frankfurt as number) + 200 });
+    const { chosen, ms: now } = seen(catalog, AT.dublin, slow);
+    expect(chosen.cluster_id).toBe("london");
+    expect(now.virginia).toBeCloseTo((ms.virginia as number) + 200, 0);
   });
 });

@@ -5,15 +5,11 @@ import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { ID_BYTES, type LatencyRecord, recordKeys } from "../../base/wire/catalog.ts";
 import { positionOf } from "../view/position-of.ts";
-import type { LatencyModel } from "./latency-model.ts";
 import type { LatencyObservation } from "./question.ts";
 
 /** Maximum observations per report. */
 export const MAX_OBSERVED = 1_000;
 export const MAX_RTT_MS = 60_000;
-/** A response time overrides a prediction only if it is lower by 20 % plus 2 ms, like health check timings (REG-48). */
-const SHORTER_PART = 0.8;
-const SHORTER_MS = 2;
 
 export interface LatencyReport {
   readonly publications: readonly LatencyPublication[];
@@ -53,6 +49,7 @@ export function latencyRecords(
       to: one.to,
       rttMs: Math.round(one.rttMs * 10) / 10,
       observedAt: now,
+      callers: 0,
     };
     const least = leastMs(record, view);
     if (record.rttMs >= least) publications.push({ key: recordKeys.latency(one.from, one.to), record });
@@ -91,19 +88,4 @@ function leastMs({ coordinates, to }: LatencyRecord, view: CatalogView): Duratio
 function isRegion(id: string, view: CatalogView): boolean {
   for (const region of view.regions()) if (region === id) return true;
   return false;
-}
-
-/** Returns the observations that are clearly below the predicted round-trip time. */
-export function shorterThan(
-  model: LatencyModel,
-  bounds: readonly LatencyObservation[],
-  catalog: CatalogView,
-): LatencyObservation[] {
-  return bounds.filter(({ from, coordinates, to, rttMs }) => {
-    const target = positionOf(to, catalog);
-    if (!coordinates || !target) return false;
-    const client = model.client({ ...coordinates, source: "region", place: from });
-    const expected = model.measured(client, to) ?? model.predict(client, model.location(target)).ms;
-    return rttMs < expected * SHORTER_PART - SHORTER_MS;
-  });
 }

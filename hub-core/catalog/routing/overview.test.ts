@@ -9,7 +9,7 @@ const catalog = largeCatalog(3_000, 100);
 for (const { record, ...view } of [...catalog.clusters()])
   if (record.region === "region-3") catalog.putCluster({ ...view, record: { ...record, state: "critical" } });
 catalog.putCluster(clusterView("lone", { record: { state: "critical", namespace: "shop", reason: "HTTP 503" } }));
-const graph = buildHubGraph(catalog, LatencyModel.of(new MemoryCatalog()));
+const graph = buildHubGraph(catalog, new LatencyModel(new MemoryCatalog()));
 
 test("the overview of 211 hubs stays below 200 KB, and counts every cluster and affected service", () => {
   const overview = overviewOf(catalog, graph, {}, null);

@@ -1,7 +1,8 @@
 /** Request types of the router. Routing is deterministic: the same request and catalog give the same answer. */
 
 import type { Namespaces } from "../../base/namespaces.ts";
-import type { ClusterId, Coordinates, DurationMs, HubId } from "../../base/types.ts";
+import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../base/types.ts";
+import { EVIDENCE_MS, type OwnPaths } from "./evidence.ts";
 import type { Side } from "./splits.ts";
 
 /** How the client's position was found, best first. */
@@ -50,6 +51,10 @@ export interface RouteQuestion {
   readonly part?: number | null;
   /** The part of the service's traffic split that the client is assigned to. The answering hub or edge fills it in. */
   readonly side?: Side | null;
+  /** The asker's own measurements of its paths to the service's clusters. */
+  readonly own?: OwnPaths | undefined;
+  /** See `askedOf`. */
+  readonly isStale?: boolean;
   /** Number of clusters to return, including the chosen one. From 1 to `MAX_LIMIT`. */
   readonly limit: number;
   readonly maxAgeMs: DurationMs | null;
@@ -57,6 +62,11 @@ export interface RouteQuestion {
   readonly strategy: Strategy;
   /** Unique id of the decision, and the hash key for spreading when there is no sticky key. Generated if null. */
   readonly decisionId: string | null;
+}
+
+/** Marks a question to a catalog that was last known to be current at `heardAt`, if its measurements have expired. */
+export function askedOf(question: RouteQuestion, heardAt: Millis, now: Millis): RouteQuestion {
+  return now - heardAt > EVIDENCE_MS ? { ...question, isStale: true } : question;
 }
 
 /** One externally reported round-trip time. */
@@ -85,6 +95,4 @@ export type RoutingRequest =
       readonly kind: "latency-report";
       readonly observations: readonly LatencyObservation[];
       readonly idempotencyKey?: string | undefined;
-    }
-  /** The fastest response times that an edge has seen. They are upper bounds on the round-trip time. */
-  | { readonly kind: "latency-bounds"; readonly observations: readonly LatencyObservation[] };
+    };

@@ -105,6 +105,7 @@ function apply(catalog: MemoryCatalog, { kind, cluster, part }: { kind: string; 
     case "report":
       return void catalog.putLatency("hub", {
         kind: "latency",
+        callers: 0,
         from: "hub",
         coordinates: null,
         to: cluster,
@@ -209,7 +210,15 @@ describe("a decision", () => {
 
   test("ROUTE-13: a report stops counting when it is too old, though nothing else changes", () => {
     const catalog = new MemoryCatalog().putCluster(clusterView("c", { at: SYDNEY }));
-    catalog.putLatency("h", { kind: "latency", from: "NBO", coordinates: null, to: "c", rttMs: 400, observedAt: 0 });
+    catalog.putLatency("h", {
+      kind: "latency",
+      callers: 0,
+      from: "NBO",
+      coordinates: null,
+      to: "c",
+      rttMs: 400,
+      observedAt: 0,
+    });
     const router = routerOver(catalog);
     const position = { ...NAIROBI, source: "place" as const, place: "NBO" };
     const sources = [0, REPORT_FRESH_MS, REPORT_FRESH_MS + 1].map((changedAt) => {

@@ -9,6 +9,7 @@ import {
   type DurationMs,
   type HubId,
   type HubIdentity,
+  invariant,
   type Millis,
   unreachable,
 } from "../../base/types.ts";
@@ -21,11 +22,11 @@ import { pathTo } from "./dijkstra.ts";
 import type { Explanation } from "./explain.ts";
 import { hubIdsOf } from "./hub-graph.ts";
 import { slotAt } from "./latency-column.ts";
-import { LATENCY_SOURCES, type LatencyModel, type LatencySource } from "./latency-model.ts";
+import { LATENCY_SOURCES, type LatencySource } from "./latency-model.ts";
 import type { LatencyReport } from "./latency-report.ts";
 import { type Overview, overviewOf } from "./overview.ts";
 import { answerPaths, answerTopology, type PathsAnswer } from "./paths.ts";
-import type { Position, PositionSource, RouteQuestion, RoutingRequest } from "./question.ts";
+import { askedOf, type Position, type PositionSource, type RouteQuestion, type RoutingRequest } from "./question.ts";
 import { type Basis, RoutingTables } from "./routing-tables.ts";
 import { idAt, type Selection, selectionOf } from "./selection.ts";
 import { SharedOutcomes } from "./shared-outcomes.ts";
@@ -67,7 +68,6 @@ export interface RoutingAnswers {
   paths: PathsAnswer;
   topology: Overview;
   "latency-report": Pick<LatencyReport, "ignored"> & { readonly accepted: number; readonly catalog_version: number };
-  "latency-bounds": { readonly accepted: number };
 }
 
 /** A cluster's share of the clients, and their expected round-trip time. */
@@ -88,7 +88,7 @@ export interface RouterOptions {
 }
 
 /** Excludes latency reports, which the hub converts with `latencyRecords` and publishes. */
-export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-report" | "latency-bounds" }>;
+export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-report" }>;
 
 /** This is no method, so that a proxy's script lacks the search for paths. */
 export function askRouter(router: Router, request: RouterRequest, now: Millis): Reply {
@@ -133,6 +133,14 @@ export function routeLevels(
   return levels.map((level) => fractionsOf(level).map(([row, part]) => ({ to: idAt(basis.table, row), part })));
 }
 
+/** Returns the expected round trip to a cluster of the question's service, whether or not it is eligible. */
+export function expectedMs(router: Router, question: RouteQuestion, to: ClusterId, now: Millis): DurationMs {
+  const basis = router.basis(question, now);
+  const row = basis?.table.rowOf.get(to);
+  invariant(basis !== null && row !== undefined, "the cluster offers the service");
+  return basis.latency.expected[slotAt(basis.table, basis.latency, row)] as number;
+}
+
 export class Router {
   readonly #options: RouterOptions;
   readonly #tables: RoutingTables;
@@ -150,13 +158,8 @@ export class Router {
     return this.#tables.cached;
   }
 
-  get model(): LatencyModel {
-    return this.#tables.model();
-  }
-
-  /** Fits the latency model to the present catalog, and frees the tables with the clusters that they hold. */
-  keepOnlyModel(): void {
-    this.#tables.model();
+  /** Frees the tables, with the clusters that they hold. */
+  clear(): void {
     this.#tables.clear();
   }
 
@@ -166,10 +169,11 @@ export class Router {
 
   /**
    * Chooses a cluster. Fails with 404 `service_unknown`, 503 `stale` or 503 `no_eligible_cluster` (always with an
-   * explanation). `heardAt` is the last time at which the catalog was known to be current, and affects only the data
-   * age.
+   * explanation). `heardAt` is the last time at which the catalog was known to be current, and sets the age of its
+   * data.
    */
-  route(question: RouteQuestion, now: Millis, heardAt: Millis = now): Reply<RouteAnswer> {
+  route(given: RouteQuestion, now: Millis, heardAt: Millis = now): Reply<RouteAnswer> {
+    const question = askedOf(given, heardAt, now);
     const { catalog } = this.#options;
     const asked = this.#tables.basis(question, now);
     const basis = orOtherSide(this.#tables, asked, question, now);

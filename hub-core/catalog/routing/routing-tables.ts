@@ -13,9 +13,9 @@ import { breadthOf } from "./decide.ts";
 import { type PathTree, shortestPathTree } from "./dijkstra.ts";
 import { type DecisionInputs, type Explanation, explain } from "./explain.ts";
 import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
-import { buildLatencyColumn, columnKey, type LatencyColumn, vantageKey } from "./latency-column.ts";
-import { type ClientVantage, LatencyModel, type Location } from "./latency-model.ts";
-import type { Position, RouteQuestion, Strategy } from "./question.ts";
+import { buildLatencyColumn, columnKey, type LatencyColumn, type Viewpoint, vantageKey } from "./latency-column.ts";
+import { type ClientVantage, LatencyModel, type Location, locationOf, predict } from "./latency-model.ts";
+import type { Position, RouteQuestion } from "./question.ts";
 import { constraintsKey, evaluateRules, type Verdicts } from "./rules.ts";
 import { ServiceTable } from "./service-table.ts";
 import { type Ranking, rank } from "./shares.ts";
@@ -23,7 +23,9 @@ import { type Ranking, rank } from "./shares.ts";
 /** Maximum array elements in all cached tables, columns and rankings, at about 10 bytes each. */
 const MAX_CELLS = 4_000_000;
 const CELLS_PER_ROW = 10;
-/** Maximum locations whose kernel values are cached. Further ones are recomputed on each use. */
+/** A client has its distance to each waypoint of the map. */
+const CELLS_PER_CLIENT = 100;
+/** Maximum locations whose nearest waypoints are cached. Further ones are recomputed on each use. */
 const MAX_LOCATIONS = 4_096;
 /** Bounds of the cached explanations. Each keeps its table alive, and an edge keeps its JSON text. */
 const MAX_EXPLANATIONS = 256;
@@ -91,8 +93,7 @@ export class RoutingTables {
   model(): LatencyModel {
     const { networkVersion, changedAt } = this.#view;
     if (this.#model && this.#modelVersion === networkVersion && changedAt <= this.#model.validUntil) return this.#model;
-    const model = LatencyModel.of(this.#view, this.#model);
-    if (model.fingerprint !== this.#model?.fingerprint) this.#locations.clear();
+    const model = new LatencyModel(this.#view);
     this.#model = model;
     this.#modelVersion = networkVersion;
     this.#metrics.count("routing_rebuilds_total", 1, { of: "model" });
@@ -135,19 +136,19 @@ export class RoutingTables {
   }
 
   #cachedBasis(question: RouteQuestion, model: LatencyModel, now: Millis): Basis | null {
-    const { service, position, strategy, limit } = question;
+    const { service, strategy, limit } = question;
     const source = this.table(service);
     const table = source.current();
     if (table === null) return null;
     const breadth = breadthOf(limit);
     const isSticky = question.sticky !== null;
-    const key = `basis/${service}/${strategy}/${breadth}/${isSticky}/${columnKey(position, strategy)}/${constraintsKey(question)}`;
+    const key = `basis/${service}/${strategy}/${breadth}/${isSticky}/${columnKey(question)}/${constraintsKey(question)}`;
     const cached = this.#cache.get(key);
     if (cached?.kind === "basis" && cached.revision === source.revision && cached.model === model) {
       const { id, verdicts, latency, ranking } = cached.basis;
       if (isValid(verdicts, now)) return { table, id, verdicts, latency, strategy, ranking };
     }
-    const latency = this.#column(source, table, position, strategy);
+    const latency = this.#column(source, table, question);
     const verdicts = evaluateRules(table, question, now);
     const basis = {
       id: ++this.#rankings,
@@ -196,25 +197,26 @@ export class RoutingTables {
     return tree;
   }
 
-  #column(source: ServiceTable, table: CandidateTable, position: Position, strategy: Strategy): LatencyColumn {
+  #column(source: ServiceTable, table: CandidateTable, viewpoint: Viewpoint): LatencyColumn {
+    const { position, strategy, own, isStale } = viewpoint;
     const model = this.model();
-    const key = `column/${table.service}/${columnKey(position, strategy)}`;
+    const key = `column/${table.service}/${columnKey(viewpoint)}`;
     const cached = this.#cache.get(key);
     if (cached?.kind === "column" && cached.shape === source.shape && cached.model === model) return cached.column;
-    const locations = source.locations(model, (cell) => this.#location(model, cell));
-    const column = buildLatencyColumn(table, locations, model, this.#client(model, position), strategy);
+    const locations = source.locations((cell) => this.#location(cell));
+    const column = buildLatencyColumn(table, locations, this.#client(model, position, isStale), strategy, own);
     this.#metrics.count("routing_rebuilds_total", 1, { of: "column" });
     const weight = column.terms.length + (column.slotOf?.length ?? 0) + 1;
     this.#cache.set(key, { kind: "column", column, shape: source.shape, model }, weight);
     return column;
   }
 
-  #client(model: LatencyModel, position: Position): ClientVantage {
-    const key = `client/${vantageKey(position)}`;
+  #client(model: LatencyModel, position: Position, isStale = false): ClientVantage {
+    const key = `client/${isStale}/${vantageKey(position)}`;
     const cached = this.#cache.get(key);
     if (cached?.kind === "client" && cached.model === model) return cached.client;
-    const client = model.client(position);
-    this.#cache.set(key, { kind: "client", client, model }, model.places + 1);
+    const client = model.client(position, isStale);
+    this.#cache.set(key, { kind: "client", client, model }, CELLS_PER_CLIENT + CELLS_PER_ROW * client.reported.size);
     return client;
   }
 
@@ -225,7 +227,7 @@ export class RoutingTables {
     let nearest = -1;
     let least = Infinity;
     hubs.forEach(({ coordinates }, i) => {
-      const { ms } = model.predict(client, this.#location(model, cellOf(coordinates)));
+      const { ms } = predict(client, this.#location(cellOf(coordinates)));
       if (ms < least) {
         least = ms;
         nearest = i;
@@ -234,10 +236,10 @@ export class RoutingTables {
     return nearest;
   }
 
-  #location(model: LatencyModel, cell: Coordinates): Location {
+  #location(cell: Coordinates): Location {
     const known = this.#locations.get(cellKey(cell));
     if (known) return known;
-    const location = model.location(cell);
+    const location = locationOf(cell);
     if (this.#locations.size < MAX_LOCATIONS) this.#locations.set(cellKey(cell), location);
     return location;
   }
@@ -252,7 +254,6 @@ function isRankedAlike(a: RouteQuestion, b: RouteQuestion): boolean {
   const isSamePlace =
     here.latitude === there.latitude && here.longitude === there.longitude && here.place === there.place;
   const isSameList = a.service === b.service && a.strategy === b.strategy && a.limit === b.limit;
-  return (
-    isSamePlace && isSameList && (a.sticky === null) === (b.sticky === null) && constraintsKey(a) === constraintsKey(b)
-  );
+  const isSameKind = (a.sticky === null) === (b.sticky === null) && a.own === b.own && a.isStale === b.isStale;
+  return isSamePlace && isSameList && isSameKind && constraintsKey(a) === constraintsKey(b);
 }

@@ -1,5 +1,5 @@
 /** Keeps one service's candidate table in sync with the catalog by rewriting only the changed rows. */
-import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import type { Counters } from "../../base/telemetry/metrics.ts";
 import {
   buildCandidateTable,
@@ -10,7 +10,7 @@ import {
   sameShape,
   writeRow,
 } from "./candidate-table.ts";
-import type { LatencyModel, Location } from "./latency-model.ts";
+import type { Location } from "./latency-model.ts";
 
 export class ServiceTable {
   readonly #view: CatalogView;
@@ -22,7 +22,7 @@ export class ServiceTable {
   #revision = 0;
   #shape = 0;
   #lent = false;
-  #locations: { readonly fingerprint: string; readonly locations: readonly Location[] } | null = null;
+  #locations: readonly Location[] | null = null;
 
   constructor(view: CatalogView, service: string, metrics: Counters, nextRevision: () => number) {
     this.#nextRevision = nextRevision;
@@ -47,7 +47,7 @@ export class ServiceTable {
     return this.#revision;
   }
 
-  /** Changes whenever the table is rebuilt. */
+  /** Changes whenever the table is rebuilt, or a health check's time or hub changes. */
   get shape(): number {
     return this.#shape;
   }
@@ -57,15 +57,10 @@ export class ServiceTable {
     this.#lent = true;
   }
 
-  /** Returns the table's locations, prepared for `model`. */
-  locations(
-    model: LatencyModel,
-    locationAt: (cell: CandidateTable["locations"][number]) => Location,
-  ): readonly Location[] {
-    if (this.#locations?.fingerprint !== model.fingerprint) {
-      this.#locations = { fingerprint: model.fingerprint, locations: this.#table?.locations.map(locationAt) ?? [] };
-    }
-    return this.#locations.locations;
+  /** Returns the table's locations, prepared for predictions. */
+  locations(locationAt: (cell: CandidateTable["locations"][number]) => Location): readonly Location[] {
+    this.#locations ??= this.#table?.locations.map(locationAt) ?? [];
+    return this.#locations;
   }
 
   /**
@@ -95,9 +90,13 @@ export class ServiceTable {
     if (this.#table === null) return;
     if (this.#lent) this.#table = copyTable(this.#table);
     this.#lent = false;
-    for (const [row, candidate] of changed) writeRow(this.#table, row, candidate);
-    this.#metrics.count("routing_rows_written_total", changed.size);
     this.#revision = this.#nextRevision();
+    for (const [row, candidate] of changed) {
+      if (!hasSameCheck((this.#table.candidates[row] as Candidate).cluster, candidate.cluster))
+        this.#shape = this.#revision;
+      writeRow(this.#table, row, candidate);
+    }
+    this.#metrics.count("routing_rows_written_total", changed.size);
   }
 
   #rebuild(): void {
@@ -109,4 +108,8 @@ export class ServiceTable {
     this.#revision = this.#nextRevision();
     this.#shape = this.#revision;
   }
+}
+
+function hasSameCheck(a: ClusterView, b: ClusterView): boolean {
+  return a.owner === b.owner && a.record.checkRttMs === b.record.checkRttMs;
 }

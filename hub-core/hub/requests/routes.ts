@@ -11,13 +11,14 @@ import type { MirrorAnswer, MirrorRequest } from "../../catalog/mirror/index.ts"
 import type { DecisionAnswer, MadeDecision } from "../../catalog/replay/index.ts";
 import {
   askRouter,
+  type CallerReport,
+  EVIDENCE_MS,
   type LatencyObservation,
   latencyRecords,
   onItsSide,
   REPORT_FRESH_MS,
   type RoutingAnswers,
   type RoutingRequest,
-  shorterThan,
 } from "../../catalog/routing/index.ts";
 import type { RevokedKeys } from "../../protocols/reserved-keys/revocations.ts";
 import type { StepContext } from "../effects.ts";
@@ -33,6 +34,7 @@ export type RouteRequest =
   | ({ readonly kind: "edge-sync" } & SyncRequest)
   /** Reports routing decisions that an edge made from its mirror, so that they can be replayed. */
   | { readonly kind: "decisions-made"; readonly decisions: readonly MadeDecision[] }
+  | ({ readonly kind: "paths-measured" } & CallerReport)
   | { readonly kind: "decision-get"; readonly decisionId: string }
   | { readonly kind: "decision-replay"; readonly decisionId: string };
 
@@ -40,6 +42,7 @@ export interface RouteAnswers extends RoutingAnswers {
   mirror: CatalogUpdate;
   "edge-sync": SyncAnswer;
   "decisions-made": null;
+  "paths-measured": null;
   "decision-get": DecisionAnswer;
   "decision-replay": RoutingAnswers["route"];
 }
@@ -132,14 +135,15 @@ export const ROUTE_RULES: RulesByKind<Hub, RouteRequest, StepContext> = {
     needsCatalog: true,
     answer: (hub, request, ctx) => hub.registry.once(request, () => reportLatency(hub, request.observations, ctx), ctx),
   },
-  // Only observations that improve a prediction cause a write.
-  "latency-bounds": {
+  "paths-measured": {
     ...CATALOG_READ,
     priority: "write",
-    access: "shared",
-    answer: (hub, { observations }, ctx) => {
-      const shorter = shorterThan(hub.router.model, observations, hub.registry.catalog);
-      return shorter.length === 0 ? answered({ accepted: 0 }, 202) : reportLatency(hub, shorter, ctx);
+    access: "filtered",
+    agents: true,
+    answer: ({ callerVotes, registry }, report, ctx, asked) => {
+      for (const { key, record } of callerVotes.add(forCaller(report, asked), registry.catalog, ctx.now))
+        registry.publish(key, record, "bulk", record.observedAt + EVIDENCE_MS, ctx);
+      return answered(null, 202);
     },
   },
 };

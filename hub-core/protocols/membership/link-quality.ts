@@ -28,9 +28,14 @@ export class LinkQuality {
     return this.#meanMs;
   }
 
-  /** The minimum recent round-trip time, used for routing. Timeouts use the smoothed `rttMs`. */
+  /** The minimum recent round-trip time. Timeouts use the smoothed `rttMs`. */
   get leastMs(): DurationMs | null {
     return this.#recent.length === 0 ? null : Math.min(...this.#recent);
+  }
+
+  /** The minimum of the last few round trips, which follows a lasting change sooner. */
+  get latestMs(): DurationMs {
+    return Math.min(...this.#recent.slice(-MEDIAN_OF));
   }
 
   /** Smoothed fraction of lost probes, from 0 to 1. */

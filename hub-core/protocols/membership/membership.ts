@@ -323,9 +323,9 @@ export class Membership {
     return [...this.#shared.links.values()];
   }
 
-  linkQuality(id: HubId): { readonly rttMs: number; readonly loss: number } | undefined {
-    const { leastMs = null, loss = 0 } = this.#shared.links.get(id)?.quality ?? {};
-    return leastMs === null ? undefined : { rttMs: leastMs, loss };
+  linkQuality(id: HubId): Readonly<Record<"rttMs" | "latestMs" | "loss", number>> | undefined {
+    const { leastMs = null, latestMs = 0, loss = 0 } = this.#shared.links.get(id)?.quality ?? {};
+    return leastMs === null ? undefined : { rttMs: leastMs, latestMs, loss };
   }
 
   /** `now` defaults to the time of the last event. A group of one hub may never have had one. */

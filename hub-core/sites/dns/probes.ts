@@ -44,7 +44,7 @@ interface Watched extends Followed {
   dueAt: Millis;
 }
 
-/** Above the tokens of health checks and of latency probes. */
+/** Above the tokens of health checks. */
 const FIRST_TOKEN = 2 ** 41;
 const MISSES = 2;
 const RECHECK_MS: DurationMs = 1_000;

@@ -1,6 +1,5 @@
 /** Divides a simulation into batches of services, so that only a part of a large catalog is decoded at a time. */
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
-import { reportedIds } from "../../catalog/view/position-of.ts";
 import { type Pace, READING } from "./pace.ts";
 import type { Supposition } from "./supposed.ts";
 
@@ -8,7 +7,7 @@ import type { Supposition } from "./supposed.ts";
 const BATCH_CLUSTERS = 1_024;
 
 export interface Survey {
-  /** The clusters that the supposition concerns, and those whose positions the latency model reads. */
+  /** The clusters that the supposition concerns. */
   readonly named: readonly ClusterView[];
   /** The number of clusters of each service. */
   readonly sizes: ReadonlyMap<string, number>;
@@ -22,7 +21,7 @@ export interface Batch {
 
 export function* survey(catalog: CatalogView, supposition: Supposition, pace: Pace): Generator<void, Survey> {
   const { fail, drain, undrain = [], remove = [], put = [], promote } = supposition;
-  const ids = new Set([...fail, ...drain, ...undrain, ...remove, ...reportedIds(catalog)]);
+  const ids = new Set([...fail, ...drain, ...undrain, ...remove]);
   for (const { clusterId } of promote ? [promote, ...put] : put) ids.add(clusterId);
   const regions = new Set([...fail, ...drain]);
   const named: ClusterView[] = [];

@@ -1,5 +1,5 @@
 /** A catalog that a simulation may change. It holds its own clusters and hubs, and reads the rest from the original. */
-import type { CatalogView, Check, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
+import type { CatalogView, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
 import type { ClusterId, HubId, HubIdentity, Millis, RegionId } from "../../base/types.ts";
@@ -32,7 +32,7 @@ export class CatalogCopy implements CatalogView {
     this.router = new Router({ self, catalog: this, config, metrics: new Metrics(), random: new Random(0) });
   }
 
-  /** Replaces all clusters. The router keeps its latency model, which is expensive to fit. */
+  /** Replaces all clusters. */
   hold(clusters: Iterable<ClusterView>): this {
     for (const { record } of [...this.clusters()]) {
       this.#clusters.delete(record.clusterId);
@@ -79,12 +79,6 @@ export class CatalogCopy implements CatalogView {
 
   clustersOffering(service: string): Iterable<ClusterView> {
     return this.#clusters.offering(service);
-  }
-
-  /** The clusters that the copy does not hold still contribute their measurements. */
-  *checks(): Iterable<Check> {
-    yield* this.#clusters.checks();
-    for (const check of this.#original.checks()) if (!this.cluster(check.clusterId)) yield check;
   }
 
   hubSince(id: HubId): Millis {

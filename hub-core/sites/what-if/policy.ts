@@ -3,7 +3,15 @@
 import type { Splits } from "../../base/config/index.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
-import { armsOf, type RouteQuestion, routeShares, type Share, sidesOf, tierOf } from "../../catalog/routing/index.ts";
+import {
+  armsOf,
+  expectedMs,
+  type RouteQuestion,
+  routeShares,
+  type Share,
+  sidesOf,
+  tierOf,
+} from "../../catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import type { ActiveService } from "../active/answers.ts";
 import { type ServiceName, serviceKey } from "../active/lease.ts";
@@ -51,10 +59,9 @@ export function sharesOf(view: CatalogCopy, policy: Policy, group: ClientGroup, 
   if (policy.actives.has(serviceKey(group))) {
     const record = serversIn(view, policy, group).find(({ serves }) => serves)?.cluster.record;
     if (!record) return [];
-    const { model } = router;
-    const client = model.client(group.position);
-    const ms = model.measured(client, record.clusterId) ?? model.predict(client, model.location(record.coordinates)).ms;
-    return [{ to: record.clusterId, part: 1, ms, by: "score" }];
+    return [
+      { to: record.clusterId, part: 1, ms: expectedMs(router, questionOf(group), record.clusterId, now), by: "score" },
+    ];
   }
   const question = questionOf(group);
   const arms = armsOf(policy.splits, group.namespace, group.service);

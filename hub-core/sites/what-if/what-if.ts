@@ -140,7 +140,7 @@ export function* whatIf(
   const mostEffort = streams ? MOST_EFFORT : MOST_PRESENT_EFFORT;
   for (const batch of batchesOf(asked, sizes)) {
     for (const { router } of [before, after]) {
-      router.keepOnlyModel();
+      router.clear();
       yield;
     }
     const clusters = clustersIn(batch, catalog);

@@ -5,6 +5,7 @@ import { unescape as decode } from "node:querystring";
 import { needsConnect, proxyFor } from "../../../client/forward-proxy.ts";
 import type { LocalRouter } from "../../../client/local/router.ts";
 import type { RouteQuery } from "../../../client/local-routing.ts";
+import type { PathLearner } from "../../../client/paths/learner.ts";
 import { connectThrough, connectToProxy, proxyHeaders } from "../../../client/proxy-socket.ts";
 import { steadyNow } from "../../../client/steady-clock.ts";
 import type { Decision } from "../../../client/typed.ts";
@@ -38,11 +39,13 @@ const CANDIDATES = "8";
 
 export class LocalProxy {
   readonly #router: LocalRouter;
+  readonly #learner: PathLearner;
   readonly #withDefaults: WithDefaults;
   /** One for each `single_active` service, because a route contains the lease of only one. */
   readonly #keepers = new Map<string, LeaseKeeper>();
 
-  constructor(router: LocalRouter, withDefaults: WithDefaults) {
+  constructor(router: LocalRouter, learner: PathLearner, withDefaults: WithDefaults) {
+    this.#learner = learner;
     this.#router = router;
     this.#withDefaults = withDefaults;
   }
@@ -61,9 +64,10 @@ export class LocalProxy {
     const requestId = requestIdOf(given);
     const headers = given.clone();
     rewriteRequest(headers, given, incoming.address, url, { requestId, tokens: settings.tokens });
+    const own = this.#learner.own(query);
     let decision: Decision;
     const others = async (tried: readonly string[]): Promise<Target[]> => {
-      const further = this.#router.routeFromCopy({ ...query, exclude: [query.exclude ?? "", ...tried].join() });
+      const further = this.#router.routeFromCopy({ ...query, exclude: [query.exclude ?? "", ...tried].join() }, own);
       decision = further ?? decision;
       return further ? targetsOf(further, settings, this.#router) : [];
     };
@@ -84,9 +88,17 @@ export class LocalProxy {
       },
       transport: new NodeTransport(incoming, headers, (target) => routeTo(target.url, path)),
       choose: async (active) => {
-        if (!active || decision.chosen.cluster_id !== active) decision = await this.#router.route(query);
+        if (!active || decision.chosen.cluster_id !== active) decision = await this.#router.route(query, own);
         if (!active && decision.active) return this.#leasesOf(namespace, service, query);
-        return { named: targetsOf(decision, settings, this.#router), stats: statsOf(namespace, service), others };
+        return {
+          named: targetsOf(decision, settings, this.#router),
+          stats: statsOf(namespace, service),
+          others,
+          judged: ({ cluster_id: clusterId }, { ending, answer, tookMs }) => {
+            if (ending === "answered" && answer)
+              this.#learner.answered(query, decision, { clusterId, tookMs, headers: answer.headers });
+          },
+        };
       },
       answer(exchange, outcome) {
         const mapping = {

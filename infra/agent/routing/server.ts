@@ -2,6 +2,7 @@
 
 import { LocalRouter } from "../../../client/local/router.ts";
 import type { RouteQuery } from "../../../client/local-routing.ts";
+import { PathLearner } from "../../../client/paths/learner.ts";
 import { isLoopback } from "../../../hub-core/base/config/index.ts";
 import { ROUTE_PARAMETERS } from "../../../lib/http/route-parameters.ts";
 import { joinTags, splitTags } from "../../../lib/http/tag-list.ts";
@@ -26,8 +27,12 @@ export async function serveRouting(at: ListenAddress, context: AgentContext): Pr
         ? context.log("catalog_update_failed", `cannot update the catalog: ${error.message}`)
         : context.log("catalog_updated", "the catalog is up to date again"),
   });
-  const route: LocalRouter["route"] = (query) => router.route(withDefaults(query, context));
-  const proxy = new LocalProxy(router, (query) => withDefaults(query, context));
+  const learner = new PathLearner(context, (query) => router.routeFromCopy(query), withDefaults({}, context));
+  const route: LocalRouter["route"] = (given) => {
+    const query = withDefaults(given, context);
+    return router.route(query, learner.own(query));
+  };
+  const proxy = new LocalProxy(router, learner, (query) => withDefaults(query, context));
   const server = new HttpServer((incoming) =>
     answer(incoming, route, proxy).catch((error: unknown) => {
       if (incoming.isAnswered) throw error;

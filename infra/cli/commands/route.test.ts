@@ -37,6 +37,18 @@ test("route and replay print why a cluster was chosen that has not the lowest sc
   expect(await printed(told, "replay", "d-1")).toContain(`why: ${reason} path`);
 });
 
+test("--explain names the evidence of each latency, its source and its age", async () => {
+  const observed_at = new Date(Date.now() - 3 * 3_600_000).toISOString();
+  const evidence = { kind: "report", source: "London", to: "lon-1", rtt_ms: 3, observed_at };
+  const candidates = [
+    { cluster_id: "lon-1", eligible: true, score: 3, evidence },
+    { cluster_id: "fra-1", eligible: true, score: 14 },
+  ];
+  expect(await printed({ explain: { candidates, rules: [] } })).toMatch(
+    /lon-1: the time from London to lon-1 was reported as 3.0 ms, 3h ago the others: from the map of cables/,
+  );
+});
+
 test("route names the place that was taken when the name could mean another one", async () => {
   const position = { ...decision.position, place: "Portland, OR, US", other_places: ["Portland, ME, US"] };
   expect(await printed({ position })).toContain(

@@ -8,7 +8,7 @@ import { CommandError } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { coordinates, wholeNumber } from "../parse-number.ts";
-import { durationMs } from "../parse-time.ts";
+import { durationMs, spoken } from "../parse-time.ts";
 import { type Column, table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 
@@ -32,6 +32,7 @@ interface RouteOptions extends TargetOptions {
 
 type Choice = Decision["chosen"];
 type Candidate = NonNullable<Decision["explain"]>["candidates"][number];
+type Evidence = NonNullable<Candidate["evidence"]>;
 type Split = NonNullable<Decision["split"]>;
 type RouteQuery = InputOf<EdgeApi["api"]["route"]["$get"]>["query"];
 
@@ -99,7 +100,7 @@ export function query(options: Omit<RouteOptions, "stateDir">): RouteQuery {
   };
 }
 
-export function decisionText(found: Decision, from: string | undefined): string {
+export function decisionText(found: Decision, from: string | undefined, now = Date.now()): string {
   const { chosen, position } = found;
   const where = `${position.latitude.toFixed(2)}, ${position.longitude.toFixed(2)} (${position.source})`;
   const lines = [
@@ -117,6 +118,7 @@ export function decisionText(found: Decision, from: string | undefined): string 
   const parts = lines.map((line) => wrapped(line, terminalWidth(), "    "));
   if (found.alternatives.length > 0) parts.push("", "Alternatives", choices(found.alternatives));
   if (found.explain) parts.push("", "All candidates", withLegend(candidates(found.explain.candidates)));
+  if (found.explain) parts.push("", "Latencies", ...evidenceLines(found.explain.candidates, now));
   return parts.join("\n");
 }
 
@@ -204,6 +206,33 @@ function candidates(list: readonly Candidate[]): string {
     sorted,
     terminalWidth(),
   );
+}
+
+const EVIDENCE_WORDS: Readonly<Record<Evidence["kind"], (evidence: Evidence) => string>> = {
+  connection: ({ source, to }) => `handshakes of ${source} with ${to} took`,
+  report: ({ source, to }) => `the time from ${source} to ${to} was reported as`,
+  callers: ({ source, to }) => `handshakes of ${source} with ${to} took`,
+  response: ({ source, to }) => `the fastest response of ${to} to ${source} took`,
+  check: ({ source, to }) => `the fastest health check of ${to} by ${source} took`,
+  link: ({ source, to }) => `the link between ${source} and ${to} is slow, with`,
+};
+
+/** Says where the latency of each eligible cluster comes from. */
+function evidenceLines(list: readonly Candidate[], now: number): string[] {
+  const eligible = list.filter(({ eligible }) => eligible).sort((a, b) => (a.score ?? 0) - (b.score ?? 0));
+  const lines = eligible.flatMap(({ cluster_id, evidence }) => {
+    if (!evidence) return [];
+    const age = ageText(now - Date.parse(evidence.observed_at));
+    const words = EVIDENCE_WORDS[evidence.kind]?.(evidence) ?? evidence.kind;
+    return `${cluster_id}: ${words} ${ms(evidence.rtt_ms)} ms, ${age} ago`;
+  });
+  if (lines.length < eligible.length) lines.push(`${lines.length > 0 ? "the others" : "all"}: from the map of cables`);
+  return lines.map((line) => wrapped(line, terminalWidth(), "  "));
+}
+
+function ageText(ageMs: number): string {
+  const unit = [3_600_000, 60_000].find((size) => ageMs >= 2 * size) ?? 1_000;
+  return spoken(Math.max(1, Math.round(ageMs / unit)) * unit);
 }
 
 function ms(value: number): string {

@@ -1,6 +1,6 @@
 /** Why a region or a hub is not healthy, and which databases were damaged, as `mpreg status` shows it. */
 
-import type { Health, HubStatus } from "../../../client/answers.ts";
+import type { Health, HubStatus, ListedHub } from "../../../client/answers.ts";
 import { call, type Target } from "../../base/api.ts";
 import { askNode, runningNodes } from "../../node/node-access.ts";
 import { terminalWidth } from "../output.ts";
@@ -86,6 +86,16 @@ export function tokenLines(tokens: readonly ExpiringToken[]): string[] {
       `${cluster_id}: its token ${Date.parse(expires_at) > Date.now() ? "expires" : "expired"} at ${expires_at}`,
   );
   return section("agents that need a new token (mpreg token --role agent --cluster ID)", lines);
+}
+
+/** The distance from which a hub's measurements no longer concern its declared place. */
+const FAR_KM = 500;
+
+export function placementLines(hubs: readonly ListedHub[]): string[] {
+  const lines = hubs.flatMap(({ hub_id, data_centre: at }) =>
+    at && at.distance_km > FAR_KM ? `${hub_id} runs in ${at.code}, ${at.distance_km} km from its coordinates` : [],
+  );
+  return section("hubs far from their declared place (their measurements count for where they run)", lines);
 }
 
 export function damagedLines(files: readonly string[]): string[] {

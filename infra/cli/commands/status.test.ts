@@ -151,6 +151,20 @@ test("status names the agents whose tokens expire, the earliest first", async ()
   expect((await edge.run("status")).out).toMatch(/\nb: its token expired at 2001.*\na: its token expires at 2999/);
 });
 
+test("LAT-5: status names the hubs that run far from their declared place", async () => {
+  const [hub] = REGISTRY.hubs;
+  const hubs = [
+    { ...hub, hub_id: "near", data_centre: { code: "IAD", distance_km: 12 } },
+    { ...hub, hub_id: "far", data_centre: { code: "MIA", distance_km: 6_570 } },
+  ];
+  edge.says = ({ url }) => {
+    if (IS_LIST.test(url)) return NOTHING_LISTED;
+    return [200, url === "/api/registry/status" ? { ...REGISTRY, hubs } : { consensus: {} }];
+  };
+  const { out } = await edge.run("status");
+  expect(out.match(/.* runs in .*/g)).toEqual(["far runs in MIA, 6570 km from its coordinates"]);
+});
+
 test("https is suggested when the port answers with a TLS alert", async () => {
   edge.says = (_, response) => void response.socket?.end(Buffer.from("15030100020246", "hex"));
   const { error } = await edge.run("status");

@@ -99,6 +99,8 @@ async function routing(api: Recorder): Promise<void> {
   await api.call("getTopologyOverview");
   await api.call("getCatalogSlice", {}, { protocol_version: 4, services: [service], places: ["Lyon"] });
   await api.call("reportLatency", {}, [{ from: "Lyon", to: "london-1", rtt_ms: 18 }]);
+  const paths = [{ to: "london-1", rtt_ms: 17.5, age_ms: 2_000 }];
+  await api.call("reportPaths", {}, { coordinates: { latitude: 45.76, longitude: 4.84 }, paths });
   await api.call("simulate", {}, { fail: ["london-1"], demand: [{ from: "Lyon", service, rps: 100 }] });
   await api.call("listWeakSpots");
   await api.call("listServices");

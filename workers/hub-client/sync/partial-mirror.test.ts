@@ -21,7 +21,11 @@ const client = { hubs: { askAt }, keep: () => undefined } as unknown as HubClien
 
 let sync: HubSync;
 const decide = (service: string) =>
-  new EdgeRouter(sync, null).decide(plainQuestion(service, at), anyone("1", ""), client);
+  new EdgeRouter(sync, null, { informed: (question) => question }).decide(
+    plainQuestion(service, at),
+    anyone("1", ""),
+    client,
+  );
 const held = (): number => [...(sync.held?.mirror.clusters() ?? [])].length;
 
 beforeEach(async () => {

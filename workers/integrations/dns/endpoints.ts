@@ -7,6 +7,7 @@ import { addressOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Millis } from "../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import {
+  askedOf,
   onItsSide,
   type Position,
   partOf,
@@ -27,6 +28,8 @@ interface Routing {
   readonly mirror: CatalogView;
   readonly router: Router;
   readonly splits: Splits;
+  /** When the mirror was last known to be current. */
+  readonly heardAt?: Millis;
 }
 
 export interface Client {
@@ -70,7 +73,7 @@ export function questionFor(name: ServiceName, client: Client, catalog: CatalogV
 }
 
 export function rankedEndpoints(name: ServiceName, asked: RouteQuestion, routing: Routing, now: Millis): DnsEndpoint[] {
-  const question = onItsSide(asked, routing.splits);
+  const question = onItsSide(askedOf(asked, routing.heardAt ?? now, now), routing.splits);
   const shares = routeShares(routing.router, question, now).sort((a, b) => b.part - a.part);
   const used = new Set(shares.map(({ to }) => to));
   const fallbacks = (name.isNearestOnly ? [] : routeLevels(routing.router, question, MAX_ENDPOINTS, now))

@@ -102,7 +102,7 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
     const active = rankedEndpoints(name, { ...question, active: lease.cluster_id }, routing, Date.now());
     return answered(active.map((endpoint) => ({ ...endpoint, epoch: lease.epoch })));
   }
-  const endpoints = question === null ? [] : rankedEndpoints(name, question, routing, Date.now());
+  const endpoints = question === null ? [] : rankedEndpoints(name, c.env.paths.informed(question), routing, Date.now());
   // An empty answer would replace the good one that an agent has cached.
   if (endpoints.length === 0 && !routing.synced)
     return refused(

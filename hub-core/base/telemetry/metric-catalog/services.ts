@@ -46,7 +46,7 @@ export const ROUTING_METRICS = {
   ),
   routing_rebuilds_total: counter("Rebuilds of a part of the routing tables", ["of"]),
   routing_rows_written_total: counter("Rows of the routing tables that were written"),
-  routing_soundings_total: counter("Background latency probes to clusters, by outcome", ["outcome"]),
+  routing_soundings_total: counter("Handshakes that edges have timed with clusters, by outcome", ["outcome"]),
 } as const;
 
 /** Metrics that an edge counts and the hubs of its region aggregate. */

@@ -8,6 +8,9 @@ import { asCarried, type ClusterRecord } from "../../../base/wire/catalog.ts";
 
 /** Number of recent samples kept. They must span more than a few seconds of high load. */
 const SAMPLES = 16;
+/** A change of this size is no jitter. If this many samples in a row show such a rise, the earlier ones no longer count. */
+export const RTT_JUMP_MS: DurationMs = 50;
+const JUMP_SAMPLES = 7;
 /** Minimum number of samples for an estimate. */
 const ENOUGH = 4;
 /** A change is published only if it could affect routing, which takes at least 2 ms and 20 %. */
@@ -21,6 +24,7 @@ export const RESTING_RTT_SPACING_MS: DurationMs = 600_000;
 export class RoundTrip {
   #samples: DurationMs[] = [];
   #known: DurationMs | null;
+  #count = 0;
 
   /** `known` is this hub's earlier estimate. It counts as a sample until the window is full. */
   constructor(known: DurationMs | null) {
@@ -39,7 +43,9 @@ export class RoundTrip {
 
   sample(rttMs: DurationMs): void {
     this.#samples = [...this.#samples.slice(1 - SAMPLES), rttMs];
-    if (this.#samples.length === SAMPLES) this.#known = null;
+    const latest = this.#samples.slice(-JUMP_SAMPLES);
+    if (Math.min(...latest) >= Math.min(...this.#samples) + RTT_JUMP_MS) this.#samples = latest;
+    if (++this.#count === SAMPLES) this.#known = null;
   }
 }
 

@@ -29,16 +29,16 @@ function effectOf(catalog: Catalog, change: () => void): { clusters: readonly st
 }
 
 describe("what changed", () => {
-  test("REG-49: a cluster's move or round trip changes the network version, but its load does not", () => {
+  test("REG-49: a change of a cluster names that cluster, and leaves the network version alone", () => {
     const catalog = catalogOf();
     const put = (more: Parameters<typeof clusterRecord>[0]) => () =>
       catalog.changed("h", recordKeys.cluster("c"), clusterRecord(more), 1);
     expect(effectOf(catalog, put({ load: 0.5 }))).toEqual({ clusters: ["c"], network: false });
-    expect(effectOf(catalog, put({ load: 0.5, checkRttMs: 3 }))).toEqual({ clusters: ["c"], network: true });
+    expect(effectOf(catalog, put({ load: 0.5, checkRttMs: 3 }))).toEqual({ clusters: ["c"], network: false });
     const moved = { load: 0.5, checkRttMs: 3, coordinates: { latitude: 1, longitude: 1 } };
-    expect(effectOf(catalog, put(moved))).toEqual({ clusters: ["c"], network: true });
+    expect(effectOf(catalog, put(moved))).toEqual({ clusters: ["c"], network: false });
     const withdraw = () => catalog.changed("h", recordKeys.cluster("c"), null, 1);
-    expect(effectOf(catalog, withdraw)).toEqual({ clusters: ["c"], network: true });
+    expect(effectOf(catalog, withdraw)).toEqual({ clusters: ["c"], network: false });
   });
 
   test("REG-49: a hub's failure changes the network version and lists its clusters, but its load does not", () => {
@@ -54,7 +54,15 @@ describe("what changed", () => {
   test("REG-49: adding or removing links and latency reports changes the network version", () => {
     const catalog = catalogOf();
     const links: RecordBody = { kind: "links", links: [], updatedAt: 1 };
-    const latency: RecordBody = { kind: "latency", from: "x", coordinates: null, to: "c", rttMs: 5, observedAt: 1 };
+    const latency: RecordBody = {
+      kind: "latency",
+      callers: 0,
+      from: "x",
+      coordinates: null,
+      to: "c",
+      rttMs: 5,
+      observedAt: 1,
+    };
     for (const [key, body] of [
       [recordKeys.links, links],
       [recordKeys.latency("x", "c"), latency],

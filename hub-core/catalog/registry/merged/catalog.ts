@@ -1,10 +1,8 @@
 /** The catalog, merged from the records of all hubs. */
 import {
   type CatalogView,
-  type Check,
   type ClusterView,
   type Coordinator,
-  checksOf,
   type HubView,
   isLean,
 } from "../../../base/machine/catalog-view.ts";
@@ -27,6 +25,7 @@ import {
   type Withdrawal,
 } from "../../../base/wire/catalog.ts";
 import { ChangeJournal } from "../../view/change-journal.ts";
+import { measuringPlace } from "../../view/position-of.ts";
 import { ServiceIndex } from "../../view/service-index.ts";
 import { type Claim, ClusterIndex } from "./cluster-index.ts";
 import { HubDirectory } from "./hub-directory.ts";
@@ -167,10 +166,6 @@ export class Catalog implements CatalogView {
     return this.#views.get(id);
   }
 
-  checks(): Iterable<Check> {
-    return checksOf(this.clusters());
-  }
-
   services(): Iterable<string> {
     return this.#services.names();
   }
@@ -289,7 +284,6 @@ export class Catalog implements CatalogView {
     this.#services.replace(clusterId, held?.record, view?.record);
     if (!held !== !view) this.#sortedIds = null;
     if (view && this.directory.isGone(view.owner)) this.#orphansVersion += 1;
-    if (!sameEnds(held, view)) this.#networkVersion += 1;
     this.#journal.add(this.#version, clusterId);
   }
 
@@ -318,19 +312,9 @@ export class Catalog implements CatalogView {
 function sameNode(a: HubView | undefined, b: HubView | undefined): boolean {
   if (!a || !b) return a === b;
   if (a.record?.replica !== b.record?.replica || a.record?.protocol !== b.record?.protocol) return false;
-  if (isLean(a) !== isLean(b)) return false;
+  if (isLean(a) !== isLean(b) || !samePlace(measuringPlace(a), measuringPlace(b))) return false;
   if ((a.state === "left") !== (b.state === "left")) return false;
   return isGone(a.state) === isGone(b.state) && a.parent === b.parent && samePlace(a.coordinates, b.coordinates);
-}
-
-/** Compares the fields that affect the latency model: owner, location and round-trip time. */
-function sameEnds(a: ClusterView | undefined, b: ClusterView | undefined): boolean {
-  if (!a || !b) return a === b;
-  return (
-    a.owner === b.owner &&
-    a.record.checkRttMs === b.record.checkRttMs &&
-    samePlace(a.record.coordinates, b.record.coordinates)
-  );
 }
 
 function samePlace(a: Coordinates, b: Coordinates): boolean {

@@ -4,7 +4,7 @@
  */
 import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import type { LinksRecord } from "../../../base/wire/catalog.ts";
-import { RESTING_RTT_SPACING_MS, RoundTrip, RTT_SPACING_MS } from "../health/round-trip.ts";
+import { RESTING_RTT_SPACING_MS, RoundTrip, RTT_JUMP_MS, RTT_SPACING_MS } from "../health/round-trip.ts";
 
 export type MeasuredLink = LinksRecord["links"][number];
 
@@ -59,6 +59,8 @@ export function shouldPublish(
   return measured.some((link) => {
     const old = before.get(link.peer);
     if (old === undefined) return false;
+    // Routes follow such a change, so it is worth waking the other hubs.
+    if (Math.abs(link.rttMs - old.rttMs) >= RTT_JUMP_MS) return true;
     const isShorter = rttDiffers(old, link) && link.rttMs < old.rttMs;
     return (isShorter && !wakes) || (age >= driftAfterMs && differs(old, link));
   });

@@ -28,7 +28,7 @@ export interface OpinionExchangeOptions {
 const WAIT_MS: DurationMs = 1_000;
 /** Time for the request and the answer to travel. */
 const TRAVEL_MS: DurationMs = 1_000;
-/** Above the tokens of this hub's own checks and of its latency probes. */
+/** Above the tokens of this hub's own checks. */
 const FIRST_TOKEN = 2 ** 41;
 
 export class OpinionExchange {

@@ -6,6 +6,7 @@ import type { Context } from "../../../base/machine/outbox.ts";
 import { Beat } from "../../../base/time/beat.ts";
 import type { GroupId, HubIdentity, Millis } from "../../../base/types.ts";
 import {
+  type DataCentre,
   type HubRecord,
   type Leadership,
   type LinksRecord,
@@ -63,6 +64,7 @@ export class SelfRecords {
   #splits: HubRecord["logs"] = [];
   #leads: readonly Leadership[] = [];
   #declaredStamp = 0;
+  #dataCentre: DataCentre | null = null;
   #hubAt: Millis = Number.POSITIVE_INFINITY;
   #hubPublishedAt: Millis = Number.NEGATIVE_INFINITY;
   /** When the record is published if nothing but the count has changed, and when that was last done. */
@@ -115,6 +117,11 @@ export class SelfRecords {
     // Keep the original start time while the hub stays cut off.
     if ((since === null) === (this.#cutOffSince === null)) return;
     this.#cutOffSince = since;
+    this.#publishHub(ctx);
+  }
+
+  setDataCentre(dataCentre: DataCentre, ctx: Context): void {
+    this.#dataCentre = dataCentre;
     this.#publishHub(ctx);
   }
 
@@ -251,6 +258,7 @@ export class SelfRecords {
       leaving: this.#leaving,
       declaredStamp: this.#declaredStamp,
       isLean: this.#publishedIsLean,
+      dataCentre: this.#dataCentre,
     };
     // Do not store the record while leaving. Otherwise the hub would still be draining after its next start.
     const durable = !this.#leaving;

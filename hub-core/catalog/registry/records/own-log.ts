@@ -243,9 +243,10 @@ export function numberAt(now: Millis): number {
   return Math.floor(now / MS_PER_NUMBER);
 }
 
-/** Returns null for an unconfirmed tombstone, which is never evicted. */
+/** Returns null for an unconfirmed tombstone, which is never evicted, and for callers' times, which have their own limit. */
 function limitedKindOf(rumor: Rumor | undefined): RecordBody["kind"] | null {
-  return !rumor || (rumor.body.kind === "tombstone" && rumor.expiresAt === null) ? null : rumor.body.kind;
+  if (!rumor || (rumor.body.kind === "latency" && rumor.body.callers > 0)) return null;
+  return rumor.body.kind === "tombstone" && rumor.expiresAt === null ? null : rumor.body.kind;
 }
 
 /**

@@ -45,6 +45,7 @@ export function hubRecord(more: Partial<HubRecord> = {}): HubRecord {
     leaving: false,
     declaredStamp: 0,
     isLean: false,
+    dataCentre: null,
     replica: 1,
     logs: [],
     leads: [],

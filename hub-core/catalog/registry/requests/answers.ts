@@ -2,6 +2,7 @@
 import { type FailingEndpoint, shownFaults } from "../../../base/checks/endpoints.ts";
 import { writtenCheckOptions } from "../../../base/checks/options.ts";
 import type { CatalogView, ClusterView, HubView } from "../../../base/machine/catalog-view.ts";
+import { greatCircleKm } from "../../../base/network/great-circle.ts";
 import { isoTime } from "../../../base/time/iso-time.ts";
 import {
   type Coordinates,
@@ -33,6 +34,8 @@ export interface HubAnswer {
   readonly load: number | null;
   readonly draining: boolean | null;
   readonly version: string | null;
+  /** Where Cloudflare runs the hub, and how far that is from `coordinates`. Absent if it is unknown. */
+  readonly data_centre?: { readonly code: string; readonly distance_km: number };
 }
 
 /** Options are absent if they have their defaults. */
@@ -178,6 +181,7 @@ export interface RegistryAnswers {
 
 function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
   const { hubId, tier, region, coordinates, state, incarnation, parent, record } = hub;
+  const runsAt = record?.dataCentre;
   return {
     hub_id: hubId,
     tier,
@@ -192,6 +196,9 @@ function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
     load: record?.load ?? null,
     draining: record?.draining ?? null,
     version: record?.softwareVersion ?? null,
+    ...(runsAt && {
+      data_centre: { code: runsAt.code, distance_km: Math.round(greatCircleKm(coordinates, runsAt.coordinates)) },
+    }),
   };
 }
 

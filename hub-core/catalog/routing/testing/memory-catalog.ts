@@ -1,13 +1,6 @@
 /** An in-memory catalog for tests. */
 
-import {
-  type CatalogView,
-  type Check,
-  type ClusterView,
-  type Coordinator,
-  checksOf,
-  type HubView,
-} from "../../../base/machine/catalog-view.ts";
+import type { CatalogView, ClusterView, Coordinator, HubView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, Coordinates, HubId, Millis, RegionId, Tier } from "../../../base/types.ts";
 import {
   CLUSTER_DEFAULTS,
@@ -45,20 +38,17 @@ export class MemoryCatalog implements CatalogView {
   }
 
   putCluster(cluster: ClusterView): this {
-    const held = this.#clusters.get(cluster.record.clusterId);
     this.#unlist(cluster.record.clusterId);
     this.#clusters.set(cluster.record.clusterId, cluster);
     for (const { name } of cluster.record.services) {
       const offering = this.#byService.get(name) ?? new Set();
       this.#byService.set(name, offering.add(cluster.record.clusterId));
     }
-    if (!held || endsOf(held) !== endsOf(cluster)) this.networkVersion += 1;
     return this.#clusterChanged(cluster.record.clusterId);
   }
 
   removeCluster(id: ClusterId): this {
     this.#unlist(id);
-    this.networkVersion += 1;
     return this.#clusterChanged(id);
   }
 
@@ -96,10 +86,6 @@ export class MemoryCatalog implements CatalogView {
   cluster(id: ClusterId): ClusterView | undefined {
     return this.#clusters.get(id);
   }
-  checks(): Iterable<Check> {
-    return checksOf(this.clusters());
-  }
-
   services(): Iterable<string> {
     return [...this.#byService].filter(([, ids]) => ids.size > 0).map(([name]) => name);
   }
@@ -135,10 +121,6 @@ export class MemoryCatalog implements CatalogView {
     this.networkVersion += 1;
     return this;
   }
-}
-
-function endsOf({ owner, record }: ClusterView): string {
-  return JSON.stringify([owner, record.coordinates, record.checkRttMs]);
 }
 
 export interface HubSpec {

@@ -129,6 +129,10 @@ export const registryStatusSchema = z
         load: z.number().nullable(),
         draining: z.boolean().nullish(),
         version: z.string().nullable(),
+        data_centre: z.object({ code: z.string(), distance_km: z.int() }).optional().openapi({
+          description:
+            "The airport code of the data centre in which Cloudflare runs the hub, and its distance from `coordinates`",
+        }),
       }),
     ),
     clusters: z.looseObject({ total: z.int(), healthy: z.int(), draining: z.int() }),

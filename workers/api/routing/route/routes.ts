@@ -2,6 +2,7 @@
 
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import { ownPaths } from "../../../../hub-core/catalog/routing/evidence.ts";
 import { type LatencyObservation, partOf, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { randomUuid } from "../../../../lib/http/random-ids.ts";
@@ -14,6 +15,7 @@ import { opens, requires } from "../../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../../pipeline/edge-env.ts";
 import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../../pipeline/http/index.ts";
 import { operation, routesOf } from "../../../pipeline/operation.ts";
+import { pathRoutes } from "../paths.ts";
 import { decisionOf } from "./decision.ts";
 import {
   type Decision,
@@ -105,6 +107,7 @@ const postLatency = createRoute({
 
 export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .route("/", routesOf([getRoute]))
+  .route("/", pathRoutes)
   .openapi(getPaths, async (c) => {
     const reply = await askSynced(c, { kind: "paths", ...c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
@@ -143,6 +146,7 @@ export function questionOf(
     exclude: query.exclude ?? [],
     sticky: query.sticky ?? null,
     part: partOf(query.service, query.sticky ?? client.clientAddress),
+    own: query.measured?.length ? ownPaths(position, query.measured) : undefined,
     limit: query.limit,
     maxAgeMs: query.max_age_ms ?? null,
     explain: query.explain === "1",

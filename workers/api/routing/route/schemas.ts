@@ -1,6 +1,11 @@
 import { z } from "@hono/zod-openapi";
 import { TIERS } from "../../../../hub-core/base/types.ts";
-import { POSITION_SOURCES, type RouteTarget, SELECTED_BY } from "../../../../hub-core/catalog/routing/index.ts";
+import {
+  EVIDENCE_KINDS,
+  POSITION_SOURCES,
+  type RouteTarget,
+  SELECTED_BY,
+} from "../../../../hub-core/catalog/routing/index.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { wholeNumber } from "../../../../lib/http/route-query.ts";
 import type { PlaceTaken } from "../../../base/position/client-position.ts";
@@ -31,6 +36,16 @@ const terms = z.object({
   tier: z.number(),
 });
 
+const evidence = z
+  .object({
+    kind: z.enum(EVIDENCE_KINDS),
+    source: z.string().openapi({ description: "The caller, place or hub from which the time was measured" }),
+    to: z.string().openapi({ description: "The cluster or hub to which it was measured" }),
+    rtt_ms: z.number(),
+    observed_at: z.iso.datetime(),
+  })
+  .openapi({ description: "The measurement behind the latency term. Absent if that term comes from the map" });
+
 const explanationSchema = z
   .looseObject({
     candidates: z.array(
@@ -40,6 +55,7 @@ const explanationSchema = z
         filtered_by: z.string().optional(),
         score: z.number().optional(),
         terms: terms.optional(),
+        evidence: evidence.optional(),
         equal: z.literal(true).optional().openapi({
           description: "Set if the score is within `selection.equals.margin_ms` of the best",
         }),

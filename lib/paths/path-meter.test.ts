@@ -1,0 +1,173 @@
+import { expect, test } from "vitest";
+import { Random } from "../../hub-core/base/random.ts";
+import { clusterView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
+import { routerOver } from "../../hub-core/catalog/routing/testing/router.ts";
+import { measuredPathOf, measuredText } from "./measured-parameter.ts";
+import { MAX_PROBES_PER_MINUTE, PathMeter, RANKED } from "./path-meter.ts";
+
+const DUBLIN = { latitude: 53.35, longitude: -6.25 };
+/** By the map, London is the nearest, and Singapore is no close alternative. */
+const CLUSTERS = {
+  london: { latitude: 51.5, longitude: -0.1 },
+  amsterdam: { latitude: 52.35, longitude: 4.9 },
+  frankfurt: { latitude: 50.1, longitude: 8.7 },
+  singapore: { latitude: 1.35, longitude: 103.8 },
+};
+
+/** A caller in Dublin with the real router, on a virtual clock. */
+class Caller {
+  now = 1_000_000;
+  readonly truth: Record<string, number> = { london: 11, amsterdam: 18, frankfurt: 25, singapore: 170 };
+  readonly catalog = new MemoryCatalog();
+  readonly probed: { readonly id: string; readonly at: number }[] = [];
+  serviceMs = 80;
+  jitterMs = 0;
+  mayProbe = (_url: string): boolean => true;
+  /** The handshake and the headers of the clusters that are behind a CDN. */
+  readonly cdn = new Map<string, { readonly ms: number; readonly headers: Headers }>();
+  readonly #sleepers: { readonly until: number; readonly wake: () => void }[] = [];
+  readonly #random = new Random(1);
+  readonly #router = routerOver(this.catalog);
+  readonly meter = new PathMeter({
+    now: () => this.now,
+    sleep: (ms) => new Promise((wake) => this.#sleepers.push({ until: this.now + ms, wake })),
+    isOnCloudflare: false,
+  });
+
+  constructor(clusters: Record<string, typeof DUBLIN> = CLUSTERS) {
+    for (const [id, at] of Object.entries(clusters)) this.catalog.putCluster(clusterView(id, { at }));
+  }
+
+  /** Sends a request to each service every second, and returns the clusters that they reached. */
+  async run(seconds: number, services = ["api"]): Promise<string[]> {
+    const reached: string[] = [];
+    for (let second = 0; second < seconds; second++) {
+      this.now += 1_000;
+      for (const { until, wake } of this.#sleepers.splice(0))
+        if (until <= this.now) wake();
+        else this.#sleepers.push({ until, wake });
+      for (const service of services) reached.push(this.#request(service));
+      await new Promise(setImmediate);
+    }
+    return reached;
+  }
+
+  #request(service: string): string {
+    const ranking = this.#ranking(service, { own: this.meter.own(service) });
+    const clusterId = ranking[0]?.cluster_id as string;
+    const headers = this.cdn.get(clusterId)?.headers ?? new Headers();
+    const exchange = { service, at: DUBLIN, clusterId, tookMs: this.#delay(clusterId) + this.serviceMs, headers };
+    if (!this.meter.answered(exchange)) return clusterId;
+    const handshake = async (url: string) => {
+      const id = new URL(url).hostname.replace(".example", "");
+      this.probed.push({ id, at: this.now });
+      return this.cdn.get(id)?.ms ?? this.#delay(id);
+    };
+    const rankings = [ranking, this.#ranking(service, { limit: RANKED })];
+    void this.meter.review(service, rankings, { mayProbe: this.mayProbe, handshake });
+    return clusterId;
+  }
+
+  #ranking(service: string, more: object) {
+    const reply = this.#router.route({ ...plainQuestion(service, DUBLIN), sticky: "one", ...more }, this.now);
+    return reply.ok ? [reply.value.chosen, ...reply.value.alternatives] : [];
+  }
+
+  #delay(id: string): number {
+    return (this.truth[id] ?? 30) + this.jitterMs * this.#random.float() ** 3;
+  }
+}
+
+const changes = (reached: readonly string[]): string[] => reached.filter((id, i) => id !== reached[i - 1]);
+
+test("LAT-11: traffic corrects the map, with a few probes of the close clusters only", async () => {
+  const caller = new Caller();
+  caller.truth.london = 45;
+  expect(changes(await caller.run(300))).toEqual(["london", "amsterdam"]);
+  expect(new Set(caller.probed.map(({ id }) => id))).toEqual(new Set(["london", "amsterdam", "frankfurt"]));
+  expect(caller.probed.length).toBeLessThan(30);
+});
+
+test.each([0, 7, 19, 29])(
+  "LAT-12: a path that slows down after %i s is left and rejoined within a minute",
+  async (s) => {
+    const caller = new Caller();
+    await caller.run(100 + s);
+    caller.truth.london = 111;
+    expect((await caller.run(45)).at(-1)).toBe("amsterdam");
+    expect(changes(await caller.run(600))).toEqual(["amsterdam"]);
+    caller.truth.london = 11;
+    expect((await caller.run(70)).at(-1)).toBe("london");
+  },
+);
+
+test("LAT-12: a slow cluster stays left although many others have overtaken it", async () => {
+  const others = Array.from({ length: 12 }, (_, i) => [`c${i}`, { latitude: 48 + i / 5, longitude: 8 }] as const);
+  const caller = new Caller({ london: CLUSTERS.london, ...Object.fromEntries(others) });
+  caller.truth.london = 111;
+  await caller.run(60);
+  expect(await caller.run(600)).not.toContain("london");
+});
+
+test("LAT-12: neither jitter nor a slow service moves a caller", async () => {
+  const caller = new Caller();
+  caller.jitterMs = 30;
+  await caller.run(120);
+  caller.serviceMs = 900;
+  expect(changes(await caller.run(1_800))).toEqual(["london"]);
+});
+
+test("LAT-2: a handshake with a CDN is no evidence, whether it is too fast or a response shows the CDN", async () => {
+  const caller = new Caller();
+  caller.truth.london = 35;
+  caller.truth.frankfurt = 60;
+  caller.cdn.set("frankfurt", { ms: 2, headers: new Headers() });
+  expect(await caller.run(200)).not.toContain("frankfurt");
+  caller.cdn.set("frankfurt", { ms: 11, headers: new Headers({ "x-amz-cf-id": "1" }) });
+  await caller.run(600);
+  expect(changes(await caller.run(600))).toEqual(["amsterdam"]);
+});
+
+test("LAT-10: measurements and probes end with the traffic", async () => {
+  const caller = new Caller();
+  await caller.run(100);
+  expect(caller.meter.own("api")?.paths).toHaveLength(3);
+  expect(caller.meter.takeReport()).toHaveLength(3);
+  await caller.run(5, []);
+  const probes = caller.probed.length;
+  await caller.run(115, []);
+  expect([caller.meter.own("api"), caller.meter.takeReport(), caller.probed.length]).toEqual([undefined, null, probes]);
+});
+
+test("LAT-11: forbidden endpoints, a service's only cluster and a single request cause no probe", async () => {
+  const [forbidden, alone, once] = [new Caller(), new Caller({ london: CLUSTERS.london }), new Caller()];
+  forbidden.mayProbe = () => false;
+  await Promise.all([forbidden.run(100), alone.run(100), once.run(1)]);
+  await once.run(10, []);
+  expect([...forbidden.probed, ...alone.probed, ...once.probed]).toEqual([]);
+});
+
+test("LAT-11: with many services, probes stay below their budget and below the number of requests", async () => {
+  const caller = new Caller({});
+  const services = Array.from({ length: 90 }, (_, i) => `s${i}`);
+  for (const name of services)
+    for (const [id, at] of Object.entries(CLUSTERS))
+      caller.catalog.putCluster(clusterView(`${name}-${id}`, { at, service: { name } }));
+  const reached = await caller.run(2, services);
+  expect(caller.probed.length).toBeLessThanOrEqual(reached.length);
+  await caller.run(130, services);
+  const inMinuteFrom = (start: number) => caller.probed.filter(({ at }) => at >= start && at < start + 60_000).length;
+  const most = Math.max(...caller.probed.map(({ at }) => inMinuteFrom(at)));
+  expect(most).toBeGreaterThan(MAX_PROBES_PER_MINUTE / 2);
+  expect(most).toBeLessThanOrEqual(MAX_PROBES_PER_MINUTE);
+});
+
+test("the parameter measured carries every cluster id", () => {
+  const paths = [
+    { to: "web@eu:1.a-b_c", kind: "connection", rttMs: 12.5, observedAt: 1_800_000_000_000 },
+    { to: "b", kind: "response", rttMs: 30, observedAt: 1_000 },
+  ] as const;
+  expect(measuredText(paths).split(",").map(measuredPathOf)).toEqual(paths);
+  expect(["a=1", "=1@1", "a=-1@1", "a=1e9@1"].map(measuredPathOf)).toEqual([null, null, null, null]);
+});

@@ -1,0 +1,222 @@
+/**
+ * Learns the round trips from one caller to the clusters that it uses (hub-core/SPEC/latency.md). It has no timers.
+ * Responses drive it, so the probes of a service end with its traffic.
+ */
+import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import type { ClusterId, Coordinates, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import {
+  CLEARLY_MS,
+  EVIDENCE_MS,
+  MAX_PATHS,
+  MAX_PATHS_OF_SERVICE,
+  type OwnPaths,
+  ownPaths,
+  type ReportedPath,
+  SAME_PLACE_KM,
+} from "../../hub-core/catalog/routing/evidence.ts";
+import { CONFIRMATIONS, Path } from "./path.ts";
+import { isCached, isRelayed, type ResponseHeaders } from "./relays.ts";
+
+/** The budget. A caller also never makes more probes than it has got responses. */
+export const MAX_PROBES_PER_MINUTE = 240;
+/** A probe that takes longer has failed. */
+export const PROBE_TIMEOUT_MS: DurationMs = 2_000;
+/** Responses save up to this many probes. */
+const MAX_CREDIT = 60;
+const MAX_SERVICES = 1_024;
+/** The probes of a service are planned at most this often. */
+const REVIEW_EVERY_MS: DurationMs = 5_000;
+const REPORT_EVERY_MS: DurationMs = 15_000;
+/** The pause between the handshakes of one path, so that one short delay does not affect them all. */
+const PAUSE_MS: DurationMs = 1_000;
+/** A Worker may open six connections at a time, and a further one would wait. */
+const MAX_AT_ONCE = 5;
+/** The number of clusters that a ranking for `review` should have. */
+export const RANKED = 8;
+/** Of a ranking, this many clusters can be probed. Of those beyond the second, only the close ones are. */
+const MAX_CLOSE = 4;
+const isClose = (score: number, best: number): boolean => score <= 2 * Math.max(0, best) + 30;
+
+export interface Ranked {
+  readonly cluster_id: ClusterId;
+  readonly url: string | null;
+  readonly score: number;
+}
+
+export interface Exchange {
+  /** Names the service with its namespace. */
+  readonly service: string;
+  /** Where the caller is. */
+  readonly at: Coordinates;
+  readonly clusterId: ClusterId;
+  /** From sending the request to the response's headers. */
+  readonly tookMs: DurationMs;
+  readonly headers: ResponseHeaders;
+}
+
+export interface Prober {
+  /** Whether probes are switched on, and the caller may connect to this endpoint. */
+  mayProbe(url: string): boolean;
+  /** Opens a TCP connection and closes it. Resolves to the time of the handshake, or to null if it failed. */
+  handshake(url: string): Promise<DurationMs | null>;
+}
+
+export interface MeterOptions {
+  readonly now: () => Millis;
+  readonly sleep: (ms: DurationMs) => Promise<void>;
+  readonly isOnCloudflare: boolean;
+}
+
+interface Service {
+  clusters: readonly ClusterId[];
+  reviewedAt: Millis;
+  /** One object serves all questions for some seconds, so that the router's caches apply. */
+  own: OwnPaths | undefined;
+  ownAt: Millis;
+}
+
+export class PathMeter {
+  readonly #o: MeterOptions;
+  readonly #paths = new Map<ClusterId, Path>();
+  readonly #services = new BoundedMap<string, Service>(MAX_SERVICES);
+  #at: Coordinates | null = null;
+  #credit = 0;
+  /** The start of each probe of the last minute, and of those that are reserved. */
+  #probes: Millis[] = [];
+  #reportedAt: Millis = -Infinity;
+  #news: "none" | "some" | "urgent" = "none";
+
+  constructor(options: MeterOptions) {
+    this.#o = options;
+  }
+
+  /** Where the caller is. Null before its first response. */
+  get at(): Coordinates | null {
+    return this.#at;
+  }
+
+  /** Returns the measurements that a route question for this service should carry. */
+  own(name: string): OwnPaths | undefined {
+    const service = this.#services.get(name);
+    if (!service || !this.#at) return undefined;
+    const now = this.#o.now();
+    if (Math.abs(now - service.ownAt) < REVIEW_EVERY_MS) return service.own;
+    const paths = service.clusters.toSorted().flatMap((id) => this.#paths.get(id)?.measured(id, now) ?? []);
+    service.ownAt = now;
+    service.own = paths.length === 0 ? undefined : ownPaths(this.#at, paths);
+    return service.own;
+  }
+
+  /** Notes a response. Returns true if the caller should now call `review`. */
+  answered({ service: name, at, clusterId, tookMs, headers }: Exchange): boolean {
+    const now = this.#o.now();
+    if (at.latitude !== this.#at?.latitude || at.longitude !== this.#at.longitude) this.#moveTo(at);
+    this.#credit = Math.min(MAX_CREDIT, this.#credit + 1);
+    const path = this.#pathTo(clusterId, now);
+    if (path?.used(tookMs, now)) {
+      if (isRelayed(headers, this.#o.isOnCloudflare)) path.relayed(now);
+      if (!isCached(headers)) path.responded(tookMs, now);
+    }
+    // A short-lived caller would gain nothing from probes.
+    if (this.#credit < 2 * CONFIRMATIONS) return false;
+    const service = this.#services.get(name) ?? { clusters: [], reviewedAt: -Infinity, own: undefined, ownAt: 0 };
+    if (Math.abs(now - service.reviewedAt) < REVIEW_EVERY_MS) return false;
+    service.reviewedAt = now;
+    this.#services.renew(name, service);
+    return true;
+  }
+
+  /**
+   * Probes the paths of a service that are due. `rankings` are the last decision, and one without this caller's
+   * measurements. The second keeps a slow cluster under observation, however many others have overtaken it.
+   */
+  async review(name: string, rankings: readonly (readonly Ranked[])[], prober: Prober): Promise<void> {
+    const service = this.#services.get(name);
+    if (!service) return;
+    const now = this.#o.now();
+    // Earlier clusters stay, because other requests may have other constraints.
+    const named = rankings.flat().map(({ cluster_id }) => cluster_id);
+    service.clusters = [...new Set([...named, ...service.clusters])].slice(0, MAX_PATHS_OF_SERVICE);
+    const due = new Map<Path, Ranked & { readonly url: string }>();
+    for (const { url, ...target } of rankings.flatMap(closeOf)) {
+      if (url === null || !prober.mayProbe(url)) continue;
+      const path = this.#pathTo(target.cluster_id, now);
+      if (path?.isDue(now) && due.size < MAX_AT_ONCE) due.set(path, { ...target, url });
+    }
+    // All of them are probed together, because a comparison of a measured path with the map would be less exact.
+    if (due.size === 0 || !this.#reserve(CONFIRMATIONS * due.size, now)) return;
+    await Promise.all(Array.from(due, ([path, { cluster_id, url }]) => this.#probe(path, cluster_id, url, prober)));
+    service.ownAt = -Infinity;
+  }
+
+  /** Returns the handshake times for the hubs if a report is due, and otherwise null. */
+  takeReport(): ReportedPath[] | null {
+    const now = this.#o.now();
+    const isEarly = Math.abs(now - this.#reportedAt) < REPORT_EVERY_MS;
+    if (this.#news === "none" || (isEarly && this.#news !== "urgent")) return null;
+    this.#news = "none";
+    this.#reportedAt = now;
+    return [...this.#paths]
+      .flatMap(([id, path]) => path.measured(id, now))
+      .filter(({ kind }) => kind === "connection")
+      .map(({ to, rttMs, observedAt }) => ({ to, rttMs, ageMs: Math.max(0, Math.round(now - observedAt)) }));
+  }
+
+  async #probe(path: Path, id: ClusterId, url: string, prober: Prober): Promise<void> {
+    const { now, sleep } = this.#o;
+    const reservedAt = now();
+    const [before] = path.measured(id, reservedAt);
+    path.probing(reservedAt);
+    let made = 0;
+    while (made < CONFIRMATIONS) {
+      if (made++ > 0) await sleep(PAUSE_MS);
+      const tookMs = await prober.handshake(url);
+      // Health checks judge a cluster that cannot be reached.
+      if (tookMs === null || path.connected(tookMs, now())) break;
+    }
+    this.#credit += CONFIRMATIONS - made;
+    this.#probes.splice(this.#probes.length - (CONFIRMATIONS - made));
+    const [after] = path.measured(id, now());
+    if (after?.kind !== "connection") return;
+    const hasJumped = before?.kind === "connection" && Math.abs(after.rttMs - before.rttMs) > CLEARLY_MS;
+    if (hasJumped || this.#news === "none") this.#news = hasJumped ? "urgent" : "some";
+  }
+
+  #reserve(probes: number, now: Millis): boolean {
+    // The last handshake of a path begins some seconds after its reservation.
+    const countedMs = 60_000 + (CONFIRMATIONS - 1) * (PROBE_TIMEOUT_MS + PAUSE_MS);
+    this.#probes = this.#probes.filter((at) => Math.abs(now - at) < countedMs);
+    if (probes > this.#credit || this.#probes.length + probes > MAX_PROBES_PER_MINUTE) return false;
+    this.#credit -= probes;
+    this.#probes.push(...Array<Millis>(probes).fill(now));
+    return true;
+  }
+
+  /** Returns null if the meter is full of paths that are in use. */
+  #pathTo(id: ClusterId, now: Millis): Path | null {
+    const known = this.#paths.get(id);
+    if (known) return known;
+    if (this.#paths.size >= MAX_PATHS)
+      for (const [other, { activeAt }] of this.#paths)
+        if (Math.abs(now - activeAt) >= EVIDENCE_MS) this.#paths.delete(other);
+    if (this.#paths.size >= MAX_PATHS) return null;
+    const path = new Path();
+    this.#paths.set(id, path);
+    return path;
+  }
+
+  #moveTo(at: Coordinates): void {
+    if (this.#at && greatCircleKm(this.#at, at) > SAME_PLACE_KM) {
+      this.#paths.clear();
+      this.#services.clear();
+    }
+    this.#at = { latitude: at.latitude, longitude: at.longitude };
+  }
+}
+
+/** A measurement cannot change the choice of a service's only cluster. */
+function closeOf(ranking: readonly Ranked[]): readonly Ranked[] {
+  const best = Math.min(...ranking.map(({ score }) => score));
+  return ranking.length < 2 ? [] : ranking.slice(0, MAX_CLOSE).filter(({ score }, i) => i < 2 || isClose(score, best));
+}
