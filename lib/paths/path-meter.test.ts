@@ -86,7 +86,7 @@ test("LAT-11: traffic corrects the map, with a few probes of the close clusters 
   caller.truth.london = 45;
   expect(changes(await caller.run(300))).toEqual(["london", "amsterdam"]);
   expect(new Set(caller.probed.map(({ id }) => id))).toEqual(new Set(["london", "amsterdam", "frankfurt"]));
-  expect(caller.probed.length).toBeLessThan(30);
+  expect(caller.probed.length).toBeLessThanOrEqual(14);
 });
 
 test.each([0, 7, 19, 29])(
@@ -108,6 +108,16 @@ test("LAT-12: a slow cluster stays left although many others have overtaken it",
   caller.truth.london = 111;
   await caller.run(60);
   expect(await caller.run(600)).not.toContain("london");
+});
+
+test("LAT-12: a path that slows down is also left if its service is slow and irregular", async () => {
+  const caller = new Caller();
+  for (let second = 0; second < 200; second++) {
+    caller.serviceMs = 300 + ((second * 137) % 400);
+    if (second === 140) caller.truth.london = 111;
+    const [reached] = await caller.run(1);
+    if (second < 140 || second > 185) expect(reached, `after ${second} s`).toBe(second < 140 ? "london" : "amsterdam");
+  }
 });
 
 test("LAT-12: neither jitter nor a slow service moves a caller", async () => {

@@ -27,7 +27,7 @@ const MAX_CREDIT = 60;
 const MAX_SERVICES = 1_024;
 /** The probes of a service are planned at most this often. */
 const REVIEW_EVERY_MS: DurationMs = 5_000;
-const REPORT_EVERY_MS: DurationMs = 15_000;
+const REPORT_EVERY_MS: DurationMs = 30_000;
 /** The pause between the handshakes of one path, so that one short delay does not affect them all. */
 const PAUSE_MS: DurationMs = 1_000;
 /** A Worker may open six connections at a time, and a further one would wait. */
@@ -85,7 +85,6 @@ export class PathMeter {
   /** The start of each probe of the last minute, and of those that are reserved. */
   #probes: Millis[] = [];
   #reportedAt: Millis = -Infinity;
-  #news: "none" | "some" | "urgent" = "none";
 
   constructor(options: MeterOptions) {
     this.#o = options;
@@ -142,7 +141,9 @@ export class PathMeter {
     for (const { url, ...target } of rankings.flatMap(closeOf)) {
       if (url === null || !prober.mayProbe(url)) continue;
       const path = this.#pathTo(target.cluster_id, now);
-      if (path?.isDue(now) && due.size < MAX_AT_ONCE) due.set(path, { ...target, url });
+      if (!path) continue;
+      path.activeAt = now;
+      if (path.isDue(now) && due.size < MAX_AT_ONCE) due.set(path, { ...target, url });
     }
     // All of them are probed together, because a comparison of a measured path with the map would be less exact.
     if (due.size === 0 || !this.#reserve(CONFIRMATIONS * due.size, now)) return;
@@ -153,14 +154,15 @@ export class PathMeter {
   /** Returns the handshake times for the hubs if a report is due, and otherwise null. */
   takeReport(): ReportedPath[] | null {
     const now = this.#o.now();
-    const isEarly = Math.abs(now - this.#reportedAt) < REPORT_EVERY_MS;
-    if (this.#news === "none" || (isEarly && this.#news !== "urgent")) return null;
-    this.#news = "none";
+    if (Math.abs(now - this.#reportedAt) < REPORT_EVERY_MS) return null;
+    const report = [...this.#paths].flatMap(([to, path]) => {
+      const [time] = path.measured(to, now);
+      const ageMs = Math.max(0, Math.round(now - path.activeAt));
+      return time?.kind === "connection" ? { to, rttMs: time.rttMs, ageMs } : [];
+    });
+    if (report.length === 0) return null;
     this.#reportedAt = now;
-    return [...this.#paths]
-      .flatMap(([id, path]) => path.measured(id, now))
-      .filter(({ kind }) => kind === "connection")
-      .map(({ to, rttMs, observedAt }) => ({ to, rttMs, ageMs: Math.max(0, Math.round(now - observedAt)) }));
+    return report;
   }
 
   async #probe(path: Path, id: ClusterId, url: string, prober: Prober): Promise<void> {
@@ -178,9 +180,9 @@ export class PathMeter {
     this.#credit += CONFIRMATIONS - made;
     this.#probes.splice(this.#probes.length - (CONFIRMATIONS - made));
     const [after] = path.measured(id, now());
-    if (after?.kind !== "connection") return;
-    const hasJumped = before?.kind === "connection" && Math.abs(after.rttMs - before.rttMs) > CLEARLY_MS;
-    if (hasJumped || this.#news === "none") this.#news = hasJumped ? "urgent" : "some";
+    // The other clients of this place should not wait for such news.
+    if (before?.kind === "connection" && after && Math.abs(after.rttMs - before.rttMs) > CLEARLY_MS)
+      this.#reportedAt = -Infinity;
   }
 
   #reserve(probes: number, now: Millis): boolean {

@@ -6,9 +6,12 @@ import { CLEARLY_MS, EVIDENCE_MS, type MeasuredPath } from "../../hub-core/catal
 const WINDOW = 8;
 /** The first time needs this many handshakes, and so does a time that is clearly longer than the earlier ones. */
 export const CONFIRMATIONS = 3;
-/** A path with requests is probed this often, so that a slow one is left within a minute. */
-const USED_EVERY_MS: DurationMs = 30_000;
-const UNUSED_EVERY_MS: DurationMs = 60_000;
+/** The time between probes: of a path whose responses have all been slow, of one that has slowed down, and of any other. */
+const SUSPECT_EVERY_MS: DurationMs = 30_000;
+const SLOWED_EVERY_MS: DurationMs = 60_000;
+const EVERY_MS: DurationMs = 180_000;
+/** A response is slow if it takes this much longer than the fastest one around the last probe. */
+const SLOW_RESPONSE_MS: DurationMs = 50;
 /** The fastest response counts for one to two of these periods. */
 const PERIOD_MS: DurationMs = 45_000;
 /** A cluster that was seen behind a CDN counts as such for this long, although it may get no further request. */
@@ -17,12 +20,16 @@ const RELAYED_MS: DurationMs = 3_600_000;
 type Time = Pick<MeasuredPath, "rttMs" | "observedAt">;
 
 export class Path {
-  /** When the path was last used or probed. */
+  /** When the caller last used the path, or had it among the close alternatives. Its evidence ends with that. */
   activeAt: Millis = -Infinity;
   #handshakes: DurationMs[] = [];
   #connection: Time | null = null;
+  #bestMs: DurationMs = Infinity;
   #probedAt: Millis = -Infinity;
-  #usedAt: Millis = -Infinity;
+  #usualResponseMs: DurationMs = 0;
+  /** The last probe, or a later response that was not slow. */
+  #confirmedAt: Millis = -Infinity;
+  #isSuspect = false;
   #relayedAt: Millis = -Infinity;
   #periodAt: Millis = -Infinity;
   #fastest: Time | null = null;
@@ -30,7 +37,9 @@ export class Path {
 
   /** Notes a response. Returns true if it is the fastest of its period, and so is worth an inspection. */
   used(tookMs: DurationMs, now: Millis): boolean {
-    this.activeAt = this.#usedAt = now;
+    this.activeAt = now;
+    this.#isSuspect = tookMs > this.#usualResponseMs + SLOW_RESPONSE_MS;
+    if (!this.#isSuspect) this.#confirmedAt = now;
     if (Math.abs(now - this.#periodAt) >= PERIOD_MS) {
       this.#periodAt = now;
       this.#fastestBefore = this.#fastest;
@@ -42,6 +51,7 @@ export class Path {
   /** A coarse clock can measure 0, so a time counts as at least 1 ms. */
   responded(tookMs: DurationMs, now: Millis): void {
     this.#fastest = { rttMs: Math.max(1, Math.round(tookMs)), observedAt: now };
+    this.#usualResponseMs = Math.min(this.#usualResponseMs, tookMs);
   }
 
   /** A handshake with a CDN says nothing about the cluster behind it. */
@@ -52,12 +62,15 @@ export class Path {
   }
 
   isDue(now: Millis): boolean {
-    const everyMs = this.#usedAt > this.#probedAt ? USED_EVERY_MS : UNUSED_EVERY_MS;
-    return Math.abs(now - this.#probedAt) >= everyMs && Math.abs(now - this.#relayedAt) >= RELAYED_MS;
+    if (Math.abs(now - this.#relayedAt) < RELAYED_MS) return false;
+    if (this.#isSuspect && Math.abs(now - this.#confirmedAt) >= SUSPECT_EVERY_MS) return true;
+    const hasSlowed = (this.#connection?.rttMs ?? 0) > this.#bestMs + CLEARLY_MS;
+    return Math.abs(now - this.#probedAt) >= (hasSlowed ? SLOWED_EVERY_MS : EVERY_MS);
   }
 
   probing(now: Millis): void {
-    this.activeAt = this.#probedAt = now;
+    this.#probedAt = this.#confirmedAt = now;
+    this.#isSuspect = false;
   }
 
   /** Notes a handshake. Returns false if another one is needed before the time can be trusted. */
@@ -74,14 +87,24 @@ export class Path {
     // Jitter must not move the time up and down. A lower one is always nearer to the truth.
     const isKept = leastMs >= keptMs && leastMs < keptMs + Math.max(2, 0.1 * keptMs);
     this.#connection = { rttMs: isKept ? keptMs : leastMs, observedAt: now };
+    this.#bestMs = Math.min(this.#bestMs, leastMs);
+    this.#usualResponseMs = this.#response(now)?.rttMs ?? leastMs;
     return true;
   }
 
-  /** Returns the handshakes' time and the fastest response's, as far as they have not expired. */
+  /** Returns the handshakes' time, or else the fastest response's, unless it has expired. */
   measured(to: ClusterId, now: Millis): MeasuredPath[] {
-    const isFresh = (time: Time | null): time is Time => time !== null && Math.abs(now - time.observedAt) < EVIDENCE_MS;
-    if (isFresh(this.#connection)) return [{ to, kind: "connection", ...this.#connection }];
-    const [response] = [this.#fastest, this.#fastestBefore].filter(isFresh).sort((a, b) => a.rttMs - b.rttMs);
+    const connection = this.#connection;
+    const isWatched = Math.abs(now - this.activeAt) < EVIDENCE_MS;
+    if (connection && isWatched && Math.abs(now - connection.observedAt) < EVERY_MS + EVIDENCE_MS)
+      return [{ to, kind: "connection", ...connection }];
+    const response = this.#response(now);
     return response ? [{ to, kind: "response", ...response }] : [];
+  }
+
+  #response(now: Millis): Time | undefined {
+    return [this.#fastest, this.#fastestBefore]
+      .filter((time): time is Time => time !== null && Math.abs(now - time.observedAt) < EVIDENCE_MS)
+      .sort((a, b) => a.rttMs - b.rttMs)[0];
   }
 }

@@ -32,8 +32,9 @@ export interface MeasuredPath {
   readonly observedAt: Millis;
 }
 
-/** A handshake time on its way to a hub. It has an age, because the two clocks may differ. */
+/** A handshake time on its way to a hub. */
 export interface ReportedPath extends Pick<MeasuredPath, "to" | "rttMs"> {
+  /** How long ago the caller last relied on the time. It is no timestamp, because the two clocks may differ. */
   readonly ageMs: DurationMs;
 }
 

@@ -13,7 +13,7 @@ const measuredSchema = z
         z.object({
           to: idSchema,
           rtt_ms: z.number().positive().max(MAX_RTT_MS).openapi({ description: "The time of a TCP handshake" }),
-          age_ms: z.number().min(0),
+          age_ms: z.number().min(0).openapi({ description: "How long ago the caller last relied on that time" }),
         }),
       )
       .max(MAX_PATHS),
