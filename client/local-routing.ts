@@ -33,10 +33,10 @@ export function withLearning(options: EdgesOptions & { readonly probes?: boolean
   let learning: Route | undefined;
   return async (query) => {
     if (learning) return learning(query);
-    // The first request does not wait for the learner, and a bundle without it still routes.
+    // The first request is sent before the learner is loaded, and a bundle without the learner still routes.
     const decision = await route(query);
     const loaded = await import("./paths/index.ts").catch(() => null);
-    learning ??= loaded?.learning(options, route) ?? route;
+    learning ??= loaded?.learning(options, route, [query, decision]) ?? route;
     return decision;
   };
 }

@@ -1,7 +1,7 @@
 /** Makes a client's `route` learn from the requests that follow it. The client loads this file only in Node. */
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
-import type { Route } from "../local-routing.ts";
+import type { Route, RouteQuery } from "../local-routing.ts";
 import { steadyNow } from "../steady-clock.ts";
 import type { Decision } from "../typed.ts";
 import { type LearnerOptions, PathLearner } from "./learner.ts";
@@ -11,7 +11,8 @@ import { expectTraffic } from "./traffic.ts";
 const RANKING_MS: DurationMs = 30_000;
 const MAX_RANKINGS = 1_024;
 
-export function learning(options: LearnerOptions, route: Route): Route {
+/** `first` is the route that was answered before this file had been loaded. */
+export function learning(options: LearnerOptions, route: Route, first: readonly [RouteQuery, Decision]): Route {
   const rankings = new BoundedMap<string, { readonly at: Millis; readonly decision: Decision | null }>(MAX_RANKINGS);
   const learner = new PathLearner(options, async ({ sticky: _, ...query }) => {
     const key = JSON.stringify(query);
@@ -21,6 +22,8 @@ export function learning(options: LearnerOptions, route: Route): Route {
     rankings.renew(key, { at: steadyNow(), decision });
     return decision;
   });
+  learner.own(first[0]);
+  expectTraffic(learner, ...first);
   return async (query) => {
     const decision = await route(query, learner.own(query));
     expectTraffic(learner, query, decision);

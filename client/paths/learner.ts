@@ -40,7 +40,7 @@ export class PathLearner {
   /** The place that the caller's own queries state, which may be none. Null until a query has shown it. */
   #place: string | null;
   readonly #isPlaceKnown: boolean;
-  /** False while only the edge's region stands for the caller's position. */
+  /** Only then may the caller vote. A place in a program's query may be somebody else's, and a region is a guess. */
   #isLocated = false;
   #rules: Promise<ProbeRules | null> = Promise.resolve(null);
   #rulesAt: Millis = -Infinity;
@@ -68,7 +68,8 @@ export class PathLearner {
   answered(query: RouteQuery, decision: Decision, response: Omit<Exchange, "service" | "at">): void {
     // Only one cluster of a `single_active` service may be used, however far it is.
     if (placeOf(query) !== this.#place || decision.active) return;
-    this.#isLocated = decision.position.source !== "region" && decision.position.source !== "timezone";
+    const { source } = decision.position;
+    this.#isLocated = source === "request" || (this.#isPlaceKnown && source === "query");
     if (!this.#meter.answered({ ...response, service: serviceOf(query), at: decision.position })) return;
     // Learning must never fail a program. Without it, the map decides.
     this.#review(query, decision).catch(() => undefined);

@@ -102,6 +102,18 @@ test.each([0, 7, 19, 29])(
   },
 );
 
+test.each([
+  ["three clusters at one place", { a: CLUSTERS.london, b: CLUSTERS.london, c: CLUSTERS.london }],
+  ["all near places", { a: CLUSTERS.london, b: CLUSTERS.amsterdam, c: CLUSTERS.frankfurt }],
+])("LAT-12: a caller leaves for a distant cluster if the paths to %s slow down", async (_, near) => {
+  const caller = new Caller({ ...near, virginia: { latitude: 39, longitude: -77.5 } });
+  Object.assign(caller.truth, { a: 12, b: 18, c: 25, virginia: 80 });
+  expect(await caller.run(100)).not.toContain("virginia");
+  Object.assign(caller.truth, { a: 112, b: 118, c: 125 });
+  await caller.run(60);
+  expect(changes(await caller.run(600))).toEqual(["virginia"]);
+});
+
 test("LAT-12: a slow cluster stays left although many others have overtaken it", async () => {
   const others = Array.from({ length: 12 }, (_, i) => [`c${i}`, { latitude: 48 + i / 5, longitude: 8 }] as const);
   const caller = new Caller({ london: CLUSTERS.london, ...Object.fromEntries(others) });

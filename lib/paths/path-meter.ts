@@ -34,13 +34,14 @@ const PAUSE_MS: DurationMs = 1_000;
 const MAX_AT_ONCE = 5;
 /** The number of clusters that a ranking for `review` should have. */
 export const RANKED = 8;
-/** Of a ranking, this many clusters can be probed. Of those beyond the second, only the close ones are. */
-const MAX_CLOSE = 4;
-const isClose = (score: number, best: number): boolean => score <= 2 * Math.max(0, best) + 30;
+/** The most places of a ranking that are probed, and the most clusters at each. */
+const MAX_PLACES = 4;
+const MAX_AT_PLACE = 2;
 
 export interface Ranked {
   readonly cluster_id: ClusterId;
   readonly url: string | null;
+  readonly expected_latency_ms: DurationMs;
   readonly score: number;
 }
 
@@ -137,8 +138,9 @@ export class PathMeter {
     // Earlier clusters stay, because other requests may have other constraints.
     const named = rankings.flat().map(({ cluster_id }) => cluster_id);
     service.clusters = [...new Set([...named, ...service.clusters])].slice(0, MAX_PATHS_OF_SERVICE);
+    const chosenScore = rankings[0]?.[0]?.score ?? 0;
     const due = new Map<Path, Ranked & { readonly url: string }>();
-    for (const { url, ...target } of rankings.flatMap(closeOf)) {
+    for (const { url, ...target } of rankings.flatMap((ranking) => closeOf(ranking, chosenScore))) {
       if (url === null || !prober.mayProbe(url)) continue;
       const path = this.#pathTo(target.cluster_id, now);
       if (!path) continue;
@@ -217,8 +219,21 @@ export class PathMeter {
   }
 }
 
-/** A measurement cannot change the choice of a service's only cluster. */
-function closeOf(ranking: readonly Ranked[]): readonly Ranked[] {
-  const best = Math.min(...ranking.map(({ score }) => score));
-  return ranking.length < 2 ? [] : ranking.slice(0, MAX_CLOSE).filter(({ score }, i) => i < 2 || isClose(score, best));
+/**
+ * Selects the clusters of the best two places, and those that could be the best if the map is wrong. If the chosen one
+ * has become slow, that includes all which the map expects to beat its `chosenScore`.
+ */
+function closeOf(ranking: readonly Ranked[], chosenScore: number): readonly Ranked[] {
+  // A measurement cannot change the choice of a service's only cluster.
+  if (ranking.length < 2) return [];
+  const limit = Math.max(chosenScore, 2 * Math.max(0, Math.min(...ranking.map(({ score }) => score))) + 30);
+  // Clusters at one place have the same expected time.
+  const atPlace = new Map<DurationMs, number>();
+  return ranking.filter(({ expected_latency_ms: place, score }) => {
+    const count = atPlace.get(place) ?? 0;
+    const hasRoom = count === 0 ? atPlace.size < MAX_PLACES : count < MAX_AT_PLACE;
+    if (!hasRoom || (score > limit && (count > 0 || atPlace.size > 1))) return false;
+    atPlace.set(place, count + 1);
+    return true;
+  });
 }

@@ -4,7 +4,7 @@ import { CLEARLY_MS, EVIDENCE_MS, type MeasuredPath } from "../../hub-core/catal
 
 /** Delays only ever add to a handshake, so the fastest of this many counts (LEDBAT, RFC 6817 §3.1.1). */
 const WINDOW = 8;
-/** The first time needs this many handshakes, and so does a time that is clearly longer than the earlier ones. */
+/** A time needs this many handshakes if the first two differ, or if it is clearly longer than the earlier ones. */
 export const CONFIRMATIONS = 3;
 /** The time between probes: of a path whose responses have all been slow, of one that has slowed down, and of any other. */
 const SUSPECT_EVERY_MS: DurationMs = 30_000;
@@ -81,7 +81,8 @@ export class Path {
     const limitMs = Math.min(...all) + Math.max(CLEARLY_MS, 0.2 * Math.min(...all));
     const hasSlowed = Math.min(...latest) > limitMs;
     this.#handshakes = hasSlowed ? latest : all;
-    if (all.length < CONFIRMATIONS || (tookMs > limitMs && !hasSlowed)) return false;
+    const isEnough = all.length >= CONFIRMATIONS || (all.length === 2 && Math.max(...all) - Math.min(...all) < 1.5);
+    if (!isEnough || (tookMs > limitMs && !hasSlowed)) return false;
     const leastMs = Math.max(0.1, Math.ceil(10 * Math.min(...this.#handshakes)) / 10);
     const keptMs = this.#connection?.rttMs ?? Infinity;
     // Jitter must not move the time up and down. A lower one is always nearer to the truth.

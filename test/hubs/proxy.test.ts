@@ -337,7 +337,7 @@ test("LAT-11: the proxy times handshakes with the clusters that it uses, and rou
     sent += 1;
     return (await kinds("lat=39&lon=-77")).every((kind) => kind === "connection") || undefined;
   });
-  await eventually("the probes have closed", async () => probes >= 6 || undefined);
+  await eventually("the probes have closed", async () => probes >= 4 || undefined);
   expect(requests).toBe(sent);
   expect(await kinds("from=Chicago")).toEqual([undefined, undefined]);
 }, 60_000);

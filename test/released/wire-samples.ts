@@ -114,9 +114,9 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       to: "b",
       rttMs: 3.5,
       observedAt: 4,
-      callers: 5,
+      callers: 0,
     },
-    bytes: { 1: "06016101c08db701c096b10201624604", 13: "06016101c08db701c096b1020162460405" },
+    bytes: { 1: "06016101c08db701c096b10201624604", 13: "06016101c08db701c096b1020162460400" },
   },
   summary: {
     sample: {

@@ -540,7 +540,9 @@ export function rulesOf(body: RecordBody): RecordRules {
  */
 export const recordBody: Codec<RecordBody> = {
   write: (w, body) => {
-    if (w.version < rulesOf(body).since) coreBody.write(w, { kind: "withdrawn", incarnation: 0 });
+    // An older hub would take the callers' time for a report, and apply it to other services.
+    const firstVersion = body.kind === "latency" && body.callers > 0 ? EVIDENCE_SINCE : rulesOf(body).since;
+    if (w.version < firstVersion) coreBody.write(w, { kind: "withdrawn", incarnation: 0 });
     else if (body.kind === "carried") body.of.codec.write(w, body.record);
     else coreBody.write(w, body);
   },

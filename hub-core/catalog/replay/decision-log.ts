@@ -18,7 +18,7 @@ export interface MadeDecision {
   readonly synced: boolean;
 }
 
-/** Maximum decisions kept for replay. Each takes a few hundred bytes. */
+/** Maximum decisions kept for replay. Each takes a few hundred bytes, or some kB with the caller's own measurements. */
 const MAX_DECISIONS = 4_096;
 const MAX_GRAPH_CACHE = 100;
 

@@ -1,5 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { type RecordBody, recordBody } from "../../base/wire/catalog.ts";
+import { decode, encode } from "../../base/wire/codec.ts";
+import { EVIDENCE_SINCE } from "../../base/wire/versions.ts";
 import { mapMs } from "./cable-distance.ts";
 import { type CallerReport, CallerVotes, MAX_VOTED_PAIRS } from "./caller-votes.ts";
 import { EVIDENCE_MS, MAX_PATHS } from "./evidence.ts";
@@ -46,17 +49,31 @@ test("LAT-9: one caller moves the time at most to the map's or to another caller
   );
 });
 
-test("LAT-9: slow access links, times faster than light and other namespaces do not count", () => {
-  const expected = { madrid: mapMs(LONDON, MADRID), warsaw: mapMs(LONDON, WARSAW) };
-  const twice = (times: Record<string, number>, more = {}) => {
+test("LAT-9: callers that disagree, times faster than light and other namespaces do not count", () => {
+  const published = (a: Record<string, number>, b = a, more = {}) => {
     const vote = voting();
-    return ["a", "b"].flatMap((voter) => vote(voter, times, 0, more)).map(({ rttMs }) => Math.round(rttMs));
+    return [...vote("a", a, 0, more), ...vote("b", b, 0, more)];
   };
-  expect(twice({ madrid: expected.madrid + 200, warsaw: expected.warsaw + 200 })).toEqual(
-    Object.values(expected).map(Math.round),
-  );
-  expect(twice({ madrid: 2, unknown: 50 })).toEqual([]);
-  expect(twice({ madrid: 50 }, { within: ["finance"] })).toEqual([]);
+  expect(published({ madrid: 50 })).toHaveLength(1);
+  expect(published({ madrid: 14 }, { madrid: 300 })).toEqual([]);
+  expect(published({ madrid: 2, unknown: 50 })).toEqual([]);
+  expect(published({ madrid: 50 }, { madrid: 50 }, { within: ["finance"] })).toEqual([]);
+});
+
+test("LAT-4: the times of other clusters in a report do not change a cluster's time", () => {
+  const vote = voting();
+  const times = { madrid: 230, warsaw: 240 };
+  expect([...vote("a", times), ...vote("b", times)].map(({ rttMs }) => rttMs)).toEqual([230, 240]);
+});
+
+test("LAT-4: an older hub gets a withdrawal, because it would apply the time to other services", () => {
+  const vote = voting();
+  const [record] = [...vote("a", { madrid: 50 }), ...vote("b", { madrid: 50 })];
+  const received = (version: number) => decode(recordBody, encode(recordBody, record as RecordBody, version), version);
+  expect([received(EVIDENCE_SINCE), received(EVIDENCE_SINCE - 1)]).toEqual([
+    record,
+    { kind: "withdrawn", incarnation: 0 },
+  ]);
 });
 
 test("LAT-10: a time is renewed while two callers report it, and not by one alone", () => {

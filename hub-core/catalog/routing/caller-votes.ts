@@ -10,7 +10,7 @@ import type { Coordinates, DurationMs, Millis } from "../../base/types.ts";
 import { asCarried, type LatencyRecord, recordKeys } from "../../base/wire/catalog.ts";
 import { mapMs } from "./cable-distance.ts";
 import {
-  accessDelayMs,
+  CLEARLY_MS,
   EVIDENCE_MS,
   isImpossible,
   lowerMedian,
@@ -56,24 +56,22 @@ export class CallerVotes {
   /** Returns the records to publish. Each must expire `EVIDENCE_MS` after its `observedAt`. */
   add({ voter, at, within = null, paths }: CallerReport, catalog: CatalogView, now: Millis): LatencyPublication[] {
     this.#expire(now);
-    const known = paths.slice(0, MAX_PATHS).flatMap(({ to, rttMs, ageMs }) => {
-      const cluster = catalog.cluster(to)?.record;
-      if (!cluster || !covers(within, cluster.namespace) || ageMs >= EVIDENCE_MS) return [];
-      return { cluster, rttMs, observedAt: now - ageMs, expectedMs: mapMs(at, cluster.coordinates) };
-    });
-    const delayMs = accessDelayMs(known.map(({ rttMs, expectedMs }) => rttMs - expectedMs));
-    const place = this.#placeOf(at);
     const hasRoom = this.#roomFor(voter);
-    const from = `callers near ${place.latitude.toFixed(2)},${place.longitude.toFixed(2)}`;
-    return known.flatMap(({ cluster, rttMs, observedAt, expectedMs }) => {
-      const { clusterId: to, coordinates, namespace } = cluster;
+    const places = new Map<string, Coordinates>();
+    return paths.slice(0, MAX_PATHS).flatMap(({ to, rttMs, ageMs }) => {
+      const cluster = catalog.cluster(to)?.record;
+      if (!cluster || !covers(within, cluster.namespace)) return [];
+      const { coordinates, namespace } = cluster;
+      if (ageMs >= EVIDENCE_MS || isImpossible(at, coordinates, rttMs)) return [];
+      const place = places.get(namespace) ?? this.#placeOf(at, namespace);
+      places.set(namespace, place);
+      const from = `callers near ${place.latitude.toFixed(2)},${place.longitude.toFixed(2)}`;
       const key = recordKeys.latency(from, to);
-      if (isImpossible(at, coordinates, rttMs) || !(this.#pairs.has(key) || hasRoom(namespace))) return [];
+      if (!this.#pairs.has(key) && !hasRoom(namespace)) return [];
       const pair = this.#pairs.get(key) ?? { at: place, namespace, votes: new BoundedMap(MAX_VOTES), published: null };
       this.#pairs.set(key, pair);
-      // The caller's own delay must not turn a time that was above the map's into one that is below it.
-      pair.votes.renew(voter, { rttMs: Math.max(rttMs - delayMs, Math.min(rttMs, expectedMs)), observedAt });
-      const result = resultOf([...pair.votes.values()], expectedMs);
+      pair.votes.renew(voter, { rttMs, observedAt: now - ageMs });
+      const result = resultOf([...pair.votes.values()], mapMs(pair.at, coordinates));
       if (!result || !isNews(result, pair.published)) return [];
       pair.published = result;
       const callers = pair.votes.size;
@@ -90,8 +88,9 @@ export class CallerVotes {
   }
 
   /** Callers in one city vote together, although their positions differ. */
-  #placeOf(at: Coordinates): Coordinates {
-    for (const pair of this.#pairs.values()) if (greatCircleKm(at, pair.at) <= SAME_PLACE_KM / 2) return pair.at;
+  #placeOf(at: Coordinates, namespace: string): Coordinates {
+    for (const pair of this.#pairs.values())
+      if (pair.namespace === namespace && greatCircleKm(at, pair.at) <= SAME_PLACE_KM / 2) return pair.at;
     return asCarried(at);
   }
 
@@ -122,6 +121,8 @@ function resultOf(votes: readonly Vote[], expectedMs: DurationMs): Vote | null {
   if (observedAt === undefined) return null;
   const times = votes.map(({ rttMs }) => rttMs);
   const median = lowerMedian(times.length % 2 === 0 ? [...times, expectedMs] : times);
+  // The callers disagree, and the map's time must not pass for a measurement.
+  if (!times.includes(median) && times.filter((ms) => Math.abs(ms - median) <= CLEARLY_MS).length < 2) return null;
   return { rttMs: Math.ceil(median * 10) / 10, observedAt: Math.floor(observedAt) };
 }
 

@@ -10,8 +10,9 @@ import type { ClusterId, Coordinates, DurationMs, Millis } from "../../base/type
  * - `response`: the caller's fastest response from the cluster, which is an upper bound.
  * - `check`: the fastest health check of a hub at the client's place, which is an upper bound.
  * - `link`: two hubs near the two ends have found their link slow.
+ * - `access`: the caller's handshakes with most other clusters exceed the map by this time.
  */
-export const EVIDENCE_KINDS = ["connection", "report", "callers", "response", "check", "link"] as const;
+export const EVIDENCE_KINDS = ["connection", "report", "callers", "response", "check", "link", "access"] as const;
 export type EvidenceKind = (typeof EVIDENCE_KINDS)[number];
 
 export interface Evidence {
@@ -74,14 +75,6 @@ export function isImpossible(one: Coordinates, other: Coordinates, ms: DurationM
 /** An upper bound says something only if it is well below the estimate. Otherwise it would favour fast services. */
 export function undercuts(boundMs: DurationMs, estimateMs: DurationMs): boolean {
   return boundMs < 0.8 * estimateMs - 2;
-}
-
-/**
- * Returns the delay that a caller has to all clusters, for example from a slow access link. `excesses` are the amounts
- * by which its handshakes exceed the map. Without this, a cluster that it has not measured would always look nearer.
- */
-export function accessDelayMs(excesses: readonly DurationMs[]): DurationMs {
-  return excesses.length < 2 ? 0 : Math.max(0, lowerMedian(excesses));
 }
 
 export function lowerMedian(values: readonly number[]): number {

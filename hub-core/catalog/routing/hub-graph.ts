@@ -6,8 +6,9 @@ import type { CatalogView, HubView } from "../../base/machine/catalog-view.ts";
 import type { HubId } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { unitVector } from "../view/great-circle.ts";
+import { geographicMs, type PathSource, pathSourceOf } from "./cable-distance.ts";
 import { buildGraph, type Graph, type NodePath } from "./graph.ts";
-import { type ClientVantage, type LatencyModel, type Location, locationOf, predict } from "./latency-model.ts";
+import { type Location, locationOf } from "./latency-model.ts";
 
 type EdgeKind = "parent" | "sibling" | "link";
 
@@ -38,13 +39,13 @@ interface Measured {
   count: number;
 }
 
-export function buildHubGraph(view: CatalogView, model: LatencyModel): HubGraph {
+export function buildHubGraph(view: CatalogView): HubGraph {
   const hubs = [...view.hubs()].filter(({ state }) => !isGone(state)).sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
   const indexOf = new Map(hubs.map(({ hubId }, i) => [hubId, i]));
   const measured = measuredEdges(view, indexOf);
   const relations = related(hubs, indexOf);
   for (const key of measured.keys()) if (!relations.has(key)) relations.set(key, "link");
-  const estimate = estimator(hubs, model);
+  const estimate = estimator(hubs);
   const edges = [...relations].map(([key, kind]) => edgeOf(key, kind, measured.get(key), estimate)).sort(byEnds);
   const graph = buildGraph(
     hubs.map((hub) => unitVector(hub.coordinates)),
@@ -107,13 +108,13 @@ function related(hubs: readonly HubView[], indexOf: ReadonlyMap<HubId, number>):
 type Estimate = (a: number, b: number) => number;
 
 /** Prepares each hub once, because it has an edge to each of its siblings. */
-function estimator(hubs: readonly HubView[], model: LatencyModel): Estimate {
-  const clients: ClientVantage[] = [];
+function estimator(hubs: readonly HubView[]): Estimate {
+  const sources: PathSource[] = [];
   const locations: Location[] = [];
   return (a, b) => {
-    clients[a] ??= model.client((hubs[a] as HubView).coordinates);
+    sources[a] ??= pathSourceOf(locationOf((hubs[a] as HubView).coordinates));
     locations[b] ??= locationOf((hubs[b] as HubView).coordinates);
-    return predict(clients[a], locations[b]).ms;
+    return geographicMs(sources[a], locations[b]);
   };
 }
 

@@ -3,16 +3,16 @@
  * for which there is evidence. Load changes do not invalidate it.
  */
 
-import type { DurationMs } from "../../base/types.ts";
+import type { Coordinates, DurationMs } from "../../base/types.ts";
 import { cellKey, cellOf } from "../view/great-circle.ts";
 import { mapMs } from "./cable-distance.ts";
 import type { Candidate, CandidateTable } from "./candidate-table.ts";
 import {
-  accessDelayMs,
   CLEARLY_MS,
   EVIDENCE_KINDS,
   type Evidence,
   isImpossible,
+  lowerMedian,
   type OwnPaths,
   undercuts,
 } from "./evidence.ts";
@@ -41,6 +41,8 @@ export interface LatencyColumn {
   readonly evidence: ReadonlyMap<number, Evidence>;
 }
 
+const OWN = "this caller";
+
 /** The parts of a question on which a column depends. */
 export type Viewpoint = Pick<RouteQuestion, "position" | "strategy" | "own" | "isStale">;
 
@@ -66,9 +68,11 @@ export function buildLatencyColumn(
   const estimateOf = (row: number): DurationMs => (slots[table.locationOf[row] as number] as Prediction).ms;
   const measured = evidenceByRow(table, client, own, estimateOf);
   const slotOf = measured.size === 0 ? null : table.locationOf.slice();
-  if (slotOf) for (const [row, prediction] of withNeighbours(table, measured)) slotOf[row] = slots.push(prediction) - 1;
-  const delayMs = own ? accessDelayOf(table, own) : 0;
-  const expected = Float32Array.from(slots, ({ ms, evidence }) => term(isOwn(evidence) ? ms : ms + delayMs));
+  const times = withoutAccessDelays(table, measured);
+  if (slotOf) for (const [row, prediction] of withNeighbours(table, times)) slotOf[row] = slots.push(prediction) - 1;
+  const access = own && accessOf(table, own);
+  if (access) for (const [slot, prediction] of slots.entries()) slots[slot] = delayed(prediction, access);
+  const expected = Float32Array.from(slots, ({ ms }) => term(ms));
   const weight = STRATEGY_WEIGHTS[strategy].latency;
   return {
     slotOf,
@@ -85,8 +89,8 @@ function evidenceByRow(
   { reported, checkers }: ClientVantage,
   own: OwnPaths | undefined,
   estimateOf: (row: number) => DurationMs,
-): Map<number, Evidence> {
-  const best = new Map<number, Evidence>();
+): Map<number, Reported> {
+  const best = new Map<number, Reported>();
   const offer = (evidence: Reported): void => {
     const { kind, from, to, rttMs } = evidence;
     const row = table.rowOf.get(to);
@@ -95,7 +99,7 @@ function evidenceByRow(
     const known = best.get(row);
     if (!known || EVIDENCE_KINDS.indexOf(kind) < EVIDENCE_KINDS.indexOf(known.kind)) best.set(row, evidence);
   };
-  if (own) for (const path of own.paths) offer({ ...path, source: "this caller", from: own.at });
+  if (own) for (const path of own.paths) offer({ ...path, source: OWN, from: own.at });
   for (const evidence of reported.values()) offer(evidence);
   for (const { cluster } of checkers.size === 0 ? [] : table.candidates) {
     const { clusterId: to, checkRttMs: rttMs, updatedAt: observedAt } = cluster.record;
@@ -105,41 +109,86 @@ function evidenceByRow(
   return best;
 }
 
+interface Time {
+  readonly ms: DurationMs;
+  readonly evidence: Evidence;
+}
+
+/** Other clients do not have the access delay of the callers that have voted. Each namespace is judged by itself. */
+function withoutAccessDelays(table: CandidateTable, measured: ReadonlyMap<number, Reported>): Map<number, Time> {
+  const times = new Map(Array.from(measured, ([row, evidence]) => [row, { ms: evidence.rttMs, evidence }]));
+  const byNamespace = new Map<string, Excess[]>();
+  for (const [row, { kind, from, rttMs }] of measured) {
+    if (kind !== "callers" || !from) continue;
+    const { namespace } = recordAt(table, row);
+    const excesses = byNamespace.get(namespace) ?? [];
+    byNamespace.set(namespace, excesses);
+    excesses.push(excessOf(table, row, from, rttMs));
+  }
+  for (const excesses of byNamespace.values()) {
+    const delayMs = accessDelayMs(table, excesses);
+    for (const { row, ms } of excesses) (times.get(row) as { ms: DurationMs }).ms -= Math.max(0, Math.min(ms, delayMs));
+  }
+  return times;
+}
+
 /**
  * Gives the clusters of one namespace at one location the same time, unless one is clearly slower or was reported to
  * differ. Otherwise noise, or the mere lack of a measurement, would override their weights.
  */
-function withNeighbours(table: CandidateTable, measured: ReadonlyMap<number, Evidence>): Map<number, Prediction> {
+function withNeighbours(table: CandidateTable, times: ReadonlyMap<number, Time>): Map<number, Prediction> {
   const groupOf = (row: number): string => `${table.locationOf[row]}/${recordAt(table, row).namespace}`;
-  const fastest = new Map<string, Evidence>();
-  for (const [row, evidence] of measured) {
+  const fastest = new Map<string, Time>();
+  for (const [row, time] of times) {
     const known = fastest.get(groupOf(row));
-    if (!known || (evidence.rttMs - known.rttMs || (evidence.to < known.to ? -1 : 1)) < 0)
-      fastest.set(groupOf(row), evidence);
+    if (!known || (time.ms - known.ms || (time.evidence.to < known.evidence.to ? -1 : 1)) < 0)
+      fastest.set(groupOf(row), time);
   }
-  const locations = new Set(Array.from(measured.keys(), (row) => table.locationOf[row]));
+  const locations = new Set(Array.from(times.keys(), (row) => table.locationOf[row]));
   const predictions = new Map<number, Prediction>();
   table.locationOf.forEach((location, row) => {
     const shared = locations.has(location) && fastest.get(groupOf(row));
     if (!shared) return;
-    const its = measured.get(row);
-    const evidence = its && (its.kind === "report" || its.rttMs > shared.rttMs + CLEARLY_MS) ? its : shared;
-    predictions.set(row, { ms: evidence.rttMs, source: its ? "measured" : "estimated", evidence });
+    const its = times.get(row);
+    const time = its && (its.evidence.kind === "report" || its.ms > shared.ms + CLEARLY_MS) ? its : shared;
+    predictions.set(row, { ...time, source: its ? "measured" : "estimated" });
   });
   return predictions;
 }
 
-function accessDelayOf(table: CandidateTable, { at, paths }: OwnPaths): DurationMs {
-  return accessDelayMs(
-    paths.flatMap(({ to, kind, rttMs }) => {
-      const row = table.rowOf.get(to);
-      return row === undefined || kind !== "connection" ? [] : rttMs - mapMs(at, recordAt(table, row).coordinates);
-    }),
-  );
+/** The amount by which the handshakes with a cluster exceed the map. */
+interface Excess {
+  readonly row: number;
+  readonly ms: DurationMs;
 }
 
-function isOwn(evidence: Evidence | null): boolean {
-  return evidence?.kind === "connection" || evidence?.kind === "response";
+function excessOf(table: CandidateTable, row: number, from: Coordinates, rttMs: DurationMs): Excess {
+  return { row, ms: rttMs - mapMs(from, recordAt(table, row).coordinates) };
+}
+
+/** Returns the delay that most locations have in common. It is probably at the caller's end of the paths. */
+function accessDelayMs(table: CandidateTable, excesses: readonly Excess[]): DurationMs {
+  const least = new Map<number | undefined, DurationMs>();
+  for (const { row, ms } of excesses)
+    least.set(table.locationOf[row], Math.min(ms, least.get(table.locationOf[row]) ?? ms));
+  return least.size < 2 ? 0 : Math.max(0, lowerMedian([...least.values()]));
+}
+
+/** Without its access delay, a cluster that the caller has not measured would always look nearer. */
+function accessOf(table: CandidateTable, { at, paths }: OwnPaths): Evidence | null {
+  const excesses = paths.flatMap(({ to, kind, rttMs }) => {
+    const row = table.rowOf.get(to);
+    return row === undefined || kind !== "connection" ? [] : excessOf(table, row, at, rttMs);
+  });
+  const rttMs = Math.round(10 * accessDelayMs(table, excesses)) / 10;
+  const observedAt = Math.max(...paths.map((path) => path.observedAt));
+  return rttMs > 0 ? { kind: "access", source: OWN, to: "other clusters", rttMs, observedAt } : null;
+}
+
+function delayed(prediction: Prediction, access: Evidence): Prediction {
+  const { ms, evidence } = prediction;
+  if (evidence?.kind === "connection" || evidence?.kind === "response") return prediction;
+  return { ms: ms + access.rttMs, source: "estimated", evidence: evidence ?? access };
 }
 
 function recordAt(table: CandidateTable, row: number): Candidate["cluster"]["record"] {

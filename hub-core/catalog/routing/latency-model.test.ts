@@ -270,11 +270,21 @@ describe("the order of evidence", () => {
     });
   });
 
+  test("LAT-8: the slow access links of other callers do not count", () => {
+    const catalog = catalogOf("london", "frankfurt", "virginia");
+    const { ms } = seen(catalog, AT.dublin);
+    for (const to of ["london", "frankfurt"])
+      catalog.putLatency("h", report("dublin", to, (ms[to] as number) + 200, { callers: 2 }));
+    const now = seen(catalog, AT.dublin).ms;
+    for (const to in ms) expect(now[to]).toBeCloseTo(ms[to] as number, 0);
+  });
+
   test("LAT-8: a slow access link does not favour the clusters that the caller has not measured", () => {
     const catalog = catalogOf("london", "frankfurt", "virginia");
     const { ms } = seen(catalog, AT.dublin);
     const slow = own("dublin", { london: (ms.london as number) + 200, frankfurt: (ms.frankfurt as number) + 200 });
-    const { chosen, ms: now } = seen(catalog, AT.dublin, slow);
+    const { chosen, ms: now, evidence } = seen(catalog, AT.dublin, slow);
+    expect(evidence.virginia).toMatchObject({ kind: "access", rtt_ms: 200 });
     expect(chosen.cluster_id).toBe("london");
     expect(now.virginia).toBeCloseTo((ms.virginia as number) + 200, 0);
   });

@@ -1,15 +1,14 @@
 import { expect, test } from "vitest";
 import { buildHubGraph } from "./hub-graph.ts";
-import { LatencyModel } from "./latency-model.ts";
 import { overviewOf } from "./overview.ts";
 import { largeCatalog } from "./testing/large-catalog.ts";
-import { clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
+import { clusterView } from "./testing/memory-catalog.ts";
 
 const catalog = largeCatalog(3_000, 100);
 for (const { record, ...view } of [...catalog.clusters()])
   if (record.region === "region-3") catalog.putCluster({ ...view, record: { ...record, state: "critical" } });
 catalog.putCluster(clusterView("lone", { record: { state: "critical", namespace: "shop", reason: "HTTP 503" } }));
-const graph = buildHubGraph(catalog, new LatencyModel(new MemoryCatalog()));
+const graph = buildHubGraph(catalog);
 
 test("the overview of 211 hubs stays below 200 KB, and counts every cluster and affected service", () => {
   const overview = overviewOf(catalog, graph, {}, null);

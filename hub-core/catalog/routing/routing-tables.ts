@@ -56,7 +56,7 @@ type Cached =
       readonly model: LatencyModel;
     }
   | { readonly kind: "tree"; readonly tree: PathTree; readonly graph: HubGraph }
-  | { readonly kind: "entry"; readonly entry: number; readonly graph: HubGraph }
+  | { readonly kind: "entry"; readonly entry: number; readonly model: LatencyModel }
   | { readonly kind: "client"; readonly client: ClientVantage; readonly model: LatencyModel };
 
 export class RoutingTables {
@@ -72,6 +72,7 @@ export class RoutingTables {
   #rankings = 0;
   #graph: HubGraph | null = null;
   #graphOf: LatencyModel | null = null;
+  #graphInputs: readonly object[] = [];
 
   constructor(view: CatalogView, maxEntries: number, metrics: Counters) {
     this.#view = view;
@@ -103,8 +104,14 @@ export class RoutingTables {
   graph(): HubGraph {
     const model = this.model();
     if (this.#graph && this.#graphOf === model) return this.#graph;
-    this.#graph = buildHubGraph(this.#view, model);
     this.#graphOf = model;
+    // Most changes of the model are callers' times, which the graph does not use.
+    const inputs = [...this.#view.hubs(), ...Array.from(this.#view.links(), ({ record }) => record)];
+    const before = this.#graphInputs;
+    this.#graphInputs = inputs;
+    if (this.#graph && inputs.length === before.length && inputs.every((input, i) => input === before[i]))
+      return this.#graph;
+    this.#graph = buildHubGraph(this.#view);
     this.#metrics.count("routing_rebuilds_total", 1, { of: "graph" });
     return this.#graph;
   }
@@ -178,11 +185,12 @@ export class RoutingTables {
   /** Returns the live hub with the lowest latency from the client, or null if there is none. */
   entryHub(position: Position): HubId | null {
     const graph = this.graph();
+    const model = this.model();
     const key = `entry/${cellKey(cellOf(position))}`;
     const cached = this.#cache.get(key);
-    const known = cached?.kind === "entry" && cached.graph === graph ? cached.entry : undefined;
+    const known = cached?.kind === "entry" && cached.model === model ? cached.entry : undefined;
     const entry = known ?? this.#nearest(graph.hubs, position);
-    if (known === undefined) this.#cache.set(key, { kind: "entry", entry, graph });
+    if (known === undefined) this.#cache.set(key, { kind: "entry", entry, model });
     return graph.hubs[entry]?.hubId ?? null;
   }
 

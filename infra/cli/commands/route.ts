@@ -215,6 +215,7 @@ const EVIDENCE_WORDS: Readonly<Record<Evidence["kind"], (evidence: Evidence) => 
   response: ({ source, to }) => `the fastest response of ${to} to ${source} took`,
   check: ({ source, to }) => `the fastest health check of ${to} by ${source} took`,
   link: ({ source, to }) => `the link between ${source} and ${to} is slow, with`,
+  access: ({ source, to }) => `from the map, plus the delay of ${source} to ${to} of`,
 };
 
 /** Says where the latency of each eligible cluster comes from. */
