@@ -44,6 +44,7 @@ jobs:
           - npm run bench -- --quick scale --only=simulated,growth
           - npm run deploy:check
           - npm run test:processes
+          - npm run bench -- --quick route-quality
           - npm run bench -- --quick edge sites mirror load linearizability overload
           - npm run bench -- --quick scale --only=heap,workerd
           - npm run test:install

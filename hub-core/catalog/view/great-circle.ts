@@ -36,20 +36,3 @@ export function cellOf({ latitude, longitude }: Coordinates): Coordinates {
 export function cellKey(cell: Coordinates): string {
   return `${Math.round(cell.latitude * CELLS_PER_DEGREE)}/${Math.round(cell.longitude * CELLS_PER_DEGREE)}`;
 }
-
-const [EQUATOR, MERIDIAN] = [90 * CELLS_PER_DEGREE, 180 * CELLS_PER_DEGREE];
-const COLUMNS = 2 * MERIDIAN + 1;
-export const CELLS = (2 * EQUATOR + 1) * COLUMNS;
-
-/** Numbers the cells from 0 to `CELLS`. Hubs send these numbers to edges. */
-export function cellNumber({ latitude, longitude }: Coordinates): number {
-  const row = Math.round(latitude * CELLS_PER_DEGREE) + EQUATOR;
-  return row * COLUMNS + Math.round(longitude * CELLS_PER_DEGREE) + MERIDIAN;
-}
-
-export function numberedCell(number: number): Coordinates {
-  return {
-    latitude: (Math.floor(number / COLUMNS) - EQUATOR) / CELLS_PER_DEGREE,
-    longitude: ((number % COLUMNS) - MERIDIAN) / CELLS_PER_DEGREE,
-  };
-}

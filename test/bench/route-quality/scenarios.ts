@@ -87,24 +87,47 @@ function costsOf(stage: Stage, traffic: Traffic): Finding[] {
   ];
 }
 
-/** Five minutes of traffic. A quick run is too short for the aim of halving, so it only demands no harm. */
-function learning(about: string, ways: readonly Way[], callers: number, pages = someSlow, fullAim = HALF): Scenario {
+interface Learning {
+  readonly ways: readonly Way[];
+  readonly places: number;
+  /** The callers in each place. */
+  readonly each?: number;
+  readonly pages?: Pages;
+  readonly aim?: Aim;
+}
+
+/**
+ * Five minutes of traffic. A quick run is too short for the aim of halving, so it only demands no harm. The same holds
+ * for the other clients in the place of a single agent, because one reporter must not be able to misroute them.
+ */
+function learning(
+  about: string,
+  { ways, places, each = 1, pages = someSlow, aim: fullAim = HALF }: Learning,
+): Scenario {
   return {
     ...{ about, ways, minutes: 6 },
-    setting: (job) => ({ behaviour: pages(job), callers: callersOf(job, job.isQuick ? 3 : callers, ways) }),
+    setting: (job) => ({
+      behaviour: pages(job),
+      callers: callersOf(job, job.isQuick ? 3 : places, ways).flatMap((caller) => Array<Caller>(each).fill(caller)),
+    }),
     async play(stage, begin) {
       const { job } = stage;
       const traffic = begin(job.isQuick ? { ...MANY_SERVICES, everyMs: 3 * SECOND } : MANY_SERVICES);
       const [endMs, aim] = job.isQuick ? [MINUTE, NO_WORSE] : [5 * MINUTE, fullAim];
       await traffic.sleepUntil(endMs);
-      const atCallers = await stage.ask(traffic.questions.flat());
+      const atPlaces: Answers = {};
+      for (const [at, questions] of traffic.questions.entries()) {
+        const edge = stage.callers[at]?.way === "agent" ? undefined : stage.edgeOf(at);
+        if (at % each === 0) Object.assign(atPlaces, await stage.ask(questions, undefined, edge));
+      }
       await traffic.sleepUntil(endMs + IN_FLIGHT_MS);
       const reached = answersOf(traffic.trips(endMs - 45 * SECOND, endMs).flat());
       const ofWay = (way: Way): Finding[] => {
-        const own = traffic.questions.filter((_, at) => stage.callers[at]?.way === way).flat();
+        const own = traffic.questions.filter((_, at) => stage.callers[at]?.way === way && at % each === 0).flat();
+        const isAlone = way === "agent" && each === 1;
         return [
           choices(job, `${way}: real requests`, own, reached, aim),
-          choices(job, `${way}: routes from its places`, own, atCallers, aim),
+          choices(job, `${way}: other clients in its places`, own, atPlaces, isAlone ? NO_WORSE : aim),
         ];
       };
       return [
@@ -291,16 +314,19 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     callers: callersOf(job, 5, ["agent"]),
     callersRegister: true,
   })),
-  agent: learning("traffic through the agent's proxy", ["agent"], 5),
-  edge: learning("traffic through the edge's proxy", ["edge"], 5),
-  client: learning("traffic through the client's fetch, without and with local routing", ["client", "local-client"], 8),
-  "cdn-traffic": learning(
-    "traffic, and a third of the clusters are behind a CDN",
-    BOTH_PROXIES,
-    6,
-    someBehindCdn,
-    NO_WORSE,
-  ),
+  agent: learning("traffic through the agent's proxy", { ways: ["agent"], places: 5 }),
+  "two-agents": learning("the same with two agents in each place", { ways: ["agent"], places: 4, each: 2 }),
+  edge: learning("traffic through the edge's proxy", { ways: ["edge"], places: 5 }),
+  client: learning("traffic through the client's fetch, without and with local routing", {
+    ways: ["client", "local-client"],
+    places: 8,
+  }),
+  "cdn-traffic": learning("traffic, and a third of the clusters are behind a CDN", {
+    ways: BOTH_PROXIES,
+    places: 6,
+    pages: someBehindCdn,
+    aim: NO_WORSE,
+  }),
   "slow-path": slowPath,
   jitter,
   "dead-region": deadRegion,

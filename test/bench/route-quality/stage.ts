@@ -180,13 +180,19 @@ export class Stage {
     return this.#used[indexOfNearest(declared, this.placeOf(place))] as Region;
   }
 
-  /** Asks the edge of the nearest region. The questions cross no delayed path, so they teach the federation nothing. */
-  async ask(questions = questionsOf(this.job.exam), sticky?: string): Promise<Answers> {
+  /** The address at which a caller reaches the data centre in its place. */
+  edgeOf(at: number): string {
+    const { place, claims = place } = this.callers[at] as Caller;
+    return urlOf(this.regionNear(claims), FIRST.edge + at, FIRST.caller + at);
+  }
+
+  /** Asks `edge`, or else the edge of the nearest region. Questions are no traffic, so they teach the federation nothing. */
+  async ask(questions = questionsOf(this.job.exam), sticky?: string, edge?: string): Promise<Answers> {
     const answers: Record<string, number[]> = {};
     const open = questions.values();
     const askInTurn = async (): Promise<void> => {
       for (const question of open) {
-        const decision = await this.#route(question, sticky);
+        const decision = await this.#route(question, sticky, edge);
         answers[keyOf(question)] = decision ? choicesOf(decision) : [NO_CLUSTER];
       }
     };
@@ -195,12 +201,12 @@ export class Stage {
   }
 
   /** Null if the edge has no cluster. Other errors say nothing about the choice, so the question is repeated. */
-  async #route({ place, service }: Question, sticky?: string): Promise<Decision | null> {
+  async #route({ place, service }: Question, sticky?: string, edge?: string): Promise<Decision | null> {
     const { latitude, longitude } = this.placeOf(place);
     const query = `service=${serviceName(service)}&lat=${latitude}&lon=${longitude}${sticky ? `&sticky=${sticky}` : ""}`;
     let decision: Decision | null = null;
     await until(30_000, async () => {
-      const url = `http://127.0.0.1:${this.regionNear(place).port}/api/route?${query}`;
+      const url = `${edge ?? `http://127.0.0.1:${this.regionNear(place).port}`}/api/route?${query}`;
       const { status, text } = await send(url, this.viewerToken);
       if (status === 200) decision = JSON.parse(text) as Decision;
       return status === 200 || text.includes("no_eligible_cluster") ? null : `${url} answers ${status} ${text}`;

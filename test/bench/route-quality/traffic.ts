@@ -27,10 +27,12 @@ export function openEntrances(stage: Stage): Promise<Entrance[]> {
 }
 
 async function open(stage: Stage, { way, place, claims = place }: Caller, at: number): Promise<Entrance> {
-  const token = stage.viewerToken;
+  // An agent's token allows more than a viewer's, so a faulty agent can do more harm with it.
+  const issue = ["token", "issue", "--role", "agent", "--cluster", `caller-${at}`];
+  const token = way === "agent" ? await stage.mpreg(...issue) : stage.viewerToken;
   const { product } = stage.job;
   const region = stage.regionNear(claims);
-  const edge = urlOf(region, FIRST.edge + at, FIRST.caller + at);
+  const edge = stage.edgeOf(at);
   // A region's isolates share one thread here, so the start of one would hold up the requests of all others.
   if (way !== "agent")
     await until(180_000, async () => ((await send(`${edge}/health`, null)).status === 200 ? null : `${edge} is down`));
