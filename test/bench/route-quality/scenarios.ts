@@ -14,7 +14,7 @@ import {
   settlingMs,
   type Trip,
 } from "./exam.ts";
-import { choices, duration, type Finding, HALF, NO_AIM, NO_WORSE, sideEffects } from "./findings.ts";
+import { type Aim, choices, duration, type Finding, HALF, NO_AIM, NO_WORSE, sideEffects } from "./findings.ts";
 import { msBetween } from "./matrix.ts";
 import { kmBetween } from "./places.ts";
 import type { Caller, Job, Region, Setting, Stage, Way } from "./stage.ts";

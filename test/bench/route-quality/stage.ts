@@ -187,7 +187,11 @@ export class Stage {
   }
 
   /** Asks `edge`, or else the edge of the nearest region. Questions are no traffic, so they teach the federation nothing. */
-  async ask(questions = questionsOf(this.job.exam), sticky?: string, edge?: string): Promise<Answers> {
+  async ask(
+    questions: readonly Question[] = questionsOf(this.job.exam),
+    sticky?: string,
+    edge?: string,
+  ): Promise<Answers> {
     const answers: Record<string, number[]> = {};
     const open = questions.values();
     const askInTurn = async (): Promise<void> => {
