@@ -63,6 +63,7 @@ export class EdgeRouter {
     const { hubId } = mirror;
     const verdict = this.#sync.verdict(caller);
     if (verdict === "revoked") return { reply: TOKEN_REVOKED, hubId, doubt: "none" };
+    if (verdict === "named") return { reply: TOKEN_REVOKED, hubId, doubt: "needs-hub" };
     if (asked.active === undefined && rules?.isSingleActive(asked.namespace, asked.service))
       return { reply: noActiveCluster(asked.service), hubId, doubt: "none" };
     if (!mirror.covers(asked.service)) return null;

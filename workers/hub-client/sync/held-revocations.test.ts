@@ -6,10 +6,12 @@ import { refused } from "../../../hub-core/base/problem.ts";
 import { REVOCATION_LEASE_MS, REVOCATION_WAIT_MS } from "../../../hub-core/base/time/edge-pace.ts";
 import { REVOCATION_LEASES_SINCE } from "../../../hub-core/base/wire/versions.ts";
 import { EMPTY } from "../../../hub-core/hub/hub-world.test-helper.ts";
-import type { Question } from "../../../hub-core/hub/index.ts";
+import { type Question, REVOKED_TOKENS } from "../../../hub-core/hub/index.ts";
 import { hubCalls } from "../../../infra/deploy/hub-calls.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { handle, isolateOf } from "../../app.test-helper.ts";
+import { anyone } from "../../pipeline/auth/index.ts";
+import { HeldRevocations } from "./held-revocations.ts";
 import { ctx, Region, ROUTE, tokenOf, useVirtualTime } from "./region.test-helper.ts";
 
 useVirtualTime();
@@ -226,6 +228,35 @@ test("ROUTE-82: a lease ends when the edge's clock steps back", async () => {
   await region.ask("hub-0", { kind: "health" });
   vi.setSystemTime(Date.now() - 60_000);
   expect((await edge.send("ada")).status).toBe(401);
+});
+
+test("ROUTE-82: an answer from before a step of the clock does not keep newer lists out", () => {
+  const held = new HeldRevocations();
+  const caller = { ...anyone("1", ""), subject: "ada", tokenId: "a" };
+  const early = held.beginUpdate(3_600_000);
+  held.endLease();
+  early.apply({ revoked: { digest: 0, keys: [], times: [] }, leased: true });
+  const revoked = { digest: 1, keys: [`${REVOKED_TOKENS}a`], times: [[Infinity, Infinity]] } as const;
+  held.beginUpdate(1_000).apply({ revoked, leased: true });
+  expect(held.verdict(caller, 1_000)).toBe("revoked");
+});
+
+test("ROUTE-82: without a lease and without hubs, an edge still refuses the tokens on its list", async () => {
+  const { region, edge, revoke } = await scene(CLOSED, { ada: { jti: "a" }, bob: { jti: "b" } });
+  region.network = async (deliver, _, { kind }) => {
+    const reply = await deliver();
+    return kind === "edge-sync" && reply.ok
+      ? { ...reply, value: { ...(reply.value as object), leased: false } }
+      : reply;
+  };
+  await revoke({ token_id: "b" });
+  expect((await edge.send("bob")).status).toBe(401);
+  region.network = () => Promise.reject(new Error("Network connection lost."));
+  for (const path of [ROUTE, DNS, PROXY])
+    expect([(await edge.send("ada", path)).status === 401, (await edge.send("bob", path)).status], path).toEqual([
+      false,
+      401,
+    ]);
 });
 
 test("ROUTE-82: hubs check each token while an older hub runs, whose edge does not wait for leases", async () => {

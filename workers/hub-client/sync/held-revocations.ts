@@ -6,13 +6,16 @@ import { type AnswerTo, type Caller, Revocations } from "../../../hub-core/hub/i
 /**
  * - `valid`, `revoked`: the edge may answer alone.
  * - `unnamed`: no revocation names the token, but the hub has granted no lease.
+ * - `named`: a revocation names the token, but the hub has granted no lease. It is refused unless a hub accepts it.
  * - `unknown`: only a hub can tell.
  */
-export type Verdict = "valid" | "revoked" | "unnamed" | "unknown";
+export type Verdict = "valid" | "revoked" | "unnamed" | "named" | "unknown";
 
 interface List {
   readonly digest: number;
   readonly revocations: Revocations;
+  /** False for the list of an older hub, which also names the tokens that a subject has got since its revocation. */
+  readonly isExact: boolean;
 }
 
 /** One call to a hub. */
@@ -26,6 +29,8 @@ export class HeldRevocations {
   #isLeased = false;
   /** The start of the call that last confirmed the list. Its answer may have taken any time to arrive. */
   #askedAt: Millis = -Infinity;
+  /** Counts the steps of the clock. The start of an earlier call cannot be compared with today's times. */
+  #epoch = 0;
 
   /** Whether the latest answer of a hub granted a lease, even if that has ended since. */
   get isLeased(): boolean {
@@ -38,6 +43,7 @@ export class HeldRevocations {
   }
 
   endLease(): void {
+    this.#epoch += 1;
     this.#askedAt = -Infinity;
   }
 
@@ -47,17 +53,19 @@ export class HeldRevocations {
     if (this.#list === null) return "unknown";
     const isNamed = this.#list.revocations.refusal(caller, now) !== null;
     if (this.#isLeased) return isNamed ? "revoked" : "valid";
-    return isNamed ? "unknown" : "unnamed";
+    return isNamed ? (this.#list.isExact ? "named" : "unknown") : "unnamed";
   }
 
   /** Answers can arrive in any order. One without a list confirms the list that the isolate had when it asked. */
   beginUpdate(askedAt: Millis): ListUpdate {
-    const before = this.#list;
+    const [before, epoch] = [this.#list, this.#epoch];
     return {
       revokedDigest: before?.digest ?? null,
       apply: ({ revoked, leased = false }) => {
-        if (askedAt < this.#askedAt) return;
-        this.#list = revoked ? { digest: revoked.digest, revocations: Revocations.from(revoked) } : before;
+        if (epoch !== this.#epoch || askedAt < this.#askedAt) return;
+        this.#list = revoked
+          ? { digest: revoked.digest, revocations: Revocations.from(revoked), isExact: revoked.times !== undefined }
+          : before;
         this.#isLeased = leased;
         this.#askedAt = askedAt;
       },

@@ -21,6 +21,7 @@ export async function mirrorUnlessRevoked(c: Call, unnamed: "accept" | "ask a hu
   const [held] = await Promise.all([c.env.mirrored(), c.env.renewed()]);
   const verdict = c.env.verdict();
   if (verdict === "revoked") return TOKEN_REVOKED;
+  if (verdict === "named") return (await c.env.hubs.ask({ kind: "health" })).reply.ok ? answered(held) : TOKEN_REVOKED;
   const isAccepted = verdict === "valid" || (verdict === "unnamed" && unnamed === "accept");
   return (isAccepted ? null : await revocationOf(c)) ?? answered(held);
 }

@@ -35,7 +35,7 @@ function needsLease(reply: ReplyTo<"route">): boolean {
 function decide(c: ContextWith<RoutingAccess>, question: RouteQuestion): Awaitable<ReplyTo<"route">> {
   const { decider, addressed } = c.env;
   return andThen(decider && addressed === null ? decider(question) : null, (own) => {
-    if (own && (own.reply === TOKEN_REVOKED || needsLease(own.reply))) return own.reply;
+    if (own && ((own.reply === TOKEN_REVOKED && own.doubt === "none") || needsLease(own.reply))) return own.reply;
     return own?.doubt === "none" ? answeredBy(c, counted(c, own)) : hubsDecision(c, question, own);
   });
 }
@@ -55,7 +55,8 @@ async function hubsDecision(
   const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
   const whenSilent = own === null;
   const theirs = await askSynced(c, { kind: "route", question }, { whenSilent, ...(instead && { instead }) });
-  return own && isAway(theirs) ? answeredBy(c, counted(c, own)) : theirs;
+  if (!own || !isAway(theirs)) return theirs;
+  return own.reply === TOKEN_REVOKED ? own.reply : answeredBy(c, counted(c, own));
 }
 
 function isAway(reply: ReplyTo<"route">): boolean {
