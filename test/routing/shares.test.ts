@@ -275,3 +275,19 @@ test("ROUTE-31: the sticky clients of a failed cluster go to their first alterna
     ).toEqual([]);
   });
 });
+
+test("ROUTE-60: failing endpoints reduce a cluster's room, but not the traffic that its neighbours must take over", () => {
+  const endpoints = (failing: number) => [0, 1, 2, 3, 4].map((i) => ({ weight: 1, fails: i > 0 && i <= failing }));
+  const sharesWith = (inLost: number, inNear: number): Parts => {
+    const clusters: Cluster[] = [
+      { ...PLAIN, id: "lost", endpoints: endpoints(inLost), demand: 0.8, state: "draining" },
+      { ...PLAIN, id: "near", town: 1, endpoints: endpoints(inNear), demand: 0.7 },
+      { ...PLAIN, id: "far", town: 2, capacity: 500 },
+    ];
+    const asked = { strategy: "best", tags: [], jurisdiction: null, part: 0, limit: 3 };
+    return new Asked({ clusters, splits: {}, asked } as unknown as World).shares();
+  };
+  expect(distance(sharesWith(0, 0), { near: 0.25, far: 0.75 })).toBeLessThan(0.001);
+  expect(distance(sharesWith(4, 0), { near: 0.25, far: 0.75 })).toBeLessThan(0.001);
+  expect(distance(sharesWith(0, 2), { far: 1 })).toBeLessThan(0.001);
+});

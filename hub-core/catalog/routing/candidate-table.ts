@@ -150,7 +150,9 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   const { cluster, offered } = candidate;
   const { record } = cluster;
   const terms = fixedTerms(cluster, offered);
-  const capacity = (offered.capacity ?? UNSTATED_CAPACITY) * healthyPart(record, offered.name);
+  // Loads are fractions of the declared capacity, also while some endpoints fail.
+  const declared = offered.capacity ?? UNSTATED_CAPACITY;
+  const capacity = declared * healthyPart(record, offered.name);
   // Clusters of weight 0 share clients only with each other. An active cluster is used even with a capacity of 0.
   const share = (offered.weight || 1) * (capacity || 1);
   // If no demand was published, assume that it equals the load.
@@ -163,9 +165,9 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   table.steady[row] = sum(weigh({ ...terms, load: 0 }, STRATEGY_WEIGHTS.best));
   const serves = table.stateRule[row] === 0 && cluster.vouched;
   const carried = serves ? 0 : effectiveLoad(cluster, offered);
-  table.asked[row] = inFlight(capacity * Math.max(demand, carried));
+  table.asked[row] = inFlight(declared * Math.max(demand, carried));
   const isUnlimited = offered.capacity === null && demand === 0;
-  table.room[row] = isUnlimited ? UNLIMITED : inFlight(capacity * Math.max(0, OVERFLOW_UP_TO - demand));
+  table.room[row] = isUnlimited ? UNLIMITED : inFlight(Math.max(0, capacity * OVERFLOW_UP_TO - declared * demand));
   table.keeps[row] = partKept(demand);
   table.rampFrom[row] = record.rampUntil ? record.stateSince : 0;
   table.rampUntil[row] = record.rampUntil ?? 0;
