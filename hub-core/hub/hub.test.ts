@@ -233,6 +233,7 @@ test("LAT-5: other hubs learn in which data centre a hub runs, and how far that 
   });
   world.run(1_000);
   world.ask("g", "status", { kind: "registry-status" });
+  world.run(100);
   expect(world.replies.get("status")).toMatchObject({
     value: {
       hubs: expect.arrayContaining([expect.objectContaining({ data_centre: { code: "MIA", distance_km: 1_001 } })]),

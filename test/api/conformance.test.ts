@@ -140,7 +140,7 @@ test("latency reports and drains honour the Idempotency-Key, so a late retry doe
 test("every write documents the Idempotency-Key header", () => {
   // These operations only read, or are idempotent anyway.
   const without =
-    /^(GET|POST \/(api\/(catalog|simulate|decisions|tickets)|admin\/(backup|restore|introduce|groups)|peer|proxy|dns-query)|[A-Z]+ \/proxy)/;
+    /^(GET|POST \/(api\/(catalog|simulate|decisions|tickets|latency\/paths)|admin\/(backup|restore|introduce|groups)|peer|proxy|dns-query)|[A-Z]+ \/proxy)/;
   const operations = Object.entries(apiDocument().paths ?? {}).flatMap(([path, item]) =>
     Object.entries(item as Record<string, { parameters?: { name: string }[] }>).map(([method, { parameters }]) => {
       return { name: `${method.toUpperCase()} ${path}`, takes: parameters?.map(({ name }) => name) ?? [] };

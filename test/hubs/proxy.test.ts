@@ -331,9 +331,11 @@ test("LAT-11: the proxy times handshakes with the clusters that it uses, and rou
     const { explain } = (await answer.json()) as { explain: { candidates: { evidence?: { kind: string } }[] } };
     return explain.candidates.map(({ evidence }) => evidence?.kind);
   };
+  // Miniflare makes `request.cf` from this header.
+  const headers = { "mf-cf-blob": JSON.stringify({ colo: "IAD" }) };
   let sent = 0;
   await eventually("both clusters are measured", async () => {
-    expect((await fetch(new URL("/proxy/probed/", us.url), { method: "POST" })).status).toBe(200);
+    expect((await fetch(new URL("/proxy/probed/", us.url), { method: "POST", headers })).status).toBe(200);
     sent += 1;
     return (await kinds("lat=39&lon=-77")).every((kind) => kind === "connection") || undefined;
   });

@@ -11,27 +11,29 @@ import { sleep } from "../../lib/waits.ts";
 
 type Question = Pick<RouteQuestion, "namespace" | "service">;
 
+/** A data centre serves the visitors of about this radius. For others, its times do not fit the map's. */
+const SERVED_KM = 1_000;
+
 export class EdgePaths {
   readonly meter: PathMeter;
   /** The name under which this isolate votes. A server has one vote, however often it restarts. */
   readonly voter: string;
   /** The position of an edge that is in none of Cloudflare's data centres. */
-  readonly #home: Coordinates | null;
+  readonly #home: Coordinates;
   #colo: unknown;
   #at: Coordinates | null;
 
   constructor(region: Deployment["region"], isOnCloudflare: boolean) {
     this.meter = new PathMeter({ now: () => Date.now(), sleep, isOnCloudflare });
     this.voter = `edge ${isOnCloudflare ? randomUuid() : region.id}`;
-    this.#at = this.#home = isOnCloudflare ? null : region.coordinates;
+    this.#at = this.#home = region.coordinates;
   }
 
   /** Returns the edge's position, or null if it is unknown. `colo` is an airport code. */
   locate(colo: unknown): Coordinates | null {
     if (colo === this.#colo) return this.#at;
-    const found = typeof colo === "string" ? findAirport(colo) : undefined;
     this.#colo = colo;
-    this.#at = found?.coordinates ?? this.#home;
+    this.#at = typeof colo === "string" ? (findAirport(colo)?.coordinates ?? null) : this.#home;
     return this.#at;
   }
 
@@ -44,7 +46,7 @@ export class EdgePaths {
     if (this.meter.at === null || question.own) return question;
     const own = this.meter.own(this.nameOf(question));
     if (!own) return question;
-    const applies = (isProxied && this.#at !== this.#home) || greatCircleKm(own.at, question.position) <= SAME_PLACE_KM;
-    return applies ? { ...question, own } : question;
+    const reachKm = isProxied && this.#at !== this.#home ? SERVED_KM : SAME_PLACE_KM;
+    return greatCircleKm(own.at, question.position) <= reachKm ? { ...question, own } : question;
   }
 }
