@@ -5,6 +5,7 @@ import type { OwnPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import {
   type Exchange,
+  type Handshake,
   PathMeter,
   PROBE_TIMEOUT_MS,
   type Prober,
@@ -127,20 +128,31 @@ function proberOf(rules: ProbeRules | null): Prober {
   };
 }
 
-async function handshake(url: string): Promise<DurationMs | null> {
+async function handshake(url: string): Promise<Handshake | null> {
   const { host, port } = addressOf(url);
   let startedAt = performance.now();
+  // Node polls its sockets between two runs of a timer, so the connection did not exist at the run before the last.
+  let [pendingAt, tickedAt] = [startedAt, startedAt];
+  const ticks = setInterval(() => {
+    [pendingAt, tickedAt] = [tickedAt, performance.now()];
+  }, 1);
+  (ticks as unknown as { unref(): void }).unref();
   const socket = builtin("node:net").connect({ host, port }).unref();
-  const connected = new Promise<DurationMs | null>((resolve) => {
+  const connected = new Promise<Handshake | null>((resolve) => {
     // Neither the look-up of the name nor an attempt at another address belongs to the handshake.
     socket.on("connectionAttempt", () => {
       startedAt = performance.now();
     });
-    socket.once("connect", () => resolve(performance.now() - startedAt)).once("error", () => resolve(null));
+    socket.once("error", () => resolve(null));
+    socket.once("connect", () => {
+      const now = performance.now();
+      resolve({ tookMs: now - startedAt, lagMs: now - Math.max(startedAt, pendingAt) });
+    });
   });
   try {
     return await Promise.race([connected, sleep(PROBE_TIMEOUT_MS).then(() => null)]);
   } finally {
+    clearInterval(ticks);
     socket.destroy();
   }
 }

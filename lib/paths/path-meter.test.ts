@@ -23,6 +23,7 @@ class Caller {
   readonly probed: { readonly id: string; readonly at: number }[] = [];
   serviceMs = 80;
   jitterMs = 0;
+  lagMs = 0;
   mayProbe = (_url: string): boolean => true;
   /** The handshake and the headers of the clusters that are behind a CDN. */
   readonly cdn = new Map<string, { readonly ms: number; readonly headers: Headers }>();
@@ -62,7 +63,8 @@ class Caller {
     const handshake = async (url: string) => {
       const id = new URL(url).hostname.replace(".example", "");
       this.probed.push({ id, at: this.now });
-      return this.cdn.get(id)?.ms ?? this.#delay(id);
+      const lagMs = this.lagMs * this.#random.float();
+      return { tookMs: (this.cdn.get(id)?.ms ?? this.#delay(id)) + lagMs, lagMs };
     };
     const rankings = [ranking, this.#ranking(service, { limit: RANKED })];
     void this.meter.review(service, rankings, { mayProbe: this.mayProbe, handshake });
@@ -130,6 +132,15 @@ test("LAT-12: a path that slows down is also left if its service is slow and irr
     const [reached] = await caller.run(1);
     if (second < 140 || second > 185) expect(reached, `after ${second} s`).toBe(second < 140 ? "london" : "amsterdam");
   }
+});
+
+test("LAT-12: a busy caller does not take its own lag for the network's time", async () => {
+  const caller = new Caller();
+  caller.lagMs = 120;
+  expect(changes(await caller.run(900))).toEqual(["london"]);
+  caller.lagMs = 0;
+  caller.truth.london = 111;
+  expect((await caller.run(60)).at(-1)).toBe("amsterdam");
 });
 
 test("LAT-12: neither jitter nor a slow service moves a caller", async () => {

@@ -30,6 +30,8 @@ const REVIEW_EVERY_MS: DurationMs = 5_000;
 const REPORT_EVERY_MS: DurationMs = 30_000;
 /** The pause between the handshakes of one path, so that one short delay does not affect them all. */
 const PAUSE_MS: DurationMs = 1_000;
+/** A handshake does not count if the caller has noticed it later than this, and later than a tenth of its time. */
+const MAX_LAG_MS: DurationMs = 4;
 /** A Worker may open six connections at a time, and a further one would wait. */
 const MAX_AT_ONCE = 5;
 /** The number of clusters that a ranking for `review` should have. */
@@ -56,11 +58,17 @@ export interface Exchange {
   readonly headers: ResponseHeaders;
 }
 
+export interface Handshake {
+  readonly tookMs: DurationMs;
+  /** How much of that time the caller may have spent on other work, before it noticed the connection. */
+  readonly lagMs: DurationMs;
+}
+
 export interface Prober {
   /** Whether probes are switched on, and the caller may connect to this endpoint. */
   mayProbe(url: string): boolean;
-  /** Opens a TCP connection and closes it. Resolves to the time of the handshake, or to null if it failed. */
-  handshake(url: string): Promise<DurationMs | null>;
+  /** Opens a TCP connection and closes it. Resolves to null if that fails. */
+  handshake(url: string): Promise<Handshake | null>;
 }
 
 export interface MeterOptions {
@@ -83,6 +91,8 @@ export class PathMeter {
   readonly #services = new BoundedMap<string, Service>(MAX_SERVICES);
   #at: Coordinates | null = null;
   #credit = 0;
+  /** Counts all responses. */
+  responses = 0;
   /** The start of each probe of the last minute, and of those that are reserved. */
   #probes: Millis[] = [];
   #reportedAt: Millis = -Infinity;
@@ -112,6 +122,7 @@ export class PathMeter {
   answered({ service: name, at, clusterId, tookMs, headers }: Exchange): boolean {
     const now = this.#o.now();
     if (at.latitude !== this.#at?.latitude || at.longitude !== this.#at.longitude) this.#moveTo(at);
+    this.responses += 1;
     this.#credit = Math.min(MAX_CREDIT, this.#credit + 1);
     const path = this.#pathTo(clusterId, now);
     if (path?.used(tookMs, now)) {
@@ -175,9 +186,10 @@ export class PathMeter {
     let made = 0;
     while (made < CONFIRMATIONS) {
       if (made++ > 0) await sleep(PAUSE_MS);
-      const tookMs = await prober.handshake(url);
+      const handshake = await prober.handshake(url);
+      path.wasBusy = handshake !== null && handshake.lagMs > Math.max(MAX_LAG_MS, handshake.tookMs / 10);
       // Health checks judge a cluster that cannot be reached.
-      if (tookMs === null || path.connected(tookMs, now())) break;
+      if (handshake === null || (!path.wasBusy && path.connected(handshake.tookMs, now()))) break;
     }
     this.#credit += CONFIRMATIONS - made;
     this.#probes.splice(this.#probes.length - (CONFIRMATIONS - made));

@@ -31,6 +31,8 @@ export class Path {
   #confirmedAt: Millis = -Infinity;
   #isSuspect = false;
   #relayedAt: Millis = -Infinity;
+  /** True if the caller was too busy to time the last handshake. */
+  wasBusy = false;
   #periodAt: Millis = -Infinity;
   #fastest: Time | null = null;
   #fastestBefore: Time | null = null;
@@ -63,6 +65,7 @@ export class Path {
 
   isDue(now: Millis): boolean {
     if (Math.abs(now - this.#relayedAt) < RELAYED_MS) return false;
+    if (this.wasBusy) return Math.abs(now - this.#probedAt) >= SUSPECT_EVERY_MS;
     if (this.#isSuspect && Math.abs(now - this.#confirmedAt) >= SUSPECT_EVERY_MS) return true;
     const hasSlowed = (this.#connection?.rttMs ?? 0) > this.#bestMs + CLEARLY_MS;
     return Math.abs(now - this.#probedAt) >= (hasSlowed ? SLOWED_EVERY_MS : EVERY_MS);
@@ -73,7 +76,7 @@ export class Path {
     this.#isSuspect = false;
   }
 
-  /** Notes a handshake. Returns false if another one is needed before the time can be trusted. */
+  /** Notes a handshake. Returns false if another one is needed. */
   connected(tookMs: DurationMs, now: Millis): boolean {
     if (this.#relayedAt >= this.#probedAt) return true;
     const all = [...this.#handshakes.slice(1 - WINDOW), tookMs];
@@ -82,7 +85,7 @@ export class Path {
     const hasSlowed = Math.min(...latest) > limitMs;
     this.#handshakes = hasSlowed ? latest : all;
     const isEnough = all.length >= CONFIRMATIONS || (all.length === 2 && Math.max(...all) - Math.min(...all) < 1.5);
-    if (!isEnough || (tookMs > limitMs && !hasSlowed)) return false;
+    if (!isEnough) return false;
     const leastMs = Math.max(0.1, Math.ceil(10 * Math.min(...this.#handshakes)) / 10);
     const keptMs = this.#connection?.rttMs ?? Infinity;
     // Jitter must not move the time up and down. A lower one is always nearer to the truth.
@@ -90,7 +93,7 @@ export class Path {
     this.#connection = { rttMs: isKept ? keptMs : leastMs, observedAt: now };
     this.#bestMs = Math.min(this.#bestMs, leastMs);
     this.#usualResponseMs = this.#response(now)?.rttMs ?? leastMs;
-    return true;
+    return tookMs <= limitMs || hasSlowed;
   }
 
   /** Returns the handshakes' time, or else the fastest response's, unless it has expired. */

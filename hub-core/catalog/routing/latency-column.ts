@@ -11,6 +11,7 @@ import {
   CLEARLY_MS,
   EVIDENCE_KINDS,
   type Evidence,
+  type EvidenceKind,
   isImpossible,
   lowerMedian,
   type OwnPaths,
@@ -67,6 +68,7 @@ export function buildLatencyColumn(
   const slots = locations.map((location) => predict(client, location));
   const estimateOf = (row: number): DurationMs => (slots[table.locationOf[row] as number] as Prediction).ms;
   const measured = evidenceByRow(table, client, own, estimateOf);
+  dropBlurred(table, measured);
   const slotOf = measured.size === 0 ? null : table.locationOf.slice();
   const times = withoutAccessDelays(table, measured);
   if (slotOf) for (const [row, prediction] of withNeighbours(table, times)) slotOf[row] = slots.push(prediction) - 1;
@@ -114,18 +116,35 @@ interface Time {
   readonly evidence: Evidence;
 }
 
-/** Other clients do not have the access delay of the callers that have voted. Each namespace is judged by itself. */
-function withoutAccessDelays(table: CandidateTable, measured: ReadonlyMap<number, Reported>): Map<number, Time> {
-  const times = new Map(Array.from(measured, ([row, evidence]) => [row, { ms: evidence.rttMs, evidence }]));
+/** Returns the excesses of one kind of handshakes. Each namespace is judged by itself. */
+function excessesOf(table: CandidateTable, measured: ReadonlyMap<number, Reported>, of: EvidenceKind): Excess[][] {
   const byNamespace = new Map<string, Excess[]>();
   for (const [row, { kind, from, rttMs }] of measured) {
-    if (kind !== "callers" || !from) continue;
+    if (kind !== of || !from) continue;
     const { namespace } = recordAt(table, row);
     const excesses = byNamespace.get(namespace) ?? [];
     byNamespace.set(namespace, excesses);
     excesses.push(excessOf(table, row, from, rttMs));
   }
-  for (const excesses of byNamespace.values()) {
+  return [...byNamespace.values()];
+}
+
+/**
+ * If the handshakes with all locations clearly exceed the map, the caller or its link may be congested. Such a delay
+ * varies by its own size, so smaller differences say less than the map.
+ */
+function dropBlurred(table: CandidateTable, measured: Map<number, Reported>): void {
+  for (const excesses of [...excessesOf(table, measured, "connection"), ...excessesOf(table, measured, "callers")]) {
+    const leastMs = Math.min(...excesses.map(({ ms }) => ms));
+    if (leastMs <= CLEARLY_MS || accessDelayMs(table, excesses) === 0) continue;
+    for (const { row, ms } of excesses) if (ms < 2 * leastMs) measured.delete(row);
+  }
+}
+
+/** Other clients do not have the access delay of the callers that have voted. */
+function withoutAccessDelays(table: CandidateTable, measured: ReadonlyMap<number, Reported>): Map<number, Time> {
+  const times = new Map(Array.from(measured, ([row, evidence]) => [row, { ms: evidence.rttMs, evidence }]));
+  for (const excesses of excessesOf(table, measured, "callers")) {
     const delayMs = accessDelayMs(table, excesses);
     for (const { row, ms } of excesses) (times.get(row) as { ms: DurationMs }).ms -= Math.max(0, Math.min(ms, delayMs));
   }

@@ -279,6 +279,13 @@ describe("the order of evidence", () => {
     for (const to in ms) expect(now[to]).toBeCloseTo(ms[to] as number, 0);
   });
 
+  test("LAT-8: a delay that hides the differences between all clusters leaves the map's order", () => {
+    const catalog = catalogOf("dublin", "london", "frankfurt");
+    const { chosen, ms } = seen(catalog, AT.dublin, own("dublin", { dublin: 84, london: 82, frankfurt: 82 }));
+    expect(chosen.cluster_id).toBe("dublin");
+    expect((ms.london as number) - (ms.dublin as number)).toBeGreaterThan(5);
+  });
+
   test("LAT-8: a slow access link does not favour the clusters that the caller has not measured", () => {
     const catalog = catalogOf("london", "frankfurt", "virginia");
     const { ms } = seen(catalog, AT.dublin);
