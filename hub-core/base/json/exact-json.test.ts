@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { hasExactNumber, parseExactly, plainNumber } from "./exact-json.ts";
 
 const digits = (min: number, max: number) =>
@@ -58,4 +58,11 @@ test("only numbers are kept as text", () => {
   expect(hasExactNumber(value)).toBe(true);
   expect(plainNumber(parseExactly("5.0"))).toBe(5);
   expect(plainNumber("5.0")).toBe("5.0");
+});
+
+test("plain numbers can be read in a runtime without `JSON.rawJSON`", () => {
+  const { isRawJSON } = JSON;
+  onTestFinished(() => void Object.assign(JSON, { isRawJSON }));
+  Object.assign(JSON, { isRawJSON: undefined });
+  expect([5, undefined, {}].map(plainNumber)).toEqual([5, undefined, {}]);
 });

@@ -154,5 +154,6 @@ export function hasExactNumber(value: unknown): boolean {
 
 /** Converts a `JSON.rawJSON` number to an ordinary one, for fields in which 5.0 and 5 are equivalent. */
 export function plainNumber(value: unknown): unknown {
-  return JSON.isRawJSON(value) ? Number(value.rawJSON) : value;
+  // The client's local routing calls this on Node 20, which has no such numbers.
+  return JSON.isRawJSON?.(value) ? Number(value.rawJSON) : value;
 }
