@@ -3,9 +3,9 @@ import { addressOf, isHttp } from "../../hub-core/base/network/endpoint-address.
 import { type ClusterId, DEFAULT_NAMESPACE, type DurationMs, type Millis } from "../../hub-core/base/types.ts";
 import type { OwnPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
+import type { Handshake } from "../../lib/paths/path.ts";
 import {
   type Exchange,
-  type Handshake,
   PathMeter,
   PROBE_TIMEOUT_MS,
   type Prober,

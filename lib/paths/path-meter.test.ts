@@ -143,6 +143,26 @@ test("LAT-12: a busy caller does not take its own lag for the network's time", a
   expect((await caller.run(60)).at(-1)).toBe("amsterdam");
 });
 
+test("LAT-12: a busy caller notices changes that are much larger than its lag", async () => {
+  const caller = new Caller();
+  await caller.run(100);
+  caller.lagMs = 90;
+  caller.truth.london = 311;
+  expect((await caller.run(45)).at(-1)).toBe("amsterdam");
+});
+
+test("LAT-12: one delayed handshake does not become the time of a path that has recovered", async () => {
+  const caller = new Caller();
+  await caller.run(100);
+  caller.truth.london = 111;
+  await caller.run(60);
+  const before = caller.probed.length;
+  caller.truth.london = 30;
+  while (!caller.probed.slice(before).some(({ id }) => id === "london")) await caller.run(1);
+  caller.truth.london = 11;
+  expect((await caller.run(10)).at(-1)).toBe("london");
+});
+
 test("LAT-12: neither jitter nor a slow service moves a caller", async () => {
   const caller = new Caller();
   caller.jitterMs = 30;

@@ -15,7 +15,7 @@ import {
   type ReportedPath,
   SAME_PLACE_KM,
 } from "../../hub-core/catalog/routing/evidence.ts";
-import { CONFIRMATIONS, Path } from "./path.ts";
+import { CONFIRMATIONS, type Handshake, Path } from "./path.ts";
 import { isCached, isRelayed, type ResponseHeaders } from "./relays.ts";
 
 /** The budget. A caller also never makes more probes than it has got responses. */
@@ -30,8 +30,6 @@ const REVIEW_EVERY_MS: DurationMs = 5_000;
 const REPORT_EVERY_MS: DurationMs = 30_000;
 /** The pause between the handshakes of one path, so that one short delay does not affect them all. */
 const PAUSE_MS: DurationMs = 1_000;
-/** A handshake does not count if the caller has noticed it later than this, and later than a tenth of its time. */
-const MAX_LAG_MS: DurationMs = 4;
 /** A Worker may open six connections at a time, and a further one would wait. */
 const MAX_AT_ONCE = 5;
 /** The number of clusters that a ranking for `review` should have. */
@@ -56,12 +54,6 @@ export interface Exchange {
   /** From sending the request to the response's headers. */
   readonly tookMs: DurationMs;
   readonly headers: ResponseHeaders;
-}
-
-export interface Handshake {
-  readonly tookMs: DurationMs;
-  /** How much of that time the caller may have spent on other work, before it noticed the connection. */
-  readonly lagMs: DurationMs;
 }
 
 export interface Prober {
@@ -187,9 +179,8 @@ export class PathMeter {
     while (made < CONFIRMATIONS) {
       if (made++ > 0) await sleep(PAUSE_MS);
       const handshake = await prober.handshake(url);
-      path.wasBusy = handshake !== null && handshake.lagMs > Math.max(MAX_LAG_MS, handshake.tookMs / 10);
       // Health checks judge a cluster that cannot be reached.
-      if (handshake === null || (!path.wasBusy && path.connected(handshake.tookMs, now()))) break;
+      if (handshake === null || path.connected(handshake, now())) break;
     }
     this.#credit += CONFIRMATIONS - made;
     this.#probes.splice(this.#probes.length - (CONFIRMATIONS - made));

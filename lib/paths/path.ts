@@ -16,6 +16,14 @@ const SLOW_RESPONSE_MS: DurationMs = 50;
 const PERIOD_MS: DurationMs = 45_000;
 /** A cluster that was seen behind a CDN counts as such for this long, although it may get no further request. */
 const RELAYED_MS: DurationMs = 3_600_000;
+/** A lag of the caller that is too short to matter for a handshake. */
+const SHORT_LAG_MS: DurationMs = 4;
+
+export interface Handshake {
+  readonly tookMs: DurationMs;
+  /** How much of that time the caller may have spent on other work, before it noticed the connection. */
+  readonly lagMs: DurationMs;
+}
 
 type Time = Pick<MeasuredPath, "rttMs" | "observedAt">;
 
@@ -32,7 +40,7 @@ export class Path {
   #isSuspect = false;
   #relayedAt: Millis = -Infinity;
   /** True if the caller was too busy to time the last handshake. */
-  wasBusy = false;
+  #wasBusy = false;
   #periodAt: Millis = -Infinity;
   #fastest: Time | null = null;
   #fastestBefore: Time | null = null;
@@ -65,7 +73,7 @@ export class Path {
 
   isDue(now: Millis): boolean {
     if (Math.abs(now - this.#relayedAt) < RELAYED_MS) return false;
-    if (this.wasBusy) return Math.abs(now - this.#probedAt) >= SUSPECT_EVERY_MS;
+    if (this.#wasBusy) return Math.abs(now - this.#probedAt) >= SUSPECT_EVERY_MS;
     if (this.#isSuspect && Math.abs(now - this.#confirmedAt) >= SUSPECT_EVERY_MS) return true;
     const hasSlowed = (this.#connection?.rttMs ?? 0) > this.#bestMs + CLEARLY_MS;
     return Math.abs(now - this.#probedAt) >= (hasSlowed ? SLOWED_EVERY_MS : EVERY_MS);
@@ -77,8 +85,14 @@ export class Path {
   }
 
   /** Notes a handshake. Returns false if another one is needed. */
-  connected(tookMs: DurationMs, now: Millis): boolean {
+  connected({ tookMs, lagMs }: Handshake, now: Millis): boolean {
     if (this.#relayedAt >= this.#probedAt) return true;
+    const changeMs = tookMs - (this.#connection?.rttMs ?? tookMs);
+    // Even a busy caller can see a change that is much larger than its lag.
+    this.#wasBusy = lagMs > Math.max(SHORT_LAG_MS, tookMs / 10, Math.abs(changeMs) / 2);
+    if (this.#wasBusy) return false;
+    // A path that has recovered starts afresh, because a single handshake may have been delayed.
+    if (tookMs < Math.min(...this.#handshakes) - CLEARLY_MS && changeMs < 0) this.#handshakes = [];
     const all = [...this.#handshakes.slice(1 - WINDOW), tookMs];
     const latest = all.slice(-CONFIRMATIONS);
     const limitMs = Math.min(...all) + Math.max(CLEARLY_MS, 0.2 * Math.min(...all));
