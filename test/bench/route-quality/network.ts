@@ -106,7 +106,7 @@ export class Network {
     await this.packets();
     const expected = this.roundTripMs(source, destination) - this.behindCdnMs(source, destination);
     let least = Infinity;
-    for (let attempt = 0; attempt < 50 && least > expected + 2; attempt++) {
+    for (let attempt = 0; attempt < 500 && least > expected + 2; attempt++) {
       const began = performance.now();
       const socket = connect(port, addressOf(destination, source));
       await once(socket, "connect", { signal: AbortSignal.timeout(10_000) });

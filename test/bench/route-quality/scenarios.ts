@@ -117,14 +117,14 @@ function learning(
       await traffic.sleepUntil(endMs);
       const atPlaces: Answers = {};
       for (const [at, questions] of traffic.questions.entries()) {
-        const edge = stage.callers[at]?.way === "agent" ? undefined : stage.edgeOf(at);
+        const edge = stage.callers[at]?.way === "edge" ? stage.edgeOf(at) : undefined;
         if (at % each === 0) Object.assign(atPlaces, await stage.ask(questions, undefined, edge));
       }
       await traffic.sleepUntil(endMs + IN_FLIGHT_MS);
       const reached = answersOf(traffic.trips(endMs - 45 * SECOND, endMs).flat());
       const ofWay = (way: Way): Finding[] => {
         const own = traffic.questions.filter((_, at) => stage.callers[at]?.way === way && at % each === 0).flat();
-        const isAlone = way === "agent" && each === 1;
+        const isAlone = way !== "edge" && each === 1;
         return [
           choices(job, `${way}: real requests`, own, reached, aim),
           choices(job, `${way}: other clients in its places`, own, atPlaces, isAlone ? NO_WORSE : aim),
@@ -317,7 +317,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   agent: learning("traffic through the agent's proxy", { ways: ["agent"], places: 5 }),
   "two-agents": learning("the same with two agents in each place", { ways: ["agent"], places: 4, each: 2 }),
   edge: learning("traffic through the edge's proxy", { ways: ["edge"], places: 5 }),
-  client: learning("traffic through the client's fetch, without and with local routing", {
+  client: learning("traffic after the client's routes, without and with local routing", {
     ways: ["client", "local-client"],
     places: 8,
   }),
