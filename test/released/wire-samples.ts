@@ -104,8 +104,8 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
   },
   "hub-state": { sample: { hubId: "a", incarnation: 1, state: "left", since: 2 }, bytes: { 1: "040161010402" } },
   links: {
-    sample: { links: [{ peer: "a", rttMs: 1.5, loss: 2.5, utilisation: 3.5 }], updatedAt: 4 },
-    bytes: { 1: "050101611ef40304", 2: "050101611ef403bc0504" },
+    sample: { links: [{ peer: "a", rttMs: 1.5, loss: 2.5, utilisation: 3.5 }], updatedAt: 4, areBounds: true },
+    bytes: { 1: "050101611ef40304", 2: "050101611ef403bc0504", 13: "050101611ef403bc050401" },
   },
   latency: {
     sample: {

@@ -344,6 +344,8 @@ export const linksRecord = coreKind({
   fields: {
     links: list(struct({ peer: id, rttMs: rtt, loss: load, utilisation: since(2, load, 0) }), 64),
     updatedAt: uint,
+    /** True if the hub keeps no sockets open. A ping may then open connections, so its time is only an upper bound. */
+    areBounds: since(EVIDENCE_SINCE, bool, false),
   },
 });
 

@@ -21,7 +21,7 @@
  * 12: Adds lean hubs, with a hub's `isLean`, outlines in gossip, the messages about claims, a summary's `catalog`, the
  *    `echoed` of confirmations, and assignments of declared clusters.
  * 13: Says that the hub's edge outlasts the leases on revocations before it acknowledges one.
- *    Adds a hub's `dataCentre`, and a latency's `callers`.
+ *    Adds a hub's `dataCentre`, the `areBounds` of its links, and a latency's `callers`.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.

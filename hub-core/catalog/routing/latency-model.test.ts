@@ -173,6 +173,15 @@ describe("links between hubs", () => {
     for (const catalog of [slow(95), slow(60), slow(320, 75)]) expect(seen(catalog, AT.london).ms).toEqual(byMap);
   });
 
+  test("LAT-6: a link whose pings may open connections is never slow", () => {
+    const catalog = slow().putLinks(
+      "hub-dublin",
+      [{ peer: "hub-virginia", rttMs: 320, loss: 0, utilisation: 0 }],
+      true,
+    );
+    expect(seen(catalog, AT.london).ms).toEqual(byMap);
+  });
+
   test("LAT-6: a slow link does not count beside an ordinary one between the same places", () => {
     expect(seen(linked(slow(), "dublin", "virginia", 75, 75, "-2"), AT.london).ms).toEqual(byMap);
   });

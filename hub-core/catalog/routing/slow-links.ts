@@ -67,6 +67,7 @@ function linksOf(view: CatalogView): Link[] {
       const excessMs = rttMs - expectedMs;
       // If the two areas overlapped, the link would also slow down paths within one of them.
       const isSlow = excessMs > Math.max(SLOW_MS, SLOW_PART * expectedMs) && arcKm(from, to) > 2 * LINK_REACH_KM;
+      if (isSlow && (record.areBounds || theirs.areBounds)) continue;
       const observedAt = Math.min(record.updatedAt, theirs.updatedAt);
       const evidence = { kind: "link", source: origin, to: peer, rttMs, observedAt } as const;
       found.push({ hubs: [a, b], from, to, excessMs, isSlow, evidence });

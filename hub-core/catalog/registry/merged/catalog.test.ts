@@ -53,7 +53,7 @@ describe("what changed", () => {
 
   test("REG-49: adding or removing links and latency reports changes the network version", () => {
     const catalog = catalogOf();
-    const links: RecordBody = { kind: "links", links: [], updatedAt: 1 };
+    const links: RecordBody = { kind: "links", links: [], updatedAt: 1, areBounds: false };
     const latency: RecordBody = {
       kind: "latency",
       callers: 0,

@@ -48,7 +48,8 @@ export function shouldPublish(
   now: Millis,
   wakes: boolean,
 ): boolean {
-  if (!published) return true;
+  // Storage does not keep `areBounds`.
+  if (!published || published.areBounds !== wakes) return true;
   const age = now - published.updatedAt;
   // The age is negative if the record was stored while the clock was ahead.
   if (age < SPACING_MS) return age < 0;
@@ -77,7 +78,7 @@ function rttDiffers(a: MeasuredLink, b: MeasuredLink): boolean {
 }
 
 /** Keeps the MAX_LINKS fastest links, sorted by peer so that equal measurements encode identically. */
-export function linksRecord(measured: readonly MeasuredLink[], now: Millis): LinksRecord {
+export function linksRecord(measured: readonly MeasuredLink[], now: Millis, areBounds: boolean): LinksRecord {
   const nearest = [...measured].sort((a, b) => a.rttMs - b.rttMs || (a.peer < b.peer ? -1 : 1)).slice(0, MAX_LINKS);
-  return { kind: "links", links: nearest.sort((a, b) => (a.peer < b.peer ? -1 : 1)), updatedAt: now };
+  return { kind: "links", links: nearest.sort((a, b) => (a.peer < b.peer ? -1 : 1)), updatedAt: now, areBounds };
 }

@@ -182,8 +182,9 @@ export class SelfRecords {
 
   setLinks(looked: readonly MeasuredLink[], ctx: Context): void {
     const measured = this.#trips.of(looked);
-    if (!shouldPublish(this.#links, measured, ctx.now, this.#o.config.network.restMs > 0)) return;
-    this.#links = linksRecord(measured, ctx.now);
+    const rests = this.#o.config.network.restMs > 0;
+    if (!shouldPublish(this.#links, measured, ctx.now, rests)) return;
+    this.#links = linksRecord(measured, ctx.now, rests);
     const { log } = this.#o;
     log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
   }

@@ -52,8 +52,8 @@ export class MemoryCatalog implements CatalogView {
     return this.#clusterChanged(id);
   }
 
-  putLinks(origin: HubId, links: LinksRecord["links"]): this {
-    this.#links.set(origin, { kind: "links", links, updatedAt: this.changedAt });
+  putLinks(origin: HubId, links: LinksRecord["links"], areBounds = false): this {
+    this.#links.set(origin, { kind: "links", links, updatedAt: this.changedAt, areBounds });
     return this.#networkChanged();
   }
 
