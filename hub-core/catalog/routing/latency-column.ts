@@ -130,13 +130,14 @@ function excessesOf(table: CandidateTable, measured: ReadonlyMap<number, Reporte
 }
 
 /**
- * If the handshakes with all locations clearly exceed the map, the caller or its link may be congested. Such a delay
- * varies by its own size, so smaller differences say less than the map.
+ * If the handshakes with all locations take more than twice the map's time, the caller or its link may be congested.
+ * Such a delay varies by its own size, so smaller differences say less than the map. Detours of cables are rarely so long.
  */
 function dropBlurred(table: CandidateTable, measured: Map<number, Reported>): void {
   for (const excesses of [...excessesOf(table, measured, "connection"), ...excessesOf(table, measured, "callers")]) {
     const leastMs = Math.min(...excesses.map(({ ms }) => ms));
-    if (leastMs <= CLEARLY_MS || accessDelayMs(table, excesses) === 0) continue;
+    const areDoubled = excesses.every(({ row, ms }) => 2 * ms > (measured.get(row) as Reported).rttMs);
+    if (!areDoubled || leastMs <= CLEARLY_MS || accessDelayMs(table, excesses) === 0) continue;
     for (const { row, ms } of excesses) if (ms < 2 * leastMs) measured.delete(row);
   }
 }

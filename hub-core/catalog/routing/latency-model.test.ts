@@ -295,6 +295,12 @@ describe("the order of evidence", () => {
     expect((ms.london as number) - (ms.dublin as number)).toBeGreaterThan(5);
   });
 
+  test("LAT-8: a network that is slower than the map everywhere is still learned", () => {
+    const catalog = catalogOf("virginia", "miami");
+    const { chosen, ms } = seen(catalog, AT.dublin, own("dublin", { virginia: 150, miami: 140 }));
+    expect([chosen.cluster_id, ms]).toEqual(["miami", { virginia: 150, miami: 140 }]);
+  });
+
   test("LAT-8: a slow access link does not favour the clusters that the caller has not measured", () => {
     const catalog = catalogOf("london", "frankfurt", "virginia");
     const { ms } = seen(catalog, AT.dublin);
