@@ -23,7 +23,7 @@ jobs:
     timeout-minutes: 60
     env:
       # These suites create network namespaces, mount a disk and change the root directory. Without root they would skip tests.
-      NEEDS_ROOT: ${{ startsWith(matrix.step, 'npm run test:') }}
+      NEEDS_ROOT: ${{ startsWith(matrix.step, 'npm run test:') || endsWith(matrix.step, 'route-quality') }}
     strategy:
       fail-fast: false
       matrix:

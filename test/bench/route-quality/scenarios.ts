@@ -113,7 +113,7 @@ function learning(
     async play(stage, begin) {
       const { job } = stage;
       const traffic = begin(job.isQuick ? { ...MANY_SERVICES, everyMs: 3 * SECOND } : MANY_SERVICES);
-      const [endMs, aim] = job.isQuick ? [MINUTE, NO_WORSE] : [5 * MINUTE, fullAim];
+      const [endMs, aim] = job.isQuick ? [2 * MINUTE, NO_WORSE] : [5 * MINUTE, fullAim];
       await traffic.sleepUntil(endMs);
       const atPlaces: Answers = {};
       for (const [at, questions] of traffic.questions.entries()) {
