@@ -1,4 +1,4 @@
-/** What users may expect of the way in which clients are shared, for generated catalogs. */
+/** Tests the properties of the clusters' shares with generated catalogs. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { RouteAnswer } from "../../hub-core/catalog/routing/index.ts";
@@ -106,7 +106,7 @@ test("ROUTE-35: the names of clusters and the order of their registration change
   );
 });
 
-/** What the manual says that a cluster's share is proportional to. */
+/** The product of the factors that the manual lists for a cluster's share. */
 function claimOf({ weight, capacity, demand, endpoints }: Cluster): number {
   const working = endpoints.filter(({ fails }, i) => !fails || i === 0);
   const weightOf = (some: typeof endpoints): number => some.reduce((sum, one) => sum + one.weight, 0);

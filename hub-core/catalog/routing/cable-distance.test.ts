@@ -43,7 +43,7 @@ test("LAT-1: cable distance is symmetric and never shorter than the great circle
   );
 });
 
-test("LAT-1: oceans with cables are crossed straight, those without are gone round", () => {
+test("LAT-1: paths cross oceans that have cables, and avoid the others", () => {
   expect(detour(LONDON, NEW_YORK)).toBeLessThan(1.5);
   expect(detour(SAO_PAULO, CAPE_TOWN)).toBeGreaterThan(2);
   expect(detour(SAO_PAULO, MUMBAI)).toBeGreaterThan(1.6);

@@ -72,7 +72,7 @@ export function wrongPercent(exam: Exam, questions: readonly Question[], answers
   return (100 * shares.reduce((sum, share) => sum + share, 0)) / shares.length;
 }
 
-/** What a router would answer that knows only the distance on a globe. */
+/** Returns the answers of a router that knows only the distance on a globe. */
 export function globeAnswers(exam: Exam, questions: readonly Question[]): Answers {
   const { places } = exam.matrix;
   return Object.fromEntries(

@@ -50,7 +50,7 @@ export function duration(subject: string, ms: number, limitMs: number, questions
   return { subject, unit: "s", value: ms === Infinity ? "never" : ms / 1_000, limit: limitMs / 1_000, questions };
 }
 
-/** What the clusters received besides real requests and the hubs' checks. `asked` has the questions of each caller. */
+/** Counts probes and other extra requests at the clusters. `asked` has the questions of each caller. */
 export function sideEffects(
   exam: Exam,
   asked: readonly (readonly Question[])[],

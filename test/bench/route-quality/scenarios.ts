@@ -1,4 +1,4 @@
-/** What happens in each scenario, and which figures it is judged by. Each scenario has a federation of its own. */
+/** The scenarios and their aims. Each scenario has a federation of its own. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Behaviour, Cdn } from "./clusters.ts";
 import { dice, shuffled } from "./dice.ts";

@@ -15,7 +15,7 @@ import { environmentOf, Network, type Party } from "./network.ts";
 import { hintedDataCentre, indexOfNearest, nearestDataCentre, type Place } from "./places.ts";
 import { type Product, writeWorker } from "./product.ts";
 
-/** What a scenario's process is given. */
+/** The input of a scenario's process. */
 export interface Job {
   readonly scenario: string;
   readonly exam: Exam;
