@@ -16,6 +16,10 @@ const LONGEST = [
   "/released-storage.",
   ".browser.",
 ];
+/** These planets have so many hubs that they need both cores of a small machine to start. They run last, one at a time. */
+const LARGE_PLANETS = ["test/planet/default-topology.planet.ts", "test/planet/lean-hubs.planet.ts"];
+/** The tests of planets run our own programs, which must all send a User-Agent. */
+const STRICT = { MPREG_PLATFORM_LIMITS: process.env.MPREG_PLATFORM_LIMITS || "strict" };
 /** Each test takes up to three of the ranges in `ports.ts`. */
 const MAX_WORKERS = 5;
 
@@ -29,10 +33,11 @@ export default defineConfig({
         test: {
           name: "planet",
           include: ["test/{planet,deploy}/*.planet.ts"],
-          // These tests run our own programs, which must all send a User-Agent.
-          env: { MPREG_PLATFORM_LIMITS: process.env.MPREG_PLATFORM_LIMITS || "strict" },
+          exclude: LARGE_PLANETS,
+          env: STRICT,
         },
       },
+      { extends: true, test: { name: "planet-large", include: LARGE_PLANETS, env: STRICT, maxWorkers: 1 } },
       {
         extends: true,
         test: {
