@@ -81,6 +81,8 @@ export class Resolver {
       if (!response.ok) throw new ProblemError(await problemOf(response));
       return ((await response.json()) as { readonly endpoints: readonly DnsEndpoint[] }).endpoints;
     } catch (error) {
+      // An expired token is usually an oversight, which the cache bridges. A revocation is meant to end the agent's access.
+      if (error instanceof ProblemError && error.code === "token_revoked") this.#services.clear();
       this.#logFailure(name, error as Error);
       throw error;
     }

@@ -53,6 +53,10 @@ export class StaleCache<V> {
     return this.#entries.has(key);
   }
 
+  clear(): void {
+    this.#entries.clear();
+  }
+
   /** Returns the value for `key`, loading it if necessary. Returns null if loading fails and nothing is cached. */
   async get(key: string): Promise<Cached<V> | null> {
     const before = this.#use(key);
