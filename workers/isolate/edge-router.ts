@@ -38,7 +38,7 @@ export class EdgeRouter {
     this.#sync = sync;
     this.writes = new OwnWrites(
       () => sync.isCrowded,
-      (id) => sync.held?.mirror.cluster(id)?.record.state === "passing",
+      (id) => sync.held?.mirror.cluster(id)?.record,
     );
   }
 

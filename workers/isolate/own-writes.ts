@@ -2,9 +2,9 @@
  * Provides read-your-writes for routing. It tracks writes through this isolate that the mirror may not contain yet, so
  * that affected routes are decided by a hub.
  */
-import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
-import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../hub-core/base/wire/catalog.ts";
+import { LoadPacer, newsOf } from "../../hub-core/catalog/registry/index.ts";
 import type { Request as HubRequest, RequestOf } from "../../hub-core/hub/index.ts";
 import type { StubOf } from "../hub-client/index.ts";
 
@@ -13,18 +13,17 @@ const TRAVEL_MS: DurationMs = 100;
 const ANY = "*";
 /** Beyond this many tracked clusters, all clusters are treated as changed. */
 const MAX_NAMED = 256;
-const MAX_REPORTS = 2_048;
 
 export class OwnWrites {
   readonly #at = new Map<ClusterId, Millis>();
-  /** The latest report of each cluster whose heartbeats pass this isolate. */
-  readonly #reports = new BoundedMap<ClusterId, number>(MAX_REPORTS);
+  /** Frequent changes would keep all routes at the hubs, which publish them in batches anyway. */
+  readonly #pacer = new LoadPacer();
   readonly #isCrowded: () => boolean;
-  readonly #isPassing: (cluster: ClusterId) => boolean;
+  readonly #recordOf: (cluster: ClusterId) => ClusterRecord | undefined;
 
-  constructor(isCrowded: () => boolean, isPassing: (cluster: ClusterId) => boolean) {
+  constructor(isCrowded: () => boolean, recordOf: (cluster: ClusterId) => ClusterRecord | undefined) {
     this.#isCrowded = isCrowded;
-    this.#isPassing = isPassing;
+    this.#recordOf = recordOf;
   }
 
   get isEmpty(): boolean {
@@ -50,15 +49,14 @@ export class OwnWrites {
     // Ignore heartbeats and latency reports while the hub is very busy. They are frequent, and each tracked write
     // diverts routing decisions to the hub.
     if ((question.kind === "cluster-heartbeat" || question.kind === "latency-report") && this.#isCrowded()) return;
-    if (question.kind === "cluster-heartbeat" && this.#changesNothing(question)) return;
+    if (question.kind === "cluster-heartbeat" && !this.#isWorthAHub(question, now)) return;
     for (const about of clustersOf(question)) this.#at.set(this.#at.size < MAX_NAMED ? about : ANY, now);
   }
 
-  #changesNothing({ clusterId, load, inFlight, services, failingEndpoints }: RequestOf<"cluster-heartbeat">): boolean {
-    const report = hash32(JSON.stringify([load, inFlight, services, failingEndpoints]));
-    const isRepeated = this.#reports.get(clusterId) === report;
-    this.#reports.set(clusterId, report);
-    return isRepeated && this.#isPassing(clusterId);
+  #isWorthAHub(heartbeat: RequestOf<"cluster-heartbeat">, now: Millis): boolean {
+    const record = this.#recordOf(heartbeat.clusterId);
+    const news = record ? newsOf(heartbeat, record) : "none";
+    return news === "withdrawal" || (news === "change" && this.#pacer.takeToken(now));
   }
 
   /** Forgets the writes that a mirror refresh started at `askedAt` must contain. */

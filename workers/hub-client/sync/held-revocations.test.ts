@@ -321,3 +321,30 @@ test("ROUTE-83: a write through the edge sends routes to a hub, unless that is o
   region.network = (deliver, _, { kind }) => (kind === "route" ? NEVER : deliver());
   await routesAtHubsAfter(0.4);
 });
+
+test("ROUTE-83: routes stay at the edge while the heartbeats of many clusters report changing loads", async () => {
+  const { region, edge, asked } = await scene(CLOSED, { ada: { sub: "ada", roles: ["operator"] } });
+  const clusters = Array.from({ length: 20 }, (_, i) => `busy-${i}`);
+  for (const cluster of clusters) region.register(cluster);
+  const headers = { "content-type": "application/json" };
+  const routeAfter = async (cluster: string, report: object): Promise<void> => {
+    const init = { method: "PUT", headers, body: JSON.stringify(report) };
+    expect((await edge.send("ada", `/api/clusters/${cluster}/heartbeat`, init)).status).toBe(200);
+    expect((await edge.send("ada")).status).toBe(200);
+    await vi.advanceTimersByTimeAsync(100);
+  };
+  const routesAtHubs = (): number => asked.splice(0).filter((kind) => kind === "route").length;
+  const round = async (load: number): Promise<number> => {
+    for (const cluster of clusters) await routeAfter(cluster, { load, in_flight: Math.round(load * 100) });
+    return routesAtHubs();
+  };
+  await round(0.01);
+  expect([await round(0.03), await round(0.06)]).toEqual([0, 0]);
+  expect(await round(0.4)).toBeGreaterThan(0);
+  expect([await round(0.2), await round(0.45), await round(0.1)]).toEqual([0, 0, 0]);
+  for (const [i, withdrawal] of [{ services: { shop: { healthy: false } } }, { load: 1 }].entries()) {
+    await routeAfter(`busy-${i}`, withdrawal);
+    expect(routesAtHubs()).toBe(1);
+    await vi.advanceTimersByTimeAsync(500);
+  }
+});

@@ -73,9 +73,8 @@ export class ClusterLoad {
 
   /** True if load or demand has changed too much to wait for the periodic refresh. */
   hasMoved(published: ClusterRecord): boolean {
-    const far = (was: number, is: number) => Math.abs(was - is) >= LOAD_STEP - 1e-9;
     const farAsked = (was: number, is: number) => Math.abs(was - is) >= DEMAND_STEP;
-    return this.#differs(published, far, farAsked);
+    return this.#differs(published, isLoadStep, farAsked);
   }
 
   /**
@@ -110,6 +109,8 @@ export class ClusterLoad {
 
 type Differs = (was: number, is: number) => boolean;
 
+export const isLoadStep: Differs = (was, is) => Math.abs(was - is) >= LOAD_STEP - 1e-9;
+
 /**
  * If a cluster had at least this load in the minute before it became full, it is saturating rather than closing on
  * purpose.
@@ -118,7 +119,7 @@ const BUSY = 0.5;
 const CALM_MS: DurationMs = 60_000;
 /** How long a saturated cluster spills its excess before it is published as full. */
 const PATIENCE_MS: DurationMs = 30_000;
-const NEARLY = 0.99;
+export const NEARLY_FULL = 0.99;
 
 /**
  * Delays publishing a load of 1, which removes a cluster from routing. All its clients would flood the next cluster and
@@ -133,11 +134,11 @@ class SaturationDelay {
     if (load < 1) {
       if (load >= BUSY || this.#fullSince !== null) this.#busyAt = now;
       this.#fullSince = null;
-      return Math.min(load, NEARLY);
+      return Math.min(load, NEARLY_FULL);
     }
     this.#fullSince ??= now;
     const isClosing = this.#fullSince - this.#busyAt >= CALM_MS;
-    return isClosing || now - this.#fullSince >= PATIENCE_MS ? load : NEARLY;
+    return isClosing || now - this.#fullSince >= PATIENCE_MS ? load : NEARLY_FULL;
   }
 }
 

@@ -23,7 +23,7 @@ export class LoadPacer {
   #tokens = LOAD_BURST;
   #countedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(countClusters: () => number) {
+  constructor(countClusters: () => number = () => 0) {
     this.#countClusters = countClusters;
   }
 
@@ -37,11 +37,16 @@ export class LoadPacer {
 
   /** Counts one change, and returns the time at which to publish it. */
   schedule(now: Millis): Millis {
+    return this.takeToken(now) ? now : BATCHES.from(now);
+  }
+
+  /** Counts one change. Returns false if changes come so often that it belongs in a batch. */
+  takeToken(now: Millis): boolean {
     const tokens = Math.min(LOAD_BURST, this.#tokens + (now - this.#countedAt) / REFILL_MS);
     // A batched change also costs a token. Otherwise the bucket would refill, and a busy hub would send single loads
     // between its batches.
     this.#tokens = Math.max(0, tokens - 1);
     this.#countedAt = now;
-    return tokens >= 1 ? now : BATCHES.from(now);
+    return tokens >= 1;
   }
 }
