@@ -204,7 +204,7 @@ if (options.list) {
   process.exit(0);
 }
 const seed = wholeNumber("seed", 1);
-const jobs = wholeNumber("jobs", Math.min(24, 4 * availableParallelism()));
+const jobs = wholeNumber("jobs", Math.min(24, 2 * availableParallelism()));
 const product =
   findProduct(process.env.MPREG || undefined) ??
   refuse(`MPREG is "${process.env.MPREG}", expected the command mpreg or the folder of a checkout or a package`);
