@@ -16,7 +16,7 @@ const MAX_NAMED = 256;
 
 export class OwnWrites {
   readonly #at = new Map<ClusterId, Millis>();
-  /** Frequent changes would keep all routes at the hubs, which publish them in batches anyway. */
+  /** Frequent changes of load would keep all routes at the hubs, which publish them in batches anyway. */
   readonly #pacer = new LoadPacer();
   readonly #isCrowded: () => boolean;
   readonly #recordOf: (cluster: ClusterId) => ClusterRecord | undefined;
@@ -56,7 +56,7 @@ export class OwnWrites {
   #isWorthAHub(heartbeat: RequestOf<"cluster-heartbeat">, now: Millis): boolean {
     const record = this.#recordOf(heartbeat.clusterId);
     const news = record ? newsOf(heartbeat, record) : "none";
-    return news === "withdrawal" || (news === "change" && this.#pacer.takeToken(now));
+    return news === "major" || (news === "minor" && this.#pacer.takeToken(now));
   }
 
   /** Forgets the writes that a mirror refresh started at `askedAt` must contain. */

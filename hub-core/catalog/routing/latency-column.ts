@@ -68,7 +68,7 @@ export function buildLatencyColumn(
   const slots = locations.map((location) => predict(client, location));
   const estimateOf = (row: number): DurationMs => (slots[table.locationOf[row] as number] as Prediction).ms;
   const measured = evidenceByRow(table, client, own, estimateOf);
-  dropBlurred(table, measured);
+  dropBlurred(table, measured, client);
   const slotOf = measured.size === 0 ? null : table.locationOf.slice();
   const times = withoutAccessDelays(table, measured);
   if (slotOf) for (const [row, prediction] of withNeighbours(table, times)) slotOf[row] = slots.push(prediction) - 1;
@@ -94,9 +94,9 @@ function evidenceByRow(
 ): Map<number, Reported> {
   const best = new Map<number, Reported>();
   const offer = (evidence: Reported): void => {
-    const { kind, from, to, rttMs } = evidence;
+    const { kind, to, rttMs } = evidence;
     const row = table.rowOf.get(to);
-    if (row === undefined || (from && isImpossible(from, recordAt(table, row).coordinates, rttMs))) return;
+    if (row === undefined || !isPossible(table, row, evidence)) return;
     if ((kind === "response" || kind === "check") && !undercuts(rttMs, estimateOf(row))) return;
     const known = best.get(row);
     if (!known || EVIDENCE_KINDS.indexOf(kind) < EVIDENCE_KINDS.indexOf(known.kind)) best.set(row, evidence);
@@ -109,6 +109,10 @@ function evidenceByRow(
     if (from && rttMs !== null) offer({ kind: "check", source: cluster.owner, to, rttMs, observedAt, from });
   }
   return best;
+}
+
+function isPossible(table: CandidateTable, row: number, { from, rttMs }: Reported): boolean {
+  return !from || !isImpossible(from, recordAt(table, row).coordinates, rttMs);
 }
 
 interface Time {
@@ -133,12 +137,16 @@ function excessesOf(table: CandidateTable, measured: ReadonlyMap<number, Reporte
  * If the handshakes with all locations take more than twice the map's time, the caller or its link may be congested.
  * Such a delay varies by its own size, so smaller differences say less than the map. Detours of cables are rarely so long.
  */
-function dropBlurred(table: CandidateTable, measured: Map<number, Reported>): void {
+function dropBlurred(table: CandidateTable, measured: Map<number, Reported>, { reported }: ClientVantage): void {
   for (const excesses of [...excessesOf(table, measured, "connection"), ...excessesOf(table, measured, "callers")]) {
     const leastMs = Math.min(...excesses.map(({ ms }) => ms));
     const areDoubled = excesses.every(({ row, ms }) => 2 * ms > (measured.get(row) as Reported).rttMs);
     if (!areDoubled || leastMs <= CLEARLY_MS || accessDelayMs(table, excesses) === 0) continue;
-    for (const { row, ms } of excesses) if (ms < 2 * leastMs) measured.delete(row);
+    for (const { row } of excesses.filter(({ ms }) => ms < 2 * leastMs)) {
+      const report = reported.get(recordAt(table, row).clusterId);
+      if (report?.kind === "report" && isPossible(table, row, report)) measured.set(row, report);
+      else measured.delete(row);
+    }
   }
 }
 

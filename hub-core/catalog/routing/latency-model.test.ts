@@ -295,6 +295,13 @@ describe("the order of evidence", () => {
     expect((ms.london as number) - (ms.dublin as number)).toBeGreaterThan(5);
   });
 
+  test("LAT-8: handshakes that do not count leave an operator's reports in force", () => {
+    const catalog = catalogOf("london", "frankfurt");
+    const times = { london: 90, frankfurt: 70 };
+    for (const [to, ms] of Object.entries(times)) catalog.putLatency("h", report("dublin", to, ms));
+    expect(seen(catalog, AT.dublin, own("dublin", times)).chosen.cluster_id).toBe("frankfurt");
+  });
+
   test("LAT-8: a network that is slower than the map everywhere is still learned", () => {
     const catalog = catalogOf("virginia", "miami");
     const { chosen, ms } = seen(catalog, AT.dublin, own("dublin", { virginia: 150, miami: 140 }));

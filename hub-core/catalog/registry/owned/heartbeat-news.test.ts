@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { ejectionReason } from "../../../base/checks/endpoints.ts";
 import { CLUSTER_DEFAULTS, type ClusterRecord } from "../../../base/wire/catalog.ts";
 import { BY_AGENT } from "../health/failing-endpoints.ts";
 import { newsOf } from "./heartbeat-news.ts";
@@ -13,6 +14,7 @@ const passing = {
   services: [shop],
 };
 const withoutB = { failingEndpoints: [{ index: 1, reason: BY_AGENT }] };
+const ejected = ejectionReason(passing as unknown as ClusterRecord, ["shop"], 100);
 const withoutShop = { services: [{ ...shop, healthy: false }] };
 
 test.each([
@@ -25,18 +27,21 @@ test.each([
   [{}, { failingEndpoints: [{ index: 1, reason: "connection refused" }] }, "none"],
   [{ services: { shop: { healthy: false } } }, withoutShop, "none"],
   [{ load: 1 }, { load: 1 }, "none"],
-  [{ load: 0.4 }, {}, "change"],
-  [{ services: { shop: { load: 0.2 } } }, {}, "change"],
-  [{ load: 1 }, { load: 0.99 }, "change"],
-  [{ load: 0.95 }, { load: 1 }, "change"],
-  [{}, { state: "critical" }, "change"],
-  [{ failingEndpoints: [A, B] }, { state: "critical" }, "change"],
-  [{}, withoutB, "change"],
-  [{ services: { shop: { healthy: true } } }, withoutShop, "change"],
-  [{ load: 1 }, {}, "withdrawal"],
-  [{ services: { shop: { load: 1 } } }, {}, "withdrawal"],
-  [{ services: { shop: { healthy: false } } }, {}, "withdrawal"],
-  [{ failingEndpoints: [A] }, withoutB, "withdrawal"],
+  [{}, { state: "warning" }, "none"],
+  [{ load: 0.9, services: { shop: { healthy: false } } }, { ...withoutShop, state: "critical" }, "none"],
+  [{ load: 0.4 }, {}, "minor"],
+  [{ services: { shop: { load: 0.2 } } }, {}, "minor"],
+  [{ load: 1 }, { load: 0.99 }, "minor"],
+  [{ load: 0.95 }, { load: 1 }, "minor"],
+  [{}, { state: "critical", healthCheck: { url: A } }, "minor"],
+  [{}, { state: "critical" }, "major"],
+  [{}, withoutB, "major"],
+  [{ services: { shop: { healthy: true } } }, { ...withoutShop, state: "critical" }, "major"],
+  [{ load: 1 }, {}, "major"],
+  [{ services: { shop: { load: 1 } } }, {}, "major"],
+  [{ services: { shop: { healthy: false } } }, {}, "major"],
+  [{ failingEndpoints: [A, B] }, withoutB, "major"],
+  [{ failingEndpoints: [B] }, { failingEndpoints: [{ index: 1, reason: ejected }] }, "major"],
 ])("ROUTE-83: the heartbeat %j of a record with %j is news of the kind %s", (report, fields, news) => {
   expect(newsOf(report, { ...passing, ...fields } as unknown as ClusterRecord)).toBe(news);
 });

@@ -1,37 +1,33 @@
-/** Predicts from a cluster's published record how a heartbeat will change its routes (ROUTE-83). */
+/** Predicts from a cluster's published record whether a heartbeat will change its routes (ROUTE-83). */
+import { endpointFault } from "../../../base/checks/endpoints.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import { isLoadStep, NEARLY_FULL } from "../health/cluster-load.ts";
 import { reportedByAgent } from "../health/failing-endpoints.ts";
 import type { HeartbeatReport } from "./owned-cluster.ts";
 
 /**
- * - `withdrawal`: the cluster, or one of its services or endpoints, should get no more clients.
- * - `change`: it may recover, or its load has moved by a step.
+ * - `major`: the cluster, or one of its services or endpoints, fails, recovers or becomes full.
+ * - `minor`: a load has moved by a step, or the cluster recovers unless its health check fails.
  */
-export type HeartbeatNews = "none" | "change" | "withdrawal";
+export type HeartbeatNews = "none" | "minor" | "major";
 
 export function newsOf(report: HeartbeatReport, record: ClusterRecord): HeartbeatNews {
-  const { services = {}, failingEndpoints = [] } = report;
-  const offers = record.services.map((was) => ({
-    was,
-    is: Object.hasOwn(services, was.name) ? services[was.name] : undefined,
-  }));
-  const loads = [{ was: record, is: report }, ...offers].map(
-    ({ was, is }) => [was.load, is?.load ?? was.load] as const,
-  );
-  const isListed = (index: number): boolean => record.failingEndpoints.some((each) => each.index === index);
-  const withdraws =
-    offers.some(({ was, is }) => was.healthy && is?.healthy === false) ||
-    loads.some(([was, is]) => was < NEARLY_FULL && is >= 1) ||
-    // A record never lists its only endpoint.
-    (record.endpoints.length > 1 &&
-      record.endpoints.some(({ url }, index) => failingEndpoints.includes(url) && !isListed(index)));
-  if (withdraws && record.state !== "critical") return "withdrawal";
-  const changes =
-    record.state === "critical" ||
-    record.state === "warning" ||
-    offers.some(({ was, is }) => !was.healthy && is?.healthy === true) ||
-    loads.some(([was, is]) => isLoadStep(was, is) || Math.floor(was) !== Math.floor(is)) ||
-    reportedByAgent(record).some((url) => !failingEndpoints.includes(url));
-  return changes ? "change" : "none";
+  const { services = {}, failingEndpoints: failing = [] } = report;
+  const offers = record.services.map((was) => {
+    const reported = Object.hasOwn(services, was.name) ? services[was.name] : undefined;
+    return { was, is: { load: reported?.load ?? was.load, healthy: reported?.healthy ?? was.healthy } };
+  });
+  if (offers.some(({ was, is }) => was.healthy !== is.healthy)) return "major";
+  if (record.state === "critical") {
+    if (offers.length > 0 && offers.every(({ is }) => !is.healthy)) return "none";
+    return record.healthCheck ? "minor" : "major";
+  }
+  // A record never lists its only endpoint as failing.
+  const urls = record.endpoints.length > 1 ? record.endpoints.map(({ url }) => url) : [];
+  if (urls.some((url) => failing.includes(url) && endpointFault(record, url) === null)) return "major";
+  if (reportedByAgent(record).some((url) => !failing.includes(url))) return "major";
+  const loads = [{ was: record, is: { load: report.load ?? record.load } }, ...offers];
+  if (loads.some(({ was, is }) => was.load < NEARLY_FULL && is.load >= 1)) return "major";
+  const hasMoved = (was: number, is: number): boolean => isLoadStep(was, is) || Math.floor(was) !== Math.floor(is);
+  return loads.some(({ was, is }) => hasMoved(was.load, is.load)) ? "minor" : "none";
 }
