@@ -24,11 +24,13 @@ class Caller {
   serviceMs = 80;
   jitterMs = 0;
   lagMs = 0;
+  /** The mean of a lag that the caller cannot see, as in a Worker or on a machine that lacks CPU time. */
+  unseenLagMs = 0;
   mayProbe = (_url: string): boolean => true;
   /** The handshake and the headers of the clusters that are behind a CDN. */
   readonly cdn = new Map<string, { readonly ms: number; readonly headers: Headers }>();
   readonly #sleepers: { readonly until: number; readonly wake: () => void }[] = [];
-  readonly #random = new Random(1);
+  readonly #random: Random;
   readonly #router = routerOver(this.catalog);
   readonly meter = new PathMeter({
     now: () => this.now,
@@ -36,7 +38,8 @@ class Caller {
     isOnCloudflare: false,
   });
 
-  constructor(clusters: Record<string, typeof DUBLIN> = CLUSTERS) {
+  constructor(clusters: Record<string, typeof DUBLIN> = CLUSTERS, seed = 1) {
+    this.#random = new Random(seed);
     for (const [id, at] of Object.entries(clusters)) this.catalog.putCluster(clusterView(id, { at }));
   }
 
@@ -64,7 +67,8 @@ class Caller {
       const id = new URL(url).hostname.replace(".example", "");
       this.probed.push({ id, at: this.now });
       const lagMs = this.lagMs * this.#random.float();
-      return { tookMs: (this.cdn.get(id)?.ms ?? this.#delay(id)) + lagMs, lagMs };
+      const unseenMs = this.unseenLagMs && -this.unseenLagMs * Math.log(1 - this.#random.float());
+      return { tookMs: (this.cdn.get(id)?.ms ?? this.#delay(id)) + lagMs + unseenMs, lagMs };
     };
     const rankings = [ranking, this.#ranking(service, { limit: RANKED })];
     void this.meter.review(service, rankings, { mayProbe: this.mayProbe, handshake });
@@ -141,6 +145,37 @@ test("LAT-12: a busy caller does not take its own lag for the network's time", a
   caller.lagMs = 0;
   caller.truth.london = 111;
   expect((await caller.run(60)).at(-1)).toBe("amsterdam");
+});
+
+test.each([
+  [15, 0],
+  [50, 0],
+  [150, 0],
+  [15, 100],
+  [50, 100],
+  [150, 100],
+])("LAT-13: an unseen lag of %i ms from second %i on misroutes under 3 in 100 requests", async (lagMs, after) => {
+  const reached: string[] = [];
+  for (let seed = 1; seed <= 20; seed++) {
+    const caller = new Caller(CLUSTERS, seed);
+    await caller.run(after);
+    caller.unseenLagMs = lagMs;
+    reached.push(...(await caller.run(600)));
+  }
+  expect(reached.filter((id) => id !== "london").length / reached.length).toBeLessThan(0.03);
+});
+
+test("LAT-13: a caller with an unseen lag still leaves a much slower path, and learns again when the lag ends", async () => {
+  const caller = new Caller();
+  await caller.run(100);
+  caller.unseenLagMs = 15;
+  await caller.run(400);
+  caller.truth.london = 111;
+  expect((await caller.run(60)).at(-1)).toBe("amsterdam");
+  caller.unseenLagMs = 0;
+  Object.assign(caller.truth, { london: 45, amsterdam: 45 });
+  await caller.run(600);
+  expect(changes(await caller.run(300))).toEqual(["frankfurt"]);
 });
 
 test("LAT-12: a busy caller notices changes that are much larger than its lag", async () => {

@@ -37,6 +37,8 @@ export const RANKED = 8;
 /** The most places of a ranking that are probed, and the most clusters at each. */
 const MAX_PLACES = 4;
 const MAX_AT_PLACE = 2;
+/** The number of probes from which a caller estimates its error. */
+const GAPS = 8;
 
 export interface Ranked {
   readonly cluster_id: ClusterId;
@@ -83,8 +85,11 @@ export class PathMeter {
   readonly #services = new BoundedMap<string, Service>(MAX_SERVICES);
   #at: Coordinates | null = null;
   #credit = 0;
-  /** Counts all responses. */
-  responses = 0;
+  /**
+   * The gaps of the last probes (LAT-13). A Worker cannot see its own lag, and no process sees that of its machine. Such
+   * delays differ from one handshake to the next, unlike the network's time.
+   */
+  #gaps: DurationMs[] = [];
   /** The start of each probe of the last minute, and of those that are reserved. */
   #probes: Millis[] = [];
   #reportedAt: Millis = -Infinity;
@@ -114,7 +119,6 @@ export class PathMeter {
   answered({ service: name, at, clusterId, tookMs, headers }: Exchange): boolean {
     const now = this.#o.now();
     if (at.latitude !== this.#at?.latitude || at.longitude !== this.#at.longitude) this.#moveTo(at);
-    this.responses += 1;
     this.#credit = Math.min(MAX_CREDIT, this.#credit + 1);
     const path = this.#pathTo(clusterId, now);
     if (path?.used(tookMs, now)) {
@@ -152,7 +156,15 @@ export class PathMeter {
     }
     // All of them are probed together, because a comparison of a measured path with the map would be less exact.
     if (due.size === 0 || !this.#reserve(CONFIRMATIONS * due.size, now)) return;
-    await Promise.all(Array.from(due, ([path, { cluster_id, url }]) => this.#probe(path, cluster_id, url, prober)));
+    const before = Array.from(due, ([path, { cluster_id }]) => path.measured(cluster_id, now)[0]);
+    await Promise.all(Array.from(due, ([path, { url }]) => this.#probe(path, url, prober)));
+    const typicalGapMs = this.#gaps.toSorted((a, b) => a - b)[this.#gaps.length >> 1] ?? 0;
+    for (const [at, [path, { cluster_id }]] of [...due].entries()) {
+      path.judge(typicalGapMs);
+      const [was, is] = [before[at], path.measured(cluster_id, this.#o.now())[0]];
+      // The other clients of this place should not wait for such news.
+      if (was?.kind === "connection" && is && Math.abs(is.rttMs - was.rttMs) > CLEARLY_MS) this.#reportedAt = -Infinity;
+    }
     service.ownAt = -Infinity;
   }
 
@@ -170,11 +182,9 @@ export class PathMeter {
     return report;
   }
 
-  async #probe(path: Path, id: ClusterId, url: string, prober: Prober): Promise<void> {
+  async #probe(path: Path, url: string, prober: Prober): Promise<void> {
     const { now, sleep } = this.#o;
-    const reservedAt = now();
-    const [before] = path.measured(id, reservedAt);
-    path.probing(reservedAt);
+    path.probing(now());
     let made = 0;
     while (made < CONFIRMATIONS) {
       if (made++ > 0) await sleep(PAUSE_MS);
@@ -184,10 +194,7 @@ export class PathMeter {
     }
     this.#credit += CONFIRMATIONS - made;
     this.#probes.splice(this.#probes.length - (CONFIRMATIONS - made));
-    const [after] = path.measured(id, now());
-    // The other clients of this place should not wait for such news.
-    if (before?.kind === "connection" && after && Math.abs(after.rttMs - before.rttMs) > CLEARLY_MS)
-      this.#reportedAt = -Infinity;
+    this.#gaps = this.#gaps.concat(path.gapMs ?? []).slice(-GAPS);
   }
 
   #reserve(probes: number, now: Millis): boolean {

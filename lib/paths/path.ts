@@ -18,6 +18,8 @@ const PERIOD_MS: DurationMs = 45_000;
 const RELAYED_MS: DurationMs = 3_600_000;
 /** A lag of the caller that is too short to matter for a handshake. */
 const SHORT_LAG_MS: DurationMs = 4;
+/** Random delays rarely make the shortest of three handshakes late by this many gaps between the two shortest. */
+const CLEAR_GAPS = 6;
 
 export interface Handshake {
   readonly tookMs: DurationMs;
@@ -31,6 +33,8 @@ export class Path {
   /** When the caller last used the path, or had it among the close alternatives. Its evidence ends with that. */
   activeAt: Millis = -Infinity;
   #handshakes: DurationMs[] = [];
+  /** How many of them are from the last probe. */
+  #ofLastProbe = 0;
   #connection: Time | null = null;
   #bestMs: DurationMs = Infinity;
   #probedAt: Millis = -Infinity;
@@ -41,6 +45,8 @@ export class Path {
   #relayedAt: Millis = -Infinity;
   /** True if the caller was too busy to time the last handshake. */
   #wasBusy = false;
+  /** True if the caller's handshakes were too irregular to trust this path's time. */
+  #isBlurred = true;
   #periodAt: Millis = -Infinity;
   #fastest: Time | null = null;
   #fastestBefore: Time | null = null;
@@ -75,22 +81,32 @@ export class Path {
     if (Math.abs(now - this.#relayedAt) < RELAYED_MS) return false;
     if (this.#wasBusy) return Math.abs(now - this.#probedAt) >= SUSPECT_EVERY_MS;
     if (this.#isSuspect && Math.abs(now - this.#confirmedAt) >= SUSPECT_EVERY_MS) return true;
-    const hasSlowed = (this.#connection?.rttMs ?? 0) > this.#bestMs + CLEARLY_MS;
-    return Math.abs(now - this.#probedAt) >= (hasSlowed ? SLOWED_EVERY_MS : EVERY_MS);
+    return Math.abs(now - this.#probedAt) >= (this.#hasSlowed ? SLOWED_EVERY_MS : EVERY_MS);
+  }
+
+  get #hasSlowed(): boolean {
+    return (this.#connection?.rttMs ?? 0) > this.#bestMs + CLEARLY_MS;
   }
 
   probing(now: Millis): void {
     this.#probedAt = this.#confirmedAt = now;
     this.#isSuspect = false;
+    this.#ofLastProbe = 0;
+  }
+
+  /** The gap between the two shortest handshakes of the last probe. A single one is compared with its predecessor. */
+  get gapMs(): DurationMs | null {
+    const [shortest = 0, next] = this.#handshakes.slice(-Math.max(2, this.#ofLastProbe)).sort((a, b) => a - b);
+    return this.#ofLastProbe === 0 || next === undefined ? null : next - shortest;
   }
 
   /** Notes a handshake. Returns false if another one is needed. */
   connected({ tookMs, lagMs }: Handshake, now: Millis): boolean {
     if (this.#relayedAt >= this.#probedAt) return true;
     const changeMs = tookMs - (this.#connection?.rttMs ?? tookMs);
-    // Even a busy caller can see a change that is much larger than its lag.
-    this.#wasBusy = lagMs > Math.max(SHORT_LAG_MS, tookMs / 10, Math.abs(changeMs) / 2);
+    this.#wasBusy = lagMs > toleratedLagMs(tookMs, changeMs);
     if (this.#wasBusy) return false;
+    this.#ofLastProbe += 1;
     // A path that has recovered starts afresh, because a single handshake may have been delayed.
     if (tookMs < Math.min(...this.#handshakes) - CLEARLY_MS && changeMs < 0) this.#handshakes = [];
     const all = [...this.#handshakes.slice(1 - WINDOW), tookMs];
@@ -110,9 +126,20 @@ export class Path {
     return tookMs <= limitMs || hasSlowed;
   }
 
+  /** Call this after a probe, with the gap that is typical of the caller's probes. It is about the error of a time. */
+  judge(typicalGapMs: DurationMs): void {
+    const rttMs = this.#connection?.rttMs;
+    if (rttMs === undefined) return;
+    // A lag that has just begun looks like a slower path, before the caller's other probes show it.
+    const gapMs = this.#hasSlowed ? Math.max(typicalGapMs, this.gapMs ?? 0) : typicalGapMs;
+    // A time that has counted so far gets more room, so that routes do not alternate between it and the map.
+    const isExact = gapMs <= toleratedLagMs(rttMs, 0) * (this.#isBlurred ? 1 : 2);
+    this.#isBlurred = !isExact && rttMs - this.#bestMs < CLEAR_GAPS * gapMs;
+  }
+
   /** Returns the handshakes' time, or else the fastest response's, unless it has expired. */
   measured(to: ClusterId, now: Millis): MeasuredPath[] {
-    const connection = this.#connection;
+    const connection = this.#isBlurred ? null : this.#connection;
     const isWatched = Math.abs(now - this.activeAt) < EVIDENCE_MS;
     if (connection && isWatched && Math.abs(now - connection.observedAt) < EVERY_MS + EVIDENCE_MS)
       return [{ to, kind: "connection", ...connection }];
@@ -125,4 +152,9 @@ export class Path {
       .filter((time): time is Time => time !== null && Math.abs(now - time.observedAt) < EVIDENCE_MS)
       .sort((a, b) => a.rttMs - b.rttMs)[0];
   }
+}
+
+/** Even a busy caller can see a change that is much larger than its lag. */
+function toleratedLagMs(tookMs: DurationMs, changeMs: DurationMs): DurationMs {
+  return Math.max(SHORT_LAG_MS, tookMs / 10, Math.abs(changeMs) / 2);
 }

@@ -13,9 +13,6 @@ type Learner = Pick<
   "clusters" | "deployment" | "keep" | "paths" | "privateNetworks" | "reporter" | "sync" | "telemetry"
 >;
 
-/** Roughly the CPU time of a proxied request. */
-const RESPONSE_WORK_MS: DurationMs = 1;
-
 export interface Proxied extends Pick<Exchange, "clusterId" | "tookMs" | "headers"> {
   /** The edge's data centre, as `request.cf` names it. */
   readonly colo: unknown;
@@ -45,13 +42,10 @@ async function review(env: Learner, destinations: Proxied["destinations"]): Prom
       !isTunnel(url) &&
       !privateNetworks.of(url),
     async handshake(url) {
-      const before = meter.responses;
       const tookMs = await handshake(url, env.clusters).catch(() => null);
       telemetry.metrics.count("routing_soundings_total", 1, { outcome: tookMs === null ? "refused" : "answered" });
-      if (tookMs === null) return null;
-      // A Worker's clock stops at each timer, so timers cannot show a lag. But this many responses keep an isolate busy.
-      const workMs = (meter.responses - before) * RESPONSE_WORK_MS;
-      return { tookMs, lagMs: workMs >= tookMs / 2 ? Math.min(tookMs, workMs) : 0 };
+      // A Worker's clock stops at each timer, so only the scatter of its handshakes shows a lag.
+      return tookMs === null ? null : { tookMs, lagMs: 0 };
     },
   };
   await meter.review(paths.nameOf(question), [[decision.chosen, ...decision.alternatives], byMap], prober);
