@@ -165,6 +165,23 @@ test.each([
   expect(reached.filter((id) => id !== "london").length / reached.length).toBeLessThan(0.03);
 });
 
+test("LAT-13: a caller keeps the times that it has learned before a lag began", async () => {
+  const caller = new Caller();
+  caller.truth.london = 45;
+  await caller.run(100);
+  caller.unseenLagMs = 150;
+  expect(changes(await caller.run(900))).toEqual(["amsterdam"]);
+});
+
+test("LAT-13: jitter does not bring a caller back to a slow path", async () => {
+  const caller = new Caller();
+  await caller.run(100);
+  caller.truth.london = 111;
+  await caller.run(60);
+  caller.jitterMs = 20;
+  expect(await caller.run(1_800)).not.toContain("london");
+});
+
 test("LAT-13: a caller with an unseen lag still leaves a much slower path, and learns again when the lag ends", async () => {
   const caller = new Caller();
   await caller.run(100);

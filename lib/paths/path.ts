@@ -45,8 +45,8 @@ export class Path {
   #relayedAt: Millis = -Infinity;
   /** True if the caller was too busy to time the last handshake. */
   #wasBusy = false;
-  /** True if the caller's handshakes were too irregular to trust this path's time. */
-  #isBlurred = true;
+  /** The time that routes use. Null until the caller has measured this path precisely enough. */
+  #trustedMs: DurationMs | null = null;
   #periodAt: Millis = -Infinity;
   #fastest: Time | null = null;
   #fastestBefore: Time | null = null;
@@ -74,7 +74,7 @@ export class Path {
   relayed(now: Millis): void {
     this.#relayedAt = now;
     this.#handshakes = [];
-    this.#connection = null;
+    this.#connection = this.#trustedMs = null;
   }
 
   isDue(now: Millis): boolean {
@@ -94,10 +94,9 @@ export class Path {
     this.#ofLastProbe = 0;
   }
 
-  /** The gap between the two shortest handshakes of the last probe. A single one is compared with its predecessor. */
+  /** The gap of the last probe. A single handshake is compared with its predecessor. */
   get gapMs(): DurationMs | null {
-    const [shortest = 0, next] = this.#handshakes.slice(-Math.max(2, this.#ofLastProbe)).sort((a, b) => a - b);
-    return this.#ofLastProbe === 0 || next === undefined ? null : next - shortest;
+    return this.#ofLastProbe === 0 ? null : gapOf(this.#handshakes.slice(-Math.max(2, this.#ofLastProbe)));
   }
 
   /** Notes a handshake. Returns false if another one is needed. */
@@ -131,18 +130,19 @@ export class Path {
     const rttMs = this.#connection?.rttMs;
     if (rttMs === undefined) return;
     // A lag that has just begun looks like a slower path, before the caller's other probes show it.
-    const gapMs = this.#hasSlowed ? Math.max(typicalGapMs, this.gapMs ?? 0) : typicalGapMs;
-    // A time that has counted so far gets more room, so that routes do not alternate between it and the map.
-    const isExact = gapMs <= toleratedLagMs(rttMs, 0) * (this.#isBlurred ? 1 : 2);
-    this.#isBlurred = !isExact && rttMs - this.#bestMs < CLEAR_GAPS * gapMs;
+    const gapMs = this.#hasSlowed ? Math.max(typicalGapMs, gapOf(this.#handshakes) ?? 0) : typicalGapMs;
+    const isClear = gapMs <= toleratedLagMs(this.#bestMs, 0) || rttMs - this.#bestMs >= CLEAR_GAPS * gapMs;
+    if (isClear) this.#trustedMs = rttMs;
+    // A lag never makes a handshake shorter, so the best time is still the likeliest.
+    else if (this.#trustedMs !== null) this.#trustedMs = this.#bestMs;
   }
 
   /** Returns the handshakes' time, or else the fastest response's, unless it has expired. */
   measured(to: ClusterId, now: Millis): MeasuredPath[] {
-    const connection = this.#isBlurred ? null : this.#connection;
+    const [connection, rttMs] = [this.#connection, this.#trustedMs];
     const isWatched = Math.abs(now - this.activeAt) < EVIDENCE_MS;
-    if (connection && isWatched && Math.abs(now - connection.observedAt) < EVERY_MS + EVIDENCE_MS)
-      return [{ to, kind: "connection", ...connection }];
+    if (connection && rttMs !== null && isWatched && Math.abs(now - connection.observedAt) < EVERY_MS + EVIDENCE_MS)
+      return [{ to, kind: "connection", ...connection, rttMs }];
     const response = this.#response(now);
     return response ? [{ to, kind: "response", ...response }] : [];
   }
@@ -157,4 +157,10 @@ export class Path {
 /** Even a busy caller can see a change that is much larger than its lag. */
 function toleratedLagMs(tookMs: DurationMs, changeMs: DurationMs): DurationMs {
   return Math.max(SHORT_LAG_MS, tookMs / 10, Math.abs(changeMs) / 2);
+}
+
+/** The gap between the two shortest of some handshakes. */
+function gapOf(handshakes: readonly DurationMs[]): DurationMs | null {
+  const [shortest = 0, next] = handshakes.toSorted((a, b) => a - b);
+  return next === undefined ? null : next - shortest;
 }
