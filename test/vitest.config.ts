@@ -12,12 +12,14 @@ const LONGEST = [
   "/three-ways.",
   "/docs.",
   "/first-hour.",
-  "/rolling-update.",
   "/released-storage.",
   ".browser.",
 ];
-/** These planets have so many hubs that they need both cores of a small machine to start. They run last, one at a time. */
-const LARGE_PLANETS = ["test/planet/default-topology.planet.ts", "test/planet/lean-hubs.planet.ts"];
+/**
+ * These need both cores of a small machine, so they run last, one at a time. Two start many hubs, and the third allows
+ * no hub to seem failed while regions restart under load.
+ */
+const ALONE = ["default-topology", "lean-hubs", "rolling-update"].map((name) => `test/planet/${name}.planet.ts`);
 /** The tests of planets run our own programs, which must all send a User-Agent. */
 const STRICT = { MPREG_PLATFORM_LIMITS: process.env.MPREG_PLATFORM_LIMITS || "strict" };
 /** Each test takes up to three of the ranges in `ports.ts`. */
@@ -33,11 +35,11 @@ export default defineConfig({
         test: {
           name: "planet",
           include: ["test/{planet,deploy}/*.planet.ts"],
-          exclude: LARGE_PLANETS,
+          exclude: ALONE,
           env: STRICT,
         },
       },
-      { extends: true, test: { name: "planet-large", include: LARGE_PLANETS, env: STRICT, maxWorkers: 1 } },
+      { extends: true, test: { name: "planet-alone", include: ALONE, env: STRICT, maxWorkers: 1 } },
       {
         extends: true,
         test: {
