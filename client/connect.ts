@@ -7,13 +7,8 @@ import { Edges, type EdgesOptions, type SendOptions } from "./edges.ts";
 import { ProblemError, problemOf } from "./errors.ts";
 import { type IncidentMethods, incidentMethods } from "./incidents.ts";
 import { type FollowOptions, follow, type LiveView } from "./live-view.ts";
-import {
-  type LocalRoutingOptions,
-  type RouteQuery,
-  routeLocally,
-  withLearning,
-  withMeasured,
-} from "./local-routing.ts";
+import { type RouteQuery, routeLocally, withLearning, withMeasured } from "./local-routing.ts";
+import type { LocalRoutingOptions } from "./local-routing-options.ts";
 import { type LockMethods, lockMethods } from "./locks.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
 import { type RegisteredCluster, type RegisterOptions, type Registration, register } from "./registration.ts";

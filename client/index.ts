@@ -9,7 +9,7 @@ export type { EdgesOptions } from "./edges.ts";
 export { LockError, type Problem, ProblemError, UnreachableError } from "./errors.ts";
 export type { IncidentFilter } from "./incidents.ts";
 export type { FollowOptions, KeyChange, LiveView } from "./live-view.ts";
-export type { LocalRoutingOptions } from "./local-routing.ts";
+export type { LocalRoutingOptions } from "./local-routing-options.ts";
 export type { Held, LeadOptions, LockOptions } from "./locks.ts";
 export type { Heartbeat, RegisteredCluster, RegisterOptions, Registration } from "./registration.ts";
 export type { ApplyOptions, Canary, CanaryPlan, Declaration, RollbackOptions, Traffic, TrafficQuery } from "./sites.ts";

@@ -2,21 +2,9 @@
 import type { OwnPaths } from "../hub-core/catalog/routing/evidence.ts";
 import { measuredText } from "../lib/paths/measured-parameter.ts";
 import type { EdgesOptions } from "./edges.ts";
+import type { LocalRoutingOptions } from "./local-routing-options.ts";
 import { hasBuiltins } from "./node-builtins.ts";
 import type { Decision } from "./typed.ts";
-
-export interface LocalRoutingOptions {
-  /** Services to copy at once and to keep. Others are copied when they are first routed to. */
-  readonly services?: readonly string[];
-  /** Refresh interval of the local catalog copy. Default: 1 s. */
-  readonly refreshMs?: number;
-  /** If the last update is older, the edge decides, unless it is unreachable. Default: `refreshMs` plus 4 s. */
-  readonly maxAgeMs?: number;
-  /** Called with the error when updates begin to fail, and with null when they work again. Default: `console.warn` for errors. */
-  readonly onStatus?: (error: Error | null) => void;
-  /** Stops the updates, after which the edge decides. Updates never keep a process alive between requests. */
-  readonly signal?: AbortSignal;
-}
 
 /** The query parameters of `GET /api/route`. */
 export type RouteQuery = Readonly<Record<string, string>>;

@@ -49,7 +49,6 @@ class SkipReporter implements Reporter {
       .filter((test) => !this.#allowed.some(({ file, title }) => file === this.#fileOf(test) && title === test.name));
     if (skipped.length === 0) return;
     process.exitCode = 1;
-    // The form of these lines lets `.ci/run` see the files, so that it does not excuse the run as flaky.
     for (const test of skipped) this.#vitest.logger.error(` FAIL  ${this.#fileOf(test)} > ${test.fullName}: skipped`);
     this.#vitest.logger.error(
       "No test may be skipped in CI. Provide what it needs, or list it with a reason in test/conventions/skipped-tests.ts.",

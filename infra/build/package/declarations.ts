@@ -3,14 +3,17 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { DIST, ROOT } from "../../base/layout.ts";
 
-const SOURCES = ["client/index.ts", "infra/local/testing/index.ts", "durable-objects/text-modules.d.ts"];
+/** Maps the folder of each entry point to its name in the package. */
+const FOLDERS = { client: "client", "infra/local/testing": "testing" };
+const SOURCES = [...Object.keys(FOLDERS).map((folder) => `${folder}/index.ts`), "durable-objects/text-modules.d.ts"];
+const RELATIVE_IMPORT = /(?:from |import |import\()"(\.[^"]*)\.ts"/g;
 
 /**
  * Generates the `.d.ts` files. It ignores the compiler's exit code, because tsc fails on some edge modules whose
- * declarations the client does not need. `npm run test:install` verifies the result.
+ * declarations the client does not need.
  */
 export async function writeDeclarations(): Promise<void> {
   const types = await mkdtemp(join(tmpdir(), "mpreg-types-"));
@@ -33,16 +36,22 @@ export async function writeDeclarations(): Promise<void> {
       JSON.stringify({ extends: join(ROOT, "tsconfig.json"), compilerOptions, include: [], files }),
     );
     await once(spawn(join(ROOT, "node_modules/.bin/tsc"), ["-p", config], { stdio: "ignore" }), "exit");
-    // Only the command line uses this file.
-    await rm(join(types, "client/answers.d.ts"), { force: true });
-    // No public type refers to the local router.
-    await rm(join(types, "client/local"), { recursive: true, force: true });
-    const [unpublished] = /"\.\.\/.*/.exec(await readFile(join(types, "client/typed.d.ts"), "utf8")) ?? [];
-    if (unpublished) throw new Error(`the client's types refer to a file that is not published: ${unpublished}`);
-    await cp(join(types, "client"), join(DIST, "client"), { recursive: true });
-    for (const file of ["index.d.ts", "miniflare-options.d.ts"])
-      await cp(join(types, "infra/local/testing", file), join(DIST, "testing", file));
+    for (const [folder, published] of Object.entries(FOLDERS))
+      await copyReachable(join(types, folder), join(DIST, published));
   } finally {
     await rm(types, { recursive: true });
+  }
+}
+
+/** Copies `index.d.ts` and all that it imports. Throws if that leads out of the folder, because users' compilers would fail. */
+async function copyReachable(from: string, to: string): Promise<void> {
+  const files = new Set(["index.d.ts"]);
+  for (const file of files) {
+    for (const [, path] of (await readFile(join(from, file), "utf8")).matchAll(RELATIVE_IMPORT)) {
+      const imported = join(dirname(file), `${path}.d.ts`);
+      if (imported.startsWith("..")) throw new Error(`the types in ${file} import ${path}.ts, which is not published`);
+      files.add(imported);
+    }
+    await cp(join(from, file), join(to, file));
   }
 }
