@@ -217,6 +217,8 @@ function storage(title: string, serverFlags: readonly string[], remoteAt: (site:
     async use({ lab, site, name }) {
       const rclone = [findProgram("rclone") as string, "--retries=1", "--low-level-retries=1"];
       const folder = `:${id},${remoteAt(site)}:bucket/${name}`;
+      // Parallel uploads would each create the folder, and rclone's WebDAV server can refuse one of them with 423.
+      await lab.run(...rclone, "mkdir", `${folder}-draft`);
       await lab.run(...rclone, "copy", "documents", `${folder}-draft`);
       await lab.run(...rclone, "move", `${folder}-draft`, folder);
       await lab.run(...rclone, "check", "--download", "documents", folder);

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { userInfo } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, vi } from "vitest";
 import { tunnelUrl } from "../../../hub-core/base/network/endpoint-address.ts";
 import { Tunnel } from "../../../infra/agent/tunnel/tunnel.ts";
@@ -16,6 +17,8 @@ export type Way = (typeof WAYS)[number] | "worker-address";
 
 export const DOMAIN = "shop.localhost";
 export const EVENTUALLY = { timeout: 120_000, interval: 250 };
+/** A site process that finds no cluster asks for a new catalog only if its own is older than this. */
+const CATALOG_IS_RECENT_MS = 2_000;
 
 // The ports are free, because the test has a network namespace of its own.
 const PORTS = { edge: 7000, tunnels: 7001, sites: 7002, nginx: 7003, grpc: 7004, tls: 7005, first: 7010 };
@@ -110,6 +113,8 @@ export class Lab {
       });
       expect(answer.status, await answer.text()).toBeLessThan(300);
     }
+    // Polling would reach only one of the planet's site processes.
+    await sleep(CATALOG_IS_RECENT_MS);
   }
 
   /** The class of version 0.1.0, or null if the clone lacks its commit. */
