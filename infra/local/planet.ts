@@ -502,14 +502,14 @@ class Launch {
     const isFinished = await this.#gate.finishFrontDoor(FINISHES_WITHIN_MS);
     const direct = await Promise.all(this.#regions.map((region) => region.answered(deadline - Date.now())));
     const inOrder = isFinished && !direct.includes(false);
-    // Stop the WAN next. A runtime exits after its last connection closes, and links between regions would keep it
-    // alive.
+    await this.#sites?.stop(LEAST_PATIENCE_MS);
+    await Promise.all(this.#regions.map((region) => region.close()));
+    // A hub that outlives its links reports the other regions as failed. A runtime exits after its last connection has
+    // closed, so the gate ends all links and streams at the moment at which the runtimes are told to stop.
+    await Promise.all([...this.#regions.map((region) => region.stop()), this.#gate.stop()]);
     const wan = await this.#wan?.release();
     wan?.process.kill("SIGTERM");
-    await wan?.exited;
-    await Promise.all([...this.#regions.map((region) => region.stop()), this.#sites?.stop(LEAST_PATIENCE_MS)]);
-    await Promise.all([this.#gateway?.stop(), this.#reserve.stop()]);
-    await this.#gate.stop();
+    await Promise.all([wan?.exited, this.#gateway?.stop(), this.#reserve.stop()]);
     await this.#writing;
     await removeFederationState(this.#options.stateDir);
     await this.#tried(writeEnding(this.#options.stateDir, { in_order: inOrder }));

@@ -7,7 +7,7 @@ import type { Bundle } from "../base/runtime/bundle.ts";
 import { type Child, startChild } from "../base/runtime/child-process.ts";
 import { diskDirectory } from "../base/runtime/disk-reserve.ts";
 import { makeDirectory, writeWhole } from "../base/runtime/files.ts";
-import type { Gate } from "../base/runtime/gate.ts";
+import type { Gate, GuardedRuntime } from "../base/runtime/gate.ts";
 import { type HubStorage, replaceDamaged, storageKeyOf, takeInventory } from "../base/runtime/hub-databases.ts";
 import { originRelay } from "../base/runtime/origin-relay.ts";
 import type { PlatformSettings } from "../base/runtime/platform-settings.ts";
@@ -16,7 +16,7 @@ import type { Sites } from "../base/runtime/sites.ts";
 import { SupervisedProcess } from "../base/runtime/supervised-process.ts";
 import { ownToken, type Signing } from "../base/runtime/tokens.ts";
 import { type TunnelLink, workerdConfig } from "../base/runtime/workerd-config.ts";
-import { startWorkerd, type WorkerdProcess } from "../base/runtime/workerd-process.ts";
+import { startWorkerd } from "../base/runtime/workerd-process.ts";
 import { CONSOLE_FILES } from "../build/console/build.ts";
 import type { BackendConfig, BackendReady } from "./backend.ts";
 import type { RegionState } from "./federation-state.ts";
@@ -55,7 +55,7 @@ const STOPS_WITHIN_MS = 3_000;
 export class Region {
   readonly #plan: RegionPlan;
   #bundle: RegionState["bundle"];
-  readonly #runtime: SupervisedProcess<WorkerdProcess>;
+  readonly #runtime: SupervisedProcess<GuardedRuntime>;
   readonly #backend: SupervisedProcess<Child<BackendReady>>;
   #pids = { runtime: 0, backend: 0 };
   #peerKey = "";
@@ -149,7 +149,7 @@ export class Region {
     return inTime;
   }
 
-  async #startRuntime(): Promise<WorkerdProcess> {
+  async #startRuntime(): Promise<GuardedRuntime> {
     const { stateDir, region, port, federation, gate, log } = this.#plan;
     const secrets = await loadSecrets(stateDir);
     this.#peerKey = fingerprintOf(secrets.peerKey);
@@ -248,9 +248,16 @@ export class Region {
     await (await this.#runtime.release())?.kill();
   }
 
+  /** Closes the region's port and lets the last responses finish. The hubs keep running, and keep their links. */
+  async close(): Promise<void> {
+    await (await this.#runtime.release())?.close(STOPS_WITHIN_MS);
+  }
+
+  /** Stops the clusters last, so that no hub sees them fail. */
   async stop(): Promise<void> {
-    const [runtime, backend] = await Promise.all([this.#runtime.release(), this.#backend.release()]);
+    await (await this.#runtime.release())?.stop(STOPS_WITHIN_MS);
+    const backend = await this.#backend.release();
     backend?.process.kill("SIGTERM");
-    await Promise.all([runtime?.stop(STOPS_WITHIN_MS), backend?.exited]);
+    await backend?.exited;
   }
 }

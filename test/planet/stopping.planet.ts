@@ -1,7 +1,9 @@
-/** `mpreg stop` completes requests in flight, but does not wait for watches. */
+/** `mpreg stop` completes requests in flight, does not wait for watches, and alarms nobody. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import type { Incident } from "../../client/answers.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
+import { served } from "./questions.ts";
 
 /** Longer than the grace period for idle connections. */
 const SLOW_MS = 8_000;
@@ -26,6 +28,14 @@ async function inFlight(): Promise<number> {
   return ((await (await fetch(`${url}/health`)).json()) as Health).in_flight;
 }
 
+async function watchAt(url: string): Promise<Response> {
+  const watched = await fetch(`${url}/api/watch?kinds=hubs`, {
+    headers: { authorization: `Bearer ${planet.state.tokens.viewer}` },
+  });
+  expect(watched.status).toBe(200);
+  return watched;
+}
+
 test("requests in flight end first, at the front door and at a region's own address", async () => {
   const path = `/proxy/checkout/order?delay_ms=${SLOW_MS}`;
   const answers = [null, "us-east"].map((where) =>
@@ -34,13 +44,25 @@ test("requests in flight end first, at the front door and at a region's own addr
       (error: unknown) => String(error),
     ),
   );
-  const watched = await fetch(`${planet.state.url}/api/watch?kinds=hubs`, {
-    headers: { authorization: `Bearer ${planet.state.tokens.viewer}` },
-  });
-  expect(watched.status).toBe(200);
+  await watchAt(planet.state.url);
   await until("both are at the cluster", 5_000, async () => (await inFlight()) === 2);
   const { code, stdout, stderr } = await planet.stop();
   expect(await Promise.all(answers)).toEqual([200, 200]);
   expect([code, stdout]).toEqual([0, expect.stringContaining("its state stays in")]);
   expect(stderr).toContain("requests in flight have 30 s to end");
+});
+
+test("INC-2: a stop opens no incident, although clients watch in every region", async () => {
+  await planet.start();
+  const watches = await Promise.all(planet.state.regions.map(({ url }) => watchAt(url)));
+  const ended = Promise.allSettled(watches.map((watch) => watch.text()));
+  const from = new Date().toISOString();
+  expect((await planet.stop()).code).toBe(0);
+  const to = new Date().toISOString();
+  await ended;
+  await planet.start();
+  for (const { region } of planet.state.regions) {
+    const { incidents } = (await served(planet, region, "/api/incidents")).body as { incidents: Incident[] };
+    expect(incidents.filter(({ began_at }) => from <= began_at && began_at <= to)).toEqual([]);
+  }
 });

@@ -63,6 +63,14 @@ export interface GateOptions {
   readonly changed?: () => void;
 }
 
+/** A runtime behind the gate. */
+export interface GuardedRuntime extends WorkerdProcess {
+  /** The runtime's own port, on 127.0.0.1. */
+  readonly port: number;
+  /** Closes the public ports and waits for finite responses. Streams and WebSockets stay open. False on timeout. */
+  close(withinMs: number): Promise<boolean>;
+}
+
 type Argument<Name extends keyof GateCommands> = Parameters<GateCommands[Name]>[0];
 type Result<Name extends keyof GateCommands> = Awaited<ReturnType<GateCommands[Name]>>;
 
@@ -97,7 +105,7 @@ export class Gate {
     await this.#process.start();
   }
 
-  /** Closes all connections at once, so stop the runtimes first. */
+  /** Closes all connections at once, so let the responses finish first. */
   async stop(): Promise<void> {
     const child = await this.#process.release();
     child?.process.kill("SIGKILL");
@@ -108,7 +116,7 @@ export class Gate {
    * Opens the ports once the runtime listens, and closes them when it ends, so that peers see a refused connection.
    * Kills the runtime if that fails. Use the returned process in its place.
    */
-  async guard(workerd: WorkerdProcess, ports: Ports): Promise<WorkerdProcess & { readonly port: number }> {
+  async guard(workerd: WorkerdProcess, ports: Ports): Promise<GuardedRuntime> {
     const { name } = ports;
     let opened: Argument<"open"> | undefined;
     const close = async (withinMs: number): Promise<boolean> => {
@@ -129,7 +137,7 @@ export class Gate {
     const stop = async (graceMs: number): Promise<boolean> =>
       !(await Promise.all([close(graceMs), workerd.stop(graceMs)])).includes(false);
     const kill = async (): Promise<void> => void (await Promise.all([workerd.kill(), close(0)]));
-    return { ...workerd, port: opened.runtimePort, stop, kill };
+    return { ...workerd, port: opened.runtimePort, close, stop, kill };
   }
 
   async setFrontDoor(plan: FrontDoorPlan): Promise<void> {
