@@ -51,6 +51,8 @@ const SOCKETS_PER_CONNECTION = 4;
 const MEASURE_EVERY_MS = 10_000;
 /** The wait after an attempt to find the hub's data centre has failed. */
 const LOCATE_AGAIN_MS = 600_000;
+/** Long enough for the restart or the deployment that follows a shutdown. The time is billed, so it has an end. */
+const STAYS_LOADED_MS = 3_600_000;
 /** Agents and edges of older builds send no times. */
 const AT_ONCE: Arrival = { delayMs: 0, waits: [] };
 
@@ -94,6 +96,7 @@ export class HubProcess {
   #locateAt: Millis = 0;
   #lastRequest = 0;
   #storageFailed = false;
+  #staysLoaded = false;
 
   constructor(options: HubProcessOptions) {
     const { ctx, config, log } = options;
@@ -363,7 +366,10 @@ export class HubProcess {
       openLink: (peer, timeoutMs) => void this.links.dial(peer, timeoutMs),
       closeLink: (link, code, reason) => this.links.close(link, code, reason),
       setTimer: (timer, at, token) => this.#timers.set(timer, at, token),
-      stepped: () => this.#timers.replan(),
+      stepped: () => {
+        this.#timers.replan();
+        if (this.#hub.departure.state === "left") this.#stayLoaded();
+      },
       check: (check) => this.#checks.submit(check),
       checkOutside: (check) => void this.#checkOutside(check),
       callDns: (call) => void this.#callDns(call),
@@ -449,6 +455,13 @@ export class HubProcess {
     metrics.count("federation_crashes_total", 1, { cause });
     saveCrashReport(config.hub.hubId, { crash: { cause, at }, counts: { at, counts: metrics.counts() } });
     ctx.abort("the hub violated an invariant or failed to write to storage");
+  }
+
+  /** A hub that has left is idle. The platform would soon unload it, and the next request would make it rejoin. */
+  #stayLoaded(): void {
+    if (this.#staysLoaded) return;
+    this.#staysLoaded = true;
+    setTimeout(this.#awake.hold(), STAYS_LOADED_MS);
   }
 
   #restartsHub({ kind, caller }: Question): boolean {

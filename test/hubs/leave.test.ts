@@ -1,8 +1,12 @@
 /** A hub leaves on purpose: the others see it `left` and never `failed`, and its clusters go on elsewhere. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive, hubsSeenFrom, registration } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
+
+/** The runtime unloads an object that has been idle for ten seconds. */
+const UNLOADED_WITHIN_MS = 15_000;
 
 let planet: Planet;
 let us: Region;
@@ -54,6 +58,14 @@ test("HUB-10: after POST /admin/shutdown the hub is `left` in both regions, its 
   });
   // The edge itself goes on: another hub of the region answers.
   expect(await call(eu, "/health")).toMatchObject({ status: 200, body: { node_id: "regional-eu" } });
+});
+
+test("HUB-11: a hub that has left does not rejoin by itself after it was idle", async () => {
+  await sleep(UNLOADED_WITHIN_MS);
+  expect(await call(eu, "/hubs/local-lon/api/registry/status", { role: "viewer" })).toMatchObject({
+    status: 503,
+    body: { code: "hub_left" },
+  });
 });
 
 test("HUB-11: after a restart the hub rejoins with a higher incarnation and gets its cluster back", async () => {
