@@ -206,6 +206,8 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     for (const bytes of this.#early ?? []) this.body(bytes);
     this.#early = null;
     this.#leftMs = Infinity;
+    // The client may have given up just before the upgrade, and no deadline would close its tunnel.
+    if (this.#client.readableEnded) this.#exchange?.end();
   }
 
   answered(isLast: boolean): void {

@@ -257,7 +257,10 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     const connection = this.#connection;
     this.#isOver = true;
     this.#leave();
-    if (connection) breakOff(connection.socket);
+    if (!connection) return;
+    // If workerd accepts a WebSocket on a connection that was reset, it never releases it, and cannot stop gracefully.
+    if (!this.isAnswering && this.#call.request.headers.has("upgrade")) connection.socket.destroy();
+    else breakOff(connection.socket);
   }
 
   #fail(code: string, what: string): void {

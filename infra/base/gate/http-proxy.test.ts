@@ -145,9 +145,11 @@ describe("requests", () => {
     expect((await client.until(isOver)).text).toBe(OK);
   });
 
+  const UPGRADE = "GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n";
+
   test("a WebSocket carries bytes both ways until one side ends it", async () => {
     const { first } = await played();
-    const client = await door.client("GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+    const client = await door.client(UPGRADE);
     const edge = await first("\r\n\r\n");
     edge.send("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n\x81\x00");
     await client.until(has("\x81\x00"));
@@ -157,6 +159,24 @@ describe("requests", () => {
     expect((await edge.until(isOver)).ending).toBe("ended");
     edge.socket.end();
     expect((await client.until(isOver)).ending).toBe("ended");
+  });
+
+  test("the runtime learns that a client has ended its side before the upgrade", async () => {
+    const { first } = await played();
+    const client = await door.client(UPGRADE);
+    const edge = await first("\r\n\r\n");
+    client.socket.end();
+    await sleep(50);
+    edge.send("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+    await expect.poll(() => edge.ending).not.toBe("open");
+  });
+
+  test("an upgrade whose client has gone is ended without a reset", async () => {
+    const { first } = await played();
+    const client = await door.client(UPGRADE);
+    const edge = await first("\r\n\r\n");
+    client.socket.resetAndDestroy();
+    expect((await edge.until(isOver)).ending).toBe("ended");
   });
 });
 
