@@ -503,13 +503,15 @@ class Launch {
     const direct = await Promise.all(this.#regions.map((region) => region.answered(deadline - Date.now())));
     const inOrder = isFinished && !direct.includes(false);
     await this.#sites?.stop(LEAST_PATIENCE_MS);
-    await Promise.all(this.#regions.map((region) => region.close()));
-    // A hub that outlives its links reports the other regions as failed. A runtime exits after its last connection has
-    // closed, so the gate ends all links and streams at the moment at which the runtimes are told to stop.
-    await Promise.all([...this.#regions.map((region) => region.stop()), this.#gate.stop()]);
+    const isIdle = await Promise.all(this.#regions.map((region) => region.close()));
+    // A hub that outlives its links reports the other regions as failed. An idle runtime exits as soon as the gate ends
+    // its links and streams. One that still works on a request would run on, so it is killed.
+    const regions = this.#regions.map((region, i) => (isIdle[i] ? region.stop() : region.kill()));
+    // A gateway that is starting would start the gate again.
+    await Promise.all([...regions, Promise.resolve(this.#gateway?.stop()).then(() => this.#gate.stop())]);
     const wan = await this.#wan?.release();
     wan?.process.kill("SIGTERM");
-    await Promise.all([wan?.exited, this.#gateway?.stop(), this.#reserve.stop()]);
+    await Promise.all([wan?.exited, this.#reserve.stop()]);
     await this.#writing;
     await removeFederationState(this.#options.stateDir);
     await this.#tried(writeEnding(this.#options.stateDir, { in_order: inOrder }));

@@ -248,9 +248,9 @@ export class Region {
     await (await this.#runtime.release())?.kill();
   }
 
-  /** Closes the region's port and lets the last responses finish. The hubs keep running, and keep their links. */
-  async close(): Promise<void> {
-    await (await this.#runtime.release())?.close(STOPS_WITHIN_MS);
+  /** Closes the region's port and waits for the last responses. The hubs keep their links. Returns false on timeout. */
+  async close(): Promise<boolean> {
+    return (await (await this.#runtime.release())?.close(STOPS_WITHIN_MS)) ?? true;
   }
 
   /** Stops the clusters last, so that no hub sees them fail. */

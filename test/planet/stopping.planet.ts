@@ -1,5 +1,6 @@
 /** `mpreg stop` completes requests in flight, does not wait for watches, and alarms nobody. */
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Incident } from "../../client/answers.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
@@ -52,14 +53,21 @@ test("requests in flight end first, at the front door and at a region's own addr
   expect(stderr).toContain("requests in flight have 30 s to end");
 });
 
-test("INC-2: a stop opens no incident, although clients watch in every region", async () => {
+test("INC-2: a stop opens no incident, although clients watch in every region and a request comes too late", async () => {
   await planet.start();
   const watches = await Promise.all(planet.state.regions.map(({ url }) => watchAt(url)));
   const ended = Promise.allSettled(watches.map((watch) => watch.text()));
+  const slow = (delayMs: number): Promise<unknown> =>
+    planet.call("us-east", `/proxy/checkout/order?delay_ms=${delayMs}`, { timeoutMs: 30_000 }).catch(String);
+  // The first request delays the stop, so that the second one arrives after the stop has begun.
+  const first = slow(4_000);
   const from = new Date().toISOString();
-  expect((await planet.stop()).code).toBe(0);
+  const stopped = planet.stop();
+  await sleep(3_000);
+  const late = slow(15_000);
+  expect((await stopped).code).toBe(0);
   const to = new Date().toISOString();
-  await ended;
+  await Promise.all([ended, first, late]);
   await planet.start();
   for (const { region } of planet.state.regions) {
     const { incidents } = (await served(planet, region, "/api/incidents")).body as { incidents: Incident[] };
