@@ -10,6 +10,7 @@ const running = new Set<Service>();
 
 export class Service {
   readonly #server: Server;
+  isHealthy = true;
   checks = 0;
   served = 0;
   #inFlight = 0;
@@ -24,6 +25,7 @@ export class Service {
     const server = createServer((request, answer) => {
       if (request.url === "/health") {
         service.checks += 1;
+        answer.statusCode = service.isHealthy ? 200 : 503;
         answer.end(JSON.stringify({ in_flight: service.#inFlight }));
         return;
       }

@@ -64,7 +64,13 @@ class AgentProcess {
     });
   }
 
-  static async beside(service: Service, id: string, tokenFile?: string): Promise<AgentProcess> {
+  static async beside(service: Service, id: string): Promise<AgentProcess> {
+    const agent = await AgentProcess.start(service, id);
+    await agent.says("registered");
+    return agent;
+  }
+
+  static async start(service: Service, id: string, tokenFile?: string): Promise<AgentProcess> {
     const file = join(directory, `${id}.yaml`);
     await writeFile(
       file,
@@ -76,15 +82,14 @@ ${tokenFile === undefined ? `token: \${MPREG_TOKEN}` : `token_file: ${tokenFile}
 agent: { interval: 0.2 }
 `,
     );
-    const agent = new AgentProcess(file, tokenFile === undefined ? { MPREG_TOKEN: await limitedToken() } : {});
-    await agent.says("registered");
-    return agent;
+    return new AgentProcess(file, tokenFile === undefined ? { MPREG_TOKEN: await limitedToken() } : {});
   }
 
   says(event: string): Promise<Told> {
-    return eventually(`the agent says ${event}, not ${this.told.map((each) => each.detail).join("; ")}`, async () =>
-      this.told.find((each) => each.event === event),
-    );
+    const said = async () => this.told.find((each) => each.event === event);
+    return eventually(`the agent says ${event}`, said).catch((error: Error) => {
+      throw new Error(`${error.message}. It said: ${this.told.map((each) => each.detail).join("; ")}`);
+    });
   }
 
   kill(signal: NodeJS.Signals): void {
@@ -185,8 +190,14 @@ test("AGENT-4: when its hub drains, the agent reconnects to the cluster's new ow
 test("when its token expires, an agent reads the new one from the token file", async () => {
   const service = await Service.start();
   const tokenFile = join(directory, "token");
+  await writeFile(tokenFile, await limitedToken());
+  // The agent waits for its service, so that its start on a busy machine does not use up the short token.
+  service.isHealthy = false;
+  const agent = await AgentProcess.start(service, "renewed", tokenFile);
+  await agent.says("waiting");
   await writeFile(tokenFile, await limitedToken({ exp: Math.ceil(Date.now() / 1_000) + 6 }));
-  const agent = await AgentProcess.beside(service, "renewed", tokenFile);
+  service.isHealthy = true;
+  await agent.says("registered");
   await writeFile(tokenFile, await limitedToken());
   const registrations = () => agent.told.filter(({ event }) => event === "registered");
   await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);

@@ -236,13 +236,15 @@ async function bothEnds(service: string): Promise<[visitor: WebSocket, applicati
 }
 
 async function expectBackPressure(sender: WebSocket, reader: WebSocket): Promise<void> {
-  const count = 1_200;
+  // 256 MiB. A message crosses six connections, and Linux may buffer 36 MiB for each.
+  let count = 4_096;
   let [sent, read] = [0, 0];
   const send = (): void => sender.send(CHUNK, () => ++sent < count && send());
   reader.on("message", () => read++).pause();
   send();
   for (let before = -1; before !== sent; await sleep(500)) before = sent;
   expect(sent).toBeLessThan(count);
+  count = sent + 600;
   reader.resume();
   await expect.poll(() => read, eventually).toBe(count);
 }
