@@ -60,6 +60,11 @@ export class ReadersShell {
     return shell;
   }
 
+  /** What the current commands have printed so far. */
+  get output(): string {
+    return this.#output;
+  }
+
   async type(text: string): Promise<Outcome> {
     this.#output = "";
     // Redirect stdin, so that a command cannot consume the following input. The marker starts a new line, because
@@ -69,7 +74,8 @@ export class ReadersShell {
     for (;;) {
       const found = end.exec(this.#output);
       if (found) return { output: this.#output.slice(0, found.index), failures: Number(found[1]) };
-      if (this.#bash.exitCode !== null) throw new Error(`the shell ended:\n${this.#output}`);
+      const ending = this.#bash.exitCode ?? this.#bash.signalCode;
+      if (ending !== null) throw new Error(`the shell ended with ${ending}:\n${this.#output}`);
       await new Promise<void>((resolve) => {
         this.#heard = resolve;
       });

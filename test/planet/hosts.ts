@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { within } from "../../lib/waits.ts";
 import { type Outcome, ReadersShell } from "../docs/shell.ts";
 import { until } from "./local-planet.ts";
 
@@ -76,7 +77,19 @@ export class Hosts {
   }
 
   async type(host: string, text: string): Promise<Outcome> {
-    return (this.#shells.get(host) ?? (await this.#login(host))).type(text);
+    const shell = this.#shells.get(host) ?? (await this.#login(host));
+    const outcome = await within(PATIENCE_MS, shell.type(text));
+    if (outcome) return outcome;
+    const printed = shell.output.slice(-2_000);
+    throw new Error(`no end on ${host}: ${text.slice(0, 500)}\nit printed\n${printed}\n${this.#stateOf(host)}`);
+  }
+
+  /** The host's processes, its connections and the end of its logs, which are gone after the test. */
+  #stateOf(host: string): string {
+    const namespace = this.#namespace(host);
+    const script = `ps -o pid,stat,time,wchan,args -p "$(ip netns pids ${namespace} | xargs)" | cut -c -200
+      ss -N ${namespace} -tnp; tail -n 40 *.log`;
+    return spawnSync("sh", ["-c", `exec 2>&1; ${script}`], { cwd: this.path(host), encoding: "utf8" }).stdout;
   }
 
   /** @returns the output. Throws if a command fails. */
