@@ -2,6 +2,7 @@
 import { parseArgs } from "node:util";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { parseFaults } from "./faults/plan.ts";
+import { HISTORY_FAULTS, type HistoryOptions } from "./histories.ts";
 import { PROFILES, type Profile } from "./hub-settings.ts";
 import { ALL_ACTIONS } from "./operator/operator.ts";
 import { EPISODES, type Episode } from "./outages/outages.ts";
@@ -29,6 +30,7 @@ export interface CliOptions {
   readonly nodes: boolean;
   readonly snapshots: boolean;
   readonly programs: boolean;
+  readonly histories: HistoryOptions | null;
   readonly profile: Profile;
   readonly jobs: number;
   readonly trace: boolean;
@@ -61,9 +63,24 @@ export const USAGE = `npm run simulate -- [options]
   --nodes         hubs find each other through seeds, and their disks are replaced during the other faults
   --snapshots     instead of other faults, disks go back to snapshots and a backup is restored repeatedly; implies --nodes
   --programs      programs use locks and watches through the real client and edges, instead of all other workloads
+  --histories     judge the requests about 300 cluster ids (or --clusters) during one minute of faults, on 7 hubs or 11 with --lean
+  --no-instances  with --histories, send no request with If-Match
   --jobs N        threads for many seeds (default 1)
   --trace         print every event and effect
   --json          the outcome as JSON`;
+
+const OTHER_MODES = [
+  "operator",
+  "single-active",
+  "dns",
+  "outages",
+  "canaries",
+  "kernel",
+  "nodes",
+  "snapshots",
+  "programs",
+  "demand",
+] as const;
 
 /** The options, or what is wrong with them. */
 export function parseCli(args: readonly string[]): CliOptions | string {
@@ -72,10 +89,10 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     options: {
       seed: { type: "string", default: "1" },
       seeds: { type: "string", default: "1" },
-      hubs: { type: "string", default: "21" },
+      hubs: { type: "string" },
       regions: { type: "string" },
       group: { type: "string" },
-      minutes: { type: "string", default: "5" },
+      minutes: { type: "string" },
       faults: { type: "string", default: "all" },
       exactly: { type: "boolean", default: false },
       every: { type: "string" },
@@ -95,6 +112,8 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       nodes: { type: "boolean", default: false },
       snapshots: { type: "boolean", default: false },
       programs: { type: "boolean", default: false },
+      histories: { type: "boolean", default: false },
+      "no-instances": { type: "boolean", default: false },
       jobs: { type: "string", default: "1" },
       trace: { type: "boolean", default: false },
       json: { type: "boolean", default: false },
@@ -116,13 +135,19 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   const actions = values.actions?.split(",").map((name) => name.trim()) ?? ALL_ACTIONS;
   if (actions.some((name) => !ALL_ACTIONS.includes(name)))
     return `--actions ${values.actions}: some of ${ALL_ACTIONS.join(", ")}`;
-  const faults = parseFaults(values.faults);
+  const { histories } = values;
+  const other = OTHER_MODES.find((name) => values[name]);
+  if (histories && other) return `--histories has its own workload, so leave out --${other}`;
+  const faults = parseFaults(histories && values.faults === "all" ? HISTORY_FAULTS.join() : values.faults);
   if ("unknown" in faults) return `--faults ${faults.unknown}: no fault of that name`;
+  const unfit = histories && [...faults.names].find((name) => !HISTORY_FAULTS.includes(name));
+  if (unfit) return `--faults ${unfit}: with --histories, some of ${HISTORY_FAULTS.join(", ")}`;
+  const defaults = histories ? { hubs: values.lean ? 11 : 7, minutes: 1 } : { hubs: 21, minutes: 5 };
   const numbers = {
     seed: Number(values.seed),
     seeds: Number(values.seeds),
-    hubs: Number(values.group ?? values.hubs),
-    minutes: Number(values.minutes),
+    hubs: Number(values.group ?? values.hubs ?? defaults.hubs),
+    minutes: Number(values.minutes ?? defaults.minutes),
     clusters: values.clusters === undefined ? null : Number(values.clusters),
     every: values.every === undefined ? null : 1_000 * Number(values.every),
     stateWrites: values["state-writes"] === undefined ? null : Number(values["state-writes"]),
@@ -134,7 +159,8 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   const wrong = Object.entries(numbers).find(([, value]) => value !== null && !(value >= 0));
   if (wrong) return `--${wrong[0]}: not a number`;
   const shape = values.group === undefined ? "federation" : "group";
-  const topology = topologyOf(shape, numbers.hubs, profile, numbers.regions);
+  const regions = numbers.regions ?? (histories && !values.lean && !values.hubs ? 3 : null);
+  const topology = topologyOf(shape, numbers.hubs, profile, regions);
   if (typeof topology === "string") return topology;
   const { seed, seeds, minutes, every, clusters, stateWrites, clients, demand, jobs } = numbers;
   const { exactly, canaries, trace, json } = values;
@@ -159,6 +185,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     nodes: values.nodes || values.operator || values.snapshots,
     snapshots: values.snapshots,
     programs: values.programs,
+    histories: histories ? { ids: clusters ?? 300, instances: !values["no-instances"] } : null,
     profile,
     jobs,
     trace,

@@ -2,6 +2,7 @@
  * `npm run simulate` prints one seed in detail or many as a table. It exits with 1 for a violation, 2 for bad options,
  * and 130 after an interrupt, which prints the results so far.
  */
+import { describeTallies } from "../histories/workload.ts";
 import { type CliOptions, parseCli, USAGE } from "./cli-options.ts";
 import { EXPECTED_MARKS } from "./expected-marks.ts";
 import { OPERATOR_MARKS } from "./operator/operator.ts";
@@ -85,8 +86,10 @@ function concludeMany(interrupted: boolean): void {
   const outcomes = results.map(({ outcome }) => outcome);
   const failed = outcomes.filter(({ failure }) => failure);
   const expected = options.operator ? OPERATOR_MARKS : EXPECTED_MARKS;
-  say(describeMarks(outcomes, interrupted || options.snapshots || options.programs ? [] : expected));
+  const hasOwnMarks = options.snapshots || options.programs || options.histories;
+  say(describeMarks(outcomes, interrupted || hasOwnMarks ? [] : expected));
   const rest = interrupted ? `, interrupted before ${options.seeds - results.length} more` : "";
   say(`${results.length - failed.length} of ${results.length} seeds clean${rest}`);
   for (const { seed, failure } of failed) say(`  seed ${seed}: ${failure?.invariant}: ${failure?.detail}`);
+  if (options.histories) say(describeTallies(outcomes.flatMap(({ histories }) => histories ?? [])));
 }

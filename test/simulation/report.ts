@@ -1,11 +1,12 @@
 /** Formats the outcomes of runs. */
+import { describeFindings, describeTallies } from "../histories/workload.ts";
 import type { DemandReport } from "./demand/demand.ts";
 import type { Outcome } from "./simulation.ts";
 import { formatEntry } from "./trace.ts";
 import type { Waits } from "./workload/agreement/answer-times.ts";
 
 export function describeOutcome(outcome: Outcome, realMs: number, replay: string): string {
-  const { failure, demand } = outcome;
+  const { failure, demand, histories } = outcome;
   const lines = [
     `seed ${outcome.seed}   ${outcome.plan}`,
     `  ${outcome.steps} steps, ${outcome.framesSent} frames, ${(outcome.simulatedMs / 60_000).toFixed(1)} virtual minutes in ${(realMs / 1_000).toFixed(1)} s`,
@@ -13,10 +14,11 @@ export function describeOutcome(outcome: Outcome, realMs: number, replay: string
   ];
   if (demand) lines.push(describeDemand(demand));
   lines.push(...outcome.waits.map(describeWaits));
+  if (histories) lines.push(describeTallies([histories]));
   if (failure) {
     lines.push(
       "",
-      ...failure.recent.map(formatEntry),
+      ...(histories?.wrong.length ? [describeFindings(histories.wrong)] : failure.recent.map(formatEntry)),
       "",
       `FAILED ${failure.invariant} at ${(failure.afterMs / 1_000).toFixed(4)} s: ${failure.detail}`,
       `replay: ${replay}`,

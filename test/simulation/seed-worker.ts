@@ -37,6 +37,7 @@ export async function runSeed(
     ...(options.demand === null ? {} : { demand: options.demand }),
     nodes: options.nodes,
     snapshots: options.snapshots,
+    histories: options.histories,
     dns: options.dns,
     outages: options.outages,
     canaries: options.canaries,

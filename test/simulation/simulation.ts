@@ -2,6 +2,7 @@
 
 import { type DurationMs, invariant } from "../../hub-core/base/types.ts";
 import { STAY_FULL_MS } from "../../hub-core/hub/lean/role.ts";
+import type { Tally } from "../histories/workload.ts";
 import { convergenceBound, returnBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";
 import { Agreement, leftovers, rolesDiffer } from "./convergence.ts";
@@ -11,6 +12,7 @@ import { type Failure, Violation } from "./failure.ts";
 import { Theatre } from "./faults/fault.ts";
 import { DAY_MS, MONTH_FAULTS } from "./faults/months.ts";
 import { describePlan, drawPlan, unleash } from "./faults/plan.ts";
+import { Histories, type HistoryOptions } from "./histories.ts";
 import { reportedErrors, untrueIncidents } from "./incidents.ts";
 import { inspect } from "./inspector.ts";
 import { allInvariants } from "./invariants/index.ts";
@@ -70,6 +72,8 @@ export interface SimulationOptions {
   readonly nodes?: boolean;
   /** Runs `Snapshots` instead of all other workloads and faults. */
   readonly snapshots?: boolean;
+  /** Runs `Histories` instead of all other workloads and invariants. */
+  readonly histories?: HistoryOptions | null;
   readonly print?: (line: string) => void;
   /** Called with the run's progress at intervals of virtual time. */
   readonly progress?: (progress: Progress) => void;
@@ -97,6 +101,7 @@ export interface Outcome {
   readonly demand: DemandReport | null;
   /** Response times seen by clients of strong keys. */
   readonly waits: readonly Waits[];
+  readonly histories: Tally | null;
 }
 
 export function simulate(options: SimulationOptions, kind: MachineKind<Machine>): Outcome {
@@ -107,7 +112,13 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
   const plan = drawPlan(options.faults, world.random("plan"), options.exactly ?? false, options.every ?? null);
   let convergedAfterMs: DurationMs | null = null;
   const stage: Stage = { demand: null, consultation: null, operator: null };
+  const histories = options.histories ? new Histories(world, options.histories, settlingTime(world)) : null;
   const failure = guard(world, () => {
+    if (histories) {
+      startHubs(world);
+      awaitAgreement(world, "formation", settlingTime(world), () => undefined);
+      return histories.run(plan, options.minutes * 60_000);
+    }
     if (options.snapshots) return new Snapshots(world).run(options.minutes * 60_000);
     convergedAfterMs = play(world, options, plan, stage);
     if (stage.operator)
@@ -118,6 +129,7 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
     convergedAfterMs,
     demand: stage.demand?.report() ?? null,
     waits: stage.consultation?.waits() ?? [],
+    histories: histories?.workload.tally() ?? null,
   };
 }
 
@@ -135,6 +147,7 @@ export function outcomeOf(world: World, plan: string, failure: Failure | null): 
     marks: world.marks.entries(),
     demand: null,
     waits: [],
+    histories: null,
   };
 }
 
