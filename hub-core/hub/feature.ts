@@ -127,8 +127,6 @@ interface Hooks<View, Body extends FeatureRecord> {
   splits?(hub: View): Splits;
   /** The clusters of a service that get no clients, and therefore cannot replace one that goes into maintenance. */
   withheld?(hub: View, namespace: string, service: string): readonly ClusterId[];
-  /** True if a declared cluster was drained before its record was lost. */
-  wasDrained?(hub: View, id: ClusterId): boolean;
   prepareCheck?(hub: View, check: Check): Check;
   /** Adds fields to every update of an edge's mirror. */
   describeCatalog?(hub: View): Partial<CatalogUpdate>;

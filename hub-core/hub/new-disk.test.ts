@@ -178,17 +178,10 @@ test.each([
   world.run(1_000);
   servers.boot("c");
   const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
-  const mustWait = (clusterId: string): boolean => {
-    const reply = api.ask("c", { kind: "cluster-register", cluster: { clusterId, ...offer }, assigned: true });
-    return !reply.ok && reply.problem.code === "hub_starting";
-  };
-  const early = ["manual", "unknown"].map(mustWait);
-  world.run(kind ? 3_000 : 30_000);
-  expect(mustWait("manual")).toBe(false);
-  world.run(1_000);
+  answerOf(api.ask("c", { kind: "cluster-register", cluster: { clusterId: "manual", ...offer }, assigned: true }));
+  world.run(kind ? 4_000 : 31_000);
   for (const { registry } of world.hubs.values())
     expect(registry.catalog.cluster("manual")?.record.draining).toBe(draining);
-  expect(early).toEqual([true, false]);
 });
 
 test.each([

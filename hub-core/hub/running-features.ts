@@ -80,10 +80,6 @@ export class RunningFeatures {
     return this.#all.flatMap((feature) => feature.withheld?.(this.view, namespace, service) ?? []);
   }
 
-  wasDrained(id: ClusterId): boolean {
-    return this.#all.some((feature) => feature.wasDrained?.(this.view, id));
-  }
-
   readonly prepareCheck = (check: Check): Check =>
     this.#all.reduce((prepared, feature) => feature.prepareCheck?.(this.view, prepared) ?? prepared, check);
 

@@ -85,7 +85,6 @@ export function openRegistry(hub: Hub, { options, records, random }: Setup): Reg
     records,
     recordChanged: (change) => hub.features.recordChanged(change),
     withheld: (namespace, service) => hub.features.withheld(namespace, service),
-    wasDrained: (id) => hub.features.wasDrained(id),
     relay: (...sent) => hub.lean.relay(...sent),
     isStorageFull: () => hub.storage.shortage !== null,
     replica: identity.replica,

@@ -16,6 +16,13 @@ type Samples<T extends { readonly kind: string }> = {
   };
 };
 
+const decisions = {
+  drain: { at: 1, isOn: true },
+  instanceDrain: { registration: 2, at: 3, isOn: false },
+  window: { at: 4, period: { startsAt: 5, endsAt: 6 } },
+  others: [{ namespace: "a", upTo: 7, hasLost: true }],
+};
+
 export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = {
   hub: {
     sample: {
@@ -88,6 +95,8 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       reportsReadiness: false,
       expiringToken: { fingerprint: 26, expiresAt: 27 },
       failingEndpoints: [{ index: 28, reason: "s" }],
+      decisions,
+      heldSince: 29,
     },
     bytes: {
       1: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01010168090a010b016901016a01035b315d04016b0c010dd4160f01ca0201111214",
@@ -96,11 +105,22 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       7: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca020111120013140015011617",
       8: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca02011112001314001501161701016c01016d01016e035b315d011801016f01010170017101017219",
       11: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca02011112001314001501161701016c01016d01016e035b315d011801016f010101700171010172190100011a1b011c0173",
+      14: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca02011112001314001501161701016c01016d01016e035b315d011801016f010101700171010172190100011a1b011c0173010101010203000401050601016107011d",
     },
   },
   tombstone: {
-    sample: { clusterId: "a", incarnation: 1, deletedAt: 2, offer: "b" },
-    bytes: { 1: "0301610102", 11: "03016101020162" },
+    sample: {
+      clusterId: "a",
+      incarnation: 1,
+      deletedAt: 2,
+      offer: "b",
+      removal: { namespace: "c", registration: 3, at: 4, keptUntil: 5, decisions },
+    },
+    bytes: { 1: "0301610102", 11: "03016101020162", 14: "03016101020162010163030405010101020300040105060101610701" },
+  },
+  decision: {
+    sample: { clusterId: "a", incarnation: 0, namespace: "b", decisions },
+    bytes: { 1: "09", 2: "0900", 14: "290161000162010101020300040105060101610701" },
   },
   "hub-state": { sample: { hubId: "a", incarnation: 1, state: "left", since: 2 }, bytes: { 1: "040161010402" } },
   links: {
@@ -449,7 +469,7 @@ export const MESSAGES: Samples<Message> = {
             key: "b",
             priority: "bulk",
             expiresAt: 5,
-            body: { kind: "tombstone", clusterId: "c", incarnation: 6, deletedAt: 7, offer: "d" },
+            body: { kind: "tombstone", clusterId: "c", incarnation: 6, deletedAt: 7, offer: "d", removal: null },
           },
           hops: 8,
           gap: 9,
@@ -461,6 +481,7 @@ export const MESSAGES: Samples<Message> = {
       1: "1e01020301016104016202010503016306070809",
       11: "1e010203010161040162020105030163060701640809",
       12: "1e01020301016104016202010503016306070164080901",
+      14: "1e0102030101610401620201050301630607016400080901",
     },
   },
   "gossip-have": {
@@ -494,7 +515,7 @@ export const MESSAGES: Samples<Message> = {
             key: "c",
             priority: "bulk",
             expiresAt: 7,
-            body: { kind: "tombstone", clusterId: "d", incarnation: 8, deletedAt: 9, offer: "e" },
+            body: { kind: "tombstone", clusterId: "d", incarnation: 8, deletedAt: 9, offer: "e", removal: null },
           },
           hops: 10,
         },
@@ -505,6 +526,7 @@ export const MESSAGES: Samples<Message> = {
       1: "290102030161040501016206016302010703016408090a",
       11: "2901020301610405010162060163020107030164080901650a",
       12: "2901020301610405010162060163020107030164080901650a01",
+      14: "290102030161040501016206016302010703016408090165000a01",
     },
   },
   "test-receipts": {
@@ -519,9 +541,13 @@ export const MESSAGES: Samples<Message> = {
       to: "b",
       hops: 2,
       purpose: "hand-back",
-      clusters: [{ kind: "tombstone", clusterId: "c", incarnation: 3, deletedAt: 4, offer: "d" }],
+      clusters: [{ kind: "tombstone", clusterId: "c", incarnation: 3, deletedAt: 4, offer: "d", removal: null }],
     },
-    bytes: { 1: "3201016101620201010301630304", 11: "32010161016202010103016303040164" },
+    bytes: {
+      1: "3201016101620201010301630304",
+      11: "32010161016202010103016303040164",
+      14: "3201016101620201010301630304016400",
+    },
   },
   assigned: {
     sample: { assignment: 1, from: "a", to: "b", hops: 2, taken: ["c"], refused: ["d"] },

@@ -30,12 +30,14 @@ import {
   uint,
   union,
 } from "./codec.ts";
+import { decisions, period } from "./decisions.ts";
 import { type Carried, coreKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 import {
   AGENT_TOKENS_SINCE,
   CHECK_OPTIONS_SINCE,
   COMPACTION_SINCE,
+  DECISIONS_SINCE,
   DECLARATIONS_SINCE,
   ENDPOINT_HEALTH_SINCE,
   EVIDENCE_SINCE,
@@ -233,7 +235,7 @@ export const clusterRecord = coreKind({
   recovery: "withdraw",
   fields: {
     clusterId: id,
-    /** Increases when the cluster changes owner or is registered again after a deletion. The highest incarnation wins. */
+    /** Increases when the cluster changes owner or is registered again after a deletion. */
     incarnation: uint,
     /** The hub with which the cluster registered. An adopted cluster is handed back to this hub. */
     homeHub: id,
@@ -256,18 +258,16 @@ export const clusterRecord = coreKind({
     inFlight: uint,
     /** Round-trip time from the owner hub to the cluster, measured by health checks. */
     checkRttMs: nullable(rtt),
-    maintenance: nullable(struct({ startsAt: uint, endsAt: uint })),
+    /** This field, `draining` and `directedAt` follow from `decisions`. */
+    maintenance: nullable(period),
     /** True if draining was requested, even while `state` shows `maintenance`. */
     draining: since(2, bool, false),
-    /**
-     * Time of the last registration, drain or maintenance request. It always exceeds earlier known values, so that the
-     * latest request wins.
-     */
+    /** The stamp of the last registration, drain or maintenance request. */
     directedAt: since(2, uint, 0),
     updatedAt: uint,
     /** False after an adoption, until the new owner has checked the cluster or received its heartbeat. */
     verified: since(2, bool, true),
-    /** The `directedAt` of the last registration, which overrides an earlier removal. 0 means unknown. */
+    /** The stamp of the registration, which is also its identity. 0 means unknown. */
     registeredAt: since(7, uint, 0),
     /** The cluster's own `deregister_after`, where 0 means never. Null if the hub's setting applies. */
     deregisterAfterMs: since(7, nullable(uint), null),
@@ -289,6 +289,10 @@ export const clusterRecord = coreKind({
       list(struct({ index: uint, reason: text(REASON_BYTES) }), MAX_ENDPOINTS),
       [],
     ),
+    /** Null if an older hub has written or forwarded the record. */
+    decisions: since(DECISIONS_SINCE, nullable(decisions), null),
+    /** The stamp of the first registration of this id in this namespace. */
+    heldSince: since(DECISIONS_SINCE, uint, 0),
   },
 });
 
@@ -310,7 +314,38 @@ const tombstone = coreKind({
     deletedAt: uint,
     /** The cluster's services and addresses (see `DeclaredClusters.offerOf`), `declared` if it was declared, or empty. */
     offer: since(AGENT_TOKENS_SINCE, text(3 * OFFER_CHARS), ""),
+    /** Null if an older hub has written or forwarded the tombstone. */
+    removal: since(
+      DECISIONS_SINCE,
+      nullable(
+        struct({
+          namespace: id,
+          /** The tombstone ends the registrations up to this stamp. */
+          registration: uint,
+          at: uint,
+          /** A registration before this time inherits the operator's drain and window. */
+          keptUntil: uint,
+          decisions,
+        }),
+      ),
+      null,
+    ),
   },
+});
+
+/** Carries decisions from a hub that does not own the cluster, until the owner's record has them. */
+const decisionRecord = coreKind({
+  tag: 41,
+  since: DECISIONS_SINCE,
+  key: { prefix: "cluster/", fits: (key, { clusterId }) => key === recordKeys.cluster(clusterId) },
+  lifetime: "withdrawable",
+  isCompacted: true,
+  storage: "whole",
+  quota: "catalog",
+  reach: "everywhere",
+  recovery: "republish",
+  /** `incarnation` is that of the withdrawal for which the record also stands. */
+  fields: { clusterId: id, incarnation: uint, namespace: id, decisions },
 });
 
 /**
@@ -515,6 +550,7 @@ export const CORE_KINDS = {
   hub: hubRecord,
   cluster: clusterRecord,
   tombstone,
+  decision: decisionRecord,
   "hub-state": hubStateRecord,
   links: linksRecord,
   latency: latencyRecord,
@@ -544,7 +580,8 @@ export const recordBody: Codec<RecordBody> = {
   write: (w, body) => {
     // An older hub would take the callers' time for a report, and apply it to other services.
     const firstVersion = body.kind === "latency" && body.callers > 0 ? EVIDENCE_SINCE : rulesOf(body).since;
-    if (w.version < firstVersion) coreBody.write(w, { kind: "withdrawn", incarnation: 0 });
+    const incarnation = body.kind === "decision" ? body.incarnation : 0;
+    if (w.version < firstVersion) coreBody.write(w, { kind: "withdrawn", incarnation });
     else if (body.kind === "carried") body.of.codec.write(w, body.record);
     else coreBody.write(w, body);
   },
@@ -558,6 +595,7 @@ export type HubRecord = Extract<RecordBody, { kind: "hub" }>;
 export type DataCentre = NonNullable<HubRecord["dataCentre"]>;
 export type ClusterRecord = Extract<RecordBody, { kind: "cluster" }>;
 export type ClusterTombstone = Extract<RecordBody, { kind: "tombstone" }>;
+export type ClusterDecision = Extract<RecordBody, { kind: "decision" }>;
 export type Withdrawal = Extract<RecordBody, { kind: "withdrawn" }>;
 export type HubStateRecord = Extract<RecordBody, { kind: "hub-state" }>;
 export type LinksRecord = Extract<RecordBody, { kind: "links" }>;
@@ -697,4 +735,6 @@ export const CLUSTER_DEFAULTS = {
   reportsReadiness: null,
   expiringToken: null,
   failingEndpoints: [],
+  decisions: null,
+  heldSince: 0,
 } as const satisfies Partial<ClusterRecord>;

@@ -22,12 +22,13 @@
  *    `echoed` of confirmations, and assignments of declared clusters.
  * 13: Says that the hub's edge outlasts the leases on revocations before it acknowledges one.
  *    Adds a hub's `dataCentre`, the `areBounds` of its links, and a latency's `callers`.
+ * 14: Adds the record `decision`, a cluster's `decisions` and `heldSince`, and a tombstone's `removal`.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.
  */
 export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 13;
+export const NEWEST_VERSION = 14;
 export const AGENT_TOKENS_SINCE = 11;
 export const COMPRESSION_SINCE = 2;
 export const ADVANCE_SINCE = 3;
@@ -46,8 +47,10 @@ export const REGIONS_SINCE = 11;
 export const LEAN_SINCE = 12;
 export const REVOCATION_LEASES_SINCE = 13;
 export const EVIDENCE_SINCE = 13;
-/** The version of the catalog slices that are stored. The previous build must read them after a rollback. */
-export const STORED_SLICE_VERSION = 12;
+export const DECISIONS_SINCE = 14;
+/** The newest version of the previous release, which must read the stored records and slices after a rollback. */
+export const RELEASED_VERSION = 12;
+export const STORED_SLICE_VERSION = RELEASED_VERSION;
 
 export interface VersionRange {
   readonly oldest: number;

@@ -130,6 +130,8 @@ export function clusterItem({ owner, vouched, record }: ClusterView): Extract<It
     declaredIn: 0,
     reportsReadiness: null,
     expiringToken: null,
+    decisions: null,
+    heldSince: 0,
   };
   return { kind: "cluster", owner, vouched, record: slim };
 }

@@ -120,6 +120,7 @@ test("REG-100: a tombstone that an older build stored with an expiry still suppr
     incarnation: 2 ** 20 - 1,
     deletedAt: world.now + 1,
     offer: "",
+    removal: null,
   } as const;
   const about = { origin: "r1-l1", seq: node.seqCeiling - 1, key: "cluster/a", priority: "urgent" } as const;
   const bytes = Uint8Array.of(3, ...encode(rumorCodec, { ...about, expiresAt: world.now + DAY, body }, 3));

@@ -132,7 +132,7 @@ test("REG-74: a late assignment does not override a newer request", () => {
   expect(recordAt(world, "g").state).toBe("draining");
 });
 
-test("REG-74: a new owner with only the reduced record applies it and yields to the hub with the full record", () => {
+test("REG-74: a hub that has only the reduced record of a later registration does not publish an earlier one", () => {
   const world = new World({ hubs: planet(2, 1) });
   world.run(100);
   world.register("r2-l1", "a", { metadata: { team: "blue" } });
@@ -144,8 +144,9 @@ test("REG-74: a new owner with only the reduced record applies it and yields to 
   world.kill("r2-l1");
   world.run(700);
   assignLate(world, "r1-l1", late);
-  const taken = { state: "draining", endpoints: [{ url: "http://elsewhere", weight: 1 }], metadata: { team: "blue" } };
+  const taken = { state: "draining", endpoints: [{ url: "http://elsewhere", weight: 1 }] };
   expect(recordAt(world, "r1-l1")).toMatchObject(taken);
+  expect(world.registry("r1-l1").owns("a")).toBe(false);
   world.start("r2-l1");
   world.run(20_000);
   expect(everywhere(world)).toEqual(new Set(["r2-l1 draining"]));

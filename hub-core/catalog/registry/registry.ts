@@ -45,9 +45,11 @@ import { RegionOutlines } from "./merged/outlines.ts";
 import { isChangingOwner } from "./merged/owner-change.ts";
 import { formAt, isSource, storeFor } from "./merged/store-view.ts";
 import { Upkeep } from "./merged/upkeep.ts";
+import { stampAfter } from "./model/merge.ts";
 import { type Assign, type Assigned, Assignments, type Relayed } from "./owned/assignments.ts";
 import { ClusterTombstones } from "./owned/cluster-tombstones.ts";
 import { Compaction } from "./owned/compaction.ts";
+import { DecisionPublisher } from "./owned/decision-publisher.ts";
 import { DeclaredClusters } from "./owned/declared-clusters.ts";
 import type { UsedToken } from "./owned/expiring-token.ts";
 import { LogRecovery } from "./owned/log-recovery.ts";
@@ -66,7 +68,7 @@ import { RecordStore } from "./records/record-store.ts";
 import type { StateReader } from "./records/state-reader.ts";
 import { StoredDeletions } from "./records/stored-deletions.ts";
 import { clusterAnswer, registryStatus } from "./requests/answers.ts";
-import { ClusterWrites } from "./requests/cluster-writes.ts";
+import { ClusterWrites, keptFor } from "./requests/cluster-writes.ts";
 import { IdempotentWrites } from "./requests/idempotent-writes.ts";
 import { getService, listClusters, listServices } from "./requests/listing.ts";
 import type { RegistryRequest, WriteOptions } from "./requests/registry-requests.ts";
@@ -99,8 +101,6 @@ export interface RegistryOptions {
   readonly records: readonly RecordKind[];
   /** Called for each change to a record of those kinds, including this hub's own. */
   recordChanged?(change: RecordChange): void;
-  /** True if a declared cluster was drained when its record was last seen. */
-  wasDrained?(id: ClusterId): boolean;
   isStorageFull?(): boolean;
   readonly relay?: Relayed;
   /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
@@ -127,6 +127,7 @@ export class Registry {
   readonly pastDeletions: StoredDeletions | null;
   readonly declared: DeclaredClusters;
   readonly #tombstones: ClusterTombstones;
+  readonly #decisions: DecisionPublisher;
   readonly #compaction: Compaction;
   readonly #assignments: Assignments;
   readonly #opinions: OpinionExchange;
@@ -198,7 +199,7 @@ export class Registry {
       succession,
       confirmer: this.confirmations,
       past: this.pastDeletions,
-      release: (id, ctx) => owned.has(id) && owned.release(id, ctx),
+      drop: (id, now) => owned.drop(id, now),
       offerOf: (record) => this.declared.offerOf(record),
       isAbroad: (hub) => outlines.isAbroad(hub),
     });
@@ -235,6 +236,8 @@ export class Registry {
       formerPeers: options.formerPeers,
       childGraceMs: adoptAfterMs + CHILD_GRACE_MS,
     });
+    const decisions = new DecisionPublisher({ self, catalog, log, owned, tombstones, withdrawnTtlMs: tombstoneTtlMs });
+    this.#decisions = decisions;
     this.#orphanProber = new OrphanRegionProber({
       self,
       catalog,
@@ -255,7 +258,6 @@ export class Registry {
       recoveryMs,
       compaction: this.#compaction,
     });
-    const { wasDrained } = this.#o;
     const declared = new DeclaredClusters({
       self,
       config,
@@ -266,7 +268,6 @@ export class Registry {
       draining,
       lacksDetails,
       hasLogOf: (hub) => this.hasLogOf(hub),
-      wasDrained,
     });
     this.declared = declared;
     this.#spares = new SpareRecords({
@@ -277,6 +278,7 @@ export class Registry {
       log,
       owned,
       declared,
+      decisions,
       hasLogOf: (hub) => this.hasLogOf(hub),
     });
     const { withheld } = options;
@@ -286,6 +288,7 @@ export class Registry {
       catalog,
       owned,
       declared,
+      decisions,
       tombstones,
       metrics,
       draining,
@@ -323,7 +326,7 @@ export class Registry {
   }
 
   owns(id: ClusterId): boolean {
-    return this.#owned.has(id);
+    return this.#owned.isOwner(id);
   }
 
   /** Returns what a lean hub of this region lacks about the clusters, and with `withServices` about their services. */
@@ -332,17 +335,16 @@ export class Registry {
     return claimsAbroad(this.#catalog, all, (hub) => this.outlines.isAbroad(hub));
   }
 
-  /** Returns the records of this region's lean hubs that have lost to a claim which those hubs cannot see. */
+  /** Returns the records of this region's lean hubs that conflict with a record which those hubs cannot see. */
   unseenDefeats(): Defeat[] {
     const catalog = this.#catalog;
     const isAbroad = (hub: HubId): boolean => this.outlines.isAbroad(hub);
     return [...catalog.contested].flatMap((id) =>
-      catalog.claims
-        .losers(id)
+      [...catalog.claims.duties(id).keys()]
         .filter((hub) => !isAbroad(hub) && isLean(catalog.hub(hub)) && !catalog.directory.isGone(hub))
         .filter(() => catalog.claims.of(id).some(({ origin }) => isAbroad(origin)))
         .map((hub) => {
-          const key = `${hub} ${catalog.hub(hub)?.incarnation} ${id} ${catalog.claims.highestIncarnation(id)}`;
+          const key = `${hub} ${catalog.hub(hub)?.incarnation} ${id} ${catalog.claims.highestIncarnation(id)} ${stampAfter(catalog.claims.entry(id), 0)}`;
           return { hub, id, key };
         }),
     );
@@ -362,7 +364,7 @@ export class Registry {
   borrow(claims: LentClaims, ctx: Context, act?: () => void): void {
     const lacking = claims.filter(({ origin, key }) => isClusterKey(key) && !this.#store.newest(origin, key));
     for (const { origin, key, body } of lacking) this.#catalog.changed(origin, key, body, ctx.now);
-    this.#yieldLost(ctx);
+    this.#decisions.settle(ctx);
     act?.();
     for (const { origin, key } of lacking) this.#catalog.changed(origin, key, null, ctx.now);
     this.#settle(ctx);
@@ -422,11 +424,6 @@ export class Registry {
   /** True if `synced` may bring records back. */
   get hasUndecidedSpares(): boolean {
     return this.#spares.isUndecided;
-  }
-
-  /** True if a registration would inherit a drain or a window that may have ended while this hub was stopped. */
-  isHoldInDoubt(id: ClusterId, now: Millis): boolean {
-    return this.#spares.isHoldInDoubt(id, now) && !this.declared.refusal(id);
   }
 
   /** Call once the hub has all records that its peers can give it. */
@@ -582,6 +579,11 @@ export class Registry {
     return this.#catalog.claims.highestIncarnation(clusterId) > 0;
   }
 
+  /** Returns the namespace of a cluster that has left, while its drain or window is kept. */
+  keptFor(id: ClusterId, now: Millis): string | undefined {
+    return keptFor(this.#catalog, id, now);
+  }
+
   /** Returns when a hub was last reported to have left, or 0. */
   leftAt(hubId: HubId): Millis {
     return this.#catalog.directory.leftAt(hubId);
@@ -619,7 +621,7 @@ export class Registry {
 
   nextDeadline(): Millis {
     return Math.min(
-      this.#catalog.hasLost || this.#store.hasVoid ? 0 : Number.POSITIVE_INFINITY,
+      this.#catalog.hasDue || this.#store.hasVoid ? 0 : Number.POSITIVE_INFINITY,
       this.#recovery.nextDeadline(),
       this.outlines.nextDeadline(),
       this.#owned.nextDeadline(),
@@ -706,7 +708,7 @@ export class Registry {
   #settle(ctx: Context): void {
     const { now } = ctx;
     this.outlines.review(now);
-    this.#yieldLost(ctx);
+    this.#decisions.settle(ctx);
     this.#tombstones.review(ctx);
     this.#spares.review(ctx);
     if (this.#seenDirectory !== this.#catalog.directory.version) {
@@ -724,18 +726,5 @@ export class Registry {
     this.#handBack.review(now);
     this.#evacuation.review(now);
     this.selfRecords.review(ctx);
-  }
-
-  #yieldLost(ctx: Context): void {
-    const { claims } = this.#catalog;
-    const { hubId } = this.#o.self;
-    for (const clusterId of this.#catalog.takeLost()) {
-      const rival = claims.winner(clusterId)?.origin ?? null;
-      const better = claims.shouldReclaim(hubId, clusterId);
-      const keeps = better || this.#owned.knowsBetter(clusterId, ctx);
-      if (keeps) this.#owned.reclaim(clusterId, ctx);
-      else this.#owned.release(clusterId, ctx);
-      ctx.log("info", keeps ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });
-    }
   }
 }

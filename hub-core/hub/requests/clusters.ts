@@ -4,7 +4,7 @@ import type { Caller } from "../../base/caller.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { covers, foreignName } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
-import type { Reply } from "../../base/problem.ts";
+import { type Reply, refused } from "../../base/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
 import type { RegistryRequest } from "../../catalog/registry/index.ts";
 import type { Hub } from "../hub.ts";
@@ -43,9 +43,7 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
       ),
     // A cluster that returns adds little to what was stored before.
     needsRoom: ({ registry }, { cluster }) => !registry.remembers(cluster.clusterId),
-    // As the latest request, the registration would override an undrain that this hub has missed (REG-104).
-    needsSync: ({ registry, now }, { cluster, onlyIfSynced = false }) =>
-      registry.isHoldInDoubt(cluster.clusterId, now) || onlyIfSynced,
+    needsSync: (_, { onlyIfSynced = false }) => onlyIfSynced,
     subject: ({ cluster: { clusterId }, restored }) => ({
       clusterId,
       withServices: restored !== undefined && (restored.draining || restored.maintenance !== null),
@@ -118,7 +116,11 @@ function change(action: string | null): Rules<Hub, OfCluster> {
     ...URGENT_WRITE,
     audit: action === null ? null : ({ clusterId }) => ({ action, target: clusterId }),
     subject,
-    access: inClustersNamespace,
+    access: (request, limit, hub) => {
+      const kept = hub.registry.keptFor(request.clusterId, hub.now);
+      if (kept === undefined || covers(limit, kept)) return inClustersNamespace(request, limit, hub);
+      return refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`);
+    },
     // Another hub may own the cluster by now.
     needsSync: (_, { onlyIfSynced = false }) => onlyIfSynced,
     answer,

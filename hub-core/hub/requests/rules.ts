@@ -8,7 +8,7 @@ import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { ClusterId } from "../../base/types.ts";
-import type { Registry } from "../../catalog/registry/index.ts";
+import { hasLostTo, idTaken, type Registry } from "../../catalog/registry/index.ts";
 import { MAX_PAGE_BYTES } from "../../protocols/state/strong/index.ts";
 import type { Asked } from "../contract.ts";
 import type { Subject } from "../lean/claims.ts";
@@ -129,8 +129,9 @@ export function inClustersNamespace(
   limit: Namespaces,
   { registry }: { readonly registry: Pick<Registry, "catalog"> },
 ): Reply | null {
-  const held = registry.catalog.cluster(clusterId)?.record.namespace;
-  if (held === undefined || covers(limit, held)) return null;
+  const record = registry.catalog.cluster(clusterId)?.record;
+  if (!record || covers(limit, record.namespace)) return null;
+  if (hasLostTo(record, (namespace) => covers(limit, namespace))) return idTaken(clusterId);
   return beyondToken(`cluster ${clusterId} belongs to another namespace`, limit);
 }
 

@@ -7,7 +7,7 @@ import type { Context, ReplyContext } from "../../base/machine/outbox.ts";
 import { isPublicHost } from "../../base/network/public-host.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
-import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { Host, States } from "../../hub/feature.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { recordValue, typeOf } from "../declaration/dns-values.ts";
@@ -34,7 +34,6 @@ import {
 import { type HostName, keyOf, newestFlag, nextRevision, publishedAfter, Reports } from "./reports.ts";
 import { RollCall } from "./roll-call.ts";
 import {
-  DRAINED,
   type KeptHost,
   keptHostsOf,
   lacksCertificate,
@@ -219,12 +218,6 @@ export class Dns {
     return [...this.#hosts.values()].some(
       (kept) => kept.clusters && kept.namespace === namespace && kept.service === service && this.pauseOf(kept).isOn,
     );
-  }
-
-  wasDrained(id: ClusterId): boolean {
-    return [...this.#hosts.values()]
-      .flatMap((kept) => (kept.clusters ? this.#reports.merged(kept).targets : []))
-      .some(({ server, drain }) => server === id && drain === DRAINED);
   }
 
   takeOver(present: Declaration, wanted: Declaration): TakeOver | undefined {

@@ -29,7 +29,6 @@ export const dns: Feature<"dns", "canaries" | "declarations"> = {
   review: (hub, ctx) => hub.dns.review(ctx),
   nextDeadline: (hub) => hub.dns.nextDeadline(),
   recordChanged: (hub, { origin, key, body }) => hub.dns.changed(origin, key, body),
-  wasDrained: (hub, id) => hub.dns.wasDrained(id),
   events: {
     checked: (hub, { token, outcome }) => hub.dns.checked(token, outcome, hub.now),
     "checked-outside": (hub, { token, results }) => {

@@ -3,14 +3,13 @@
  * small batches to avoid a burst. A cluster that fits nowhere stays unchecked and is retried.
  */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
-import { type HubView, isLean } from "../../../base/machine/catalog-view.ts";
+import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import { MAX_ASSIGNED } from "../../../base/wire/registry-messages.ts";
 import type { Catalog } from "../merged/catalog.ts";
-import { withLatestRequest } from "../merged/latest-request.ts";
 import type { Assignments } from "../owned/assignments.ts";
 import type { OwnedClusters } from "../owned/owned-clusters.ts";
 import { newOwnerOf } from "../owned/placement.ts";
@@ -119,7 +118,7 @@ export class Adoption {
     orphans: readonly { readonly owner: HubView; readonly record: ClusterRecord }[],
     ctx: Context,
   ): "none" | "more" | "waiting" {
-    const { self, catalog, owned, assignments, metrics } = this.#o;
+    const { self, owned, assignments, metrics } = this.#o;
     const offers = new Map<HubId, ClusterRecord[]>();
     const batch = Math.min(MAX_ASSIGNED, assignments.room);
     let placed = 0;
@@ -136,9 +135,7 @@ export class Adoption {
         owned.take(record, ctx);
         metrics.count("registry_clusters_adopted_total");
       } else {
-        // A lean hub would miss a later request in a losing record of another region.
-        const offered = isLean(target) ? withLatestRequest(record, catalog, self) : record;
-        offers.set(target.hubId, [...(offers.get(target.hubId) ?? []), offered]);
+        offers.set(target.hubId, [...(offers.get(target.hubId) ?? []), record]);
       }
       ctx.log("info", "cluster_assigned", { cluster_id: record.clusterId, from: owner.hubId, to: target.hubId });
     }

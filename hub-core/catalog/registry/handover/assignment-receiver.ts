@@ -39,8 +39,8 @@ export class AssignmentReceiver {
 
   #take(record: ClusterRecord, purpose: Assign["purpose"], ctx: Context): boolean {
     const { self, owned, catalog, draining } = this.#o;
-    if (owned.has(record.clusterId)) return true;
-    if (catalog.claims.highestIncarnation(record.clusterId) > record.incarnation) return false;
+    if (owned.isOwner(record.clusterId)) return true;
+    if (!catalog.claims.wouldWin({ ...record, incarnation: record.incarnation + 1 })) return false;
     if (!owned.hasRoom || draining()) return false;
     if (purpose === "declaration") owned.register(record, ctx, true);
     // A lean hub does not have the sender's record.

@@ -27,7 +27,8 @@ import {
 import { ChangeJournal } from "../../view/change-journal.ts";
 import { measuringPlace } from "../../view/position-of.ts";
 import { ServiceIndex } from "../../view/service-index.ts";
-import { type Claim, ClusterIndex } from "./cluster-index.ts";
+import type { Published } from "../conversion/records.ts";
+import { ClusterIndex } from "./cluster-index.ts";
 import { HubDirectory } from "./hub-directory.ts";
 
 /** Catalog versions reserved per incarnation. This leaves room for 2²¹ incarnations in a safe integer. */
@@ -50,8 +51,8 @@ export class Catalog implements CatalogView {
   readonly #links = new Map<HubId, LinksRecord>();
   readonly #latencies = new Map<string, { readonly origin: HubId; readonly record: LatencyRecord }>();
   readonly #summaries = new Map<HubId, SummaryRecord>();
-  /** Own clusters for which another hub's claim has won. Their records must be withdrawn. */
-  readonly #lost = new Set<ClusterId>();
+  /** The clusters for which this hub has a duty (see `ClusterIndex.duties`). */
+  readonly #due = new Set<ClusterId>();
   readonly #contested = new Set<ClusterId>();
   /** When a hub that counts as gone last took a cluster back. */
   readonly #reclaimedAt = new Map<HubId, Millis>();
@@ -124,12 +125,12 @@ export class Catalog implements CatalogView {
     return Math.max(this.directory.changedAt(hub), this.#reclaimedAt.get(hub) ?? 0);
   }
 
-  /** The clusters of which some hub has a losing record. */
+  /** The clusters for which some hub has a duty. */
   get contested(): ReadonlySet<ClusterId> {
     return this.#contested;
   }
 
-  /** Increases whenever a record may have lost. */
+  /** Increases whenever a hub may have got a duty. */
   get contestsVersion(): number {
     return this.#contestsVersion;
   }
@@ -198,15 +199,15 @@ export class Catalog implements CatalogView {
     return this.#sortedIds;
   }
 
-  /** Returns and clears the list of own clusters that another hub has claimed. */
-  takeLost(): ClusterId[] {
-    const lost = [...this.#lost];
-    this.#lost.clear();
-    return lost;
+  /** Returns and clears the list of clusters for which this hub has a duty. */
+  takeDue(): ClusterId[] {
+    const due = [...this.#due];
+    this.#due.clear();
+    return due;
   }
 
-  get hasLost(): boolean {
-    return this.#lost.size > 0;
+  get hasDue(): boolean {
+    return this.#due.size > 0;
   }
 
   /** Applies a change in an origin's log. `body` is null if the key was removed. */
@@ -222,7 +223,9 @@ export class Catalog implements CatalogView {
         return this.#touched(body.updatedAt, now);
       case "tombstone":
         this.#claim(origin, body.clusterId, body, now);
-        return this.#touched(body.deletedAt, now);
+        return this.#touched(body.removal?.at ?? body.deletedAt, now);
+      case "decision":
+        return this.#claim(origin, body.clusterId, body, now);
       case "hub-state":
         this.directory.setReport(origin, body.hubId, body, now);
         return this.#touched(body.since, now);
@@ -263,15 +266,15 @@ export class Catalog implements CatalogView {
     this.#version += 1;
   }
 
-  #claim(origin: HubId, clusterId: ClusterId, body: Claim["body"] | null, now: Millis): void {
+  #claim(origin: HubId, clusterId: ClusterId, body: Published["body"] | null, now: Millis): void {
     const held = this.#views.get(clusterId);
     const hasChanged = this.claims.set(origin, clusterId, body);
-    const losers = this.claims.losers(clusterId);
-    if (losers.includes(this.#self)) this.#lost.add(clusterId);
-    else this.#lost.delete(clusterId);
-    if (losers.length > 0) this.#contested.add(clusterId);
+    const duties = this.claims.duties(clusterId);
+    if (duties.has(this.#self)) this.#due.add(clusterId);
+    else this.#due.delete(clusterId);
+    if (duties.size > 0) this.#contested.add(clusterId);
     else this.#contested.delete(clusterId);
-    if (losers.length > 0) this.#contestsVersion += 1;
+    if (duties.size > 0) this.#contestsVersion += 1;
     if (!hasChanged) return;
     if (held && held.owner !== origin && this.#views.get(clusterId)?.owner === origin && this.directory.isGone(origin))
       this.#reclaimedAt.set(origin, now);

@@ -1,14 +1,17 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { endOfLifetime, startOfLifetime } from "../conversion/lifetime.ts";
+import { byIncarnation, type Published as Claim } from "../conversion/records.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
-import { beats, type Claim, ClusterIndex } from "./cluster-index.ts";
-import { endOfLifetime, startOfLifetime } from "./lifetime.ts";
+import { ClusterIndex } from "./cluster-index.ts";
+
+const beats = (a: Claim, b: Claim) => byIncarnation(a, b) > 0;
 
 const record = (origin: string, incarnation: number): Claim => {
   return { origin, body: clusterRecord({ clusterId: "x", incarnation }) };
 };
 const tombstone = (origin: string, incarnation: number): Claim => {
-  return { origin, body: { kind: "tombstone", clusterId: "x", incarnation, deletedAt: 0, offer: "" } };
+  return { origin, body: { kind: "tombstone", clusterId: "x", incarnation, deletedAt: 0, offer: "", removal: null } };
 };
 const withdrawal = (origin: string, incarnation: number): Claim => {
   return { origin, body: { kind: "withdrawn", incarnation } };
@@ -17,7 +20,7 @@ const claim = fc
   .tuple(fc.constantFrom(record, tombstone, withdrawal), fc.constantFrom("a", "b", "c"), fc.integer({ min: 1, max: 4 }))
   .map(([make, origin, incarnation]) => make(origin, incarnation));
 
-test("REG-15: the highest incarnation wins, at equal ones a tombstone, then the higher origin", () => {
+test("REG-15: among records without stamps, the highest incarnation wins, at equal ones a tombstone, then the higher origin", () => {
   expect(beats(record("a", 2), record("b", 1))).toBe(true);
   expect(beats(record("a", 2), tombstone("b", 1))).toBe(true);
   expect(beats(tombstone("a", 1), record("b", 1))).toBe(true);
@@ -59,7 +62,9 @@ test("REG-15: the winner, its owner's list and what is lost equal a search of al
         for (const origin of ["a", "b", "c"]) {
           const own = held.get(origin)?.body.kind === "cluster";
           expect(index.ownedBy(origin).includes("x")).toBe(best?.origin === origin && own);
-          expect(index.losers("x").includes(origin)).toBe(own && best?.origin !== origin);
+          expect(index.duties("x").get(origin) === "yield").toBe(
+            own && best?.origin !== origin && best?.body.kind !== "withdrawn",
+          );
         }
         if (best?.body.kind !== "tombstone") continue;
         expect(index.suppresses(best.body)).toBe([...held.values()].some(({ body }) => body.kind === "cluster"));

@@ -1,26 +1,31 @@
 /**
- * Resolves conflicting records of one cluster. The highest incarnation wins. At equal incarnations a tombstone beats a
- * record, which beats a withdrawal, and then the higher origin id wins. The order is total, so hubs with the same
- * records agree.
- *
- * A cluster's view is that of the winning claim, except while a live owner has yet to answer a blind adoption (REG-151).
+ * Holds the hubs' records of each cluster, and shows what they give when merged. A cluster's view is that of the winning
+ * record, except while a live owner has yet to answer a blind adoption (REG-151).
  */
 
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
-import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
-import type { ClusterRecord, ClusterTombstone, Withdrawal } from "../../../base/wire/catalog.ts";
+import type { ClusterId, HubId } from "../../../base/types.ts";
+import type { ClusterRecord, ClusterTombstone } from "../../../base/wire/catalog.ts";
+import type { Decisions } from "../../../base/wire/decisions.ts";
 import { IdLists } from "../../view/id-lists.ts";
-import { endOfLifetime, isEndOfLifetime } from "./lifetime.ts";
+import { endOfLifetime } from "../conversion/lifetime.ts";
+import {
+  byIncarnation,
+  decisionsOf,
+  hasDecisions,
+  mergeRecords,
+  type Published,
+  withDecisions,
+} from "../conversion/records.ts";
+import { decisionsIn, type Entry, holderOf, isSame, outranks } from "../model/merge.ts";
 
-export interface Claim {
-  readonly origin: HubId;
-  readonly body: ClusterRecord | ClusterTombstone | Withdrawal;
-}
+/** An owner must `absorb` what other records have in addition. Another hub must `yield`, and withdraw its record. */
+export type Duty = "absorb" | "yield";
 
 export class ClusterIndex {
   readonly #views = new Map<ClusterId, ClusterView>();
-  /** A cluster's claims, with the winner first. The usual cluster has one record, and its view stands for that claim. */
-  readonly #disputed = new Map<ClusterId, readonly Claim[]>();
+  /** A cluster's records, with the winner first. The usual cluster has one record, and its view stands for that. */
+  readonly #disputed = new Map<ClusterId, readonly Published[]>();
   readonly #ownedBy = new IdLists();
   readonly #self: HubId;
   readonly #isGone: (hub: HubId) => boolean;
@@ -35,11 +40,12 @@ export class ClusterIndex {
     return this.#views;
   }
 
-  /** Returns true if the winning claim or the view has changed. */
-  set(origin: HubId, clusterId: ClusterId, body: Claim["body"] | null): boolean {
+  /** Returns true if the winning record or the view has changed. */
+  set(origin: HubId, clusterId: ClusterId, body: Published["body"] | null): boolean {
     const former = this.of(clusterId);
-    const claims = former.filter((claim) => claim.origin !== origin).concat(body ? [{ origin, body }] : []);
-    if (claims.length > 1) claims.sort((a, b) => (beats(a, b) ? -1 : 1));
+    const claims = winnerFirst(
+      former.filter((claim) => claim.origin !== origin).concat(body ? [{ origin, body }] : []),
+    );
     if (claims.length > (claims[0]?.body.kind === "cluster" ? 1 : 0)) this.#disputed.set(clusterId, claims);
     else this.#disputed.delete(clusterId);
     return this.review(clusterId, claims) || former[0] !== claims[0];
@@ -49,7 +55,7 @@ export class ClusterIndex {
   review(clusterId: ClusterId, claims = this.of(clusterId)): boolean {
     const held = this.#views.get(clusterId);
     const shown = this.#awaitedOwner(held, claims) ?? claims[0];
-    const view = shown?.body.kind === "cluster" ? this.#viewOf(shown.origin, shown.body) : undefined;
+    const view = shown?.body.kind === "cluster" ? this.#viewOf(shown.origin, asDecided(shown.body, claims)) : undefined;
     if (view?.record === held?.record && view?.owner === held?.owner && view?.vouched === held?.vouched) return false;
     if (view) this.#views.set(clusterId, view);
     else this.#views.delete(clusterId);
@@ -58,7 +64,7 @@ export class ClusterIndex {
   }
 
   /** Returns the claim of the owner in `held`, if that owner is about to withdraw it or to reclaim the cluster. */
-  #awaitedOwner(held: ClusterView | undefined, claims: readonly Claim[]): Claim | undefined {
+  #awaitedOwner(held: ClusterView | undefined, claims: readonly Published[]): Published | undefined {
     const [best] = claims;
     if (claims.length < 2 || !held?.vouched || this.#isGone(held.owner) || best?.origin === this.#self)
       return undefined;
@@ -72,71 +78,74 @@ export class ClusterIndex {
     return isBlind && best?.body.kind === "cluster" ? best.body : undefined;
   }
 
-  winner(clusterId: ClusterId): Claim | undefined {
+  winner(clusterId: ClusterId): Published | undefined {
     return this.of(clusterId)[0];
   }
 
   /** Returns 0 for an unknown cluster. */
   highestIncarnation(clusterId: ClusterId): number {
-    return this.of(clusterId)[0]?.body.incarnation ?? 0;
+    return Math.max(0, ...this.of(clusterId).map(({ body }) => body.incarnation));
   }
 
-  /** Returns the time of the latest registration, drain, maintenance request or removal of the cluster, or 0. */
-  latestDirection(clusterId: ClusterId): Millis {
-    const claims = this.of(clusterId);
-    return claims.reduce((latest, { body }) => Math.max(latest, directedAt(body)), 0);
+  /** Merges the cluster's records, together with one that is not published. */
+  entry(clusterId: ClusterId, more?: Published["body"]): Entry {
+    return mergeRecords([...this.of(clusterId), ...(more ? [{ origin: "", body: more }] : [])]);
   }
 
-  /**
-   * True if the hub's losing record contains a later client request than the winning record of the same lifetime or
-   * the winning deregistration, or was registered after a user's removal or after the winning record of a newer
-   * lifetime, or comes from a newer declaration.
-   */
-  shouldReclaim(hub: HubId, clusterId: ClusterId): boolean {
-    const claims = this.of(clusterId);
-    const own = claims.find(({ origin }) => origin === hub)?.body;
-    const best = claims[0]?.body;
-    if (own?.kind !== "cluster") return false;
-    if (best?.kind === "tombstone")
-      return (isEndOfLifetime(best.incarnation) ? own.registeredAt : own.directedAt) > best.deletedAt;
-    if (best?.kind !== "cluster") return false;
-    if (hasLaterRequest(own, best) || hasLaterRegistration(own, best)) return true;
-    return own.declaredIn > best.declaredIn && own.directedAt >= best.directedAt;
+  /** True if the record would win, even against an equal one. */
+  wouldWin(record: ClusterRecord): boolean {
+    const entry = this.entry(record.clusterId, record);
+    const { kind, hub } = entry.get(record.namespace)?.claim ?? {};
+    return holderOf(entry) === record.namespace && kind === "owned" && hub === "";
   }
 
-  /**
-   * Returns the claim of the same lifetime with the latest client request, if that is later than the one in `record`.
-   */
-  claimWithLaterRequest(record: ClusterRecord): { readonly origin: HubId; readonly body: ClusterRecord } | undefined {
-    let latest: { readonly origin: HubId; readonly body: ClusterRecord } | undefined;
-    for (const { origin, body } of this.of(record.clusterId)) {
-      if (body.kind === "cluster" && hasLaterRequest(body, latest?.body ?? record)) latest = { origin, body };
+  /** Returns the merged decisions, if the winning record lacks some and could keep them. */
+  unabsorbed(clusterId: ClusterId): { readonly namespace: string; readonly decisions: Decisions } | undefined {
+    const best = this.winner(clusterId)?.body;
+    const kept = best?.kind === "tombstone" && best.removal?.keptUntil ? best.removal : undefined;
+    const namespace = best?.kind === "cluster" ? best.namespace : kept?.namespace;
+    if (namespace === undefined) return undefined;
+    const decisions = decisionsIn(this.entry(clusterId), namespace);
+    const hasAll = best?.kind === "cluster" ? hasDecisions(best, decisions) : kept && isSame(kept.decisions, decisions);
+    return hasAll ? undefined : { namespace, decisions };
+  }
+
+  /** Returns what each hub must do, so that one record remains which has all decisions (REG-17). */
+  duties(clusterId: ClusterId): ReadonlyMap<HubId, Duty> {
+    const [best, ...beaten] = this.#disputed.get(clusterId) ?? [];
+    if (!best || beaten.length === 0 || !isClaim(best)) return NO_DUTIES;
+    const duties = new Map<HubId, Duty>();
+    const lacksDecisions = this.unabsorbed(clusterId) !== undefined;
+    // Older hubs compare only incarnations. If this record were withdrawn too early, they could withdraw the winner too.
+    const isAbove = (other: Published): boolean => best.body.kind === "cluster" && byIncarnation(other, best) > 0;
+    if (lacksDecisions || beaten.some(isAbove)) duties.set(best.origin, "absorb");
+    for (const other of beaten) {
+      const { kind } = other.body;
+      if (kind === "cluster" ? !isAbove(other) : kind === "decision" && !lacksDecisions)
+        duties.set(other.origin, "yield");
     }
-    return latest;
+    return duties;
   }
 
-  /** True if some hub's record would be in service without this tombstone. */
-  suppresses({ clusterId, incarnation }: ClusterTombstone): boolean {
-    const claims = this.of(clusterId);
-    return claims.some(({ body }) => body.kind === "cluster" && body.incarnation <= incarnation);
+  /** True if some hub's record would apply again without this tombstone. */
+  suppresses(tombstone: ClusterTombstone): boolean {
+    return this.of(tombstone.clusterId).some((other) => {
+      if (other.body.kind !== "cluster") return other.body.kind === "decision";
+      return winnerFirst([other, { origin: "", body: tombstone }])[0] !== other;
+    });
   }
 
-  /** True if one of these hubs has a claim that suppresses everything that this tombstone does. */
-  isCovered({ clusterId, incarnation }: ClusterTombstone, by: (hub: HubId) => boolean): boolean {
-    return this.of(clusterId).some(
-      ({ origin, body }) => by(origin) && body.incarnation >= incarnation + (body.kind === "tombstone" ? 0 : 1),
-    );
+  /** True if one of these hubs has a record that suppresses everything that this tombstone does. */
+  isCovered(tombstone: ClusterTombstone, by: (hub: HubId) => boolean): boolean {
+    const theirs = this.of(tombstone.clusterId).filter(({ origin }) => by(origin));
+    const before = mergeRecords(theirs);
+    const after = mergeRecords([...theirs, { origin: "", body: tombstone }]);
+    return [...after].every(([namespace, { claim }]) => !outranks(claim, before.get(namespace)?.claim ?? null));
   }
 
   /** Returns the hubs whose records say that they own the cluster. */
   claimants(clusterId: ClusterId): HubId[] {
     return this.of(clusterId).flatMap(({ origin, body }) => (body.kind === "cluster" ? [origin] : []));
-  }
-
-  /** Returns the hubs that have a record of the cluster which another hub's claim beats. */
-  losers(clusterId: ClusterId): HubId[] {
-    const beaten = this.#disputed.get(clusterId)?.slice(1) ?? [];
-    return beaten.flatMap(({ origin, body }) => (body.kind === "cluster" ? [origin] : []));
   }
 
   ownedBy(hub: HubId): readonly ClusterId[] {
@@ -148,7 +157,7 @@ export class ClusterIndex {
   }
 
   /** Returns the cluster's claims, with the winner first. */
-  of(clusterId: ClusterId): readonly Claim[] {
+  of(clusterId: ClusterId): readonly Published[] {
     const view = this.#views.get(clusterId);
     return this.#disputed.get(clusterId) ?? (view ? [{ origin: view.owner, body: view.record }] : []);
   }
@@ -172,40 +181,47 @@ export class ClusterIndex {
 /** The hubs of an isolate share equal records (see `SharedValues`), and so can share equal views of them. */
 const sharedViews = new WeakMap<ClusterRecord, ClusterView>();
 
-export function beats(a: Claim, b: Claim): boolean {
-  if (a.body.incarnation !== b.body.incarnation) return a.body.incarnation > b.body.incarnation;
-  if (a.body.kind !== b.body.kind) return RANK[a.body.kind] < RANK[b.body.kind];
-  return a.origin > b.origin;
+const NO_DUTIES: ReadonlyMap<HubId, Duty> = new Map();
+
+function isClaim({ body }: Published): boolean {
+  return body.kind === "cluster" || body.kind === "tombstone";
 }
 
-const RANK = { tombstone: 0, cluster: 1, withdrawn: 2 } as const;
+/** A withdrawal with the highest incarnation announces a record that is on its way, and hides the others until then. */
+function winnerFirst(claims: Published[]): Published[] {
+  const [highest] = claims.sort((a, b) => byIncarnation(b, a));
+  if (claims.length < 2 || !highest || !isClaim(highest)) return claims;
+  const entry = mergeRecords(claims);
+  const owner = entry.get(holderOf(entry) ?? "")?.claim?.hub;
+  const winner = claims.find(({ origin }) => origin === owner) ?? claims.find(({ body }) => body.kind === "tombstone");
+  return winner ? [winner, ...claims.filter((claim) => claim !== winner)] : claims;
+}
 
-/** True if `best` has taken a working cluster from `former` without a client's request, and has not seen it work. */
-function isBlindTo(best: Claim | undefined, { body: former }: Claim): boolean {
+/** Shows a drain or a window that has begun, before the owner has learned of it. Only the owner can show its end. */
+function asDecided(record: ClusterRecord, claims: readonly Published[]): ClusterRecord {
+  const decisions = claims.length > 1 && decisionsIn(mergeRecords(claims), record.namespace);
+  if (!decisions || hasDecisions(record, decisions)) return record;
+  const decided = withDecisions(record, decisions);
+  const { at, period } = decisions.window;
+  const hasBegun = period !== null && period.startsAt <= at && at > decisionsOf(record).window.at;
+  if (hasBegun) return { ...decided, state: "maintenance", reason: IN_MAINTENANCE };
+  return decided.draining && record.state !== "maintenance"
+    ? { ...decided, state: "draining", reason: DRAINED }
+    : decided;
+}
+
+export const IN_MAINTENANCE = "maintenance by plan";
+export const DRAINED = "drained by request";
+
+/** True if `best` has taken a working registration from `former`, and has not seen it work. */
+function isBlindTo(best: Published | undefined, { body: former }: Published): boolean {
   const adopted = best?.body;
   if (adopted?.kind !== "cluster" || former.kind !== "cluster" || !works(former) || works(adopted)) return false;
   const isSameLife = endOfLifetime(adopted.incarnation) === endOfLifetime(former.incarnation);
-  return isSameLife && adopted.directedAt <= former.directedAt && adopted.declaredIn <= former.declaredIn;
+  const isSameDefinition = adopted.registeredAt <= former.registeredAt && adopted.declaredIn <= former.declaredIn;
+  return isSameLife && isSameDefinition && adopted.namespace === former.namespace;
 }
 
 function works({ verified, state }: ClusterRecord): boolean {
   return verified && (state === "passing" || state === "warning");
-}
-
-function hasLaterRequest(a: ClusterRecord, b: ClusterRecord): boolean {
-  // 0 means unknown: the record passed through a hub of an older version, which drops this field.
-  if (b.directedAt === 0) return false;
-  return a.directedAt > b.directedAt && endOfLifetime(a.incarnation) === endOfLifetime(b.incarnation);
-}
-
-/** A registration that follows `b`'s also follows the removal that began `b`'s lifetime, so lifetimes do not matter. */
-function hasLaterRegistration(a: ClusterRecord, b: ClusterRecord): boolean {
-  // Declarations decide about their own clusters. A record from an older build has no time of registration.
-  if (a.declaredIn > 0 || b.declaredIn > 0 || b.registeredAt === 0) return false;
-  return a.registeredAt > b.registeredAt && a.directedAt > b.directedAt;
-}
-
-function directedAt(body: Claim["body"]): Millis {
-  if (body.kind === "tombstone") return body.deletedAt;
-  return body.kind === "cluster" ? body.directedAt : 0;
 }

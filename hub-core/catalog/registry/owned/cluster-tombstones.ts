@@ -10,9 +10,12 @@ import { type Refusal, refused } from "../../../base/problem.ts";
 import { hash32 } from "../../../base/random.ts";
 import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
+import type { Decisions } from "../../../base/wire/decisions.ts";
+import { isEndOfLifetime } from "../conversion/lifetime.ts";
+import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
 import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
-import { endOfLifetime, isEndOfLifetime } from "../merged/lifetime.ts";
+import { decisionsIn, type Stamp, stampAfter } from "../model/merge.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { StoredDeletions } from "../records/stored-deletions.ts";
 import type { Succession } from "./succession.ts";
@@ -26,7 +29,7 @@ export interface ClusterTombstonesOptions {
   readonly confirmer: Confirmer;
   /** Null unless the hub is a node. */
   readonly past: StoredDeletions | null;
-  release(id: ClusterId, ctx: Context): void;
+  drop(id: ClusterId, now: Millis): void;
   offerOf(record: ClusterRecord): string;
   isAbroad(hub: HubId): boolean;
 }
@@ -73,16 +76,61 @@ export class ClusterTombstones implements TombstoneHolder {
     return refused(507, "capacity_exhausted", detail, { limits: { unconfirmed_removals: this.usage } });
   }
 
-  /**
-   * Removes every record of the cluster up to `incarnation`. A deregistration is dated back to the last request that
-   * this hub knows of, so that it yields to any other one (REG-38).
-   */
-  publish(clusterId: ClusterId, incarnation: number, ctx: Context): void {
-    const directedAt = this.#o.catalog.claims.latestDirection(clusterId);
-    const deletedAt = isEndOfLifetime(incarnation) ? Math.max(ctx.now, directedAt) : directedAt;
-    const record = this.#o.catalog.cluster(clusterId)?.record;
-    const offer = record?.declaredIn ? WAS_DECLARED : record ? this.#o.offerOf(record) : "";
-    this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, null, ctx);
+  /** An operator's removal ends every registration so far, with the drain and the window. */
+  remove(id: ClusterId, namespace: string, ctx: Context): void {
+    const entry = this.#o.catalog.claims.entry(id);
+    const at = stampAfter(entry, ctx.now);
+    const decisions = { ...decisionsIn(entry, namespace), drain: { at, isOn: false }, window: { at, period: null } };
+    this.#end(id, { namespace, registration: at, keptUntil: 0, decisions }, ctx);
+  }
+
+  /** Ends one registration. The operator's drain and window wait for the next one, unless the cluster was declared. */
+  leave(record: ClusterRecord, registration: Stamp, ctx: Context): void {
+    const { clusterId, namespace, declaredIn } = record;
+    const keptMs = record.deregisterAfterMs ?? this.#o.config.deregisterAfterMs;
+    const keptUntil = declaredIn > 0 ? 0 : keptMs === 0 ? Number.MAX_SAFE_INTEGER : Math.floor(ctx.now + keptMs);
+    const entry = this.#o.catalog.claims.entry(clusterId);
+    const decisions = decisionsIn(entry, namespace);
+    this.#end(
+      clusterId,
+      { namespace, registration: registration || stampAfter(entry, ctx.now), keptUntil, decisions },
+      ctx,
+    );
+  }
+
+  /** Ends only this hub's claim, so that the removal yields to a concurrent adoption (REG-38). */
+  expire(record: ClusterRecord, ctx: Context): void {
+    const { clusterId, namespace, incarnation, registeredAt, directedAt: deletedAt } = record;
+    const decisions = decisionsOf(record);
+    const removal = {
+      namespace,
+      registration: Math.floor(registeredAt),
+      at: Math.floor(ctx.now),
+      keptUntil: 0,
+      decisions,
+    };
+    this.#publish(
+      { kind: "tombstone", clusterId, incarnation, deletedAt, offer: this.#offerOf(record), removal },
+      null,
+      ctx,
+    );
+  }
+
+  /** Replaces the decisions that this hub's tombstone keeps. */
+  amend(body: ClusterTombstone, decisions: Decisions, ctx: Context): void {
+    this.#publish({ ...body, removal: body.removal && { ...body.removal, decisions } }, null, ctx);
+  }
+
+  #end(id: ClusterId, removal: Omit<Removal, "at">, ctx: Context): void {
+    const { catalog, drop } = this.#o;
+    const offer = this.#offerOf(catalog.cluster(id)?.record);
+    const highest = catalog.claims.highestIncarnation(id);
+    drop(id, ctx.now);
+    this.#publish(tombstoneOf(id, highest, { ...removal, at: Math.floor(ctx.now) }, offer), null, ctx);
+  }
+
+  #offerOf(record: ClusterRecord | undefined): string {
+    return record?.declaredIn ? WAS_DECLARED : record ? this.#o.offerOf(record) : "";
   }
 
   /** Older builds let a tombstone expire unconfirmed. They published it as urgent, which a confirmed one never is. */
@@ -95,7 +143,7 @@ export class ClusterTombstones implements TombstoneHolder {
   /** Call for every change of a cluster's record. `rumor` is undefined if the record was dropped. */
   changed(origin: HubId, key: string, rumor: Rumor | undefined, now: Millis): void {
     const body = rumor?.body;
-    if (body && "clusterId" in body && (this.#o.past || body.kind === "tombstone" || origin === this.#o.self))
+    if (body && "clusterId" in body && (this.#o.past || this.#o.log.newest(key)?.body.kind === "tombstone"))
       this.#unreviewed.add(body.clusterId);
     const held = this.#unconfirmed.get(origin) ?? new Map<string, ClusterTombstone>();
     const before = held.size;
@@ -108,33 +156,23 @@ export class ClusterTombstones implements TombstoneHolder {
     if (held.size !== before || (this.#size > 0 && rumor?.body.kind !== "cluster")) this.#o.confirmer.changed(now);
   }
 
-  /** Stores users' removals, and repeats one that a record of an earlier registration has undone. */
+  /** Stores users' removals, and repeats one that an earlier copy of a disk has undone (FENCE-6). */
   review(ctx: Context): void {
-    const { catalog, past } = this.#o;
+    const { catalog, log, past } = this.#o;
     for (const id of this.#unreviewed) {
-      const { origin, body } = catalog.claims.winner(id) ?? {};
+      const body = catalog.claims.winner(id)?.body;
       if (body?.kind === "tombstone" && isEndOfLifetime(body.incarnation) && body.deletedAt > this.removedAt(id))
         past?.storeRemoval(body, ctx);
-      if (body?.kind !== "cluster" || !this.hasRoom) continue;
-      const removal = this.#undoneRemoval(body, origin === this.#o.self, ctx.now);
-      if (!removal) continue;
-      this.#o.release(id, ctx);
-      this.#publish(removal, null, ctx);
+      // The next registration has the drain and the window now, and may end them.
+      const own = log.newest(recordKeys.cluster(id));
+      if (own?.body.kind === "tombstone" && own.expiresAt === heldUntil(own.body) && body !== own.body)
+        this.#publish(own.body, this.#expiryOf(own.body, ctx.now), ctx);
+      const stored = body?.kind === "cluster" && this.hasRoom && past?.removalOf(id);
+      if (!stored || !undoes(body, stored, ctx.now)) continue;
+      this.#o.drop(id, ctx.now);
+      this.#publish(stored, null, ctx);
     }
     this.#unreviewed.clear();
-  }
-
-  /**
-   * An earlier copy of a disk can undo a removal whose tombstone has gone (FENCE-6). A record can also outrank a later
-   * removal, because its hub gave it a new lifetime to beat an earlier one (REG-60).
-   */
-  #undoneRemoval(winner: ClusterRecord, isOwn: boolean, now: Millis): ClusterTombstone | undefined {
-    const stored = this.#o.past?.removalOf(winner.clusterId);
-    if (stored && winner.incarnation <= stored.incarnation && precedes(winner, stored, now)) return stored;
-    for (const { body } of isOwn ? this.#o.catalog.claims.of(winner.clusterId) : [])
-      if (body.kind === "tombstone" && isRequested(body) && precedes(winner, body, now))
-        return { ...body, incarnation: endOfLifetime(winner.incarnation) };
-    return undefined;
   }
 
   /** A new registration must be dated after this time, even if the clock was set back. */
@@ -156,10 +194,10 @@ export class ClusterTombstones implements TombstoneHolder {
 
   collect(ctx: Context): void {
     const { now } = ctx;
-    const { catalog, config, confirmer } = this.#o;
+    const { catalog, confirmer } = this.#o;
     for (const body of this.#own()) {
       if (confirmer.isConfirmed(fingerprintOf(body), true) && !catalog.claims.suppresses(body))
-        this.#publish(body, now + config.tombstoneTtlMs, ctx);
+        this.#publish(body, this.#expiryOf(body, now), ctx);
     }
     this.#adoptOrphans(ctx);
     const ripeAt = this.#oldestRipeAt();
@@ -189,8 +227,15 @@ export class ClusterTombstones implements TombstoneHolder {
     }
   }
 
+  #expiryOf(body: ClusterTombstone, now: Millis): Millis {
+    const isLast = this.#o.catalog.claims.winner(body.clusterId)?.origin === this.#o.self;
+    return Math.max(now + this.#o.config.tombstoneTtlMs, isLast ? heldUntil(body) : 0);
+  }
+
   #oldestRipeAt(): Millis {
-    return Math.min(...this.#own().map(({ deletedAt }) => deletedAt)) + this.#o.config.tombstoneTtlMs;
+    return (
+      Math.min(...this.#own().map(({ deletedAt, removal }) => removal?.at ?? deletedAt)) + this.#o.config.tombstoneTtlMs
+    );
   }
 
   #own(): ClusterTombstone[] {
@@ -203,14 +248,12 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 }
 
-/** A hub may apply a declaration long after it was made, so the time of that removal says nothing about a user's intent. */
-function isRequested({ incarnation, offer }: ClusterTombstone): boolean {
-  return isEndOfLifetime(incarnation) && offer !== WAS_DECLARED;
-}
-
 /** Declarations decide about their own clusters. A record from an older build has no time of registration. */
-function precedes({ declaredIn, registeredAt }: ClusterRecord, { deletedAt }: ClusterTombstone, now: Millis): boolean {
-  return declaredIn === 0 && registeredAt > 0 && registeredAt <= deletedAt && deletedAt <= now;
+function undoes(record: ClusterRecord, { incarnation, deletedAt, removal }: ClusterTombstone, now: Millis): boolean {
+  const { declaredIn, registeredAt, namespace } = record;
+  if (declaredIn > 0 || record.incarnation > incarnation || (removal?.namespace ?? namespace) !== namespace)
+    return false;
+  return registeredAt > 0 && registeredAt <= deletedAt && deletedAt <= now;
 }
 
 function fingerprintOf({ clusterId, incarnation }: ClusterTombstone): number {

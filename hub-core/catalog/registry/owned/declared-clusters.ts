@@ -20,13 +20,20 @@ import {
 } from "../../../base/types.ts";
 import { asCarried, type ClusterRecord, isGone, OFFER_CHARS } from "../../../base/wire/catalog.ts";
 import type { Catalog } from "../merged/catalog.ts";
+import { stampAfter } from "../model/merge.ts";
 import type { Assignments } from "./assignments.ts";
 import { type ClusterPlace, placeOf } from "./cluster-place.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 import { nearestFirst } from "./placement.ts";
 import { PlacementRound, placeKey } from "./placement-round.ts";
-import { type ClusterRegistration, checkSize, recordOf, validateRegistration } from "./registration.ts";
+import {
+  type ClusterRegistration,
+  checkSize,
+  inheritedDecisions,
+  recordOf,
+  validateRegistration,
+} from "./registration.ts";
 
 /** The clusters that one version of a namespace declares. */
 export interface DeclaredSet {
@@ -47,7 +54,6 @@ export interface DeclaredClustersOptions {
   draining(): boolean;
   lacksDetails(): boolean;
   hasLogOf(hub: HubId): boolean;
-  readonly wasDrained?: ((id: ClusterId) => boolean) | undefined;
 }
 
 interface Wanted {
@@ -198,14 +204,16 @@ export class DeclaredClusters {
     const { self, config, catalog, owned } = this.#o;
     const { clusterId } = cluster;
     const former = catalog.cluster(clusterId)?.record;
+    const namespace = cluster.namespace ?? DEFAULT_NAMESPACE;
     const record = recordOf(cluster, {
       self: self.hubId,
       ...(place ?? this.#placeOf(cluster, former)),
       incarnation: catalog.claims.highestIncarnation(clusterId) + 1,
       known: owned.record(clusterId),
       former,
-      // This is no request of a user, so it must not outrank a drain or a removal that this hub has not seen.
-      directedAt: former?.directedAt || catalog.claims.latestDirection(clusterId) + 1,
+      // This is no request of a user, so it must not outrank a removal that this hub has not seen.
+      registration: former?.registeredAt || stampAfter(catalog.claims.entry(clusterId), 0),
+      decisions: inheritedDecisions(catalog, clusterId, namespace, now),
       config: config.registry,
       now,
     });
@@ -307,9 +315,9 @@ export class DeclaredClusters {
   #register({ cluster, stamp }: Wanted, view: ClusterView | undefined, since: Millis, pass: Pass, ctx: Context): void {
     const { now } = ctx;
     const { placement, offers, awaitsLogs } = pass;
-    const { self, catalog, owned, assignments } = this.#o;
+    const { self, owned, assignments } = this.#o;
     const { clusterId } = cluster;
-    const isOwn = owned.has(clusterId);
+    const isOwn = owned.isOwner(clusterId);
     const hasJustVanished = since > this.#changedAt && now < since + VANISHED_MS;
     const mayWait = view ? !this.#isLeftBehind(view.owner, now) : awaitsLogs || hasJustVanished;
     if (!isOwn && mayWait) return;
@@ -329,11 +337,8 @@ export class DeclaredClusters {
       pass.room -= 1;
     }
     const record = present ?? this.recordFor(cluster, stamp, now, place);
-    // After a restart, the record of an owner that is away is missing.
-    const inheritsDrain = !catalog.claims.winner(clusterId) && this.#o.wasDrained?.(clusterId);
-    const inherited = inheritsDrain ? { ...record, draining: true } : record;
-    if (offered) return void offered.push({ ...inherited, homeHub: owner });
-    owned.register(inherited, ctx, this.#open.size > CHANGES_AT_ONCE);
+    if (offered) return void offered.push({ ...record, homeHub: owner });
+    owned.register(record, ctx, this.#open.size > CHANGES_AT_ONCE);
     ctx.log("info", "declared_cluster_registered", { cluster_id: clusterId });
   }
 
@@ -344,12 +349,12 @@ export class DeclaredClusters {
   }
 
   #remove({ owner, record }: ClusterView, ctx: Context): void {
-    const { self, catalog, owned, tombstones } = this.#o;
+    const { self, catalog, tombstones } = this.#o;
     const isOrphan = catalog.directory.isGone(owner) || this.#isLeftBehind(owner, ctx.now);
     const full = (): HubView[] => this.#informedHubs(ctx.now).filter((hub) => !isLean(hub));
     const remover = isOrphan ? nearestFirst(full(), record.coordinates)[0]?.hubId : owner;
     if (remover === undefined || (remover !== self.hubId && !this.#actsFor(remover)) || !tombstones.hasRoom) return;
-    owned.remove(record.clusterId, ctx);
+    tombstones.leave(record, Math.floor(record.registeredAt), ctx);
     ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });
   }
 

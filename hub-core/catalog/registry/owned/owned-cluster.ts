@@ -10,7 +10,9 @@ import { AGENT_LEAVES, NO_HEARTBEAT } from "../../../base/time/agent-silence.ts"
 import { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState, OfferedService } from "../../../base/wire/catalog.ts";
+import type { Decisions } from "../../../base/wire/decisions.ts";
 import type { Priority } from "../../../base/wire/record-kind.ts";
+import { decisionsOf, withDecisions } from "../conversion/records.ts";
 import { type Checker, type Checking, checkersFor } from "../health/checker.ts";
 import { clusterVerdict, type HealthState, hasNewReason, isWorse, type Verdict } from "../health/cluster-health.ts";
 import { ClusterLoad } from "../health/cluster-load.ts";
@@ -20,6 +22,8 @@ import { FlapDamper } from "../health/flap-damper.ts";
 import { HeartbeatWait } from "../health/heartbeat-wait.ts";
 import { LOAD_REFRESH_MS, type LoadPacer } from "../health/load-pacer.ts";
 import { hasSameEnds, shouldPublishRtt } from "../health/round-trip.ts";
+import { DRAINED, IN_MAINTENANCE } from "../merged/cluster-index.ts";
+import { drainedBy } from "../model/merge.ts";
 
 export interface HeartbeatReport {
   readonly load?: number | undefined;
@@ -45,11 +49,6 @@ export interface Surroundings {
   mayDeregister(record: ClusterRecord): boolean;
 }
 
-interface Maintenance {
-  readonly startsAt: Millis;
-  readonly endsAt: Millis;
-}
-
 /** Minimum interval between publications when only the reason for a cluster's unhealthy state has changed. */
 const REASON_REFRESH_MS = 10_000;
 /** A time further in the future than this comes from a clock that was wrong. */
@@ -70,11 +69,9 @@ export class OwnedCluster {
   #missedHeartbeat: string | null;
   #load: ClusterLoad;
   #services: readonly OfferedService[];
-  #draining: boolean;
-  #isDrainedByAgent: boolean;
   /** A window is kept after its end, because the clock may be ahead. */
-  #maintenance: Maintenance | null;
-  #directedAt: Millis;
+  #decisions: Decisions;
+  #hasNewDecisions = false;
   #heartbeat: HeartbeatWait;
   /** The time of the last heartbeat or repeated registration that this hub has received since its start. */
   #heardAt: Millis | null = null;
@@ -123,11 +120,7 @@ export class OwnedCluster {
     this.#verified = record.verified;
     this.#load = new ClusterLoad(record, now);
     this.#services = record.services;
-    // Records of the previous protocol version have no `draining` field, only the state.
-    this.#draining = record.draining || record.state === "draining";
-    this.#isDrainedByAgent = record.reason === AGENT_LEAVES;
-    this.#maintenance = record.maintenance;
-    this.#directedAt = record.directedAt;
+    this.#decisions = decisionsOf(record);
     this.#downtime = new Downtime(record.downMs);
     this.#heldSince = now;
     this.#settledAt = now;
@@ -168,7 +161,7 @@ export class OwnedCluster {
       canonical(record.checkOptions) !== canonical(this.record.checkOptions);
     const moved = !hasSameEnds(record, this.record);
     this.record = moved ? { ...record, checkRttMs: null } : record;
-    this.#directedAt = record.directedAt;
+    this.decide(decisionsOf(record));
     this.#verified = true;
     this.#load = new ClusterLoad(record, now);
     this.#services = record.services;
@@ -234,10 +227,9 @@ export class OwnedCluster {
     return this.checkers.some(({ passedAt }) => isRecent(passedAt, 2 * healthCheck.intervalMs + healthCheck.timeoutMs));
   }
 
-  setDraining(draining: boolean, directedAt: Millis, byAgent: boolean): void {
-    this.#isDrainedByAgent = byAgent && (this.#isDrainedByAgent || !this.#draining);
-    this.#draining = draining;
-    this.#directedAt = directedAt;
+  decide(decisions: Decisions): void {
+    this.#decisions = decisions;
+    this.#hasNewDecisions = true;
   }
 
   /** Returns whether the ejections have changed. */
@@ -247,17 +239,10 @@ export class OwnedCluster {
     return JSON.stringify(before) !== JSON.stringify(this.#failing.ejected);
   }
 
-  setMaintenance(maintenance: Maintenance | null, directedAt: Millis): void {
-    this.#maintenance = maintenance;
-    this.#directedAt = directedAt;
-  }
-
-  /** Republishes the record with a higher incarnation, so that the client requests in it prevail. */
-  reclaim(incarnation: number, isDoubted: boolean, now: Millis): Announcement {
+  reclaim(incarnation: number, isDoubted: boolean, now: Millis): void {
     this.record = { ...this.record, incarnation };
     // Nothing else would test what the other hub has found.
     if (isStatic(this.record) && isDoubted) this.suspect(now);
-    return { ...this.current(now), priority: "urgent" };
   }
 
   /** Records a check result. Returns false if the check is obsolete. */
@@ -293,7 +278,9 @@ export class OwnedCluster {
     if (hasReturned && (shown.state === "critical" || this.#endpointFaults().size > 0)) this.suspect(now);
     const failure = verdict.state === "critical" ? verdict.reason : null;
     const failingEndpoints = this.#failing.next(shown ?? this.record, () => this.#endpointFaults(), failure, now);
-    this.#countDowntime(this.#wanted(verdict, now).state === "critical" && mayDeregister(this.record), now, health);
+    // An operator may have stopped the cluster on purpose. An instance that died during its own drain will not return.
+    const isExpected = this.#decisions.drain.isOn || this.#isInWindow(now);
+    this.#countDowntime(verdict.state === "critical" && !isExpected && mayDeregister(this.record), now, health);
     this.#settledAt = now;
     if (failingEndpoints) return this.#announce({ ...(shown ?? this.record), failingEndpoints }, now, "urgent");
     if (shown) return this.#announce(shown, now, "urgent");
@@ -319,7 +306,7 @@ export class OwnedCluster {
 
   /** Returns when `settle` must next be called. `OwnedClusters` schedules the checks separately. */
   wakeAt(): Millis {
-    const { startsAt, endsAt } = this.#maintenance ?? NEVER;
+    const { startsAt, endsAt } = this.#decisions.window.period ?? NEVER;
     const downUntil = this.#downtime.endsAt(this.#deregisterAfterMs);
     const inMaintenance = this.record.state === "maintenance";
     return Math.min(
@@ -411,23 +398,23 @@ export class OwnedCluster {
     if (!held && this.#heldUntil < Number.POSITIVE_INFINITY && !damped) this.#damper.relapsed(now);
     this.#heldUntil = held ? this.#damper.improvesAt(now, steps) : Number.POSITIVE_INFINITY;
     if (damped) this.#damper.spend(now);
-    const maintenance = this.#maintenance;
-    const directed = this.#directedAt !== old.directedAt || !sameWindow(maintenance, old.maintenance);
-    if (state === old.state && !damped && !directed) return null;
+    if (state === old.state && !damped && !this.#hasNewDecisions) return null;
     const changed = state === old.state ? null : { state, reason: wanted.reason, stateSince: now };
     const returns = changed && carries(state) && !carries(old.state);
     const rampUntil = returns ? { rampUntil: now + this.#config.rampUpMs } : null;
     const { reason } = state === "draining" ? wanted : old;
-    return { ...old, services, maintenance, reason, ...changed, ...rampUntil };
+    return { ...old, services, reason, ...changed, ...rampUntil };
   }
 
   #wanted(verdict: Verdict, now: Millis): { readonly state: ClusterState; readonly reason: string } {
-    const maintenance = this.#maintenance;
-    if (maintenance && maintenance.startsAt <= now && now < maintenance.endsAt)
-      return { state: "maintenance", reason: "maintenance by plan" };
-    if (this.#draining)
-      return { state: "draining", reason: this.#isDrainedByAgent ? AGENT_LEAVES : "drained by request" };
-    return verdict;
+    if (this.#isInWindow(now)) return { state: "maintenance", reason: IN_MAINTENANCE };
+    const by = drainedBy(this.#decisions, Math.floor(this.record.registeredAt));
+    return by ? { state: "draining", reason: by === "instance" ? AGENT_LEAVES : DRAINED } : verdict;
+  }
+
+  #isInWindow(now: Millis): boolean {
+    const { startsAt, endsAt } = this.#decisions.window.period ?? NEVER;
+    return startsAt <= now && now < endsAt;
   }
 
   #announce(record: ClusterRecord, now: Millis, priority: Priority): Announcement {
@@ -438,10 +425,8 @@ export class OwnedCluster {
     // Store a changed round-trip time too, because the first measurements after a restart are too high.
     const durable = priority !== "bulk" || rttMoved || (isLoaded(loaded) ? !this.#isLoadStored : this.#isLoadUnknown);
     this.record = {
-      ...loaded,
+      ...withDecisions(loaded, this.#decisions),
       checkRttMs,
-      draining: this.#draining,
-      directedAt: this.#directedAt,
       verified: this.#verified,
       downMs: this.#downtime.savedMs,
       checkViews: this.#views(),
@@ -449,6 +434,7 @@ export class OwnedCluster {
       updatedAt: this.#verified ? now : record.updatedAt,
     };
     this.#publishedAt = now;
+    this.#hasNewDecisions = false;
     this.#isLoadUnknown = false;
     this.#isFirstLoad = false;
     this.#loadDueAt = null;
@@ -492,7 +478,7 @@ export class OwnedCluster {
   }
 }
 
-const NEVER: Maintenance = { startsAt: Number.POSITIVE_INFINITY, endsAt: Number.POSITIVE_INFINITY };
+const NEVER = { startsAt: Number.POSITIVE_INFINITY, endsAt: Number.POSITIVE_INFINITY };
 
 /** True for a static registration, which has neither heartbeats nor health checks and will not be repeated. */
 function isStatic({ ttlMs, healthCheck }: ClusterRecord): boolean {
@@ -520,10 +506,6 @@ export function withoutLoad(record: ClusterRecord): ClusterRecord {
     inFlight: 0,
     services: record.services.map((service) => ({ ...service, load: 0, demand: 0 })),
   };
-}
-
-function sameWindow(a: Maintenance | null, b: Maintenance | null): boolean {
-  return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
 }
 
 /** The health that the state of a drained cluster hides. */

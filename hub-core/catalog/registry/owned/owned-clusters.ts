@@ -6,19 +6,21 @@ import type { Random } from "../../../base/random.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import { type ClusterId, invariant, type Millis } from "../../../base/types.ts";
 import { type ClusterRecord, isGone, recordKeys } from "../../../base/wire/catalog.ts";
+import type { Decisions } from "../../../base/wire/decisions.ts";
+import { decisionsOf, withDecisions } from "../conversion/records.ts";
 import { LoadPacer } from "../health/load-pacer.ts";
 import { Overflow } from "../health/overflow.ts";
 import { hasSameEnds, type Trip } from "../health/round-trip.ts";
 import { MAX_OPINIONS_ASKED } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
-import { withLatestRequest } from "../merged/latest-request.ts";
-import { endOfLifetime, startOfLifetime } from "../merged/lifetime.ts";
+import { decisionsIn } from "../model/merge.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import { expiringTokenOf, type UsedToken } from "./expiring-token.ts";
 import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
 import {
   type Announcement,
+  carries,
   type HeartbeatReport,
   OwnedCluster,
   type Readiness,
@@ -81,6 +83,11 @@ export class OwnedClusters {
     return this.#clusters.has(id);
   }
 
+  /** False while the hub's record has lost, and waits for the winner (REG-17). */
+  isOwner(id: ClusterId): boolean {
+    return this.has(id) && this.#o.catalog.claims.winner(id)?.origin === this.#o.config.hub.hubId;
+  }
+
   record(id: ClusterId): ClusterRecord | undefined {
     return this.#clusters.get(id)?.record;
   }
@@ -120,8 +127,9 @@ export class OwnedClusters {
    * Registers or updates a cluster. One of many is first checked in the next tick, because that sorts all due checks. It
    * is not urgent, because thousands of them would displace failures and drains from the queues.
    */
-  register(record: ClusterRecord, ctx: Context, isOneOfMany = false): void {
+  register(given: ClusterRecord, ctx: Context, isOneOfMany = false): void {
     const { now } = ctx;
+    const record = this.#withAllDecisions(given);
     const known = this.#clusters.get(record.clusterId);
     if (known) known.replace(record, now);
     invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
@@ -134,8 +142,9 @@ export class OwnedClusters {
 
   /** Takes over a cluster from another hub by publishing it with a higher incarnation. */
   take(offered: ClusterRecord, ctx: Context, isVouched = this.#o.catalog.cluster(offered.clusterId)?.vouched): void {
-    invariant(!this.has(offered.clusterId) && this.hasRoom, "a cluster is taken once, and only with room");
-    const record = withLatestRequest(offered, this.#o.catalog, this.#o.config.hub);
+    this.drop(offered.clusterId, ctx.now);
+    invariant(this.hasRoom, "a cluster is taken only with room");
+    const record = this.#withAllDecisions(offered);
     const incarnation = Math.max(record.incarnation, this.#o.catalog.claims.highestIncarnation(record.clusterId)) + 1;
     // An orphan's last known state stays unverified until its first check or heartbeat.
     const orphan = isVouched !== true;
@@ -144,7 +153,7 @@ export class OwnedClusters {
     const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), ctx.now);
     this.#publish({ ...cluster.current(ctx.now), priority: "urgent" }, ctx);
     // A silent cluster has no deadline that would start the count of its downtime.
-    if (record.state === "critical") this.#settle(cluster, ctx);
+    if (!carries(record.state) || record.draining || record.maintenance) this.#settle(cluster, ctx);
     this.#work(ctx);
   }
 
@@ -159,16 +168,12 @@ export class OwnedClusters {
     this.#work(ctx);
   }
 
-  setDraining(id: ClusterId, draining: boolean, ctx: Context, byAgent = false): void {
-    this.#change(id, ctx, (cluster) => cluster.setDraining(draining, this.#directionAt(id, ctx.now), byAgent));
+  decide(id: ClusterId, decisions: Decisions, ctx: Context): void {
+    this.#change(id, ctx, (cluster) => cluster.decide(decisions));
   }
 
   setEjected(all: readonly Ejection[], ctx: Context): void {
     for (const cluster of this.#clusters.values()) if (cluster.setEjected(all)) this.#settle(cluster, ctx);
-  }
-
-  setMaintenance(id: ClusterId, window: ClusterRecord["maintenance"], ctx: Context): void {
-    this.#change(id, ctx, (cluster) => cluster.setMaintenance(window, this.#directionAt(id, ctx.now)));
   }
 
   /** Publishes and stores the cluster's current record, although nothing has changed. */
@@ -194,28 +199,17 @@ export class OwnedClusters {
     this.republish(id, ctx);
   }
 
-  /** Removes the cluster permanently. The tombstone also beats concurrent handovers and adoptions. */
-  remove(id: ClusterId, ctx: Context): void {
-    this.#drop(id, ctx.now);
-    this.#o.tombstones.publish(id, endOfLifetime(this.#o.catalog.claims.highestIncarnation(id)), ctx);
-  }
-
-  /** Takes the cluster back with a higher incarnation, because we know more than the winning claim (REG-74, REG-151). */
+  /** Publishes the cluster with all decisions, and with an incarnation above all others (REG-17, REG-151). */
   reclaim(id: ClusterId, ctx: Context): void {
-    const cluster = this.#clusters.get(id);
-    invariant(cluster !== undefined, "only an owned cluster is claimed again");
     const { claims } = this.#o.catalog;
     const isDoubted = claims.blindAdoption(id) !== undefined;
-    this.#publish(cluster.reclaim(claims.highestIncarnation(id) + 1, isDoubted, ctx.now), ctx);
-  }
-
-  /** Withdraws our record, because another hub's claim has won. */
-  release(id: ClusterId, ctx: Context): void {
-    this.#drop(id, ctx.now);
-    const expiresAt = ctx.now + this.#o.config.registry.tombstoneTtlMs;
-    const incarnation = startOfLifetime(this.#o.catalog.claims.highestIncarnation(id));
-    const body = { kind: "withdrawn", incarnation } as const;
-    this.#o.log.publish({ key: recordKeys.cluster(id), body, priority: "normal", expiresAt, durable: true }, ctx);
+    const rivals = claims.of(id).filter(({ origin }) => origin !== this.#o.config.hub.hubId);
+    const lowest = Math.max(...rivals.map(({ body }) => body.incarnation)) + 1;
+    this.#change(id, ctx, (cluster) => {
+      cluster.record = this.#withAllDecisions(cluster.record);
+      cluster.decide(decisionsOf(cluster.record));
+      cluster.reclaim(Math.max(lowest, cluster.record.incarnation), isDoubted, ctx.now);
+    });
   }
 
   checked(id: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
@@ -241,7 +235,7 @@ export class OwnedClusters {
 
   /** Call after a hub has failed or returned, which can stop or start the count of a cluster's downtime. */
   hubsChanged(ctx: Context): void {
-    for (const cluster of this.#clusters.values()) if (cluster.record.state === "critical") this.#settle(cluster, ctx);
+    for (const cluster of this.#clusters.values()) if (!carries(cluster.record.state)) this.#settle(cluster, ctx);
   }
 
   nextDeadline(): Millis {
@@ -258,10 +252,10 @@ export class OwnedClusters {
     this.#work(ctx);
   }
 
-  /** Unlike a user's removal, this one yields to a concurrent adoption, drain or maintenance window. */
-  #deregister({ clusterId: id, incarnation }: ClusterRecord, ctx: Context): void {
-    this.#drop(id, ctx.now);
-    this.#o.tombstones.publish(id, incarnation, ctx);
+  #deregister(record: ClusterRecord, ctx: Context): void {
+    const id = record.clusterId;
+    this.drop(id, ctx.now);
+    this.#o.tombstones.expire(record, ctx);
     this.#o.metrics.count("registry_clusters_deregistered_total");
     ctx.log("info", "cluster_deregistered", { cluster_id: id });
     ctx.notify({ kind: "removed", action: "cluster.deregister", target: id });
@@ -301,7 +295,8 @@ export class OwnedClusters {
     return { ...record, checkRttMs: measured && hasSameEnds(measured, record) ? measured.checkRttMs : null };
   }
 
-  #drop(id: ClusterId, now: Millis): void {
+  /** Stops checking the cluster. The caller replaces its record. */
+  drop(id: ClusterId, now: Millis): void {
     const cluster = this.#clusters.get(id);
     if (!cluster) return;
     const { checkRttMs, healthCheck, coordinates } = cluster.record;
@@ -328,8 +323,10 @@ export class OwnedClusters {
     this.#o.counted(now);
   }
 
-  #directionAt(id: ClusterId, now: Millis): Millis {
-    return Math.max(now, this.#o.catalog.claims.latestDirection(id) + 1);
+  #withAllDecisions(record: ClusterRecord): ClusterRecord {
+    const entry = this.#o.catalog.claims.entry(record.clusterId, record);
+    const heldSince = Math.min(entry.get(record.namespace)?.heldSince ?? 0, Math.floor(record.registeredAt));
+    return withDecisions({ ...record, heldSince }, decisionsIn(entry, record.namespace));
   }
 
   #change(id: ClusterId, ctx: Context, change: (cluster: OwnedCluster) => void): void {

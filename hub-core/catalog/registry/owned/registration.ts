@@ -16,11 +16,14 @@ import {
 } from "../../../base/types.ts";
 import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { CheckOptions } from "../../../base/wire/check-options.ts";
+import type { Decisions } from "../../../base/wire/decisions.ts";
+import { withDecisions } from "../conversion/records.ts";
 import { BY_CHECK } from "../health/cluster-health.ts";
 import { BY_PROBE, hasSameProbes } from "../health/endpoint-probe.ts";
 import { inheritedFaults } from "../health/failing-endpoints.ts";
 import { MAX_RECORD_BYTES } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
+import { decisionsIn, type Stamp } from "../model/merge.ts";
 import { recordSize } from "../records/own-log.ts";
 import { carries } from "./owned-cluster.ts";
 
@@ -63,11 +66,27 @@ export interface RegistrationContext {
   readonly incarnation: number;
   /** The current record if this hub already owns the cluster. Its state and load are kept. */
   readonly known: ClusterRecord | undefined;
-  /** The previous record from any owner. Draining, maintenance and failures survive a new registration. */
+  /** The previous record from any owner. Its failures survive a new registration. */
   readonly former: ClusterRecord | undefined;
-  readonly directedAt: Millis;
+  readonly registration: Stamp;
+  readonly decisions: Decisions;
   readonly config: RegistryConfig;
   readonly now: Millis;
+}
+
+/** Returns the decisions that apply to the next registration. It ends those that a removal has kept for too long. */
+export function inheritedDecisions({ claims }: Catalog, id: ClusterId, namespace: string, now: Millis): Decisions {
+  const entry = claims.entry(id);
+  const decisions = decisionsIn(entry, namespace);
+  const last = claims.of(id).find(({ origin }) => origin === entry.get(namespace)?.claim?.hub)?.body;
+  if (last?.kind !== "tombstone" || now < (last.removal?.keptUntil ?? 0)) return decisions;
+  // The stamps stay as early as they can, so that the hub overrides no decision that it has not seen.
+  const { drain, window } = decisions;
+  return {
+    ...decisions,
+    drain: drain.isOn ? { at: drain.at + 1, isOn: false } : drain,
+    window: window.period ? { at: window.at + 1, period: null } : window,
+  };
 }
 
 /** Fills in defaults so that the timeout never exceeds the interval. */
@@ -84,7 +103,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
   const { known, former, now, config } = context;
   const isInUse = known !== undefined && carries(known.state);
   const urls = cluster.endpoints.map(({ url }) => url);
-  const record: ClusterRecord = {
+  const defined: ClusterRecord = {
     kind: "cluster",
     clusterId: cluster.clusterId,
     incarnation: context.incarnation,
@@ -123,13 +142,12 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     load: known?.load ?? 0,
     inFlight: known?.inFlight ?? 0,
     checkRttMs: known?.checkRttMs ?? null,
-    maintenance: former?.maintenance ?? null,
-    // A record that has passed a link of protocol version 1 shows its drain only in its state.
-    draining: former?.draining === true || former?.state === "draining",
-    directedAt: context.directedAt,
+    maintenance: null,
+    draining: false,
+    directedAt: 0,
     updatedAt: now,
     verified: true,
-    registeredAt: context.directedAt,
+    registeredAt: context.registration,
     deregisterAfterMs: cluster.deregisterAfterMs ?? null,
     downMs: 0,
     checkOptions: cluster.checkOptions ?? null,
@@ -138,7 +156,10 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     reportsReadiness: cluster.reportsReadiness ?? former?.reportsReadiness ?? null,
     expiringToken: null,
     failingEndpoints: former ? inheritedFaults(former, urls, cluster.ttlMs !== undefined) : [],
+    decisions: null,
+    heldSince: 0,
   };
+  const record = withDecisions(defined, context.decisions);
   if (known || !former || !stillFails(former, record)) return record;
   return { ...record, state: former.state, reason: former.reason, stateSince: former.stateSince };
 }

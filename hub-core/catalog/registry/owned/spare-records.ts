@@ -3,7 +3,7 @@
  * start, the hub publishes as its own those that have not come back, as it would have done at their origin's failure.
  */
 import type { Context, StoredRecord } from "../../../base/machine/outbox.ts";
-import type { ClusterId, DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import {
   type ClusterRecord,
   type ClusterTombstone,
@@ -12,12 +12,15 @@ import {
   recordKeys,
 } from "../../../base/wire/catalog.ts";
 import { DecodeError } from "../../../base/wire/codec.ts";
+import { decisionsOf, heldUntil, namespaceOf } from "../conversion/records.ts";
 import { MAX_RECORDS, MAX_STATE_RECORDS } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
+import { decisionsIn, isSame } from "../model/merge.ts";
 import { type OwnLog, readStored, SPARE_PREFIX, spareForm } from "../records/own-log.ts";
 import type { RecordStore } from "../records/record-store.ts";
 import type { StateReader } from "../records/state-reader.ts";
+import type { DecisionPublisher } from "./decision-publisher.ts";
 import type { DeclaredClusters } from "./declared-clusters.ts";
 import { withoutLoad } from "./owned-cluster.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
@@ -32,6 +35,7 @@ interface SpareRecordsOptions {
   readonly log: OwnLog;
   readonly owned: OwnedClusters;
   readonly declared: DeclaredClusters;
+  readonly decisions: DecisionPublisher;
   readonly states: StateReader;
   isStorageFull?(): boolean;
   hasLogOf(hub: HubId): boolean;
@@ -110,14 +114,6 @@ export class SpareRecords {
     }
   }
 
-  /** True if only an earlier spare says that the cluster is drained or has a window. */
-  isHoldInDoubt(clusterId: ClusterId, now: Millis): boolean {
-    const known = this.#o.catalog.claims.latestDirection(clusterId);
-    return (this.#earlier.get(recordKeys.cluster(clusterId)) ?? []).some(
-      ({ rumor: { body } }) => body.kind === "cluster" && isHeld(body, now) && body.directedAt > known,
-    );
-  }
-
   /** Publishes the earlier spares of this name if the catalog has lost their content, and deletes them. */
   decide(name: string, ctx: Context): void {
     for (const { row, rumor } of this.#earlier.get(name) ?? []) {
@@ -174,9 +170,7 @@ export class SpareRecords {
     const { store, catalog } = this.#o;
     if (isStateKey(key)) return store.newest(origin, key);
     const winner = catalog.claims.winner(key.slice(CLUSTER_PREFIX.length));
-    if (!winner || winner.body.kind === "withdrawn") return undefined;
-    const later = winner.body.kind === "cluster" ? catalog.claims.claimWithLaterRequest(winner.body) : undefined;
-    return store.newest((later ?? winner).origin, key);
+    return winner && winner.body.kind !== "withdrawn" ? store.newest(winner.origin, key) : undefined;
   }
 
   #worthKeeping(place: Place, now: Millis): Rumor | undefined {
@@ -184,21 +178,28 @@ export class SpareRecords {
     const rumor = this.#latest(place);
     if (!rumor || rumor.origin === self.hubId || rumor.expiresAt !== null) return undefined;
     const { body } = rumor;
-    if (body.kind !== "cluster") return isNode ? rumor : undefined;
+    if (body.kind === "tombstone" && heldUntil(body) > now) return rumor;
+    if (body.kind !== "cluster") return isNode && body.kind !== "decision" ? rumor : undefined;
     if (formAt(self, catalog.hub(rumor.origin)) !== "whole") return undefined;
     return isHeld(body, now) || (isNode && !returnsByItself(body)) ? rumor : undefined;
   }
 
   #rescueCluster(spare: ClusterRecord, ctx: Context): void {
-    const { catalog, owned, declared } = this.#o;
-    const { clusterId, declaredIn } = spare;
-    const best = catalog.claims.winner(clusterId)?.body;
-    if (best && spare.directedAt <= catalog.claims.latestDirection(clusterId)) return;
-    if (best && best.kind !== "cluster" && best.incarnation >= spare.incarnation) return;
+    const { catalog, owned, declared, decisions } = this.#o;
+    const { claims } = catalog;
+    const { clusterId, declaredIn, namespace } = spare;
+    const best = claims.winner(clusterId)?.body;
+    if (!claims.wouldWin({ ...spare, incarnation: 0 })) {
+      const merged = decisionsIn(claims.entry(clusterId, spare), namespace);
+      const isLacking =
+        best && namespaceOf(best) === namespace && !isSame(merged, decisionsIn(claims.entry(clusterId), namespace));
+      return isLacking ? decisions.publish(clusterId, namespace, merged, ctx) : undefined;
+    }
+    if (best?.kind === "withdrawn" && best.incarnation >= spare.incarnation) return;
     if (declaredIn > 0 && declaredIn < declared.stamp && !declared.refusal(clusterId)) return;
     if (!owned.has(clusterId) && !owned.hasRoom) return;
     // Without a rival, the incarnation stays, so that a later owner's record still wins.
-    const incarnation = Math.max(spare.incarnation, (best?.incarnation ?? 0) + 1);
+    const incarnation = Math.max(spare.incarnation, claims.highestIncarnation(clusterId) + 1);
     const verified = spare.healthCheck === null && spare.ttlMs === null;
     owned.register({ ...withoutLoad(spare), incarnation, verified }, ctx);
   }
@@ -207,9 +208,8 @@ export class SpareRecords {
   #rescueRemoval(key: string, body: ClusterTombstone, ctx: Context): void {
     const { catalog, owned, declared, log } = this.#o;
     const { clusterId } = body;
-    const isOutdated = body.deletedAt < catalog.claims.latestDirection(clusterId) || declared.refusal(clusterId);
-    if (isOutdated || catalog.claims.isCovered(body, () => true)) return;
-    if (owned.has(clusterId)) owned.release(clusterId, ctx);
+    if (declared.refusal(clusterId) || catalog.claims.isCovered(body, () => true)) return;
+    owned.drop(clusterId, ctx.now);
     log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
   }
 }
@@ -224,8 +224,9 @@ function isHeld({ draining, maintenance }: ClusterRecord, now: Millis): boolean 
 }
 
 /** False after an undrain too, which must outrank the spare of a hub that has missed it. */
-function returnsByItself({ declaredIn, ttlMs, directedAt, registeredAt }: ClusterRecord): boolean {
-  return declaredIn > 0 ? directedAt <= 1 : ttlMs !== null && directedAt <= registeredAt;
+function returnsByItself({ declaredIn, ttlMs, decisions, directedAt, registeredAt }: ClusterRecord): boolean {
+  const isDecided = decisions ? decisions.drain.at + decisions.window.at > 0 : directedAt > registeredAt;
+  return !isDecided && (declaredIn > 0 || ttlMs !== null);
 }
 
 /** Health and load cause no write, because the next owner measures them again. */
@@ -233,5 +234,6 @@ function isAlike(a: Rumor, b: Rumor): boolean {
   if (a.origin !== b.origin) return false;
   if (a.body.kind !== "cluster" || b.body.kind !== "cluster") return a.seq === b.seq;
   const [first, second] = [a.body, b.body];
-  return (["incarnation", "directedAt", "declaredIn"] as const).every((field) => first[field] === second[field]);
+  const fields = ["incarnation", "registeredAt", "declaredIn"] as const;
+  return fields.every((field) => first[field] === second[field]) && isSame(decisionsOf(first), decisionsOf(second));
 }

@@ -12,7 +12,8 @@ import {
 } from "../../../base/wire/catalog.ts";
 import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import type { Priority, RecordKind } from "../../../base/wire/record-kind.ts";
-import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import { DECISIONS_SINCE, NEWEST_VERSION, RELEASED_VERSION } from "../../../base/wire/versions.ts";
+import { heldUntil } from "../conversion/records.ts";
 import { MAX_LATENCIES, MAX_TESTS } from "../limits.ts";
 import { contentOf, type Kinds } from "./kinds.ts";
 import type { RecordStore } from "./record-store.ts";
@@ -26,7 +27,7 @@ const STORED_VERSION = 3;
 /** Records with fields that this version lacks and a restart needs. They are stored in `SECOND_VERSION` too. */
 const STORED_TWICE: ReadonlySet<RecordBody["kind"]> = new Set(["cluster", "compaction"]);
 const SECOND_VERSION = 7;
-/** The last version that added a field to the records that are kept as spares. Later ones would fail after a rollback. */
+/** The last version that added a field to the records of eventual keys. A later one would fail after a rollback. */
 const SPARE_VERSION = 11;
 /** Begins the keys of the stored rows that hold other hubs' records. */
 export const SPARE_PREFIX = "spare/";
@@ -215,7 +216,7 @@ export class OwnLog {
     const keys = this.#limited.get(kind);
     if (!keys || keys.size < limit) return true;
     if (kind === "latency") return false;
-    const [oldest = ""] = keys;
+    const oldest = this.#firstToExpire(keys, ctx.now);
     this.#o.store.drop(this.#o.self, oldest, ctx.now);
     this.forget([oldest], ctx);
     this.#o.metrics.count("registry_records_displaced_total", 1, { kind });
@@ -223,11 +224,22 @@ export class OwnLog {
     return true;
   }
 
+  /** Returns the oldest key. A tombstone that keeps a drain or a window goes last. */
+  #firstToExpire(keys: ReadonlySet<string>, now: Millis): string {
+    const [oldest = ""] = keys;
+    for (const key of keys) {
+      const body = this.newest(key)?.body;
+      if (body?.kind !== "tombstone" || heldUntil(body) <= now) return key;
+    }
+    return oldest;
+  }
+
   #limitOf(kind: RecordBody["kind"]): number | null {
     switch (kind) {
       case "tombstone":
         return this.#o.maxTombstones;
       case "withdrawn":
+      case "decision":
         return this.#o.maxWithdrawals;
       case "latency":
         return MAX_LATENCIES;
@@ -257,8 +269,11 @@ function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Ui
   const { body } = rumor;
   const { storage, since } = rulesOf(body);
   const oldest = Math.max(SECOND_VERSION, since);
-  const version = storage === "whole" ? versionFor(body, oldest) : oldest;
-  if (version > SECOND_VERSION) return { bytes: storedBytes(rumor, version - 1), newest: storedBytes(rumor, version) };
+  const version = storage === "whole" ? versionFor(body, oldest, NEWEST_VERSION) : oldest;
+  if (version > SECOND_VERSION) {
+    const older = version > RELEASED_VERSION ? versionFor(body, SECOND_VERSION, RELEASED_VERSION) : version - 1;
+    return { bytes: storedBytes(rumor, older), newest: storedBytes(rumor, version) };
+  }
   const bytes = storedBytes(rumor, STORED_VERSION);
   return STORED_TWICE.has(body.kind) ? { bytes, newest: storedBytes(rumor, version) } : { bytes };
 }
@@ -270,20 +285,23 @@ function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Ui
 export function spareForm(self: HubId, key: string, rumor: Rumor): ReturnType<typeof storedForm> {
   const body = { kind: "withdrawn", incarnation: 0 } as const;
   const expired: Rumor = { origin: self, seq: UNPUBLISHED, key, priority: "bulk", expiresAt: 1, body };
-  return { bytes: storedBytes(expired, STORED_VERSION), newest: storedBytes(rumor, SPARE_VERSION) };
+  return {
+    bytes: storedBytes(expired, STORED_VERSION),
+    newest: storedBytes(rumor, isStateKey(rumor.key) ? SPARE_VERSION : DECISIONS_SINCE),
+  };
 }
 
-/** Returns the oldest version that loses nothing that a restart needs. The next check renews `checkViews`. */
-function versionFor(record: RecordBody, oldest: number): number {
+/** Returns the oldest version that has all that a restart needs of version `newest`. The next check renews `checkViews`. */
+function versionFor(record: RecordBody, oldest: number, newest: number): number {
   const kinds = record.kind === "carried" ? [record.of] : [];
   const lasting = record.kind === "cluster" ? { ...record, checkViews: null } : record;
-  const whole = encode(recordBody, lasting, NEWEST_VERSION);
-  for (let version = oldest; version < NEWEST_VERSION; version++) {
+  const whole = encode(recordBody, lasting, newest);
+  for (let version = oldest; version < newest; version++) {
     const older = decode(recordBody, encode(recordBody, lasting, version), version, kinds) as RecordBody;
-    const reduced = encode(recordBody, older, NEWEST_VERSION);
+    const reduced = encode(recordBody, older, newest);
     if (whole.length === reduced.length && whole.every((byte, index) => byte === reduced[index])) return version;
   }
-  return NEWEST_VERSION;
+  return newest;
 }
 
 /** The protocol version goes first, so that a newer build reads what an older one stored. */

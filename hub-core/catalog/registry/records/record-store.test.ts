@@ -41,7 +41,7 @@ function rumor(origin: string, seq: number, body: RecordBody, more: Partial<Rumo
 const cluster = (clusterId: string, incarnation = 1, more: Partial<ClusterRecord> = {}) =>
   clusterRecord({ clusterId, incarnation, ...more });
 const tombstone = (clusterId: string, incarnation: number) =>
-  ({ kind: "tombstone", clusterId, incarnation, deletedAt: NOW, offer: "" }) as const;
+  ({ kind: "tombstone", clusterId, incarnation, deletedAt: NOW, offer: "", removal: null }) as const;
 
 /** Logs as hubs write them: contiguous numbers, any key at any of them. */
 const logs = fc

@@ -17,19 +17,22 @@ export const MAX_AGENT_MESSAGE_CHARS = 65_536;
 const MAX_ERRORS = 20;
 
 const seq = z.int().min(0).optional();
-const bare = <T extends string>(type: T) => z.strictObject({ type: z.literal(type), seq });
+/** The identity that the hub has given to the agent's registration. */
+const registration = z.int().min(0).max(1e15).optional();
+const bare = <T extends string>(type: T) => z.strictObject({ type: z.literal(type), seq, registration });
 
 export const agentMessageSchema = z.discriminatedUnion("type", [
   z.strictObject({
     type: z.literal("register"),
     seq,
+    registration,
     cluster: registrationSchema,
     /** Number of redirects that the agent followed to reach this hub. */
     redirects: z.int().min(0).max(16).optional(),
     reports_readiness: z.boolean().optional(),
   }),
   z.strictObject({ type: z.literal("inquire"), seq, cluster_id: registrationSchema.shape.cluster_id }),
-  z.strictObject({ type: z.literal("heartbeat"), seq, ...heartbeatSchema.shape }),
+  z.strictObject({ type: z.literal("heartbeat"), seq, registration, ...heartbeatSchema.shape }),
   bare("drain"),
   bare("undrain"),
   bare("leave"),
@@ -63,22 +66,27 @@ function withExactMetadata(message: AgentMessage, text: string): ParsedMessage {
 
 /** Converts a message to a registry request. `of` is the cluster registered on this socket. */
 export function requestIn(message: AgentMessage, of: ClusterId): ClusterWrite {
+  if (message.type === "inquire") return { kind: "cluster-check", clusterId: of };
+  const own = message.registration === undefined ? {} : { ifRegistration: message.registration };
   switch (message.type) {
     case "register": {
       const { redirects = 0, reports_readiness: reportsReadiness = false } = message;
       const sentOn = redirects > 0 ? { assigned: true, redirects } : null;
-      return { kind: "cluster-register", cluster: { ...registrationOf(message.cluster), reportsReadiness }, ...sentOn };
+      return {
+        kind: "cluster-register",
+        cluster: { ...registrationOf(message.cluster), reportsReadiness },
+        ...own,
+        ...sentOn,
+      };
     }
-    case "inquire":
-      return { kind: "cluster-check", clusterId: of };
     case "heartbeat":
-      return { kind: "cluster-heartbeat", clusterId: of, ...reportOf(message) };
+      return { kind: "cluster-heartbeat", clusterId: of, ...own, ...reportOf(message) };
     case "drain":
-      return { kind: "cluster-drain", clusterId: of, byAgent: true };
+      return { kind: "cluster-drain", clusterId: of, byAgent: true, ...own };
     case "undrain":
-      return { kind: "cluster-undrain", clusterId: of };
+      return { kind: "cluster-undrain", clusterId: of, byAgent: true, ...own };
     case "leave":
-      return { kind: "cluster-remove", clusterId: of };
+      return { kind: "cluster-remove", clusterId: of, byAgent: true, ...own };
   }
 }
 

@@ -34,8 +34,9 @@ test("AGENT-1: messages are the requests of the HTTP API, and answers have the s
   const ask = (message: object) => (says(1, message)[0] as unknown as Asking).request;
   expect(ask({ type: "heartbeat", load: 0.5, in_flight: 3 })).toMatchObject({ clusterId: "a", load: 0.5, inFlight: 3 });
   expect(ask({ type: "drain" })).toEqual({ kind: "cluster-drain", clusterId: "a", byAgent: true });
-  expect(ask({ type: "undrain" })).toEqual({ kind: "cluster-undrain", clusterId: "a" });
-  expect(ask({ type: "leave" })).toEqual({ kind: "cluster-remove", clusterId: "a" });
+  expect(ask({ type: "undrain" })).toEqual({ kind: "cluster-undrain", clusterId: "a", byAgent: true });
+  expect(ask({ type: "leave" })).toEqual({ kind: "cluster-remove", clusterId: "a", byAgent: true });
+  expect(ask({ type: "leave", registration: 7 })).toMatchObject({ kind: "cluster-remove", ifRegistration: 7 });
 });
 
 test("AGENT-1: a message that is not JSON is refused with that reason", () => {

@@ -15,7 +15,10 @@ import {
   type Tier,
 } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState, MemberState, SummaryRecord } from "../../../base/wire/catalog.ts";
+import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import { decisionsOf } from "../conversion/records.ts";
 import type { RecordForm } from "../merged/store-view.ts";
+import { drainedBy } from "../model/merge.ts";
 import { carries } from "../owned/owned-cluster.ts";
 import { isServing, serviceTotals } from "../owned/summary.ts";
 
@@ -97,6 +100,11 @@ export interface ClusterAnswer {
   readonly check_rtt_ms: number | null;
   /** True from a drain until the undrain, even while `state` is `maintenance`. */
   readonly draining: boolean;
+  /** It is `operator` if both have drained the cluster. */
+  readonly drained_by: "operator" | "instance" | null;
+  readonly instance_draining: boolean;
+  /** The identity of the present registration. */
+  readonly registration: number;
   readonly maintenance: { readonly starts_at: string; readonly ends_at: string } | null;
   /** False while no live hub checks the cluster. `state` is then the last known state. */
   readonly vouched: boolean;
@@ -205,6 +213,8 @@ function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
 /** Formats a cluster for the API. `form` says whether this hub has the full record or only the fields for routing. */
 export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Millis, form: RecordForm): ClusterAnswer {
   const { checkViews, coordinates } = record;
+  const [decisions, registration] = [decisionsOf(record), Math.floor(record.registeredAt)];
+  const by = drainedBy(decisions, registration);
   const maintenance = record.maintenance && now < record.maintenance.endsAt ? record.maintenance : null;
   return {
     cluster_id: record.clusterId,
@@ -234,8 +244,10 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     load: record.load,
     in_flight: record.inFlight,
     check_rtt_ms: record.checkRttMs,
-    // Records of older protocol versions have only the state.
-    draining: record.draining || record.state === "draining",
+    draining: by !== null,
+    drained_by: by,
+    instance_draining: drainedBy({ ...decisions, drain: NO_DECISIONS.drain }, registration) !== null,
+    registration,
     maintenance: maintenance && { starts_at: isoTime(maintenance.startsAt), ends_at: isoTime(maintenance.endsAt) },
     vouched,
     updated_at: isoTime(record.updatedAt),

@@ -67,7 +67,14 @@ export class IdempotencyTable {
 
 /** Hashes the request without the fields that differ between retries and redirects. */
 function fingerprint(write: WriteOptions): string {
-  const { idempotencyKey: _key, assigned: _assigned, redirects: _redirects, onlyIfSynced: _condition, ...body } = write;
+  const {
+    idempotencyKey: _key,
+    assigned: _assigned,
+    redirects: _redirects,
+    onlyIfSynced: _condition,
+    withoutOwner: _owner,
+    ...body
+  } = write;
   const text = JSON.stringify(body);
   return `${text.length}-${hash32(text).toString(36)}-${hash32(text, 1).toString(36)}`;
 }

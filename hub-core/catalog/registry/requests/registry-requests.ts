@@ -14,6 +14,8 @@ export interface WriteOptions {
   readonly redirects?: number | undefined;
   /** Makes a hub that is not synced yet answer 503 `hub_starting`, so that the edge can try another one. */
   readonly onlyIfSynced?: boolean | undefined;
+  /** Set if the edge could not reach the cluster's owner. The hub then publishes the decision itself. */
+  readonly withoutOwner?: true;
 }
 
 export interface ClusterFilter {
@@ -34,6 +36,14 @@ interface OfCluster {
   readonly clusterId: ClusterId;
 }
 
+/** Marks the request of an instance, as opposed to an operator's. */
+interface OfInstance {
+  /** The identity of the instance's registration. The request is refused if that has been replaced. */
+  readonly ifRegistration?: number | undefined;
+  /** Set for an agent's socket. Without an identity, the request applies to the present registration. */
+  readonly byAgent?: true;
+}
+
 export type RegistryRequest =
   | { readonly kind: "registry-status" }
   | ({ readonly kind: "cluster-list" } & ClusterFilter)
@@ -49,14 +59,14 @@ export type ClusterWrite =
       readonly cluster: ClusterRegistration;
       /** The drain and maintenance window from a backup. They take effect together with the registration. */
       readonly restored?: Pick<ClusterRecord, "draining" | "maintenance">;
-    } & WriteOptions)
-  | ({ readonly kind: "cluster-heartbeat" } & OfCluster & HeartbeatReport & WriteOptions)
-  | ({ readonly kind: "cluster-remove"; readonly isRestored?: true; readonly ifRegistration?: number } & OfCluster &
+    } & OfInstance &
       WriteOptions)
+  | ({ readonly kind: "cluster-heartbeat" } & OfCluster & OfInstance & HeartbeatReport & WriteOptions)
+  | ({ readonly kind: "cluster-remove"; readonly isRestored?: true } & OfCluster & OfInstance & WriteOptions)
   /** Reports the cluster as unreachable. Its owner checks it immediately, and only the check can change its state. */
   | ({ readonly kind: "cluster-check" } & OfCluster & WriteOptions)
-  | ({ readonly kind: "cluster-drain"; readonly byAgent?: true } & OfCluster & WriteOptions)
-  | ({ readonly kind: "cluster-undrain" } & OfCluster & WriteOptions)
+  | ({ readonly kind: "cluster-drain" } & OfCluster & OfInstance & WriteOptions)
+  | ({ readonly kind: "cluster-undrain" } & OfCluster & OfInstance & WriteOptions)
   | ({ readonly kind: "cluster-maintenance-end" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-maintenance"; readonly startsAt: Millis; readonly endsAt: Millis } & OfCluster &
       WriteOptions);

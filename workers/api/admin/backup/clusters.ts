@@ -89,7 +89,9 @@ function clusterBackup(cluster: Cluster): ClusterBackup {
     ...fieldsOf(registrationSchema.shape, shown),
     services: cluster.services.map((service) => fieldsOf(services.element.shape, service)),
   };
-  const { draining, maintenance, declared } = cluster;
+  const { maintenance, declared } = cluster;
+  // An instance's own drain ends with its registration. A hub of an earlier release does not say who has drained.
+  const draining = cluster.draining && cluster.drained_by !== "instance";
   return { registration: registration as Registration, draining, maintenance, ...(declared && { declared }) };
 }
 

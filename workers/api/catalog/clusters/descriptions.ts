@@ -31,13 +31,25 @@ export const getRegistryStatus = createRoute({
   },
 });
 
+const instanceHeaders = idempotencyHeader.extend({
+  "if-match": z
+    .string()
+    .regex(/^(?:"\d{1,15}"|\*)$/, 'expected the registration in quotes, as in "1798761600000"')
+    .optional()
+    .openapi({
+      description:
+        "An instance's `registration` in quotes. If the cluster was registered again since, the answer is 412",
+    }),
+});
+const WHILE_ABSENT = "If the cluster's instance has left, this still takes effect, and the answer is 204.";
+
 export const postCluster = createRoute({
   ...write,
   operationId: "registerCluster",
   method: "post",
   path: "/api/clusters",
   summary: "Register or replace a cluster, at the nearest hub with free capacity",
-  request: { headers: idempotencyHeader, body: body(registrationSchema) },
+  request: { headers: instanceHeaders, body: body(registrationSchema) },
   responses: {
     200: jsonOf<AnswerTo<"cluster-register">>()(registeredSchema, "Replaced"),
     201: jsonOf<AnswerTo<"cluster-register">>()(registeredSchema, "Registered"),
@@ -65,19 +77,13 @@ export const getCluster = createRoute({
   responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster"), ...problems },
 });
 
-const ifRegistration = z
-  .string()
-  .regex(/^(?:"\d{1,15}"|\*)$/, 'expected the registration in quotes, as in "1798761600000"')
-  .optional()
-  .openapi({ description: "A `registration` in quotes. If the cluster was registered again since, it stays" });
-
 export const deleteCluster = createRoute({
   ...write,
   operationId: "removeCluster",
   method: "delete",
   path: "/api/clusters/{id}",
   summary: "Deregister a cluster",
-  request: { params, headers: idempotencyHeader.extend({ "if-match": ifRegistration }) },
+  request: { params, headers: instanceHeaders },
   responses: { 204: { description: "Gone" }, ...problems },
 });
 
@@ -89,7 +95,7 @@ export const putHeartbeat = createRoute({
   summary: "Send a cluster's heartbeat, optionally with its load",
   request: {
     params,
-    headers: idempotencyHeader,
+    headers: instanceHeaders,
     body: { required: false, content: { "application/json": { schema: heartbeatSchema } } },
   },
   responses: {
@@ -116,7 +122,7 @@ export const postDrain = createRoute({
   method: "post",
   path: "/api/clusters/{id}/drain",
   summary: "Drain a cluster, so that it gets no new traffic",
-  request: { params, headers: idempotencyHeader },
+  request: { params, headers: instanceHeaders },
   responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "Draining"), ...problems },
 });
 
@@ -126,7 +132,8 @@ export const postUndrain = createRoute({
   method: "post",
   path: "/api/clusters/{id}/undrain",
   summary: "Undrain a cluster, whose traffic then ramps up",
-  request: { params, headers: idempotencyHeader },
+  description: WHILE_ABSENT,
+  request: { params, headers: instanceHeaders },
   responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The undrained cluster"), ...problems },
 });
 
@@ -149,6 +156,7 @@ export const deleteMaintenance = createRoute({
   method: "delete",
   path: "/api/clusters/{id}/maintenance",
   summary: "End a maintenance window early, or cancel a planned one",
+  description: WHILE_ABSENT,
   request: { params, headers: idempotencyHeader },
   responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster, without a window"), ...problems },
 });

@@ -17,7 +17,7 @@ export const registerCluster = operation(described.postCluster, async (c, { json
   const fault = metadata === undefined ? null : jsonFault(metadata, METADATA_BYTES);
   if (fault !== null) return refusal(invalid([{ path: "metadata", message: fault }]));
   const cluster = { ...registrationOf(json), metadata };
-  return askSynced(c, { kind: "cluster-register", cluster, ...writeOptions(c) });
+  return askSynced(c, { kind: "cluster-register", cluster, ...instanceOf(c), ...writeOptions(c) });
 });
 
 export const listClusters = operation(described.listClusters, (c, { query }) =>
@@ -28,14 +28,18 @@ export const getCluster = operation(described.getCluster, (c, { params }) =>
   askFullest(c, { kind: "cluster-get", clusterId: params.id }),
 );
 
-export const removeCluster = operation(described.deleteCluster, (c, { params, headers }) => {
-  const tag = headers["if-match"] ?? "*";
-  const condition = tag === "*" ? {} : { ifRegistration: Number(tag.slice(1, -1)) };
-  return askSynced(c, { kind: "cluster-remove", clusterId: params.id, ...condition, ...writeOptions(c) });
-});
+export const removeCluster = operation(described.deleteCluster, (c, { params }) =>
+  askSynced(c, { kind: "cluster-remove", clusterId: params.id, ...instanceOf(c), ...writeOptions(c) }),
+);
 
 export const sendHeartbeat = operation(described.putHeartbeat, (c, { params, json }) =>
-  askSynced(c, { kind: "cluster-heartbeat", clusterId: params.id, ...reportOf(json), ...writeOptions(c) }),
+  askSynced(c, {
+    kind: "cluster-heartbeat",
+    clusterId: params.id,
+    ...instanceOf(c),
+    ...reportOf(json),
+    ...writeOptions(c),
+  }),
 );
 
 const checkCluster = operation(described.postCheck, (c, { params }) =>
@@ -49,7 +53,7 @@ const undrainCluster = operation(described.postUndrain, (c, { params }) => askKe
 /** The edge asks again if a hub is slow. With a key, the owner recognizes that, and audits the change once. */
 function askKeyed(c: HubContext, kind: "cluster-drain" | "cluster-undrain", clusterId: string) {
   const idempotencyKey = writeKey(c);
-  return askSynced(c, { kind, clusterId, ...writeOptions(c), idempotencyKey }, { idempotencyKey });
+  return askSynced(c, { kind, clusterId, ...instanceOf(c), ...writeOptions(c), idempotencyKey }, { idempotencyKey });
 }
 
 const endMaintenance = operation(described.deleteMaintenance, (c, { params }) =>
@@ -60,6 +64,12 @@ const scheduleMaintenance = operation(described.postMaintenance, (c, { params, j
   const window = { startsAt: Date.parse(json.starts_at), endsAt: Date.parse(json.ends_at) };
   return askSynced(c, { kind: "cluster-maintenance", clusterId: params.id, ...window, ...writeOptions(c) });
 });
+
+/** An instance names its registration. The operation's description has validated the header. */
+function instanceOf({ req }: HubContext): { readonly ifRegistration?: number } {
+  const tag = req.header("if-match") ?? "*";
+  return tag === "*" ? {} : { ifRegistration: Number(tag.slice(1, -1)) };
+}
 
 export const registryRoutes = routesOf([
   getRegistryStatus,

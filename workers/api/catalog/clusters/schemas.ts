@@ -55,6 +55,12 @@ export const clusterSchema = z
       .optional()
       .openapi({ description: "Present if the agent's token is about to expire" }),
     draining: z.boolean().optional().openapi({ description: "True from a drain until the undrain" }),
+    drained_by: z
+      .enum(["operator", "instance"])
+      .nullish()
+      .openapi({ description: "`operator` if both have drained it" }),
+    instance_draining: z.boolean().optional().openapi({ description: "True while the instance's own drain lasts" }),
+    registration: z.number().optional().openapi({ description: "The identity of the present registration" }),
     deregister_after_ms: z.int().nullish().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
     services: z.array(
       z.looseObject({

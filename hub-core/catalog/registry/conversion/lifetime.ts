@@ -1,7 +1,6 @@
 /**
- * The high bits of a cluster's incarnation count lifetimes (from registration to removal), and the low bits count
- * changes of owner. A removal uses the lifetime's last number, so that adoptions on the other side of a partition
- * cannot resurrect the cluster. The next registration starts a new lifetime.
+ * Hubs before protocol version 14 order records by incarnation alone. Its high bits count lifetimes (from registration to
+ * removal), and its low bits count changes of owner. A removal uses the lifetime's last number.
  */
 const OWNERS_PER_LIFETIME = 2 ** 20;
 

@@ -1,0 +1,139 @@
+/**
+ * Converts between the model and the records on the wire and on disk. A record from before protocol version 14 has one
+ * time for all its decisions. Each register gets that time, so such a record wins or loses as it does at an older hub.
+ */
+import type { HubView } from "../../../base/machine/catalog-view.ts";
+import { AGENT_LEAVES } from "../../../base/time/agent-silence.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../base/types.ts";
+import type { ClusterDecision, ClusterRecord, ClusterTombstone, Withdrawal } from "../../../base/wire/catalog.ts";
+import { type Decisions, isUndecided, NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import { DECISIONS_SINCE } from "../../../base/wire/versions.ts";
+import {
+  type Claim,
+  drainedBy,
+  EMPTY,
+  type Entry,
+  entryOf,
+  isSame,
+  isSamePeriod,
+  merge,
+  removalAt,
+  stampAfter,
+} from "../model/merge.ts";
+import { endOfLifetime, isEndOfLifetime } from "./lifetime.ts";
+
+/** One hub's record about a cluster. */
+export interface Published {
+  readonly origin: HubId;
+  readonly body: ClusterRecord | ClusterTombstone | ClusterDecision | Withdrawal;
+}
+
+export type Removal = NonNullable<ClusterTombstone["removal"]>;
+
+const KIND_ORDER = { tombstone: 3, cluster: 2, decision: 1, withdrawn: 0 } as const;
+
+/** The order in which older hubs rank records, lowest first. */
+export function byIncarnation({ origin: a, body: x }: Published, { origin: b, body: y }: Published): number {
+  return x.incarnation - y.incarnation || KIND_ORDER[x.kind] - KIND_ORDER[y.kind] || (a > b ? 1 : a < b ? -1 : 0);
+}
+
+/** True if the hub neither reads nor forwards separate decisions. */
+export function predatesDecisions(hub: HubView | undefined): boolean {
+  return hub !== undefined && hub.state !== "left" && (hub.record?.protocol ?? DECISIONS_SINCE) < DECISIONS_SINCE;
+}
+
+/** Merges the records. One that lacks a stamp takes it from the records with lower incarnations. */
+export function mergeRecords(all: readonly Published[]): Entry {
+  const named = all.flatMap(({ body }) => namespaceOf(body) ?? []);
+  const namespaces = named.length > 0 ? named : [DEFAULT_NAMESPACE];
+  return all
+    .toSorted(byIncarnation)
+    .reduce<Entry>((below, one) => merge(below, read(one, below, namespaces)), new Map());
+}
+
+export function namespaceOf(body: Published["body"]): string | undefined {
+  if (body.kind === "withdrawn") return undefined;
+  return body.kind === "tombstone" ? body.removal?.namespace : body.namespace;
+}
+
+function read({ origin: hub, body }: Published, below: Entry, namespaces: readonly string[]): Entry {
+  if (body.kind === "withdrawn") return new Map();
+  if (body.kind === "decision") return entryOf(body.namespace, body.decisions);
+  const { incarnation } = body;
+  const earlier = (namespace: string): number => {
+    const claim = below.get(namespace)?.claim;
+    return claim ? claim.registration + Number(claim.kind === "removed" && claim.incarnation < incarnation) : 0;
+  };
+  if (body.kind === "cluster") {
+    const { namespace, declaredIn } = body;
+    const registration = Math.floor(body.registeredAt) || earlier(namespace);
+    const claim: Claim = { registration, kind: "owned", declaredIn, incarnation, hub };
+    if (body.decisions) return entryOf(namespace, body.decisions, { claim, heldSince: body.heldSince });
+    const decisions = decisionsOf({ ...body, directedAt: body.directedAt || stampAfter(below, 0) });
+    const replaced = namespaces.map((other): [string, typeof EMPTY] => [
+      other,
+      { ...EMPTY, claim: removalAt(registration - 1) },
+    ]);
+    return new Map([...replaced, ...entryOf(namespace, decisions, { claim })]);
+  }
+  const kind = isEndOfLifetime(incarnation) ? "removed" : "expired";
+  const claimAt = (registration: number): Claim => ({ registration, kind, declaredIn: 0, incarnation, hub });
+  const { removal } = body;
+  if (removal) return entryOf(removal.namespace, removal.decisions, { claim: claimAt(removal.registration) });
+  const at = Math.floor(body.deletedAt);
+  const cleared = { ...EMPTY, drain: { at, isOn: false }, window: { at, period: null }, claim: claimAt(at) };
+  return new Map(
+    namespaces.map((namespace) => [
+      namespace,
+      kind === "removed" ? cleared : { ...EMPTY, claim: claimAt(Math.min(at, earlier(namespace))) },
+    ]),
+  );
+}
+
+export function decisionsOf(record: ClusterRecord): Decisions {
+  if (record.decisions) return record.decisions;
+  const at = Math.floor(record.directedAt) || 1;
+  // Protocol version 1 shows a drain only in the state, and no older record has a field for who has asked for it.
+  const isDrained = record.draining || record.state === "draining";
+  const byInstance = isDrained && record.reason === AGENT_LEAVES;
+  return {
+    drain: { at, isOn: isDrained && !byInstance },
+    instanceDrain: { registration: Math.floor(record.registeredAt), at, isOn: byInstance },
+    window: { at, period: record.maintenance },
+    others: [],
+  };
+}
+
+/** True if the record has these decisions. An older record can have only their effect. */
+export function hasDecisions(record: ClusterRecord, decided: Decisions): boolean {
+  if (record.decisions) return isSame(record.decisions, decided);
+  const [own, wanted] = [withDecisions(record, decisionsOf(record)), withDecisions(record, decided)];
+  return own.draining === wanted.draining && isSamePeriod(own.maintenance, wanted.maintenance);
+}
+
+/** Sets the decisions, and the fields that follow from them. */
+export function withDecisions(record: ClusterRecord, decided: Decisions): ClusterRecord {
+  const { drain, instanceDrain, window } = decided;
+  const { registeredAt } = record;
+  return {
+    ...record,
+    decisions: isUndecided(decided) ? NO_DECISIONS : decided,
+    heldSince: record.heldSince || Math.floor(registeredAt),
+    draining: drainedBy(decided, Math.floor(registeredAt)) !== null,
+    maintenance: window.period,
+    directedAt: Math.max(registeredAt, drain.at, instanceDrain.at, window.at),
+  };
+}
+
+/** Builds the tombstone of a request. An older hub lets it yield to each registration after `deletedAt`. */
+export function tombstoneOf(clusterId: ClusterId, highest: number, removal: Removal, offer: string): ClusterTombstone {
+  const incarnation = endOfLifetime(highest);
+  return { kind: "tombstone", clusterId, incarnation, deletedAt: removal.registration, offer, removal };
+}
+
+/** Returns until when the tombstone keeps a drain or a window for the next registration, or 0. */
+export function heldUntil({ removal }: ClusterTombstone): Millis {
+  if (!removal) return 0;
+  const { drain, window } = removal.decisions;
+  return Math.min(removal.keptUntil, drain.isOn ? Number.POSITIVE_INFINITY : (window.period?.endsAt ?? 0));
+}

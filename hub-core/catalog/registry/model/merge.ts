@@ -1,0 +1,136 @@
+/** The model of the catalog: what hubs know about one cluster id, and how they merge it. README.md explains it. */
+import type { HubId, Millis } from "../../../base/types.ts";
+import { type Decisions, MAX_OTHER_NAMESPACES, NO_DECISIONS } from "../../../base/wire/decisions.ts";
+
+/** A reading of the hybrid clock. */
+export type Stamp = number;
+
+/** A hub's claim on one registration, or the end of that registration. */
+export interface Claim {
+  /** The stamp of the registration, which is also its identity. An operator's removal has a stamp of its own. */
+  readonly registration: Stamp;
+  /** A cluster has `expired` if its owner has removed it after `deregister_after`. */
+  readonly kind: "owned" | "expired" | "removed";
+  /** The version of the sites file that has defined the cluster, or 0. */
+  readonly declaredIn: number;
+  readonly incarnation: number;
+  readonly hub: HubId;
+}
+
+/** What one namespace has decided about the id. */
+export interface Registers extends Omit<Decisions, "others"> {
+  readonly claim: Claim | null;
+  /** The stamp of the namespace's first registration. */
+  readonly heldSince: Stamp;
+  /** True if another namespace has registered the id at the same time, and has kept it. */
+  readonly hasLost: boolean;
+}
+
+/** The registers of an id, by namespace. */
+export type Entry = ReadonlyMap<string, Registers>;
+
+const { others: _, ...UNDECIDED } = NO_DECISIONS;
+export const EMPTY: Registers = { ...UNDECIDED, claim: null, heldSince: Number.POSITIVE_INFINITY, hasLost: false };
+
+type Rank = readonly (number | boolean | string)[];
+
+/** Each rank contains the whole value, so two values with the same rank are equal. */
+const RANKS = {
+  claim: (c: Claim | null): Rank =>
+    c ? [c.registration, c.kind === "removed", c.declaredIn, c.incarnation, c.kind === "expired", c.hub] : [-1],
+  drain: ({ at, isOn }: Registers["drain"]): Rank => [at, isOn],
+  instanceDrain: ({ registration, at, isOn }: Registers["instanceDrain"]): Rank => [registration, at, isOn],
+  window: ({ at, period }: Registers["window"]): Rank => [at, period?.endsAt ?? -1, period?.startsAt ?? -1],
+};
+
+function higher<T>(a: T, b: T, rankOf: (value: T) => Rank): T {
+  const theirs = rankOf(b);
+  for (const [i, ours] of rankOf(a).entries()) if (ours !== theirs[i]) return ours > (theirs[i] ?? -1) ? a : b;
+  return a;
+}
+
+export function outranks(a: Claim | null, b: Claim | null): boolean {
+  return higher(b, a, RANKS.claim) !== b;
+}
+
+/** Commutative, associative and idempotent, because each register keeps the maximum of a total order. */
+export function merge(a: Entry, b: Entry): Entry {
+  const merged = new Map(a);
+  for (const [namespace, theirs] of b) {
+    const ours = a.get(namespace) ?? EMPTY;
+    merged.set(namespace, {
+      claim: higher(ours.claim, theirs.claim, RANKS.claim),
+      drain: higher(ours.drain, theirs.drain, RANKS.drain),
+      instanceDrain: higher(ours.instanceDrain, theirs.instanceDrain, RANKS.instanceDrain),
+      window: higher(ours.window, theirs.window, RANKS.window),
+      heldSince: Math.min(ours.heldSince, theirs.heldSince),
+      hasLost: ours.hasLost || theirs.hasLost,
+    });
+  }
+  return merged;
+}
+
+/** Returns the namespace that has the id. Of several, it is the one that came first. If all have gone, it is the last. */
+export function holderOf(entry: Entry): string | undefined {
+  const rankOf = ([namespace, { claim, heldSince }]: [string, Registers]): Rank =>
+    claim?.kind === "owned" ? [1, -heldSince, namespace] : [0, claim?.registration ?? -1, namespace];
+  return entry.size === 0 ? undefined : [...entry].reduce((a, b) => higher(a, b, rankOf))[0];
+}
+
+/** Returns a stamp that is later than everything in the entry, even if this hub's clock is behind. */
+export function stampAfter(entry: Entry, now: Millis): Stamp {
+  const stamps = [...entry.values()].flatMap((r) => [
+    r.claim?.registration ?? 0,
+    r.drain.at,
+    r.instanceDrain.at,
+    r.window.at,
+  ]);
+  return Math.max(Math.floor(now), Math.max(0, ...stamps) + 1);
+}
+
+/** Says who has drained this registration. */
+export function drainedBy({ drain, instanceDrain }: Decisions, registration: Stamp): "operator" | "instance" | null {
+  if (drain.isOn) return "operator";
+  return instanceDrain.isOn && instanceDrain.registration === registration ? "instance" : null;
+}
+
+/** Returns what a record of this namespace carries. A hub has one record for each id, so that includes the others' ends. */
+export function decisionsIn(entry: Entry, namespace: string): Decisions {
+  const { drain, instanceDrain, window } = entry.get(namespace) ?? EMPTY;
+  const others = [...entry]
+    .flatMap(([other, { claim, hasLost }]) =>
+      claim && other !== namespace
+        ? [{ namespace: other, upTo: claim.registration, hasLost: hasLost || claim.kind === "owned" }]
+        : [],
+    )
+    .sort((a, b) => b.upTo - a.upTo || (a.namespace < b.namespace ? -1 : 1));
+  return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES) };
+}
+
+/** The inverse of `decisionsIn`. */
+export function entryOf(namespace: string, { others, ...decided }: Decisions, own: Partial<Registers> = {}): Entry {
+  const entry = new Map<string, Registers>();
+  for (const { namespace: other, upTo, hasLost } of others)
+    entry.set(other, { ...EMPTY, hasLost, claim: removalAt(upTo) });
+  return entry.set(namespace, { ...EMPTY, ...decided, ...own });
+}
+
+/** A removal that no hub stands for. */
+export function removalAt(registration: Stamp): Claim {
+  return { registration, kind: "removed", declaredIn: 0, incarnation: 0, hub: "" };
+}
+
+export function isSame(a: Decisions, b: Decisions): boolean {
+  const textOf = ({ drain, instanceDrain, window, others }: Decisions): string =>
+    JSON.stringify([
+      RANKS.drain(drain),
+      RANKS.instanceDrain(instanceDrain),
+      RANKS.window(window),
+      others.map(Object.values),
+    ]);
+  return a === b || textOf(a) === textOf(b);
+}
+
+export function isSamePeriod(a: Decisions["window"]["period"], b: Decisions["window"]["period"]): boolean {
+  return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
+}
