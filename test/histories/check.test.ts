@@ -77,6 +77,8 @@ test("requests have either order if they overlap or the clocks differ, unless al
   expect(judge([{ ...register(1), end: 15 }, register(2)], shown(1))).toEqual([]);
   expect(judge(steps, shown(1), { skewMs: 20, agreedAt: [] })).toEqual([]);
   expect(judge(steps, shown(1), { skewMs: 20, agreedAt: [5] })).toEqual(["old address back"]);
+  const instant = steps.map((step) => ({ ...step, start: 5, end: 5 }));
+  expect(judge(instant, shown(1), { skewMs: 0, agreedAt: [5] })).toEqual([]);
   expect(judge([register(1), by(1, REMOVE)], shown(1), { skewMs: 20, agreedAt: [] })).toEqual(["back after removal"]);
 });
 

@@ -71,7 +71,7 @@ function absence(
   if (possible.some(({ definition }) => definition === null)) return [];
   const rivalSince = Math.min(...foreign.filter(({ kind }) => kind === "register").map(({ start }) => start));
   const knownAt = Math.max(...agreedAt.filter((time) => time <= rivalSince));
-  const wasKnown = own.some(({ registration, end }) => registration !== undefined && end <= knownAt);
+  const wasKnown = own.some(({ registration, end }) => registration !== undefined && end < knownAt);
   const isEstablished = wasKnown && !own.some(mayHaveRemoved);
   if (rivalSince === Number.POSITIVE_INFINITY || isEstablished) return ["lost cluster"];
   if (own.some(({ code }) => code === "id_taken")) return [];

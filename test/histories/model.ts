@@ -53,7 +53,7 @@ function isDecision({ kind, outcome, instance, registration }: Call): boolean {
 function precedes(a: Call, b: Call, { skewMs, agreedAt }: Clocks): boolean {
   if (a.outcome !== "acknowledged" || a.end > b.start) return false;
   const isNamed = b.instance !== undefined && b.instance === a.registration;
-  return isNamed || a.end + skewMs < b.start || agreedAt.some((time) => a.end <= time && time <= b.start);
+  return isNamed || a.end + skewMs < b.start || agreedAt.some((time) => a.end < time && time <= b.start);
 }
 
 function apply(state: State, calls: readonly Call[], index: number, done: number): State[] {

@@ -8,6 +8,8 @@ export const NAMESPACES = ["shop", "lab", "mail"] as const;
 export const NOTHING_THERE: readonly string[] = ["cluster_unknown", "service_unknown", "no_eligible_cluster"];
 /** One route lists up to 50 clusters, so it shows all clusters of a service. */
 const IDS_PER_SERVICE = 40;
+/** The number of requests about each id during the faults. */
+export const REQUESTS_PER_ID = 10;
 const DAY_MS = 86_400_000;
 const LEAST_ACKNOWLEDGED = 5;
 
@@ -189,6 +191,11 @@ export class Workload {
     if (kind === "window") return { kind, namespace, window: this.#now + 2 * DAY_MS + 1_000 * ++this.#drawn };
     if (kind !== "register") return { kind, namespace };
     return random.below(4) === 0 ? { kind, namespace, address, metadata } : this.#release(id, namespace);
+  }
+
+  /** The request after the healing. A registration shows whether the drain and window of an absent cluster were kept. */
+  last(subject: Subject): Request {
+    return this.#random.below(2) === 0 ? this.first(subject) : this.next(subject);
   }
 
   /** Half of the windows have begun, and the others begin tomorrow. */

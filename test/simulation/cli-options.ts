@@ -75,7 +75,6 @@ const OTHER_MODES = [
   "dns",
   "outages",
   "canaries",
-  "kernel",
   "nodes",
   "snapshots",
   "programs",

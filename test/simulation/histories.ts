@@ -14,6 +14,7 @@ import {
   type Finding,
   NAMESPACES,
   NOTHING_THERE,
+  REQUESTS_PER_ID,
   type Reading,
   type RouteBody,
   type Separation,
@@ -40,7 +41,6 @@ export interface HistoryOptions {
   readonly instances: boolean;
 }
 
-const REQUESTS_PER_ID = 10;
 /** Requests come in bursts, because hubs then gossip them in few frames. It also makes some of them race. */
 const BURST_EVERY_MS: DurationMs = 2_500;
 const PATIENCE_MS: DurationMs = 5_000;
@@ -83,9 +83,9 @@ export class Histories {
   }
 
   run(plan: FaultPlan, spanMs: DurationMs): void {
-    const [world, random, { workload }] = [this.#world, this.#random, this];
+    const [world, { workload }] = [this.#world, this];
     for (const subject of workload.subjects.filter(({ isEarly }) => isEarly))
-      this.#sendWithin(1_000, subject, () => workload.first(subject));
+      this.#send(subject, workload.first(subject));
     world.run(1_000);
     this.#settle();
 
@@ -93,19 +93,17 @@ export class Histories {
     unleash(theatre, plan, spanMs);
     this.#separate(theatre, world.clock.now + spanMs);
     for (const subject of workload.subjects)
-      for (let count = 0; count < REQUESTS_PER_ID; count++)
-        this.#sendWithin(spanMs, subject, () => workload.next(subject));
+      for (let count = 0; count < REQUESTS_PER_ID; count++) {
+        const burst = this.#random.below(Math.ceil(spanMs / BURST_EVERY_MS));
+        world.clock.after(burst * BURST_EVERY_MS, () => this.#send(subject, workload.next(subject)));
+      }
     world.run(spanMs);
     world.note("world", "heals");
     theatre.healAll();
     world.network.paths.frames = CLEAN;
     this.#settle();
 
-    // A new registration shows whether the drain and the window of an absent cluster were kept.
-    for (const subject of workload.subjects)
-      this.#sendWithin(1_000, subject, () =>
-        (random.below(2) === 0 ? workload.first : workload.next).call(workload, subject),
-      );
+    for (const subject of workload.subjects) this.#send(subject, workload.last(subject));
     world.run(1_000);
     this.#settle();
     const [first, ...others] = workload.tally().wrong;
@@ -131,12 +129,6 @@ export class Histories {
     theatre.endAfter(spanMs, strike(world, kind, away, spanMs, random.below(2) === 0));
     const nextAt = start + spanMs + theatre.between(100, 5_000);
     if (nextAt < until) world.clock.at(nextAt, () => this.#separate(theatre, until));
-  }
-
-  #sendWithin(spanMs: DurationMs, subject: Subject, draw: () => Request): void {
-    this.#world.clock.after(this.#random.below(Math.ceil(spanMs / BURST_EVERY_MS)) * BURST_EVERY_MS, () =>
-      this.#send(subject, draw()),
-    );
   }
 
   /** Acts as an edge next to a random hub. It follows a redirect only if the network lets it. */
