@@ -2,22 +2,13 @@ import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { sleep } from "../../lib/waits.ts";
-import { type AskOptions, answeredBy, askNearest, redirectOf } from "./ask.ts";
+import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
 import type { HubContext } from "./context.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import type { Elsewhere } from "./other-regions.ts";
 
 /** Writes that are safe to apply at two hubs. If two hubs register the same cluster, one of them yields. */
 const HARMLESS: ReadonlySet<RequestKind> = new Set(["cluster-heartbeat", "cluster-check", "cluster-register"]);
-
-/** Writes that any hub can publish, if the cluster's owner cannot be reached. */
-const DECISIONS: ReadonlySet<RequestKind> = new Set([
-  "cluster-drain",
-  "cluster-undrain",
-  "cluster-maintenance",
-  "cluster-maintenance-end",
-  "cluster-remove",
-]);
 
 const DEATH_NOTICED_WITHIN_MS: DurationMs = 5_000;
 const POLL_MS: DurationMs = 250;
@@ -99,19 +90,9 @@ async function askOwner<K extends RequestKind>(
   const deadline = Date.now() + DEATH_NOTICED_WITHIN_MS;
   for (;;) {
     const asked = await askNearest(c, question, options);
-    if (DECISIONS.has(question.kind) && isUnreached(asked)) {
-      const alone: RequestOf<K> = Object.assign({ assigned: true, withoutOwner: true }, question);
-      const here = await c.env.hubs.ask(alone, options.withinMs);
-      if (redirectOf(here.reply) === null) return here;
-    }
     if (!isOwnerAway(asked, mayRepeat) || Date.now() + POLL_MS > deadline) return asked;
     await sleep(POLL_MS);
   }
-}
-
-/** A request that may have reached a paused owner could take effect there later, and override a newer decision. */
-function isUnreached({ reply }: Asked): boolean {
-  return !reply.ok && reply.problem.code === "region_unreachable" && reply.problem.extra?.reached === false;
 }
 
 function isOwnerAway({ reply }: Asked, mayRepeat: boolean): boolean {

@@ -1,6 +1,6 @@
 import { isShed } from "../../hub-core/base/load/priorities.ts";
 import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
-import type { ClusterId, DurationMs, HubId } from "../../hub-core/base/types.ts";
+import type { ClusterId, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import type { AnswerTo, Request as HubRequest, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { HubContext } from "./context.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
@@ -9,6 +9,14 @@ import { locateHub } from "./locate-hub.ts";
 import { forwardedWithin } from "./patience.ts";
 
 const MAX_REDIRECTS = 3;
+/** Writes that any hub can publish, if the cluster's owner cannot be reached. */
+const DECISIONS: ReadonlySet<RequestKind> = new Set([
+  "cluster-drain",
+  "cluster-undrain",
+  "cluster-maintenance",
+  "cluster-maintenance-end",
+  "cluster-remove",
+]);
 /** Response header that names the answering hub, for debugging. */
 export const HUB_HEADER = "x-mpreg-hub";
 
@@ -17,15 +25,17 @@ interface WriteOptions {
   readonly assigned?: boolean;
   readonly redirects?: number;
   readonly onlyIfSynced?: boolean;
+  readonly notAfter?: Millis;
 }
 
 /** Derives write options from the request headers. A redirected write is accepted even by an unsynced hub. */
 export function writeOptions(c: HubContext): WriteOptions {
   const key = c.req.header("idempotency-key");
-  const { redirects } = c.env.handover;
+  const { redirects, until } = c.env.handover;
   return {
     ...(key === undefined ? {} : { idempotencyKey: key }),
     ...(redirects > 0 ? { assigned: true, redirects } : { onlyIfSynced: true }),
+    ...(until !== undefined && { notAfter: until }),
   };
 }
 
@@ -104,9 +114,21 @@ export async function followed<K extends RequestKind>(
     const target = redirectOf(asked.reply);
     if (target === null) return asked;
     if (redirects > MAX_REDIRECTS) return unsettled(target);
-    if (!deployment.hosted.includes(target)) return markLeftOwner(await askElsewhere<K>(c, target, redirects, options));
+    if (!deployment.hosted.includes(target)) {
+      const there = markLeftOwner(await askElsewhere<K>(c, target, redirects, options));
+      if (!DECISIONS.has(question.kind) || !hasMissedOwner(there.reply)) return there;
+      const alone = Object.assign({ withoutOwner: true }, sentOn(question, redirects));
+      const here = await hubs.askAt<K>(asked.hubId, alone, options.withinMs);
+      return redirectOf(here.reply) === null ? here : there;
+    }
     asked = markLeftOwner(await hubs.askAt(target, sentOn(question, redirects), options.withinMs));
   }
+}
+
+/** True if the owner will not apply the request after a later one. It refuses a request whose time is over (REG-29). */
+function hasMissedOwner(reply: Reply): boolean {
+  const { code, extra } = reply.ok ? { code: null, extra: null } : reply.problem;
+  return code === "region_unreachable" && (extra?.reached === false || extra?.timed_out === true);
 }
 
 /** A redirect to a hub that has just left is worth a retry, because the record of its successor is on the way. */
@@ -180,7 +202,14 @@ export async function handOn(
     caller,
     withinMs: withinMs ?? forwardedWithin(new URL(url).pathname, deployment.federation.settings),
   };
-  return forward(new Request(url, { method, headers, body }), to, sender, { passed: [], redirects, client, address });
+  const until = redirects > 0 ? (c.env.handover.until ?? Date.now() + sender.withinMs) : undefined;
+  return forward(new Request(url, { method, headers, body }), to, sender, {
+    passed: [],
+    redirects,
+    client,
+    address,
+    until,
+  });
 }
 
 async function ownRequest({ req }: HubContext): Promise<Instead> {

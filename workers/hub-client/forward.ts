@@ -84,6 +84,7 @@ export function regionUnreachable(
     hub_id: hub,
     region,
     ...(/refused/i.test(String(error)) && { reached: false }),
+    ...(error instanceof Error && error.name === "TimeoutError" && { timed_out: true }),
   });
 }
 

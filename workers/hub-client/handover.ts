@@ -23,6 +23,8 @@ export interface Handover {
   readonly client: Coordinates | null;
   /** The client's address, as determined by the first edge. Older edges omit it. */
   readonly address?: string | null;
+  /** When the first edge stops waiting for a redirected request. Older edges omit it. */
+  readonly until?: Millis | undefined;
 }
 
 /** The value for a request that was not forwarded. */
@@ -41,7 +43,7 @@ export class Handovers {
   async write(
     headers: Headers,
     to: HubId,
-    { passed, redirects, client, address }: Handover,
+    { passed, redirects, client, address, until }: Handover,
     now = Date.now(),
   ): Promise<void> {
     headers.delete(HANDOVER_HEADER);
@@ -49,7 +51,7 @@ export class Handovers {
     const issuedAt = Math.floor(now / 1_000);
     const at = client && { latitude: client.latitude, longitude: client.longitude };
     const token = await this.#keys.sign(
-      new SignJWT({ passed, redirects, client: at, address })
+      new SignJWT({ passed, redirects, client: at, address, until })
         .setProtectedHeader({ alg: "HS256", typ: TYPE })
         .setIssuer(this.#federation)
         .setAudience(to)
@@ -84,11 +86,12 @@ export class Handovers {
   }
 }
 
-function handoverOf({ passed, redirects, client, address }: JWTPayload): Handover {
+function handoverOf({ passed, redirects, client, address, until }: JWTPayload): Handover {
   return {
     passed: Array.isArray(passed) ? passed.map(String) : [],
     redirects: typeof redirects === "number" ? redirects : 0,
     client: (client as Coordinates | null | undefined) ?? null,
     ...(typeof address === "string" && { address }),
+    ...(typeof until === "number" && { until }),
   };
 }

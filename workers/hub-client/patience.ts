@@ -6,6 +6,8 @@ import type { DurationMs } from "../../hub-core/base/types.ts";
 /** Allowance for network latency and for waking a hub. */
 const MARGIN_MS: DurationMs = 2_000;
 const FORWARDED_MS: DurationMs = 10_000;
+/** After this time, another hub publishes the decision in place of the cluster's owner. */
+const DECISION_MS: DurationMs = 5_000;
 
 type Agreement = Pick<Federation["settings"]["consensus"], "proposalTimeoutMs">;
 type Timeouts = { readonly consensus: Agreement } & Pick<Federation["settings"], "proxy">;
@@ -28,6 +30,7 @@ export function forwardedWithin(pathname: string, { consensus, proxy }: Timeouts
   if (/^\/api\/(state|transactions|leases|consensus|watch)(\/|$)/.test(pathname))
     return agreementWithin(consensus) + MARGIN_MS;
   if (/^\/api\/sites\/(apply|rollback)$/.test(pathname)) return 2 * agreementWithin(consensus) + APPLY_MS;
+  if (/^\/api\/clusters\/[^/]+\/(drain|undrain|maintenance)$/.test(pathname)) return DECISION_MS;
   if (pathname.startsWith("/proxy/")) return Math.max(serviceMs, proxy.timeoutMs * proxy.maxAttempts) + MARGIN_MS;
   return /^\/admin\/(backup|restore)$/.test(pathname) ? BACKUP_MS : FORWARDED_MS;
 }

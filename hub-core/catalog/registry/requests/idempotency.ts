@@ -73,6 +73,7 @@ function fingerprint(write: WriteOptions): string {
     redirects: _redirects,
     onlyIfSynced: _condition,
     withoutOwner: _owner,
+    notAfter: _deadline,
     ...body
   } = write;
   const text = JSON.stringify(body);

@@ -15,7 +15,9 @@ export interface WriteOptions {
   /** Makes a hub that is not synced yet answer 503 `hub_starting`, so that the edge can try another one. */
   readonly onlyIfSynced?: boolean | undefined;
   /** Set if the edge could not reach the cluster's owner. The hub then publishes the decision itself. */
-  readonly withoutOwner?: true;
+  readonly withoutOwner?: boolean | undefined;
+  /** After this time, another hub may have published the decision, and a later one may have followed. */
+  readonly notAfter?: Millis | undefined;
 }
 
 export interface ClusterFilter {

@@ -1,0 +1,52 @@
+/** Decides whether a request means the registration that a cluster has now (REG-60). */
+import { type Refusal, refused } from "../../../base/problem.ts";
+import { type ClusterId, DEFAULT_NAMESPACE } from "../../../base/types.ts";
+import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import type { Stamp } from "../model/merge.ts";
+import type { ClusterWrite } from "./registry-requests.ts";
+
+/** True if the namespace has registered the id at the same time as the record's namespace. */
+export function hasLostTo(record: ClusterRecord, isMeant: (namespace: string) => boolean): boolean {
+  return record.decisions?.others.some(({ namespace, hasLost }) => hasLost && isMeant(namespace)) ?? false;
+}
+
+export function idTaken(id: ClusterId): Refusal {
+  return refused(409, "id_taken", `Another namespace has registered ${id} first. Choose another cluster_id.`);
+}
+
+export function identityOf({ registeredAt }: ClusterRecord): Stamp {
+  return Math.floor(registeredAt);
+}
+
+export function isOfInstance(write: ClusterWrite): boolean {
+  return (
+    ("byAgent" in write && write.byAgent === true) || ("ifRegistration" in write && write.ifRegistration !== undefined)
+  );
+}
+
+/** Refuses a request that means another registration than the record's. */
+export function replacedIn(write: ClusterWrite, record: ClusterRecord): Refusal | null {
+  const own = "ifRegistration" in write ? write.ifRegistration : undefined;
+  const { clusterId } = record;
+  if (write.kind === "cluster-register") {
+    const { namespace = DEFAULT_NAMESPACE } = write.cluster;
+    const isForeign = own !== undefined && namespace !== record.namespace;
+    if (isForeign || hasLostTo(record, (other) => other === namespace)) return idTaken(clusterId);
+  }
+  // A record from an older build has no identity.
+  if (own === undefined || own === identityOf(record) || record.registeredAt === 0) return null;
+  if (
+    write.kind !== "cluster-register" &&
+    record.decisions?.others.some(({ upTo, hasLost }) => hasLost && own <= upTo && own > identityOf(record))
+  )
+    return idTaken(clusterId);
+  // This hub has not received the caller's registration yet. Another one would bring it here.
+  if (own > identityOf(record)) return write.kind === "cluster-heartbeat" ? unknown(write) : null;
+  const detail = `${clusterId} was registered again since, so nothing was changed. Omit If-Match to act on the present registration.`;
+  return refused(412, "version_mismatch", detail);
+}
+
+export function unknown({ kind, clusterId }: { readonly kind: string; readonly clusterId: ClusterId }): Refusal {
+  const advice = kind === "cluster-heartbeat" ? " Register it again." : "";
+  return refused(404, "cluster_unknown", `No cluster "${clusterId}" is registered.${advice}`);
+}

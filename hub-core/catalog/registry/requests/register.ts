@@ -1,0 +1,126 @@
+/** Handles a registration, or redirects it to the hub that should own the cluster. */
+import type { HubConfig } from "../../../base/config/hub-config.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
+import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
+import type { Metrics } from "../../../base/telemetry/metrics.ts";
+import { DEFAULT_NAMESPACE, type HubIdentity } from "../../../base/types.ts";
+import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import type { Decisions } from "../../../base/wire/decisions.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { formAt } from "../merged/store-view.ts";
+import { isSamePeriod, type Stamp, stampAfter } from "../model/merge.ts";
+import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
+import type { ClusterTombstones } from "../owned/cluster-tombstones.ts";
+import { definitionOf } from "../owned/declared-clusters.ts";
+import type { OwnedClusters } from "../owned/owned-clusters.ts";
+import { hasRoom, nearestFirst, shortageOf } from "../owned/placement.ts";
+import { checkSize, inheritedDecisions, recordOf, validateRegistration } from "../owned/registration.ts";
+import type { RegistryAnswers } from "./answers.ts";
+import { identityOf, replacedIn } from "./identity.ts";
+import { redirect } from "./redirect.ts";
+import type { ClusterWrite } from "./registry-requests.ts";
+
+export interface Registrar {
+  readonly self: HubIdentity;
+  readonly config: HubConfig;
+  readonly catalog: Catalog;
+  readonly owned: OwnedClusters;
+  readonly tombstones: ClusterTombstones;
+  readonly metrics: Metrics;
+  draining(): boolean;
+}
+
+export type Register = Extract<ClusterWrite, { kind: "cluster-register" }>;
+export type Restored = NonNullable<Register["restored"]>;
+
+/** Maximum redirects per registration. Hubs could otherwise loop, because their views of each other's capacity lag. */
+const MAX_REDIRECTS = 3;
+/** No hub has given out an identity that lies further in the future. */
+const MAX_CLOCK_ERROR_MS = 60_000;
+
+export function register(write: Register, hub: Registrar, ctx: Context): Reply<RegistryAnswers["cluster-register"]> {
+  const { self, config, catalog, owned, tombstones, metrics } = hub;
+  const { now } = ctx;
+  const { cluster, restored } = write;
+  const { clusterId, namespace = DEFAULT_NAMESPACE } = cluster;
+  // A restored cluster keeps its region, even if that has been removed.
+  const mistake = validateRegistration(restored ? { ...cluster, region: undefined } : cluster, hub);
+  if (mistake) return mistake;
+  const known = owned.isOwner(clusterId) ? owned.record(clusterId) : undefined;
+  const former = known ?? catalog.cluster(clusterId)?.record;
+  const where = placeOf(cluster, former, hub);
+  const refusal = (known ? null : elsewhere(write, where, hub)) ?? (former && replacedIn(write, former));
+  if (refusal) return refusal;
+  const at = Math.max(stampAfter(catalog.claims.entry(clusterId), now), tombstones.removedAt(clusterId) + 1);
+  const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
+  const others = inherited.others.filter((other) => other.namespace !== namespace);
+  // An unlimited token can move the id to another namespace.
+  if (former && former.namespace !== namespace) others.push({ namespace: former.namespace, upTo: at, hasLost: false });
+  const decisions = { ...inherited, others, ...(restored && restoredIn(inherited, restored, at)) };
+  const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
+  const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
+  const started = recordOf(cluster, { ...context, registration: at });
+  const own = continuedBy(write, started, hub);
+  const record = own === null ? started : recordOf(cluster, { ...context, registration: own });
+  const oversize = checkSize(record);
+  if (oversize) return oversize;
+  owned.register(record, ctx);
+  metrics.count("registry_registrations_total");
+  const answer = { cluster_id: clusterId, hub_id: self.hubId, catalog_version: catalog.version, ttl_ms: record.ttlMs };
+  return answered({ ...answer, registration: identityOf(record) }, former ? 200 : 201);
+}
+
+/** Returns the identity that a reconnection keeps, or the restore of what is registered already. A start gets null. */
+function continuedBy(write: Register, started: ClusterRecord, { self, catalog, tombstones }: Registrar): Stamp | null {
+  const { clusterId, namespace, registeredAt } = started;
+  const view = catalog.cluster(clusterId);
+  const own =
+    write.ifRegistration ?? (write.restored && view?.record.namespace === namespace ? identityOf(view.record) : 0);
+  const last = catalog.claims.entry(clusterId).get(namespace)?.claim;
+  const endedUpTo = Math.max(
+    tombstones.removedAt(clusterId),
+    (last?.registration ?? 0) - Number(last?.kind !== "removed"),
+  );
+  if (own <= endedUpTo || own > registeredAt + MAX_CLOCK_ERROR_MS) return null;
+  if (!view || identityOf(view.record) !== own) return own;
+  // Hubs can differ in the default coordinates, and in how much metadata they hold.
+  const { record, owner } = view;
+  const { coordinates } = write.cluster.coordinates ? started : record;
+  const { metadata } = formAt(self, catalog.hub(owner)) === "whole" ? started : record;
+  return definitionOf({ ...started, coordinates, metadata }) === definitionOf(record) ? own : null;
+}
+
+/** Returns a redirect or a capacity error, or null if this hub should take the cluster. */
+function elsewhere(write: Register, { region, coordinates }: ClusterPlace, registrar: Registrar): Refusal | null {
+  const { catalog, self, owned, draining } = registrar;
+  const view = catalog.cluster(write.cluster.clusterId);
+  const owner = view && catalog.hub(view.owner);
+  if (owner && !catalog.directory.isGone(view.owner) && view.owner !== self.hubId) return redirect(owner);
+  const room = owned.hasRoom && !draining();
+  if (write.assigned && room) return null;
+  if ((write.redirects ?? 0) >= MAX_REDIRECTS) return room ? null : noRoom(registrar);
+  const open = [...catalog.hubs()].filter((hub) => (hub.hubId === self.hubId ? room : hasRoom(hub)));
+  const preferred = open.filter((hub) => hub.region === region);
+  const nearest = nearestFirst(preferred.length > 0 ? preferred : open, coordinates)[0];
+  if (!nearest) return noRoom(registrar);
+  return nearest.hubId === self.hubId ? null : redirect(nearest);
+}
+
+export function noRoom({ self, catalog, owned, metrics, draining }: Registrar): Refusal {
+  metrics.count("registry_registrations_refused_total", 1, { code: "capacity_exhausted" });
+  const here = { used: owned.size, capacity: owned.capacity, draining: draining() };
+  const { detail, ...limits } = shortageOf(self.hubId, here, catalog.hubs());
+  return refused(507, "capacity_exhausted", detail, { limits: { max_clusters: owned.capacity, ...limits } });
+}
+
+/** A backup decides only what differs, so that it overrides as little as it can. */
+export function restoredIn(
+  { drain, window }: Decisions,
+  { draining, maintenance }: Restored,
+  at: Stamp,
+): Partial<Decisions> {
+  return {
+    drain: drain.isOn === draining ? drain : { at, isOn: draining },
+    window: isSamePeriod(window.period, maintenance) ? window : { at, period: maintenance },
+  };
+}
