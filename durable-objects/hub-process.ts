@@ -374,6 +374,7 @@ export class HubProcess {
       checkOutside: (check) => void this.#checkOutside(check),
       callDns: (call) => void this.#callDns(call),
       post: (post) => void this.#post(post),
+      recallAgent: (clusterId) => this.agents.recall(clusterId),
       reply: (id, reply) => this.#reply(id, reply),
       log,
       crash: (cause) => this.#crash(cause),

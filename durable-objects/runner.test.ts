@@ -27,6 +27,7 @@ function fixture(steps: Effect[][], world: Partial<World> = {}) {
       setTimer: (timer) => done.push(`timer ${timer}`),
       stepped: () => done.push("stepped"),
       checkOutside: ({ url }) => done.push(`check ${url}`),
+      recallAgent: (id) => done.push(`recall-agent ${id}`),
       callDns: ({ id }) => done.push(`call-dns ${id}`),
       post: ({ id }) => done.push(`post ${id}`),
       check: ({ clusterId }) => done.push(`check ${clusterId}`),

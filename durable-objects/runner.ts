@@ -31,6 +31,7 @@ export interface World {
   checkOutside(check: OutsideCheck): void;
   post(post: Post): void;
   callDns(call: DnsCall): void;
+  recallAgent(clusterId: string): void;
   reply(id: string, reply: Reply): void;
   readonly log: Log;
   /** Stops the hub, because its memory may hold state that was never stored. */
@@ -97,6 +98,8 @@ export class Runner {
         return world.post(effect.post);
       case "call-dns":
         return world.callDns(effect.call);
+      case "recall-agent":
+        return world.recallAgent(effect.clusterId);
       case "reply":
         return world.reply(effect.id, effect.reply);
       case "log":

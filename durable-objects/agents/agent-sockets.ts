@@ -109,6 +109,10 @@ export class AgentSockets {
     this.#perform(this.#agentSessions.dismissed());
   }
 
+  recall(clusterId: string): void {
+    this.#perform(this.#agentSessions.recalled(clusterId));
+  }
+
   #open(socket: WebSocket, { caller, session }: Attachment): void {
     this.#o.metrics.count("registry_agents_connected_total");
     this.#lastAgent += 1;

@@ -81,6 +81,7 @@ export type Effect =
   | { readonly kind: "close-link"; readonly link: LinkId; readonly code: number; readonly reason: string }
   | { readonly kind: "set-timer"; readonly timer: TimerName; readonly at: Millis; readonly token: number }
   | { readonly kind: "check"; readonly check: Check }
+  | { readonly kind: "recall-agent"; readonly clusterId: string }
   | { readonly kind: "reply"; readonly id: string; readonly reply: Reply }
   | {
       readonly kind: "log";

@@ -141,6 +141,10 @@ export class StepContext implements ReplyContext, LinkContext {
     this.#rest.push(effect);
   }
 
+  recallAgent(clusterId: string): void {
+    this.#rest.push({ kind: "recall-agent", clusterId });
+  }
+
   setTimer(timer: TimerName, at: Millis, token: number): void {
     this.#rest.push({ kind: "set-timer", timer, at, token });
   }

@@ -233,7 +233,12 @@ export class Steps {
         return;
       case "removed":
         return hub.audit.removed(notice, ctx);
-      case "rumor-applied":
+      case "agent-wanted":
+        return ctx.recallAgent(notice.clusterId);
+      case "rumor-applied": {
+        const { body } = notice.rumor;
+        // An agent without a TTL would notice the removal of its cluster only after a minute.
+        if (body.kind === "tombstone" && !hub.registry.catalog.cluster(body.clusterId)) ctx.recallAgent(body.clusterId);
         if (isAboutPeer(hub, notice.rumor)) hub.splitGroups.hubChanged();
         if (notice.from !== null) {
           this.#catalogStale = true;
@@ -241,6 +246,7 @@ export class Steps {
           this.#rosterStale ||= !isDetailKey(notice.rumor.key);
         }
         return passOn(hub, notice, ctx);
+      }
       default:
         return unreachable(notice);
     }

@@ -147,6 +147,8 @@ export function describeDeparture(effect: Departure): string | number {
       return `${effect.link} ${effect.reason}`;
     case "check":
       return effect.check.clusterId;
+    case "recall-agent":
+      return effect.clusterId;
     case "check-outside":
       return effect.check.url;
     case "call-dns":

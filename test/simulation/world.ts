@@ -61,6 +61,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
   readonly marks = new Marks();
   readonly runner: Runner;
   readonly processor = new Processor();
+  recallAgent: (hub: SimHub, clusterId: string) => void = () => undefined;
   /** Answers health checks; the population replaces it. */
   answerCheck: (hub: SimHub, check: Check) => { after: DurationMs; outcome: CheckOutcome } = () => ({
     after: 1,
@@ -364,6 +365,8 @@ export class World<M extends Machine = Machine> implements Surroundings {
         return this.network.close(hub, effect.link);
       case "check":
         return hub.checks?.submit(effect.check);
+      case "recall-agent":
+        return this.recallAgent(hub, effect.clusterId);
       case "check-outside": {
         const [{ run }, { url, at }, { after, results }] = [hub, effect.check, this.answerOutside(hub, effect.check)];
         this.clock.after(after, () =>

@@ -165,6 +165,8 @@ export type Notice =
   | { readonly kind: "draining-changed"; readonly draining: boolean }
   /** Another running instance uses this hub's id. */
   | { readonly kind: "clone-detected"; readonly group: GroupId; readonly address: string }
+  /** If an agent of this cluster is connected to this hub, it should register again at once. */
+  | { readonly kind: "agent-wanted"; readonly clusterId: ClusterId }
   /** MPREG removed something that a user had created. Exactly one hub must raise this, because it is audited. */
   | ({ readonly kind: "removed" } & Removal)
   /** A rumor was applied to the store, from a peer or (`from` null) by this hub itself. */

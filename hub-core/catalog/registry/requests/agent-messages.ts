@@ -31,12 +31,14 @@ export const agentMessageSchema = z.discriminatedUnion("type", [
     redirects: z.int().min(0).max(16).optional(),
     reports_readiness: z.boolean().optional(),
   }),
-  z.strictObject({ type: z.literal("inquire"), seq, cluster_id: registrationSchema.shape.cluster_id }),
+  z.strictObject({ type: z.enum(["inquire", "standby"]), seq, cluster_id: registrationSchema.shape.cluster_id }),
   z.strictObject({ type: z.literal("heartbeat"), seq, registration, ...heartbeatSchema.shape }),
+  bare("handover"),
   bare("drain"),
   bare("undrain"),
   bare("leave"),
 ]);
+export type AgentRequest = ClusterWrite | { readonly kind: "cluster-get"; readonly clusterId: ClusterId };
 type AgentMessage = z.output<typeof agentMessageSchema>;
 
 export type ParsedMessage =
@@ -65,8 +67,9 @@ function withExactMetadata(message: AgentMessage, text: string): ParsedMessage {
 }
 
 /** Converts a message to a registry request. `of` is the cluster registered on this socket. */
-export function requestIn(message: AgentMessage, of: ClusterId): ClusterWrite {
-  if (message.type === "inquire") return { kind: "cluster-check", clusterId: of };
+export function requestIn(message: AgentMessage, of: ClusterId): AgentRequest {
+  if ("cluster_id" in message)
+    return { kind: message.type === "inquire" ? "cluster-check" : "cluster-get", clusterId: of };
   const own = message.registration === undefined ? {} : { ifRegistration: message.registration };
   switch (message.type) {
     case "register": {
@@ -81,6 +84,8 @@ export function requestIn(message: AgentMessage, of: ClusterId): ClusterWrite {
     }
     case "heartbeat":
       return { kind: "cluster-heartbeat", clusterId: of, ...own, ...reportOf(message) };
+    case "handover":
+      return { kind: "cluster-get", clusterId: of };
     case "drain":
       return { kind: "cluster-drain", clusterId: of, byAgent: true, ...own };
     case "undrain":

@@ -203,3 +203,29 @@ test("AGENT-3: an inquiry replaces no agent, and shows whether the cluster's soc
   sessions.closed(1);
   expect(inquire(102_000)).toEqual({ has_agent: false });
 });
+
+test("AGENT-3: an agent that is about to leave and the agent on standby learn of each other", () => {
+  const { sessions, says, register } = sessionsOf();
+  const ask = (agent: number, message: object, now: number, cluster = {}) =>
+    answer(sessions.answered(says(agent, message, now)[0] as unknown as Asking, answered(cluster)))[0]?.body;
+  const standby = { type: "standby", cluster_id: "a" };
+  for (const agent of [1, 2]) sessions.opened(agent, fresh);
+  register(1);
+  expect(says(2, standby)).toMatchObject([{ request: { kind: "cluster-get" } }]);
+  expect(ask(2, standby, 0)).toEqual({ has_agent: true, is_leaving: false });
+  expect(ask(1, { type: "handover" }, 1_000)).toEqual({ has_standby: true });
+  expect(ask(1, { type: "handover" }, 4_000)).toEqual({ has_standby: false });
+  expect(ask(2, standby, 4_000)).toEqual({ has_agent: true, is_leaving: true });
+  expect(ask(2, standby, 4_000, { registration: 9 })).toEqual({ registration: 9, has_agent: false });
+});
+
+test("AGENT-2: a recalled agent is disconnected without a check, unless it is leaving", () => {
+  const { sessions, says, register } = sessionsOf();
+  sessions.opened(1, fresh);
+  register(1);
+  says(1, { type: "drain" });
+  expect(sessions.recalled("a")).toEqual([]);
+  says(1, { type: "undrain" });
+  expect([closings(sessions.recalled("b")), closings(sessions.recalled("a"))]).toEqual([[], [[1, 1012]]]);
+  expect(sessions.closed(1)).toBeNull();
+});

@@ -5,7 +5,13 @@
 import { answered, type Reply, refused } from "../../../base/problem.ts";
 import { RateLimit } from "../../../base/time/rate-limit.ts";
 import type { ClusterId, DurationMs, Millis } from "../../../base/types.ts";
-import { answerText, MAX_AGENT_MESSAGE_CHARS, readAgentMessage, requestIn } from "./agent-messages.ts";
+import {
+  type AgentRequest,
+  answerText,
+  MAX_AGENT_MESSAGE_CHARS,
+  readAgentMessage,
+  requestIn,
+} from "./agent-messages.ts";
 import { redirectedTo } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
@@ -16,6 +22,7 @@ export type AgentId = number;
 export interface AgentSession {
   /** The cluster that this agent represents. Null before registration and after the agent is replaced or dismissed. */
   readonly clusterId: ClusterId | null;
+  readonly registration?: number | undefined;
   /** Expiry time of the agent's token. */
   readonly expiresAt: Millis | null;
 }
@@ -23,7 +30,7 @@ export interface AgentSession {
 export interface Asking {
   readonly agent: AgentId;
   readonly seq: number | null;
-  readonly request: ClusterWrite;
+  readonly request: AgentRequest;
 }
 
 export type AgentAct =
@@ -50,12 +57,17 @@ const MESSAGES_PER_SECOND = 10;
 const BURST_MS: DurationMs = 10_000;
 /** An agent sends a heartbeat every minute, so a socket that is silent for longer belongs to a dead machine. */
 const SILENT_MS: DurationMs = 90_000;
+/** An agent on standby asks twice a second. */
+const STANDBY_MS: DurationMs = 3_000;
 
 export class AgentSessions {
   /** Sessions in connection order, oldest first. */
   readonly #sessions = new Map<AgentId, AgentSession>();
   /** The time of each socket's last message. After hibernation, the time counts from the first inquiry. */
   readonly #receivedAt = new Map<AgentId, Millis>();
+  /** By the socket of a cluster's agent, the time at which another agent was last on standby for that cluster. */
+  readonly #standbyAt = new Map<AgentId, Millis>();
+  readonly #leaving = new Set<AgentId>();
   readonly #maxAgents: number;
   readonly #rate = new RateLimit({ perSecond: () => MESSAGES_PER_SECOND, burstMs: BURST_MS });
 
@@ -107,6 +119,8 @@ export class AgentSessions {
       const detail = `This connection has registered ${clusterId}. Open another connection for ${about}.`;
       return [send(agent, number, refused(409, "socket_taken", detail))];
     }
+    if (["handover", "drain", "leave"].includes(message.type)) this.#leaving.add(agent);
+    else if (message.type === "undrain" || message.type === "register") this.#leaving.delete(agent);
     return [{ kind: "ask", agent, seq: number, request: requestIn(message, about) }];
   }
 
@@ -125,8 +139,21 @@ export class AgentSessions {
     if (request.kind === "cluster-remove") return [answer, ...this.#silence(agent), close(agent, CLOSE.left, "left")];
     if (request.kind === "cluster-check")
       return [send(agent, seq, answered({ has_agent: this.#hasAgent(request.clusterId, agent) }))];
+    const value = reply.value as { readonly registration?: number };
+    if (request.kind === "cluster-get")
+      return [
+        send(agent, seq, answered({ ...value, ...this.#agentsOf(request.clusterId, value.registration, agent) })),
+      ];
     if (request.kind !== "cluster-register") return [answer];
-    return [...this.#replaced(agent, request.cluster.clusterId), this.#keep(agent, request.cluster.clusterId), answer];
+    const { clusterId } = request.cluster;
+    return [...this.#replaced(agent, clusterId), this.#keep(agent, clusterId, value.registration), answer];
+  }
+
+  /** Makes the cluster's agent reconnect, and so register again, unless it is leaving. */
+  recalled(clusterId: ClusterId): AgentAct[] {
+    const agent = this.#agentOf(clusterId);
+    if (agent === undefined || this.#leaving.has(agent)) return [];
+    return [...this.#silence(agent), close(agent, CLOSE.restart, "the cluster needs a new registration")];
   }
 
   /**
@@ -136,7 +163,7 @@ export class AgentSessions {
   closed(agent: AgentId): ClusterWrite | null {
     const clusterId = this.#sessions.get(agent)?.clusterId ?? null;
     this.#sessions.delete(agent);
-    this.#receivedAt.delete(agent);
+    for (const byAgent of [this.#receivedAt, this.#standbyAt, this.#leaving]) byAgent.delete(agent);
     return clusterId === null ? null : { kind: "cluster-check", clusterId };
   }
 
@@ -146,9 +173,23 @@ export class AgentSessions {
     return [...this.#sessions.keys()].flatMap((agent) => [send(agent, null, left), ...this.#dismiss(agent)]);
   }
 
+  #agentOf(clusterId: ClusterId): AgentId | undefined {
+    return [...this.#sessions].find(([, session]) => session.clusterId === clusterId)?.[0];
+  }
+
+  /** Lets a cluster's agent and the agent on standby see each other. */
+  #agentsOf(clusterId: ClusterId, registration: number | undefined, asker: AgentId): object {
+    const agent = this.#agentOf(clusterId);
+    if (agent === undefined || this.#sessions.get(agent)?.registration !== registration) return { has_agent: false };
+    const now = this.#receivedAt.get(asker) ?? 0;
+    if (agent === asker) return { has_standby: now - (this.#standbyAt.get(agent) ?? -Infinity) < STANDBY_MS };
+    this.#standbyAt.set(agent, now);
+    return { has_agent: this.#hasAgent(clusterId, asker), is_leaving: this.#leaving.has(agent) };
+  }
+
   #hasAgent(clusterId: ClusterId, inquirer: AgentId): boolean {
     const now = this.#receivedAt.get(inquirer) ?? 0;
-    const [agent] = [...this.#sessions].find(([, session]) => session.clusterId === clusterId) ?? [];
+    const agent = this.#agentOf(clusterId);
     if (agent === undefined) return false;
     const receivedAt = Math.min(now, this.#receivedAt.get(agent) ?? now);
     this.#receivedAt.set(agent, receivedAt);
@@ -162,6 +203,7 @@ export class AgentSessions {
   /** Closes older sockets for the same cluster. They belong to a broken connection or to a replaced agent. */
   #replaced(by: AgentId, clusterId: ClusterId): AgentAct[] {
     const others = [...this.#sessions].filter(([agent, session]) => agent !== by && session.clusterId === clusterId);
+    if (others.some(([agent]) => !this.#leaving.has(agent))) this.#standbyAt.set(by, this.#receivedAt.get(by) ?? 0);
     return others.flatMap(([agent]) => [
       ...this.#silence(agent),
       close(agent, CLOSE.replaced, "another agent has registered the cluster"),
@@ -172,8 +214,8 @@ export class AgentSessions {
     return [this.#keep(agent, null)];
   }
 
-  #keep(agent: AgentId, clusterId: ClusterId | null): AgentAct {
-    const session = { expiresAt: this.#sessions.get(agent)?.expiresAt ?? null, clusterId };
+  #keep(agent: AgentId, clusterId: ClusterId | null, registration?: number): AgentAct {
+    const session = { expiresAt: this.#sessions.get(agent)?.expiresAt ?? null, clusterId, registration };
     this.#sessions.set(agent, session);
     return { kind: "keep", agent, session };
   }
