@@ -4,8 +4,9 @@ import { pause, within } from "../lib/waits.ts";
 import { type Closable, closable } from "./closable.ts";
 import type { Client } from "./connect.ts";
 import type { SendOptions } from "./edges.ts";
-import { undefinedOn } from "./errors.ts";
+import { ProblemError, undefinedOn } from "./errors.ts";
 import { timeoutFor } from "./hedge.ts";
+import { type ClusterView, identityOf, ifMatch, NOTHING_TO_END, next, STANDBY_POLL_MS, STARTING } from "./instance.ts";
 import { initOf } from "./state.ts";
 import { steadyNow } from "./steady-clock.ts";
 import { DEFAULT_TTL_MS } from "./timeouts.ts";
@@ -18,7 +19,7 @@ export type Heartbeat = NonNullable<InferRequestType<Clusters[":id"]["heartbeat"
 export interface RegisterOptions {
   /** Returns the load and health to send with each heartbeat. If it throws or hangs for a TTL, that one is left out. */
   readonly report?: () => Heartbeat | Promise<Heartbeat>;
-  /** Called when a heartbeat has failed. The client keeps trying. */
+  /** Called when a heartbeat has failed, or when another instance has replaced this one. The client keeps trying. */
   readonly failed?: (error: unknown) => void;
 }
 
@@ -39,32 +40,53 @@ export async function register(
   const input = { param: { id: encodeURIComponent(cluster_id) }, header: {} };
   const callInTime = caller({ ttlMs: ttl_ms });
   const stop = new AbortController();
-  let own: number | undefined;
+  let instance = STARTING;
+  const own = (): { headers: Record<string, string> } => ({ headers: ifMatch(identityOf(instance)) });
   // It goes to one edge at a time, because two hubs would both take the cluster.
   const enter = async (through: Client["call"]): Promise<void> => {
-    const entered = await through(({ api }) => api.clusters.$post({ header: {}, json: { ...registration, ttl_ms } }));
-    own = entered.registration;
+    const json = { ...registration, ttl_ms };
+    const entered = await through(({ api }) => api.clusters.$post({ header: {}, json }, own()));
+    instance = next(instance, { type: "accepted", registration: entered.registration });
   };
   let entering = enter(call);
   let failedEntries = 0;
+  const observe = async (): Promise<void> => {
+    const askedAt = steadyNow();
+    const read = call(({ api }) => api.clusters[":id"].$get(input, initOf(stop))) as Promise<ClusterView>;
+    const cluster = await undefinedOn("cluster_unknown", read).then(
+      (found) => found ?? null,
+      () => undefined,
+    );
+    instance = next(instance, { type: "observed", askedAt, at: steadyNow(), cluster });
+  };
   const beat = async (): Promise<void> => {
+    if (instance.phase === "standing_by") await observe();
+    if (instance.phase === "standing_by") return;
     const reported = Promise.resolve(report()).then((result) => result ?? {});
     const json = await within(ttl_ms, reported, stop.signal);
     if (json === null) throw new Error(`the report function gave no result within ${ttl_ms} ms`);
-    const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, initOf(stop)));
-    if ((await undefinedOn("cluster_unknown", sent)) || stop.signal.aborted) return;
+    if (instance.successor === null) {
+      const options = { ...initOf(stop), ...own() };
+      const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options));
+      if (await undefinedOn("cluster_unknown", sent)) return;
+    } else if (registration.services.every(({ name }) => json.services?.[name]?.healthy === false)) return;
+    if (stop.signal.aborted) return;
     entering = enter(caller({ withinMs: timeoutFor(ttl_ms, failedEntries++) }));
     await entering;
     failedEntries = 0;
   };
   let dueAt = steadyNow() + ttl_ms / HEARTBEATS_PER_TTL;
   const keep = async (): Promise<void> => {
-    while (await pause(dueAt - steadyNow(), stop.signal)) {
+    while (await pause(instance.successor ? STANDBY_POLL_MS : dueAt - steadyNow(), stop.signal)) {
       dueAt = steadyNow() + ttl_ms / HEARTBEATS_PER_TTL;
       await beat().catch((error: unknown) => {
         dueAt = Math.min(dueAt, steadyNow() + ttl_ms / RETRIES_PER_TTL);
+        if (error instanceof ProblemError && error.code === "version_mismatch")
+          instance = next(instance, { type: "replaced", registration: identityOf(instance) });
         if (!stop.signal.aborted) failed?.(error);
       });
+      // This has no effect unless a takeover has just been tried in vain.
+      instance = next(instance, { type: "failed" });
     }
   };
   await entering;
@@ -73,10 +95,11 @@ export async function register(
     stop.abort();
     // A registration that is under way would otherwise bring the cluster back.
     await entering.catch(() => undefined);
-    // A successor may have registered the same id. A hub of 0.2.0 cannot tell them apart.
-    const header = own === undefined ? {} : { "if-match": `"${own}"` };
-    const removal = caller({})(({ api }) => api.clusters[":id"].$delete({ ...input, header }));
-    await undefinedOn("version_mismatch", undefinedOn("cluster_unknown", removal));
+    instance = next(instance, { type: "stopped" });
+    if (instance.phase === "left") return;
+    await caller({})(({ api }) => api.clusters[":id"].$delete(input, own())).catch((error: unknown) => {
+      if (!(error instanceof ProblemError && NOTHING_TO_END.includes(error.code))) throw error;
+    });
   };
   return { cluster_id, ...closable(leave) };
 }

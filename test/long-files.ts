@@ -32,6 +32,7 @@ export const LONG_SIMULATION_FILES = [
   "joiner",
   "outages/outages",
   "programs/client",
+  "programs/instances",
   "simulation",
   "strong-reads",
 ].map((name) => `test/simulation/${name}.test.ts`);

@@ -3,21 +3,31 @@
  * shutdown. If its WebSocket breaks, it reconnects through the next edge while the cluster stays registered.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { Edges } from "../../client/edges.ts";
 import { type Problem, ProblemError, problemOf, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { proxyPageHint } from "../../client/forward-proxy.ts";
+import {
+  type Instance,
+  type InstanceEvent,
+  identityOf,
+  ifMatch,
+  NOTHING_TO_END,
+  next,
+  STANDBY_POLL_MS,
+  STARTING,
+} from "../../client/instance.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { OVERLOADED } from "../../hub-core/base/load/priorities.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import { pause, sleep } from "../../lib/waits.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { awaitedOf, hasChanged, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
 import { SiteHosts } from "./site-hosts.ts";
 import { SpareHeartbeats } from "./spare-heartbeats.ts";
-import { standBy } from "./standby.ts";
+import { Standby } from "./standby.ts";
 import { isSuperseded } from "./token-end.ts";
 import { Tunnel } from "./tunnel/tunnel.ts";
 
@@ -41,6 +51,8 @@ const SETTLE_MS = 3_000;
 const UNKNOWN_IN_FLIGHT_MS = 10_000;
 /** Timeout per HTTP attempt during shutdown. Supervisors typically allow only 30 s in total. */
 const LAST_WORDS_MS = 3_000;
+/** How long an agent on standby has to take over, before the drain begins. */
+const HANDOVER_MS = 3_000;
 const REPLACED = 4409;
 
 /** The hub that the agent was redirected to. */
@@ -62,8 +74,11 @@ export class Agent implements AgentPart {
   #edge = 0;
   #failures = 0;
   #sent: Sent | null = null;
-  #wasRegistered = false;
-  /** Unlike `#wasRegistered`, this stays true during a standby. */
+  #instance: Instance = STARTING;
+  /** True from a start until it is certain that the drain of an earlier agent has ended. */
+  #mayBeDrained = false;
+  #isReplacementLogged = false;
+  /** True once a hub has accepted a registration. */
   #isFileAccepted = false;
   /** True if a sites file declares the cluster, so that the agent is only there for its promote command. */
   #isDeclared = false;
@@ -72,7 +87,14 @@ export class Agent implements AgentPart {
     const { clusterId, registration, ttlMs, tunnel: endpoints } = options.file;
     this.#o = options;
     this.#siteHosts = new SiteHosts(options, registration.namespace);
-    const spare = { ...options, clusterId, allEdges: () => this.edges, report: () => this.#freshReport() };
+    const spare = {
+      ...options,
+      clusterId,
+      allEdges: () => this.edges,
+      report: () => this.#freshReport(),
+      identity: () => this.#identity,
+      replaced: (identity: number | null) => this.#on({ type: "replaced", registration: identity }),
+    };
     this.#spareHeartbeats = ttlMs === null ? null : new SpareHeartbeats({ ...spare, ttlMs });
     this.#tunnel =
       endpoints && new Tunnel(options, { clusterId, namespace: registration.namespace ?? null, endpoints });
@@ -80,12 +102,24 @@ export class Agent implements AgentPart {
 
   get isReady(): boolean {
     if (this.#isDeclared) return true;
-    return this.#wasRegistered && this.#socket?.closing === null && this.#tunnel?.isOpen !== false;
+    return this.#isRegistered && this.#socket?.closing === null && this.#tunnel?.isOpen !== false;
   }
 
   /** The configured edges, followed by spare ones that a hub has named. */
   get edges(): readonly string[] {
     return [...this.#o.edges, ...this.#spares];
+  }
+
+  get #isRegistered(): boolean {
+    return this.#instance.phase === "registered" && this.#instance.successor === null;
+  }
+
+  get #identity(): number | null {
+    return identityOf(this.#instance);
+  }
+
+  #on(event: InstanceEvent): void {
+    this.#instance = next(this.#instance, event);
   }
 
   get #path(): string {
@@ -103,12 +137,14 @@ export class Agent implements AgentPart {
 
   async #represent(): Promise<void> {
     const { stop, log, file } = this.#o;
-    await this.#untilReachable();
+    await this.#untilHealthy();
+    await this.#openTunnel();
     while (!stop.aborted) {
       const closed = await this.#serve().catch((error: unknown) => {
         if (!(error instanceof SocketClosed)) throw error;
         return error.closing;
       });
+      if (closed?.code === REPLACED) this.#on({ type: "replaced", registration: this.#identity, byAgent: true });
       if (stop.aborted) break;
       if (this.#isDeclared) {
         log(
@@ -117,14 +153,9 @@ export class Agent implements AgentPart {
         );
         return this.#showToken();
       }
-      if (closed?.code === REPLACED) {
-        log("replaced", `another agent has registered ${file.clusterId}, so this one is on standby`);
-        this.#wasRegistered = false;
-        await this.#tunnel?.close(file.drainTimeoutMs);
-        await standBy({ ...this.#o, edges: this.edges }, file.clusterId, async () =>
-          (await this.#probe()).some(({ healthy }) => healthy),
-        );
-        await this.#untilReachable();
+      if (!this.#sent) this.#on({ type: "failed" });
+      if (this.#instance.phase === "standing_by") {
+        await this.#standBy();
         continue;
       }
       if (closed && !this.#sent) {
@@ -133,7 +164,25 @@ export class Agent implements AgentPart {
       }
       await this.#pause();
     }
-    if (this.#wasRegistered) await this.#leave();
+    this.#on({ type: "stopped" });
+    if (this.#instance.phase === "draining") await this.#leave();
+  }
+
+  /** Returns when this agent should register again, or when it stops. */
+  async #standBy(): Promise<void> {
+    const { file, log, stop } = this.#o;
+    if (!this.#isReplacementLogged)
+      log("replaced", `another agent has registered ${file.clusterId}, so this one is on standby`);
+    this.#isReplacementLogged = true;
+    await this.#tunnel?.close(file.drainTimeoutMs);
+    const standby = new Standby({ ...this.#o, edges: this.edges }, file.clusterId);
+    while (this.#instance.phase === "standing_by" && (await pause(STANDBY_POLL_MS, stop))) {
+      this.#on(await standby.observe());
+      if (this.#instance.phase === "standing_by") continue;
+      if (!(await this.#probe("due")).some(({ healthy }) => healthy)) this.#on({ type: "failed" });
+    }
+    standby.close();
+    await this.#openTunnel();
   }
 
   /** A declared cluster gets no heartbeats. Its hub learns from a request for a check when the token expires. */
@@ -143,12 +192,11 @@ export class Agent implements AgentPart {
     do {
       const answer = await edge.send(`${this.#path}/check`, { method: "POST", signal: stop }).catch(() => null);
       await answer?.body?.cancel().catch(() => null);
-    } while (await sleep(BEAT_MS, true, { signal: stop }).catch(() => false));
+    } while (await pause(BEAT_MS, stop));
   }
 
   /** A tunnel gets requests as soon as it is open, because an earlier agent may have registered the cluster. */
-  async #untilReachable(): Promise<void> {
-    await this.#untilHealthy();
+  async #openTunnel(): Promise<void> {
     if (this.#o.stop.aborted) return;
     this.#tunnel?.open();
     await this.#tunnel?.opened(this.#o.stop);
@@ -161,7 +209,7 @@ export class Agent implements AgentPart {
       const probes = await this.#probe();
       if (probes.some(({ healthy }) => healthy)) return;
       if (isFirst) log("waiting", "no service is healthy yet: waiting for one before the cluster is registered");
-      await sleep(file.intervalMs, null, { signal: stop }).catch(() => null);
+      await pause(file.intervalMs, stop);
     }
   }
 
@@ -197,7 +245,7 @@ export class Agent implements AgentPart {
     let spokeAt = toldAt;
     const ended = AbortSignal.any([stop, socket.ended]);
     const roundMs = Math.min(file.intervalMs, ...file.services.flatMap(({ check }) => check?.interval_ms ?? []));
-    while (await sleep(roundMs, true, { signal: ended }).catch(() => false)) {
+    while ((await pause(roundMs, ended)) && this.#isRegistered) {
       const report = this.#reportOf(await this.#probe("due"));
       const now = steadyNow();
       if (hasChanged(report, told) || now - toldAt >= beatMs) {
@@ -216,17 +264,14 @@ export class Agent implements AgentPart {
 
   async #heartbeat(socket: HubSocket, report: Report): Promise<Answer> {
     const sentAt = steadyNow();
-    const { failing_endpoints, ...older } = report;
-    let answer = await socket.ask("heartbeat", report);
-    // A hub of an earlier release refuses the field that it does not know.
-    if (answer.status === 400 && failing_endpoints) answer = await socket.ask("heartbeat", older);
+    const answer = await socket.ask("heartbeat", { ...report, registration: this.#identity });
     if (answer.status < 400) this.#spareHeartbeats?.confirmed(sentAt, answer);
     return answer;
   }
 
   /** Runs the checks first, because their last results may be from before a pause (REG-145). */
   async #freshReport(): Promise<Report | null> {
-    return this.#wasRegistered && !this.#isDeclared ? this.#reportOf(await this.#probe("due")) : null;
+    return this.#isRegistered && !this.#isDeclared ? this.#reportOf(await this.#probe("due")) : null;
   }
 
   /** No request can reach a healthy service while its tunnel is closed. */
@@ -262,10 +307,8 @@ export class Agent implements AgentPart {
   async #register(socket: HubSocket, report: Report): Promise<boolean> {
     const { file, log } = this.#o;
     const { redirects = 0 } = this.#sent ?? {};
-    const message = { cluster: withHealth(file.registration, report), redirects };
-    let answer = await socket.ask("register", { ...message, reports_readiness: true });
-    // A hub of an earlier release refuses the field that it does not know.
-    if (answer.status === 400) answer = await socket.ask("register", message);
+    const message = { cluster: withHealth(file.registration, report), redirects, reports_readiness: true };
+    const answer = await socket.ask("register", { ...message, registration: this.#identity });
     const mayOnlyPromote = !this.#tunnel && file.services.some(({ promote }) => promote !== undefined);
     this.#isDeclared = mayOnlyPromote && answer.body?.code === "cluster_declared";
     if (this.#isDeclared) return false;
@@ -279,11 +322,14 @@ export class Agent implements AgentPart {
     }
     this.#sent = null;
     this.#failures = 0;
-    const beat = await this.#heartbeat(socket, report);
-    // The previous agent may have been killed while draining, so undrain on the first registration.
-    if (!this.#wasRegistered) await socket.ask("undrain");
-    this.#wasRegistered = true;
     this.#isFileAccepted = true;
+    this.#isReplacementLogged = false;
+    this.#mayBeDrained ||= this.#instance.phase === "starting";
+    this.#on({ type: "accepted", registration: answer.body?.registration as number | undefined });
+    const beat = await this.#heartbeat(socket, report);
+    // At a hub of 0.3.0 or earlier, a start does not end the drain of the previous agent.
+    if (this.#mayBeDrained && (socket.lacksIdentities || this.#identity === null)) await socket.ask("undrain");
+    this.#mayBeDrained = false;
     const hub = String(answer.body?.hub_id);
     const edge = this.edges[this.#edge];
     void sparesAmong((answer.body?.edges ?? []) as string[], this.#o).then((spares) => {
@@ -301,6 +347,10 @@ export class Agent implements AgentPart {
       this.#sent = redirects > MAX_REDIRECTS ? null : { hub: String(problem.hub_id), redirects };
       if (!this.#sent) this.#failed();
       return;
+    }
+    if (problem.code === "version_mismatch") {
+      this.#sent = null;
+      return this.#on({ type: "replaced", registration: this.#identity });
     }
     // Reconnecting fixes both errors: it reads a fresh token and registers again.
     if (problem.code === "cluster_unknown" || problem.code === "unauthenticated") return;
@@ -320,7 +370,7 @@ export class Agent implements AgentPart {
     // The edges share a round's pause, so that each is still tried within the TTL.
     const roundMs = Math.min(delayOf(RECONNECT, round), (this.#o.file.ttlMs ?? Infinity) / 3);
     const waitMs = this.#sent || round === 0 ? 100 : roundMs / this.edges.length;
-    await sleep(withJitter(waitMs, Math.random()), null, { signal: this.#o.stop }).catch(() => null);
+    await pause(withJitter(waitMs, Math.random()), this.#o.stop);
   }
 
   /** With "due", a service whose check has its own interval keeps its last result until that has passed. */
@@ -355,10 +405,16 @@ export class Agent implements AgentPart {
 
   async #leave(): Promise<void> {
     const { file, log } = this.#o;
+    await this.#handOver();
     const startedAt = steadyNow();
     await this.#say("drain");
     log("draining", `${file.clusterId} drains: no new traffic`);
     for (let last = 0; ; ) {
+      // The successor has ended the drain, so an open tunnel would get new requests.
+      if (this.#hasLeft() && this.#tunnel) {
+        await this.#tunnel.close(file.drainTimeoutMs - (steadyNow() - startedAt));
+        break;
+      }
       const inFlight = this.#tunnel?.inFlight ?? awaitedOf(await this.#probe());
       const waited = steadyNow() - startedAt;
       const isEmpty = inFlight === null ? waited >= UNKNOWN_IN_FLIGHT_MS : inFlight === 0;
@@ -368,18 +424,43 @@ export class Agent implements AgentPart {
       await sleep(Math.min(500, file.intervalMs));
     }
     await this.#say("leave");
-    log("left", `${file.clusterId} has left`);
+    log(
+      "left",
+      this.#hasLeft()
+        ? `${file.clusterId} stays with the agent that has replaced this one`
+        : `${file.clusterId} has left`,
+    );
+  }
+
+  /** A drain would take the cluster out of service until an agent on standby has noticed it. */
+  async #handOver(): Promise<void> {
+    const socket = this.#socket;
+    if (!socket || socket.lacksIdentities) return;
+    const answer = await socket.ask("handover").catch(() => null);
+    if (answer?.body?.has_standby) await pause(HANDOVER_MS, socket.ended);
+  }
+
+  /** Hubs of 0.3.0 report a replacement only by closing the socket. */
+  #hasLeft(): boolean {
+    if (this.#socket?.closing?.code === REPLACED) this.#on({ type: "replaced", registration: this.#identity });
+    return this.#instance.phase === "left";
   }
 
   /** Sends the command over the socket, or falls back to HTTP through any reachable edge. */
   async #say(what: "drain" | "leave"): Promise<void> {
-    const answer = await this.#socket?.ask(what).catch(() => null);
-    if (answer && answer.status < 400) return;
+    if (this.#hasLeft()) return;
+    const registration = this.#identity;
+    const answer = await this.#socket?.ask(what, { registration }).catch(() => null);
+    if (answer?.status === 412) this.#on({ type: "replaced", registration });
+    if ((answer && answer.status < 400) || this.#hasLeft()) return;
     const [{ edges }, { token }] = [this, this.#o];
     const [method, to] = what === "drain" ? ["POST", `${this.#path}/drain`] : ["DELETE", this.#path];
-    const headers = { "idempotency-key": crypto.randomUUID() };
+    const headers = { "idempotency-key": crypto.randomUUID(), ...ifMatch(registration) };
     const response = await new Edges({ edges, token, timeoutMs: LAST_WORDS_MS }).send(to, { method, headers });
-    if (!response.ok && response.status !== 404) throw new ProblemError(await problemOf(response));
+    if (response.ok) return;
+    if (response.status === 412) this.#on({ type: "replaced", registration });
+    const problem = await problemOf(response);
+    if (!NOTHING_TO_END.includes(problem.code)) throw new ProblemError(problem);
   }
 }
 

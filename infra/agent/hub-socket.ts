@@ -1,5 +1,4 @@
 /** The agent's WebSocket to a hub (see docs/reference/API.md). Replies are matched to requests by sequence number. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { viaProxy } from "../../client/forward-proxy.ts";
 import { USER_AGENT } from "../../client/user-agent.ts";
 import { within } from "../../lib/waits.ts";
@@ -28,6 +27,8 @@ const ANSWER_WITHIN_MS = 10_000;
 const PING = 0;
 /** WebSocket close code from the IANA registry. */
 const SERVICE_RESTART = 1012;
+/** A hub of an earlier release answers 400 to a field that it does not know. The newest field comes first. */
+const NEWER_FIELDS = ["registration", "failing_endpoints", "reports_readiness"];
 
 export class HubSocket {
   /** The close code and reason, or null while the socket is open. */
@@ -36,6 +37,7 @@ export class HubSocket {
   readonly #waiting = new Map<number, (answer: Answer) => void>();
   readonly #ended = new AbortController();
   #seq = PING;
+  #unknownFields: readonly string[] = [];
 
   private constructor(socket: WebSocket) {
     this.#socket = socket;
@@ -53,7 +55,7 @@ export class HubSocket {
       socket.addEventListener("open", () => resolve(true));
       socket.addEventListener("error", () => resolve(false));
     });
-    const isOpen = await Promise.race([opened, sleep(ANSWER_WITHIN_MS, false, { ref: false })]);
+    const isOpen = await within(ANSWER_WITHIN_MS, opened);
     if (isOpen) return new HubSocket(socket);
     socket.close();
     return null;
@@ -64,9 +66,22 @@ export class HubSocket {
     return this.#ended.signal;
   }
 
-  ask(type: string, more: object = {}): Promise<Answer> {
-    this.#seq += 1;
-    return this.#send(this.#seq, JSON.stringify({ type, seq: this.#seq, ...more }));
+  /** True once the hub has shown that it is of 0.3.0 or earlier. */
+  get lacksIdentities(): boolean {
+    return this.#unknownFields.includes("registration");
+  }
+
+  /** Leaves out fields that are null, and fields that the hub turns out not to know. */
+  async ask(type: string, more: object = {}): Promise<Answer> {
+    for (let omitted = this.#unknownFields; ; ) {
+      const fields = Object.entries(more).filter(([name, value]) => value !== null && !omitted.includes(name));
+      const message = { type, seq: ++this.#seq, ...Object.fromEntries(fields) };
+      const answer = await this.#send(message.seq, JSON.stringify(message));
+      if (answer.status !== 400) this.#unknownFields = omitted;
+      const newest = NEWER_FIELDS.find((name) => name in message);
+      if (answer.status !== 400 || newest === undefined) return answer;
+      omitted = [...omitted, newest];
+    }
   }
 
   async ping(): Promise<void> {

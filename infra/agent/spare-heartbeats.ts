@@ -3,6 +3,7 @@
  * does not depend on how long it takes to notice a dead socket and to open another.
  */
 import { Edges } from "../../client/edges.ts";
+import { ifMatch } from "../../client/instance.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Answer } from "./hub-socket.ts";
@@ -15,6 +16,9 @@ interface Beating extends Pick<AgentContext, "edges" | "token" | "stop"> {
   allEdges(): readonly string[];
   /** Null while the cluster should get no heartbeats. */
   report(): Promise<object | null>;
+  identity?(): number | null;
+  /** Called when a hub has refused this identity. */
+  replaced?(identity: number | null): void;
 }
 
 export class SpareHeartbeats {
@@ -44,19 +48,21 @@ export class SpareHeartbeats {
     const { clusterId, ttlMs, token, stop } = this.#o;
     const [timer, sentAt] = [this.#timer, steadyNow()];
     const edges = sentAt - this.#cutOffAt < ttlMs ? this.#o.edges : this.#o.allEdges();
+    const identity = this.#o.identity?.() ?? null;
     const report = stop.aborted ? null : await this.#o.report().catch(() => null);
     if (report === null) return;
     if (this.#known?.urls !== edges.join()) this.#known = { urls: edges.join(), edges: new Edges({ edges, token }) };
     const init = {
       method: "PUT",
-      headers: { "content-type": "application/json" },
+      headers: { "content-type": "application/json", ...ifMatch(identity) },
       body: JSON.stringify(report),
       signal: stop,
     };
     // The socket's own attempts report what is wrong.
-    await this.#known.edges
+    const answer = await this.#known.edges
       .send(`/api/clusters/${encodeURIComponent(clusterId)}/heartbeat`, init, { ttlMs })
       .catch(() => null);
+    if (answer?.status === 412) this.#o.replaced?.(identity);
     if (this.#timer === timer) this.#sendAt(sentAt + ttlMs / 3);
   }
 }

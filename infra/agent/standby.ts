@@ -1,47 +1,75 @@
-/** An agent that was replaced waits here until its successor has left or died. */
+/** Reads what an agent on standby needs to know about its successor. client/instance.ts decides when it takes over. */
 
-import type { Cluster } from "../../client/answers.ts";
 import { Edges } from "../../client/edges.ts";
+import type { ClusterView, Observation } from "../../client/instance.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
-import { AGENT_LEAVES, NO_HEARTBEAT, RECONNECTED_WITHIN_MS } from "../../hub-core/base/time/agent-silence.ts";
-import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
-import { pause } from "../../lib/waits.ts";
+import type { ClusterId } from "../../hub-core/base/types.ts";
 import { HubSocket } from "./hub-socket.ts";
 import type { AgentContext } from "./part.ts";
 
-const POLL_MS: DurationMs = 2_000;
-/** If the hubs have not answered for this long, the successor has probably lost its connection too. */
-const OUTAGE_MS: DurationMs = 8_000;
+export class Standby {
+  readonly #context: AgentContext;
+  readonly #id: ClusterId;
+  readonly #edges: Edges;
+  #owner: { readonly hub: string; readonly socket: HubSocket } | null = null;
 
-/** Returns once the cluster needs an agent and `isHealthy` holds, or when the agent stops. */
-export async function standBy(context: AgentContext, id: ClusterId, isHealthy: () => Promise<boolean>): Promise<void> {
-  const { edges, token, stop } = context;
-  const edge = new Edges({ edges, token });
-  let answeredAt = steadyNow();
-  let notBefore = answeredAt;
-  while (await pause(POLL_MS, stop)) {
-    const answer = await edge.send(`/api/clusters/${encodeURIComponent(id)}`, { signal: stop }).catch(() => null);
-    const cluster = (await answer?.json().catch(() => null)) as Cluster | null | undefined;
-    if (!cluster || (answer?.status !== 200 && answer?.status !== 404)) continue;
-    const now = steadyNow();
-    if (now - answeredAt > OUTAGE_MS) notBefore = now + RECONNECTED_WITHIN_MS;
-    const isVacant = now >= notBefore && (answer.status === 404 || (await isAbandoned(context, cluster)));
-    if (isVacant && (await isHealthy())) return;
-    answeredAt = steadyNow();
+  constructor(context: AgentContext, id: ClusterId) {
+    this.#context = context;
+    this.#id = id;
+    this.#edges = new Edges(context);
   }
-}
 
-/** A successor that runs keeps the cluster even while it fails, or a short fault would bring the old release back. */
-async function isAbandoned({ edges, token }: AgentContext, cluster: Cluster): Promise<boolean> {
-  const { cluster_id, hub_id, state, reason } = cluster;
-  if (state !== "critical" && reason !== AGENT_LEAVES) return false;
-  if (reason.startsWith(NO_HEARTBEAT)) return true;
-  const bearer = await token().catch(() => null);
-  for (const edge of edges) {
-    const socket = await HubSocket.open(`${edge}/hubs/${encodeURIComponent(hub_id)}/api/agent`, bearer);
-    const answer = await socket?.ask("inquire", { cluster_id }).catch(() => null);
-    socket?.close();
-    if (answer) return answer.body?.has_agent === false;
+  async observe(): Promise<Observation> {
+    const askedAt = steadyNow();
+    const seen = await this.#ask();
+    return { type: "observed", askedAt, at: steadyNow(), ...seen };
   }
-  return false;
+
+  close(): void {
+    this.#owner?.socket.close();
+    this.#owner = null;
+  }
+
+  async #ask(): Promise<Pick<Observation, "cluster" | "hasAgent" | "isLeaving">> {
+    if (!this.#owner) {
+      const cluster = await this.#read().catch(() => undefined);
+      if (!cluster) return { cluster };
+      if (cluster.registration === undefined) return { cluster, hasAgent: await this.#askOldHub(cluster) };
+      await this.#connect(cluster.hub_id);
+    }
+    const answer = await this.#owner?.socket.ask("standby", { cluster_id: this.#id }).catch(() => null);
+    const cluster = answer?.body as (ClusterView & { has_agent: boolean; is_leaving?: boolean }) | null | undefined;
+    if (answer?.status === 200 && cluster && cluster.hub_id === this.#owner?.hub)
+      return { cluster, hasAgent: cluster.has_agent, isLeaving: cluster.is_leaving };
+    this.close();
+    const read = await this.#read().catch(() => undefined);
+    // An edge may read the cluster from a newer hub than its owner.
+    return { cluster: read, hasAgent: read && answer?.status === 400 ? await this.#askOldHub(read) : undefined };
+  }
+
+  async #read(): Promise<Observation["cluster"]> {
+    const path = `/api/clusters/${encodeURIComponent(this.#id)}`;
+    const answer = await this.#edges.send(path, { signal: this.#context.stop });
+    const body = (await answer.json()) as ClusterView & { readonly code?: string };
+    if (answer.ok) return body;
+    return body.code === "cluster_unknown" ? null : undefined;
+  }
+
+  /** A hub of 0.3.0 also checks the cluster when it is asked, which could harm a cluster that the hub cannot reach. */
+  async #askOldHub({ state, hub_id }: ClusterView): Promise<boolean | undefined> {
+    if (state !== "critical") return undefined;
+    await this.#connect(hub_id);
+    const answer = await this.#owner?.socket.ask("inquire", { cluster_id: this.#id }).catch(() => null);
+    this.close();
+    return answer?.body?.has_agent as boolean | undefined;
+  }
+
+  async #connect(hub: string): Promise<void> {
+    const bearer = await this.#context.token().catch(() => null);
+    for (const edge of this.#context.edges) {
+      const socket = await HubSocket.open(`${edge}/hubs/${encodeURIComponent(hub)}/api/agent`, bearer);
+      this.#owner = socket && { hub, socket };
+      if (socket) return;
+    }
+  }
 }

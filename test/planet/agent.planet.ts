@@ -265,6 +265,50 @@ test("a standby agent takes over when its replacement is killed while it drains"
   await named("half-left");
 });
 
+const shown = async (id: string): Promise<Cluster> =>
+  (await call(us, `/api/clusters/${id}`, { role: "viewer" })).body as unknown as Cluster;
+
+test("an agent that is replaced while it drains leaves the cluster to its successor", async () => {
+  const [old, next] = [await Service.start(600_000), await Service.start()];
+  const first = await AgentProcess.beside(old, "redeployed");
+  // An open request keeps the first agent draining until the second one has registered.
+  const open = new AbortController();
+  void fetch(`${old.url}/slow`, { signal: open.signal }).catch(() => null);
+  await eventually("the request is open", async () => (old.served > 0 ? true : undefined));
+  first.kill("SIGTERM");
+  await first.says("in_flight");
+  const second = await AgentProcess.beside(next, "redeployed");
+  open.abort();
+  expect(await first.exited).toBe(0);
+  await expect.poll(() => shown("redeployed")).toMatchObject({ state: "passing", endpoints: [{ url: next.url }] });
+  expect(second.told.filter(({ event }) => event === "registered")).toHaveLength(1);
+});
+
+test("a second agent does not end an operator's drain", async () => {
+  const [old, next] = [await Service.start(), await Service.start()];
+  await AgentProcess.beside(old, "kept-out");
+  expect((await call(us, "/api/clusters/kept-out/drain", { method: "POST", role: "operator" })).status).toBe(200);
+  await AgentProcess.beside(next, "kept-out");
+  await expect.poll(() => shown("kept-out")).toMatchObject({ endpoints: [{ url: next.url }] });
+  expect(await shown("kept-out")).toMatchObject({ state: "draining", drained_by: "operator" });
+});
+
+test("a maintenance window outlasts a restart of the agent", async () => {
+  const service = await Service.start();
+  const { cluster: body } = service.registration("stands-in", { services: [{ name: "rebooted" }] });
+  expect((await call(us, "/api/clusters", { method: "POST", role: "operator", body })).status).toBe(201);
+  const agent = await AgentProcess.beside(service, "rebooted");
+  const window = { starts_at: new Date().toISOString(), ends_at: new Date(Date.now() + 7_200_000).toISOString() };
+  const schedule = () =>
+    call(us, "/api/clusters/rebooted/maintenance", { method: "POST", role: "operator", body: window });
+  await expect.poll(schedule).toMatchObject({ status: 200 });
+  agent.kill("SIGTERM");
+  expect(await agent.exited).toBe(0);
+  await expect.poll(() => shown("rebooted")).toMatchObject({ code: "cluster_unknown" });
+  await AgentProcess.beside(service, "rebooted");
+  await expect.poll(() => shown("rebooted")).toMatchObject({ state: "maintenance" });
+});
+
 test("REG-141: a hub of another region repeats a failed check, and `clusters show` names both hubs", async () => {
   const service = await Service.start();
   const health_check = { url: `${service.url}/`, interval_ms: 1_000, body_contains: "all is well" };

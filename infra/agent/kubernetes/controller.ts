@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import pLimit from "p-limit";
 import { Edges } from "../../../client/edges.ts";
 import { ProblemError, problemOf } from "../../../client/errors.ts";
+import { ifMatch } from "../../../client/instance.ts";
 import { isHttp, tunnelUrl } from "../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { healthCheckOf, type Registration } from "../../../hub-core/sites/declaration/registrations.ts";
@@ -37,7 +38,6 @@ const MAX_ID_LENGTH = 128;
 
 interface ListedCluster {
   readonly cluster_id: string;
-  readonly state: string;
 }
 
 export interface KubernetesOptions {
@@ -144,13 +144,13 @@ class Controller implements AgentPart {
       this.#context.log("kubernetes_synced", `following Kubernetes: cluster ids begin with ${this.#prefix}`);
     this.isReady = true;
     for (const [id, cluster] of this.#clusters) cluster.want(wanted.get(id) ?? null);
-    for (const found of listed) this.#start(found.cluster_id, wanted.get(found.cluster_id) ?? null, found);
-    for (const [id, state] of wanted) if (!this.#clusters.has(id)) this.#start(id, state, null);
+    for (const { cluster_id: id } of listed) this.#start(id, wanted.get(id) ?? null, true);
+    for (const [id, state] of wanted) if (!this.#clusters.has(id)) this.#start(id, state, false);
   }
 
-  #start(id: string, wanted: Wanted | null, found: ListedCluster | null): void {
+  #start(id: string, wanted: Wanted | null, isListed: boolean): void {
     const onRemoved = (): void => void this.#clusters.delete(id);
-    const cluster = new ServiceCluster(wanted, { ...this.#context, id, found, call: this.#call, onRemoved });
+    const cluster = new ServiceCluster(wanted, { ...this.#context, id, isListed, call: this.#call, onRemoved });
     this.#clusters.set(id, cluster);
     void cluster.run();
   }
@@ -256,11 +256,12 @@ function registrationOf(
 function edgeCall(context: AgentContext): EdgeCall {
   const edges = new Edges(context);
   const limit = pLimit(MAX_PARALLEL_CALLS);
-  return (method, path, body) =>
+  return (method, path, { body, identity = null } = {}) =>
     limit(async () => {
       context.stop.throwIfAborted();
       const headers = {
         "content-type": "application/json",
+        ...ifMatch(identity),
         ...(method === "POST" && { "idempotency-key": randomUUID() }),
       };
       const response = await edges.send(path, {

@@ -1,12 +1,17 @@
 /**
  * Keeps the cluster of one Service in its wanted state. Each round compares that state with what the edge has confirmed, so a
  * request that fails is simply made again in a later round.
+ *
+ * All replicas of the agent are one instance. A replica that finds its own definition in the catalog therefore uses that
+ * registration's identity, instead of replacing it.
  */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { ProblemError } from "../../../client/errors.ts";
+import { ProblemError, undefinedOn } from "../../../client/errors.ts";
+import { type ClusterView, type InstanceEvent, identityOf, next, STARTING } from "../../../client/instance.ts";
+import { steadyNow } from "../../../client/steady-clock.ts";
 import type { Registration } from "../../../hub-core/sites/declaration/registrations.ts";
+import { pause } from "../../../lib/waits.ts";
 import type { AgentContext } from "../part.ts";
 import { withHealth } from "../probe.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
@@ -29,14 +34,24 @@ export interface Wanted {
 }
 
 /** Rejects with `ProblemError` if the edge refuses. */
-export type EdgeCall = (method: string, path: string, body?: object) => Promise<unknown>;
+export type EdgeCall = (
+  method: string,
+  path: string,
+  more?: { readonly body?: object; readonly identity?: number | null },
+) => Promise<unknown>;
 
 export interface ServiceClusterOptions extends AgentContext {
   readonly id: string;
   readonly call: EdgeCall;
-  /** The cluster as an earlier run of the agent has left it in the catalog. */
-  readonly found: { readonly state: string } | null;
+  /** True if an earlier run of the agent, or another replica, has registered the cluster. */
+  readonly isListed: boolean;
   readonly onRemoved: () => void;
+}
+
+interface Found extends ClusterView {
+  readonly draining?: boolean;
+  readonly endpoints: Registration["endpoints"];
+  readonly services: readonly { readonly name: string; readonly version?: string | null | undefined }[];
 }
 
 interface Condition {
@@ -52,9 +67,14 @@ export class ServiceCluster {
   #wanted: Wanted | null;
   #changed = new AbortController();
   #mayExist: boolean;
+  #instance = STARTING;
+  /** The definition that this replica last wanted. */
+  #own: Registration | null = null;
+  /** True if the cluster's drain may be this agent's, although the hub counts it as an operator's. */
+  #hasOldDrain = false;
   // These three hold what the edge has confirmed. They are null during a request, which may take effect even if it fails.
   #registration: object | null = null;
-  #isDrained: boolean | null;
+  #isDrained: boolean | null = false;
   #heartbeat: { readonly healthy: boolean; readonly at: number } | null = null;
   #tunnel: { readonly url: string; readonly link: Tunnel } | null = null;
   #logged = "";
@@ -63,9 +83,7 @@ export class ServiceCluster {
     this.#wanted = wanted;
     this.#options = options;
     this.#path = `/api/clusters/${encodeURIComponent(options.id)}`;
-    this.#mayExist = options.found !== null;
-    // A cluster in maintenance may also be drained, but its state does not show that. Null means unknown.
-    this.#isDrained = options.found?.state === "maintenance" ? null : options.found?.state === "draining";
+    this.#mayExist = options.isListed;
   }
 
   want(wanted: Wanted | null): void {
@@ -88,8 +106,13 @@ export class ServiceCluster {
         failures = 0;
       } catch (error) {
         failures += 1;
-        if (isUnknown(error)) this.#forget();
-        else if (!stop.aborted) this.#log("refused", `cannot be updated: ${(error as Error).message}`);
+        const code = error instanceof ProblemError ? error.code : null;
+        if (code === "cluster_unknown" || (code === "id_taken" && this.#wanted === null)) this.#forget();
+        else if (code === "version_mismatch") {
+          this.#on({ type: "replaced", registration: identityOf(this.#instance) });
+          // Usually another replica has registered the same definition, and this one can go on at once.
+          if (failures === 1) continue;
+        } else if (!stop.aborted) this.#log("refused", `cannot be updated: ${(error as Error).message}`);
       }
       if (this.#wanted === null && !this.#mayExist) {
         onRemoved();
@@ -97,13 +120,20 @@ export class ServiceCluster {
       }
       const pauseMs = Math.min(LONGEST_PAUSE_MS, intervalOf(this.#wanted) * Math.max(1, failures));
       // The jitter spreads the checks of Services that were listed together.
-      await sleep(pauseMs * (0.75 + Math.random() / 4), null, { signal: this.#changed.signal }).catch(() => null);
+      await pause(pauseMs * (0.75 + Math.random() / 4), this.#changed.signal);
     }
     await this.#tunnel?.link.close(TUNNEL_DRAIN_MS);
   }
 
   async #reconcile(wanted: Wanted): Promise<void> {
+    if (this.#mayExist && this.#own === null) await this.#inherit(wanted);
     const { state, reason } = await this.#conditionOf(wanted);
+    const hasChanged = !isDeepStrictEqual(wanted.registration, this.#own);
+    this.#own = wanted.registration;
+    if (this.#instance.successor && !(await this.#rejoin(hasChanged, state === "serving"))) {
+      await this.#keepTunnel(null);
+      return this.#log("replaced", "was registered with another definition, so this agent is on standby");
+    }
     // Register a new cluster only once it is serving, because it gets traffic immediately.
     if (!this.#mayExist && state !== "serving") return this.#log("waiting", `is not registered yet: ${reason}`);
     // An agent without a connection reports nothing, because another replica may have one. Otherwise the TTL runs out.
@@ -116,6 +146,58 @@ export class ServiceCluster {
     await this.#sendHeartbeat(wanted.settings, healthy);
     if (state !== "draining") await this.#setDrained(false);
     this.#log(state, reason === undefined ? `is ${state}` : `is ${state}: ${reason}`);
+  }
+
+  /** Continues the registration of an earlier run, because a start would end its drain. */
+  async #inherit(wanted: Wanted): Promise<void> {
+    const found = await this.#read();
+    if (!found) return this.#forget();
+    this.#join(found);
+    // An agent of 0.3.0 drains as an operator does. Its drain shows only in that the Service still calls for one.
+    const callsForDrain = wanted.settings.drain || wanted.pods?.ready.length === 0;
+    this.#hasOldDrain = found.draining === true && !found.instance_draining && callsForDrain;
+    if (this.#hasOldDrain) this.#isDrained = true;
+  }
+
+  /** Returns whether this replica may write to the cluster again after it was replaced. */
+  async #rejoin(hasChanged: boolean, isServing: boolean): Promise<boolean> {
+    this.#on({ type: "failed" });
+    const askedAt = steadyNow();
+    const found = await this.#read();
+    if (found && (hasChanged || this.#isOwn(found))) this.#join(found);
+    else {
+      this.#registration = null;
+      // A replica's drain does not mean that the replica is leaving.
+      const cluster = found ? { ...found, instance_draining: false } : null;
+      if (isServing) this.#on({ type: "observed", askedAt, at: steadyNow(), cluster });
+    }
+    return this.#instance.phase !== "standing_by";
+  }
+
+  #join({ registration, instance_draining, draining, state }: Found): void {
+    this.#on({ type: "accepted", registration });
+    // Hubs of 0.3.0 have only one kind of drain.
+    this.#isDrained = this.#hasOldDrain || (instance_draining ?? draining ?? state === "draining");
+  }
+
+  #isOwn(found: Found): boolean {
+    const offerOf = ({ endpoints, services }: Pick<Found, "endpoints" | "services">): string[] => [
+      ...endpoints.map(({ url }) => url),
+      ...services.map(({ name, version }) => `${name} ${version ?? ""}`),
+    ];
+    return this.#own === null || isDeepStrictEqual(offerOf(found), offerOf(this.#own));
+  }
+
+  #read(): Promise<Found | undefined> {
+    return undefinedOn("cluster_unknown", this.#options.call("GET", this.#path) as Promise<Found>);
+  }
+
+  #write(method: string, path: string, body?: object): Promise<unknown> {
+    return this.#options.call(method, path, { ...(body && { body }), identity: identityOf(this.#instance) });
+  }
+
+  #on(event: InstanceEvent): void {
+    this.#instance = next(this.#instance, event);
   }
 
   /** Returns whether requests can arrive. Throws `ProblemError` if the edges refuse the tunnel. */
@@ -152,18 +234,22 @@ export class ServiceCluster {
     this.#mayExist = true;
     this.#registration = null;
     this.#heartbeat = null;
-    await this.#options.call(
-      "POST",
-      "/api/clusters",
-      withHealth(registration, { services: { [settings.service]: { healthy } } }),
-    );
+    const body = withHealth(registration, { services: { [settings.service]: { healthy } } });
+    const answer = (await this.#write("POST", "/api/clusters", body)) as Pick<Found, "registration">;
+    // A new identity has no drain.
+    if (this.#isDrained && answer.registration !== identityOf(this.#instance)) this.#isDrained = null;
+    this.#on({ type: "accepted", registration: answer.registration });
     this.#registration = registration;
   }
 
   async #setDrained(isDrained: boolean): Promise<void> {
     if (isDrained === this.#isDrained) return;
     this.#isDrained = null;
-    await this.#options.call("POST", `${this.#path}/${isDrained ? "drain" : "undrain"}`);
+    const answer = (await this.#write("POST", `${this.#path}/${isDrained ? "drain" : "undrain"}`)) as Found;
+    // Hubs and edges of 0.3.0 ignore the identity, so after their update the drain is an operator's.
+    if (isDrained) this.#hasOldDrain ||= answer.instance_draining !== true;
+    else if (this.#hasOldDrain && answer.draining) await this.#options.call("POST", `${this.#path}/undrain`);
+    this.#hasOldDrain &&= isDrained;
     this.#isDrained = isDrained;
   }
 
@@ -171,14 +257,19 @@ export class ServiceCluster {
     const at = performance.now();
     if (this.#heartbeat?.healthy === healthy && at - this.#heartbeat.at < (ttl * 1_000) / HEARTBEATS_PER_TTL) return;
     this.#heartbeat = null;
-    await this.#options.call("PUT", `${this.#path}/heartbeat`, { services: { [service]: { healthy } } });
+    await this.#write("PUT", `${this.#path}/heartbeat`, { services: { [service]: { healthy } } });
     this.#heartbeat = { healthy, at };
   }
 
   async #remove(): Promise<void> {
     if (!this.#mayExist) return;
     this.#registration = null;
-    await this.#options.call("DELETE", this.#path);
+    if (this.#instance.phase !== "registered") {
+      const found = await this.#read();
+      if (!found || !this.#isOwn(found)) return this.#forget();
+      this.#join(found);
+    }
+    await this.#write("DELETE", this.#path);
     this.#forget();
     this.#log("left", "is removed");
   }
@@ -203,8 +294,4 @@ function intervalOf(wanted: Wanted | null): number {
   if (wanted === null || typeof wanted.settings.health === "string") return CHECK_INTERVAL_MS;
   const { health, ttl } = wanted.settings;
   return Math.min(health.interval_ms ?? CHECK_INTERVAL_MS, (ttl * 1_000) / HEARTBEATS_PER_TTL);
-}
-
-function isUnknown(error: unknown): boolean {
-  return error instanceof ProblemError && error.code === "cluster_unknown";
 }

@@ -61,9 +61,13 @@ export class Internet {
     loop.replace(globalThis, { fetch: (url: string, init: RequestInit = {}) => this.#fetch(String(url), init) });
   }
 
+  hubAt(edge: string): SimHub {
+    return (this.#hosts.get(edge) as Host).near;
+  }
+
   /** Runs `program`, and all that it starts, on a machine next to this edge. */
   run<T>(name: string, edge: string, program: () => T): T {
-    return this.#running.run({ name, near: (this.#hosts.get(edge) as Host).near }, program);
+    return this.#running.run({ name, near: this.hubAt(edge) }, program);
   }
 
   async #fetch(url: string, { signal, ...init }: RequestInit): Promise<Response> {

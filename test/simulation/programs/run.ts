@@ -31,7 +31,7 @@ export async function onVirtualTime(
   world: World,
   profile: Profile,
   withinMs: DurationMs,
-  script: (internet: Internet, groups: Groups) => Promise<unknown>,
+  script: (internet: Internet, groups: Groups, loop: EventLoop) => Promise<unknown>,
 ): Promise<void> {
   const groups = new Groups(world);
   inspect(world, allInvariants(groups));
@@ -39,7 +39,7 @@ export async function onVirtualTime(
   world.run(FORMATION_MS);
   awaitQuiet(world, "formation", RECOVERY_MS, () => restless(world, groups));
   using loop = new EventLoop(world);
-  await loop.finish(script(new Internet(world, loop, profile), groups), withinMs);
+  await loop.finish(script(new Internet(world, loop, profile), groups, loop), withinMs);
 }
 
 export async function simulatePrograms(options: SimulationOptions, profile: Profile): Promise<Outcome> {

@@ -1,0 +1,162 @@
+/**
+ * The life cycle of an instance, which is one run of an agent or one call of `register()`. It is a pure state machine.
+ * The caller makes the requests, and passes their outcomes to `next`. See docs/reference/AGENT-LIFE-CYCLE.md.
+ *
+ *   starting → registered → draining → left
+ *       ⇅      ⇅
+ *     standing_by → left
+ */
+import { AGENT_LEAVES, NO_HEARTBEAT, RECONNECTED_WITHIN_MS } from "../hub-core/base/time/agent-silence.ts";
+
+export interface Instance {
+  readonly phase: "starting" | "registered" | "standing_by" | "draining" | "left";
+  /** The identity that a hub last gave this instance. Null before that, and with hubs of 0.2.0. */
+  readonly registration: number | null;
+  /** Set from the replacement of this instance until a hub accepts it again. */
+  readonly successor: Successor | null;
+}
+
+interface Successor {
+  readonly registration: number | undefined;
+  /** Only an agent has a socket, so only for an agent is a missing socket a sign of death. */
+  readonly isAgent: boolean;
+  /** True if the hub that is asked has had its socket. It may take long to connect to another or a restarted hub. */
+  readonly wasConnected: boolean;
+  /** Since when it has seemed dead. A successor that runs may only be reconnecting. */
+  readonly absentSince: number | null;
+  /** Since when the hubs have not answered. */
+  readonly unansweredSince: number | null;
+  /** After an outage of the hubs, the successor has until then to reconnect. */
+  readonly excusedUntil: number;
+}
+
+/** The fields of `GET /api/clusters/ID` that matter here. Hubs of 0.3.0 lack the last four. */
+export interface ClusterView {
+  readonly hub_id: string;
+  readonly state: string;
+  readonly reason?: string | undefined;
+  readonly ttl_ms?: number | null | undefined;
+  readonly registration?: number | undefined;
+  readonly instance_draining?: boolean | undefined;
+  readonly drained_by?: string | null | undefined;
+  readonly cause?: string | null | undefined;
+}
+
+export interface Observation {
+  readonly type: "observed";
+  readonly askedAt: number;
+  readonly at: number;
+  /** Null if the cluster is not registered, and undefined if no hub has answered. */
+  readonly cluster: ClusterView | null | undefined;
+  /** Whether an agent's socket represents the cluster. Undefined if that is unknown. */
+  readonly hasAgent?: boolean | undefined;
+  /** True if that agent waits for a takeover, before it drains. */
+  readonly isLeaving?: boolean | undefined;
+}
+
+export type InstanceEvent =
+  | { readonly type: "accepted"; readonly registration: number | undefined }
+  /** A hub has refused this identity, or has closed the socket because another agent has registered. */
+  | { readonly type: "replaced"; readonly registration: number | null; readonly byAgent?: boolean }
+  | Observation
+  /** A registration was not accepted, or was not sent because no service is healthy. */
+  | { readonly type: "failed" }
+  | { readonly type: "stopped" };
+
+export const STARTING: Instance = { phase: "starting", registration: null, successor: null };
+export const STANDBY_POLL_MS = 500;
+/** The codes with which a hub answers that an instance has no cluster to drain or remove. */
+export const NOTHING_TO_END: readonly string[] = ["cluster_unknown", "version_mismatch", "id_taken"];
+/** If the hubs have not answered for this long, the successor has probably lost its connection too. */
+const OUTAGE_MS = 8_000;
+/** An agent whose socket was closed by a working hub has registered again within this time. */
+const RECONNECT_MS = 1_500;
+
+const UNSEEN = { registration: undefined, absentSince: null, unansweredSince: null, excusedUntil: 0 };
+
+export function next(instance: Instance, event: InstanceEvent): Instance {
+  const { phase, registration, successor } = instance;
+  if (phase === "left") return instance;
+  switch (event.type) {
+    case "accepted":
+      return { phase: "registered", registration: event.registration ?? null, successor: null };
+    case "replaced": {
+      // A late answer may concern an identity that this instance has given up since.
+      if (event.registration !== identityOf(instance)) return instance;
+      const isAgent = event.byAgent === true;
+      const fresh = { ...UNSEEN, isAgent, wasConnected: isAgent };
+      return { phase: phase === "draining" ? "left" : "standing_by", registration, successor: fresh };
+    }
+    case "observed":
+      return phase === "standing_by" && successor ? observed(instance, successor, event) : instance;
+    case "failed":
+      // A start replaces any instance, so a takeover is only retried after another look at the cluster.
+      return successor ? { ...instance, phase: "standing_by" } : instance;
+    case "stopped":
+      return { ...instance, phase: phase === "registered" && !successor ? "draining" : "left" };
+  }
+}
+
+/** The identity that a request must name. A registration without one is a start, which replaces any other instance. */
+export function identityOf({ phase, registration }: Instance): number | null {
+  return phase === "starting" ? null : registration;
+}
+
+export function ifMatch(identity: number | null): { "if-match"?: string } {
+  return identity === null ? {} : { "if-match": `"${identity}"` };
+}
+
+function observed(instance: Instance, before: Successor, seen: Observation): Instance {
+  const { at, cluster } = seen;
+  const successor = updated(before, seen);
+  const { absentSince, excusedUntil } = successor;
+  const isGone = absentSince !== null && at >= Math.max(excusedUntil, absentSince + graceOf(successor, cluster));
+  const inPhase = (phase: Instance["phase"]): Instance => ({ ...instance, phase, successor });
+  // In these two cases the old identity is enough, and the cluster's owner refuses it if the answer was out of date.
+  if (!cluster) return inPhase(isGone ? "registered" : "standing_by");
+  if ((cluster.registration ?? Infinity) <= (instance.registration ?? 0)) return inPhase("registered");
+  // A successor that runs keeps the cluster even while it fails, or a short fault would bring the old release back.
+  const { isLeaving, isSilent } = cluster.cause === undefined ? signsOfOldHub(cluster) : signsOf(cluster);
+  const isVacant = isLeaving || seen.isLeaving || isGone || (isSilent && at >= excusedUntil);
+  return inPhase(isVacant ? "starting" : "standing_by");
+}
+
+function updated(before: Successor, { askedAt, at, cluster, hasAgent }: Observation): Successor {
+  const unansweredSince = before.unansweredSince ?? askedAt;
+  if (cluster === undefined) return { ...before, unansweredSince, wasConnected: false, absentSince: null };
+  const registration = cluster?.registration ?? before.registration;
+  const isSame = registration === (before.registration ?? registration);
+  const isAgent = hasAgent === true || (isSame && before.isAgent);
+  const wasConnected = hasAgent === true || (isSame && before.wasConnected && hasAgent === false);
+  const isMissed = wasConnected || (cluster?.state === "critical" && (isAgent || !cluster.ttl_ms));
+  const isAbsent = cluster === null || (hasAgent === false && isMissed);
+  const excusedUntil = at - unansweredSince > OUTAGE_MS ? at + RECONNECTED_WITHIN_MS : before.excusedUntil;
+  return {
+    registration,
+    isAgent,
+    wasConnected,
+    absentSince: isAbsent ? (before.absentSince ?? at) : null,
+    unansweredSince: null,
+    excusedUntil: hasAgent && cluster?.cause !== "heartbeat" ? 0 : excusedUntil,
+  };
+}
+
+/** How long a successor may be absent. While its cluster serves, the takeover only has to come before the TTL ends. */
+function graceOf({ isAgent }: Successor, cluster: Observation["cluster"]): number {
+  if (!cluster || cluster.state === "critical") return isAgent ? RECONNECT_MS : 0;
+  return Math.min(RECONNECTED_WITHIN_MS, (cluster.ttl_ms ?? Infinity) / 3);
+}
+
+interface Signs {
+  readonly isLeaving: boolean;
+  readonly isSilent: boolean;
+}
+
+function signsOf({ instance_draining, cause }: ClusterView): Signs {
+  return { isLeaving: instance_draining === true, isSilent: cause === "heartbeat" };
+}
+
+/** The fallback for hubs of 0.3.0, which show these facts only in the text of the reason. */
+function signsOfOldHub({ reason = "" }: ClusterView): Signs {
+  return { isLeaving: reason === AGENT_LEAVES, isSilent: reason.startsWith(NO_HEARTBEAT) };
+}

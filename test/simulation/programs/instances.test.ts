@@ -1,0 +1,203 @@
+/**
+ * Two instances of one cluster, in generated orders of events. They are the real agent and the real `register()`,
+ * against real edges and hubs. All times are virtual. `SEEDS=500` tries more orders, and `SEED=7` repeats one.
+ */
+import { expect, test } from "vitest";
+import { connect } from "../../../client/index.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import { parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
+import { Agent } from "../../../infra/agent/agent.ts";
+import { sleep } from "../../../lib/waits.ts";
+import { realHubs } from "../hub-kind.ts";
+import { federation } from "../topology.ts";
+import { World } from "../world.ts";
+import type { Internet } from "./internet.ts";
+import { Machines, Process } from "./machines.ts";
+import { onVirtualTime } from "./run.ts";
+
+const { SEED, SEEDS = "12" } = process.env;
+const STEPS = 16;
+const TTL_MS = 15_000;
+/** A drain takes 10 s, and a dead instance is noticed within a TTL. */
+const SETTLE_MS = 22_000;
+/** After an outage, a standby gives its successor 45 s. */
+const RECOVERY_MS = 75_000;
+const PATH = "/api/clusters/c";
+
+class Release extends Process {
+  readonly url: string;
+  readonly stop = new AbortController();
+  hasRegistered = false;
+
+  constructor(number: number) {
+    super();
+    this.url = `http://release-${number}.example`;
+  }
+
+  /** True if nobody has asked it to end, and it is not paused. */
+  get isWilling(): boolean {
+    return this.state === "running" && !this.stop.signal.aborted;
+  }
+
+  async asAgent(edges: readonly string[]): Promise<void> {
+    const cluster = { id: "c", coordinates: { latitude: 0, longitude: 0 }, endpoints: [this.url] };
+    const file = parseClusterFile(JSON.stringify({ cluster, services: [{ name: "s" }] }), {});
+    if (!file.ok) throw new Error("the cluster file is invalid");
+    const log = (event: string): void => {
+      this.hasRegistered ||= event === "registered";
+    };
+    const context = { edges, token: async () => null, coordinates: null, namespace: null, log };
+    await new Agent({ ...context, file: file.value, stop: this.stop.signal }).run();
+  }
+
+  async asClient(edges: readonly string[]): Promise<void> {
+    const cluster = { cluster_id: "c", endpoints: [{ url: this.url }], services: [{ name: "s" }], ttl_ms: TTL_MS };
+    const stopped = new Promise((resolve) => this.stop.signal.addEventListener("abort", resolve));
+    await using _registered = await connect({ edges, transport: "http" }).register(cluster);
+    this.hasRegistered = true;
+    await stopped;
+  }
+}
+
+class Scene {
+  readonly story: string[] = [];
+  readonly #world: World;
+  readonly #internet: Internet;
+  readonly #machines: Machines;
+  readonly #random: Random;
+  readonly #releases: Release[] = [];
+  /** The instance that must have the cluster. Null after an event that lets the other one take over. */
+  #holder: Release | null = null;
+  #isDrained = false;
+  #calmAt = 0;
+
+  constructor(world: World, internet: Internet, machines: Machines) {
+    this.#world = world;
+    this.#internet = internet;
+    this.#machines = machines;
+    this.#random = world.random("orders");
+    world.answerCheck = (_, { url }) => {
+      const isUp = this.#alive.some((release) => url.startsWith(release.url));
+      return { after: 5, outcome: isUp ? { kind: "answered", status: 200, latencyMs: 5 } : { kind: "refused" } };
+    };
+  }
+
+  get #alive(): Release[] {
+    return this.#releases.filter(({ state }) => state !== "dead");
+  }
+
+  async play(): Promise<void> {
+    for (let step = 0; step < STEPS; step++) {
+      await this.#act();
+      const waitMs = this.#random.pick([0, 30, 300, 2_000, 6_000, null, null]) ?? null;
+      await (waitMs === null ? this.#settle() : sleep(waitMs));
+    }
+    for (const release of this.#alive) release.resume();
+    await this.#settle();
+  }
+
+  async #act(): Promise<void> {
+    const release = this.#random.pick(this.#alive);
+    if (!release || (this.#alive.length < 2 && this.#random.below(3) > 0)) return this.#start();
+    const disturb = (action: () => void) => (): void => {
+      if (this.#holder === release) this.#holder = null;
+      action();
+    };
+    const actions: Record<string, () => unknown> = {
+      SIGTERM: disturb(() => release.deliver(() => release.stop.abort())),
+      SIGKILL: disturb(() => release.kill()),
+      "SIGSTOP or SIGCONT": () =>
+        release.state === "paused" ? release.resume() : disturb(() => Object.assign(release, { state: "paused" }))(),
+      reconnection: () => release.disconnect(),
+      "SIGTERM without WebSockets": disturb(() => {
+        release.hasSockets = false;
+        release.disconnect();
+        release.deliver(() => release.stop.abort());
+      }),
+      operator: () => this.#operate(),
+      outage: () => this.#outage(),
+    };
+    const name = this.#random.pick(Object.keys(actions)) as string;
+    this.#note(`${name} (${release.url})`);
+    await actions[name]?.();
+  }
+
+  async #start(): Promise<void> {
+    // Only a start that no other registration overlaps is certain to be the later one.
+    const isCertain = this.#alive.every((other) => other === this.#holder) && this.#world.elapsed >= this.#calmAt;
+    const release = new Release(this.#releases.length);
+    const { edges } = this.#internet;
+    const first = this.#random.below(edges.length);
+    const own = [...edges.slice(first), ...edges.slice(0, first)];
+    const kind = this.#random.below(4) > 0 ? "asAgent" : "asClient";
+    this.#releases.push(release);
+    this.#note(`start ${kind} at ${own[0]} (${release.url})`);
+    this.#internet
+      .run(release.url, own[0] as string, () => release.run(() => release[kind](own)))
+      .catch((error: Error) => this.#note(`${release.url} fails: ${error.message}`))
+      .finally(() => release.kill());
+    this.#holder = null;
+    if (this.#random.below(4) === 0) return;
+    while (!release.hasRegistered && release.state !== "dead") await sleep(20);
+    if (isCertain && release.hasRegistered) this.#holder = release;
+  }
+
+  async #operate(): Promise<void> {
+    const action = this.#random.below(4) === 0 ? "remove" : this.#isDrained ? "undrain" : "drain";
+    const answer = await (action === "remove" ? this.#ask(PATH, "DELETE") : this.#ask(`${PATH}/${action}`, "POST"));
+    this.#note(`${action}: ${answer.status}`);
+    if (answer.ok) this.#isDrained = action === "drain";
+    if (action === "remove") this.#holder = null;
+  }
+
+  /** The region of the cluster's owner fails. The two instances go on running. */
+  async #outage(): Promise<void> {
+    const { region } = (await (await this.#ask(PATH)).json()) as { region?: string };
+    const hubs = this.#world.hubs.filter(({ identity }) => identity.region === region);
+    for (const hub of this.#world.hubs) hub.trouble();
+    for (const hub of hubs) this.#machines.lose(hub);
+    await sleep(this.#random.pick([1_000, 20_000]) as number);
+    for (const hub of hubs) this.#world.start(hub);
+    await sleep(10_000);
+    this.#calmAt = this.#world.elapsed + RECOVERY_MS;
+  }
+
+  async #settle(): Promise<void> {
+    await sleep(Math.max(SETTLE_MS, this.#calmAt - this.#world.elapsed));
+    const willing = this.#releases.filter(({ isWilling }) => isWilling);
+    const allowed = this.#holder ? [this.#holder] : willing;
+    for (const edge of this.#internet.edges) {
+      const cluster = (await (await this.#ask(PATH, "GET", edge)).json()) as {
+        state?: string;
+        endpoints?: { url: string }[];
+      };
+      const url = cluster.endpoints?.[0]?.url;
+      this.#note(`${edge} shows ${url} as ${cluster.state}`);
+      if (willing.length === 0) expect(cluster.state).not.toBe("passing");
+      else expect(cluster.state).toBe(this.#isDrained ? "draining" : "passing");
+      if (willing.length === 0 || this.#isDrained) continue;
+      expect(allowed.map((release) => release.url)).toContain(url);
+      this.#holder = allowed.find((release) => release.url === url) ?? null;
+    }
+  }
+
+  #ask(path: string, method = "GET", edge = this.#random.pick(this.#internet.edges) as string): Promise<Response> {
+    return this.#internet.run("operator", edge, () => fetch(`${edge}${path}`, { method }));
+  }
+
+  #note(line: string): void {
+    this.story.push(`${(this.#world.elapsed / 1_000).toFixed(2)} s: ${line}`);
+  }
+}
+
+const seeds = SEED ? [Number(SEED)] : Array.from({ length: Number(SEEDS) }, (_, index) => index + 1);
+
+test.each(seeds)("order %i: the newest instance that runs has the cluster, and an operator's drain holds", (seed) => {
+  const world = new World({ seed, topology: federation(4, "responsive", 3), kind: realHubs });
+  return onVirtualTime(world, "responsive", 3_600_000, async (internet, _, loop) => {
+    const scene = new Scene(world, internet, new Machines(world, loop, internet));
+    await scene.play().catch((error: Error) => {
+      throw new Error(`${scene.story.join("\n")}\n${error.message}`, { cause: error });
+    });
+  });
+});
