@@ -34,6 +34,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   planet: "start and recovery of the default planet",
   postgres: "two PostgreSQL servers behind a single_active service, while the active one's region is cut off",
   propagation: "the time until a change reaches the edges of five regions",
+  redeploys: "the routes that fail while agents are replaced, stopped and killed in random orders",
   "region-memory": "the memory of a full region",
   "route-quality": "how often running edges choose the wrong cluster, judged by real round trips",
   "route-steps": "where the time of a route goes, from a constant string to the edge",
