@@ -4,13 +4,13 @@
  */
 
 import { z } from "zod";
-import { concerns } from "../../hub-core/base/checks/endpoints.ts";
 import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
 import { jsonBytes } from "../../hub-core/base/json/json-value.ts";
 import { addressOf, isTunnelled, urlOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Json } from "../../hub-core/base/types.ts";
 import { METADATA_BYTES } from "../../hub-core/base/wire/catalog.ts";
+import { causeInText, ejectedInText } from "../../hub-core/base/wire/causes.ts";
 import type { ClusterAnswer } from "../../hub-core/catalog/registry/requests/answers.ts";
 import { ConsulError } from "./http.ts";
 import {
@@ -24,7 +24,8 @@ import {
 } from "./service.ts";
 
 /** The fields of `GET /api/clusters/{id}` that Consul's API shows. */
-export type Cluster = Pick<ClusterAnswer, Place | Health | "services" | "metadata">;
+export type Cluster = Pick<ClusterAnswer, Place | Health | "services" | "metadata"> &
+  Partial<Pick<ClusterAnswer, "cause" | "check_failing">>;
 type Place = "cluster_id" | "region" | "coordinates" | "endpoints";
 type Health = "failing_endpoints" | "health_check" | "ttl_ms" | "state" | "reason" | "state_since_at" | "vouched";
 
@@ -153,7 +154,18 @@ function metadataOf({ name: _, checks, ...service }: Service, { node, checkedBy 
   );
 }
 
-export function instancesOf(cluster: Cluster): Instance[] {
+/** Completes the answer of an older hub. */
+function withCauses(cluster: Cluster): Cluster {
+  if (cluster.cause !== undefined) return cluster;
+  const failing = (cluster.failing_endpoints ?? []).map((each) => {
+    const services = ejectedInText(cluster.services, each.reason);
+    return services ? { ...each, services } : each;
+  });
+  return { ...cluster, cause: causeInText(cluster.state, cluster.reason), failing_endpoints: failing };
+}
+
+export function instancesOf(answer: Cluster): Instance[] {
+  const cluster = withCauses(answer);
   const consul = (cluster.metadata as { readonly consul?: unknown } | null | undefined)?.consul;
   const stored = consul === undefined ? undefined : storedSchema.safeParse(consul).data;
   const [offered] = cluster.services;
@@ -187,7 +199,9 @@ function nativeInstances(cluster: Cluster): Instance[] {
   const nodeChecks = nodeChecksOf(cluster, hubFault(cluster));
   return cluster.services.flatMap(({ name, version, tags, weight, healthy }) =>
     endpoints.map(({ scheme, host, port, url, weight: share }, i): Instance => {
-      const fault = cluster.failing_endpoints?.find((each) => each.url === url && concerns(each.reason, name));
+      const fault = cluster.failing_endpoints?.find(
+        (each) => each.url === url && (each.services?.includes(name) ?? true),
+      );
       const id = i === 0 ? name : `${name}/${i + 1}`;
       const check: Check = {
         id: `service:${id}`,
@@ -212,14 +226,14 @@ function nativeInstances(cluster: Cluster): Instance[] {
 type Fault = Pick<Check, "status" | "output">;
 
 /** A problem that the hub has found itself, as opposed to one that a heartbeat has reported for a service. */
-function hubFault({ state, reason }: Cluster): Fault | null {
+function hubFault({ state, reason, cause }: Cluster): Fault | null {
   const isBad = state === "warning" || state === "critical";
-  return isBad && !reason.startsWith("unhealthy") ? { status: state, output: reason } : null;
+  return isBad && cause !== "service" ? { status: state, output: reason } : null;
 }
 
 function runByHub(check: Check, cluster: Cluster): Check {
   const fault = hubFault(cluster);
-  const isOfProbe = cluster.reason.startsWith("check");
+  const isOfProbe = cluster.cause === "check" || (cluster.health_check !== null && cluster.check_failing);
   if (check.type === "ttl" && cluster.ttl_ms) return { ...check, ttlMs: cluster.ttl_ms, ...(!isOfProbe && fault) };
   if (check.type !== "http" || cluster.health_check === null) return check;
   const { url, interval_ms: intervalMs, timeout_ms: timeoutMs } = cluster.health_check;

@@ -107,7 +107,9 @@ function viewOf(one: Cluster): ClusterView {
       jurisdiction,
       metadata: { routing: { priority: one.priority, cost_ms: one.costMs } },
       endpoints: endpoints.map((endpoint, i) => ({ url: `https://${id}-${i}.example`, weight: endpoint.weight })),
-      failingEndpoints: endpoints.flatMap(({ fails }, index) => (fails && index > 0 ? { index, reason: "down" } : [])),
+      failingEndpoints: endpoints.flatMap(({ fails }, index) =>
+        fails && index > 0 ? { index, reason: "down", cause: "check" as const, ejected: "" } : [],
+      ),
       ...(one.isRamping && { stateSince: 0, rampUntil: 10_000 }),
       ...(one.hasWindow && { maintenance: { startsAt: 0, endsAt: 10_000 } }),
     },

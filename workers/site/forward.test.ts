@@ -361,7 +361,7 @@ describe("affinity", () => {
 
   test("a draining cluster that fails its check loses its visitors", async () => {
     const { world, session } = await signedIn();
-    const failingEndpoints = [{ index: 0, reason: "check: HTTP 502" }];
+    const failingEndpoints = [{ index: 0, reason: "check: HTTP 502", cause: "check", ejected: "" }] as const;
     world.put("a", { record: { state: "draining", draining: true, stateSince: Date.now(), failingEndpoints } });
     await world.update();
     expect(await world.read("/", session, POST)).toBe("b");
@@ -473,7 +473,7 @@ test("REG-150: an endpoint that fails its check gets no request, and loses its s
   const world = new World({ affinity: "cookie" });
   const endpoints = ["x", "y"].map((name) => ({ url: `https://${name}.example`, weight: 1 }));
   const fail = (index: number): void =>
-    world.put("a", { record: { endpoints, failingEndpoints: [{ index, reason: "" }] } });
+    world.put("a", { record: { endpoints, failingEndpoints: [{ index, reason: "", cause: "check", ejected: "" }] } });
   world.put("b", { at: FAR });
   fail(0);
   const cookie = (await world.visit()).headers.get("set-cookie") ?? "";

@@ -116,7 +116,7 @@ test("PASSIVE-6: a copy that works again gets its new visitors back gradually", 
   const { world, judge, browse } = await shop();
   world.does.a = fails;
   await browse(18, mixed);
-  world.put("a", { record: { failingEndpoints: [{ index: 0, reason: "fails the requests for web" }] } });
+  world.put("a", { record: { failingEndpoints: [{ index: 0, reason: "", cause: "ejection", ejected: "1" }] } });
   world.does.a = undefined;
   for (let n = 0; n < 50 && judge.health.sick.length > 0; n++) await browse(1, () => ({ isNew: true }));
   const got = await browse(35, () => ({ isNew: true }));

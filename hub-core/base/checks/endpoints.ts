@@ -2,13 +2,18 @@
 import { cutToBytes } from "../input/cut-to-bytes.ts";
 import { isHttp, isTunnel } from "../network/endpoint-address.ts";
 import type { ClusterRecord, OfferedService } from "../wire/catalog.ts";
+import { BY_POSITION, namesAt, positionsOf, REASONS } from "../wire/causes.ts";
 
 type Checked = Pick<ClusterRecord, "endpoints" | "failingEndpoints" | "services">;
 
 export interface FailingEndpoint {
   readonly url: string;
   readonly reason: string;
+  /** Present for an ejection, which concerns only these services. */
+  readonly services?: string[];
 }
+
+export type EndpointFault = Omit<ClusterRecord["failingEndpoints"][number], "index">;
 
 /**
  * The URLs to request for a check, each with the endpoints that it decides about. A check at one endpoint is repeated
@@ -32,53 +37,30 @@ function serverOf(url: string): string {
   return parsed ? `${parsed.protocol}//${parsed.host}` : url;
 }
 
-/** Begins the reason of an ejection, and the names of the services follow. Older builds take it for any other failure. */
-const EJECTED = "fails the requests for ";
-
 export interface Ejection {
   readonly clusterId: string;
   readonly service: string;
   readonly url: string;
 }
 
-/** Replaces names that do not fit. Each hex digit after it has the bits of four of the record's services, lowest first. */
-const BY_POSITION = `${EJECTED}#`;
-
-export function ejectionReason({ services }: Checked, ejected: readonly string[], maxBytes: number): string | null {
-  if (ejected.length === 0) return null;
-  const reason = EJECTED + ejected.join(", ");
-  if (cutToBytes(reason, maxBytes) === reason) return reason;
-  const digits = Array.from({ length: Math.ceil(services.length / 4) }, (_, at) =>
-    services.slice(4 * at, 4 * at + 4).reduce((bits, { name }, i) => bits | (Number(ejected.includes(name)) << i), 0),
-  );
-  return BY_POSITION + digits.map((bits) => bits.toString(16)).join("");
-}
-
-/** The reason with the names of the services, which stays right apart from its record. */
-export function withNames({ services }: Checked, reason: string): string {
-  if (!reason.startsWith(BY_POSITION)) return reason;
-  const isSet = (at: number): boolean =>
-    ((Number.parseInt(reason.charAt(BY_POSITION.length + (at >> 2)), 16) >> (at & 3)) & 1) === 1;
-  return EJECTED + services.flatMap(({ name }, at) => (isSet(at) ? name : [])).join(", ");
-}
-
-/** A failed check concerns all services of the cluster, and an ejection only those that it names. */
-export function concerns(reason: string, service?: string): boolean {
-  if (!reason.startsWith(EJECTED)) return true;
-  return service !== undefined && reason.slice(EJECTED.length).split(", ").includes(service);
+export function ejectionOf({ services }: Checked, names: readonly string[], maxBytes: number): EndpointFault | null {
+  if (names.length === 0) return null;
+  const [reason, ejected] = [REASONS.ejection + names.join(", "), positionsOf(services, names)];
+  const fits = cutToBytes(reason, maxBytes) === reason;
+  return { reason: fits ? reason : BY_POSITION + ejected, cause: "ejection", ejected };
 }
 
 /** The failures without the ejections. */
 export function checkFaults({ failingEndpoints }: Checked): Checked["failingEndpoints"] {
-  return failingEndpoints.filter(({ reason }) => concerns(reason));
+  return failingEndpoints.filter(({ cause }) => cause !== "ejection");
 }
 
-/** Why the endpoint gets no clients, or null. Without `service`, only checks count. */
-export function endpointFault(record: Checked, url: string, service?: string): string | null {
-  for (const { index, reason } of record.failingEndpoints) {
-    if (record.endpoints[index]?.url !== url) continue;
-    const named = service === undefined ? reason : withNames(record, reason);
-    if (concerns(named, service)) return named;
+/** Why the endpoint gets no clients, or null. An ejection counts only for a `service` that it names. */
+export function endpointFault(record: Checked, url: string, service?: string): EndpointFault | null {
+  for (const fault of record.failingEndpoints) {
+    if (record.endpoints[fault.index]?.url !== url) continue;
+    if (fault.cause !== "ejection") return fault;
+    if (service !== undefined && namesAt(record.services, fault.ejected).includes(service)) return fault;
   }
   return null;
 }
@@ -131,9 +113,11 @@ export function shownFaults(record: Checked): {
   const { endpoints, failingEndpoints } = record;
   if (failingEndpoints.length === 0) return {};
   return {
-    failing_endpoints: failingEndpoints.map(({ index, reason }) => ({
-      url: endpoints[index]?.url ?? "",
-      reason: withNames(record, reason),
-    })),
+    failing_endpoints: failingEndpoints.map(({ index, reason, cause, ejected }) => {
+      const url = endpoints[index]?.url ?? "";
+      if (cause !== "ejection") return { url, reason };
+      const services = namesAt(record.services, ejected);
+      return { url, reason: REASONS.ejection + services.join(", "), services };
+    }),
   };
 }

@@ -1,5 +1,6 @@
 /** The outcome of a health check, and its judgement. Hubs and agents use the same ones. */
 import type { DurationMs } from "../types.ts";
+import type { CheckFailure } from "../wire/causes.ts";
 import type { CheckOptions } from "../wire/check-options.ts";
 
 export interface HttpCheck {
@@ -165,7 +166,10 @@ function shortened(url: string): string {
   return `${whole}…`;
 }
 
-/** Whether a text contains the result of `checkProblem` for a time-out. */
-export function isTimeoutProblem(text: string): boolean {
-  return /no answer from \S+ within \d/.test(text);
+/** Classifies a failed check. Visitors wait much longer than a check does, so a time-out does not show an outage. */
+export function failureOf(outcome: CheckOutcome, options?: HttpCheck["options"]): CheckFailure {
+  if (outcome.kind !== "answered") return outcome.kind === "timeout" ? "degraded" : "down";
+  const { status, body } = outcome;
+  const isOfGateway = status === 502 || status === 504 || (status >= 520 && status < 540);
+  return (statusPasses(status, options) ? body === "text_missing" : !isOfGateway) ? "degraded" : "down";
 }

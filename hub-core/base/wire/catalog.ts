@@ -13,6 +13,7 @@ import {
 } from "../types.ts";
 import { auditKey, auditRecord } from "./audit-records.ts";
 import { cachedCodec } from "./cached-codec.ts";
+import { CAUSES, CHECK_FAILURES, ENDPOINT_CAUSES, withCausesInText } from "./causes.ts";
 import { checkOptions } from "./check-options.ts";
 import {
   bool,
@@ -141,6 +142,14 @@ export type CheckView = Decoded<typeof checkView>;
 export const MAX_ENDPOINTS = 32;
 export const MAX_SERVICES = 128;
 
+const failingEndpoint = struct({
+  index: uint,
+  reason: text(REASON_BYTES),
+  cause: since(DECISIONS_SINCE, oneOf(ENDPOINT_CAUSES), "check"),
+  /** The services of an ejection (see `positionsOf`). Other failures concern all services. */
+  ejected: since(DECISIONS_SINCE, text(MAX_SERVICES / 4), ""),
+});
+
 /**
  * A hub's claim to coordinate a group in a Raft term. The hub is the configured `parent` or a child that acts for it.
  * The claim with the highest term wins.
@@ -233,6 +242,7 @@ export const clusterRecord = coreKind({
   reach: { abroad: (body) => (body.metadata === null ? body : { ...body, metadata: rankingMetadata(body.metadata) }) },
   // The hub registers the cluster again instead, if it has room.
   recovery: "withdraw",
+  older: { below: DECISIONS_SINCE, complete: (record): unknown => withCausesInText(record) },
   fields: {
     clusterId: id,
     /** Increases when the cluster changes owner or is registered again after a deletion. */
@@ -284,15 +294,17 @@ export const clusterRecord = coreKind({
     /** The token of the cluster's agent, if it is about to expire. The fingerprint tells tokens apart. */
     expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
     /** The positions in `endpoints` that get no clients. Empty while the cluster is critical. */
-    failingEndpoints: since(
-      ENDPOINT_HEALTH_SINCE,
-      list(struct({ index: uint, reason: text(REASON_BYTES) }), MAX_ENDPOINTS),
-      [],
-    ),
+    failingEndpoints: since(ENDPOINT_HEALTH_SINCE, list(failingEndpoint, MAX_ENDPOINTS), []),
     /** Null if an older hub has written or forwarded the record. */
     decisions: since(DECISIONS_SINCE, nullable(decisions), null),
     /** The stamp of the first registration of this id in this namespace. */
     heldSince: since(DECISIONS_SINCE, uint, 0),
+    /** Why the cluster is unhealthy. It is `heartbeat` whenever the TTL has run out, even during a drain or a window. */
+    cause: since(DECISIONS_SINCE, nullable(oneOf(CAUSES)), null),
+    /** Set while the cluster is critical and fails its check or its probes. */
+    checkFailure: since(DECISIONS_SINCE, nullable(oneOf(CHECK_FAILURES)), null),
+    /** Whether an agent's socket has made this registration. After a failure, the agent is `awaited` until it reports. */
+    agent: since(DECISIONS_SINCE, oneOf(["none", "known", "awaited"]), "none"),
   },
 });
 
@@ -737,4 +749,7 @@ export const CLUSTER_DEFAULTS = {
   failingEndpoints: [],
   decisions: null,
   heldSince: 0,
+  cause: null,
+  checkFailure: null,
+  agent: "none",
 } as const satisfies Partial<ClusterRecord>;

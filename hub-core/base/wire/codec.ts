@@ -188,6 +188,8 @@ export function since<T>(version: number, codec: Codec<T>, absent: T): Codec<T> 
 export interface Variant<F> {
   readonly tag: number;
   readonly fields: F;
+  /** Derives the fields that a value lacks if it was written in a version `below` this one. */
+  readonly older?: { readonly below: number; complete(value: never): unknown };
 }
 
 export function variant<F extends Fields>(tag: number, fields: F): Variant<F> {
@@ -206,12 +208,12 @@ function constant(value: string): Codec<unknown> {
 /** A discriminated union on `kind`. */
 export function union<V extends Readonly<Record<string, Variant<Fields>>>>(variants: V): Codec<UnionOf<V>> {
   const byKind = new Map<string, { readonly tag: number; readonly body: Codec<unknown> }>();
-  const byTag = new Map<number, Codec<unknown>>();
-  for (const [kind, { tag, fields }] of Object.entries(variants)) {
+  const byTag = new Map<number, Codec<unknown>["read"]>();
+  for (const [kind, { tag, fields, older }] of Object.entries(variants)) {
     if (byTag.has(tag)) throw new Error(`tag ${tag} is used twice`);
     const body: Codec<unknown> = struct({ kind: constant(kind), ...fields });
     byKind.set(kind, { tag, body });
-    byTag.set(tag, body);
+    byTag.set(tag, (r) => (older && r.version < older.below ? older.complete(body.read(r) as never) : body.read(r)));
   }
   return {
     write: (w, value) => {
@@ -222,9 +224,9 @@ export function union<V extends Readonly<Record<string, Variant<Fields>>>>(varia
     },
     read: (r) => {
       const tag = r.u8();
-      const body = byTag.get(tag);
-      if (!body) throw new DecodeError(`unknown tag ${tag}`);
-      return body.read(r) as UnionOf<V>;
+      const read = byTag.get(tag);
+      if (!read) throw new DecodeError(`unknown tag ${tag}`);
+      return read(r) as UnionOf<V>;
     },
   };
 }

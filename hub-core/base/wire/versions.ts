@@ -23,6 +23,7 @@
  * 13: Says that the hub's edge outlasts the leases on revocations before it acknowledges one.
  *    Adds a hub's `dataCentre`, the `areBounds` of its links, and a latency's `callers`.
  * 14: Adds the record `decision`, a cluster's `decisions` and `heldSince`, and a tombstone's `removal`.
+ *    Adds a cluster's `cause`, `checkFailure` and `agent`, and the `cause` and `ejected` of its failing endpoints.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.

@@ -60,7 +60,7 @@ test("PASSIVE-9: an ejected cluster gets a route only if no other cluster fits t
   const { ask, on, put } = world(canary(0.05));
   const client = on("new")[0] as string;
   const endpoints = [{ url: "https://new.example", weight: 1 }];
-  const ejected = { endpoints, failingEndpoints: [{ index: 0, reason: "fails the requests for api" }] };
+  const ejected = { endpoints, failingEndpoints: [{ index: 0, reason: "", cause: "ejection", ejected: "1" }] };
   put("new", "2.0.1", ejected);
   for (const more of [{}, { version: "*" }])
     expect(ask(client, more)).toMatchObject({ chosen: { cluster_id: "old" }, alternatives: [] });

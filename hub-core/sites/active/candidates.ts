@@ -2,7 +2,6 @@
 
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import { isTunnelled } from "../../base/network/endpoint-address.ts";
-import { NO_HEARTBEAT } from "../../base/time/agent-silence.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { tierOf } from "../../catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
@@ -62,5 +61,5 @@ function faultOf(view: ClusterView | undefined, service: string): string | null 
 
 function lacksAgent({ record, vouched }: ClusterView): boolean {
   if (record.ttlMs === null || record.state === "draining" || record.state === "maintenance") return false;
-  return !vouched || record.reason.startsWith(NO_HEARTBEAT) || isTunnelled(record);
+  return !vouched || (record.cause === "heartbeat" && !record.checkFailure) || isTunnelled(record);
 }

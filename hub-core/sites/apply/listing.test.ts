@@ -14,7 +14,7 @@ const SICK = {
   hubId: "hub",
   detail: "hangs",
 };
-const DEAD = { index: 0, reason: "dead" };
+const DEAD = { index: 0, reason: "dead", cause: "check", ejected: "" } as const;
 
 test.each([
   ["up", [], [], undefined],

@@ -1,10 +1,8 @@
 /** Derives the current faults from the catalog and the hubs' alarms. Hubs with equal records find equal faults. */
 
 import { checkFaults } from "../../base/checks/endpoints.ts";
-import { isTimeoutProblem } from "../../base/checks/outcome.ts";
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { addressOf, isHttp, nodeAddressOf } from "../../base/network/endpoint-address.ts";
-import { NO_HEARTBEAT } from "../../base/time/agent-silence.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
@@ -27,8 +25,6 @@ const HOUR_MS: DurationMs = 3_600_000;
 const RETURN_GRACE_MS: DurationMs = 10_000;
 /** Time for the other hubs to report that visitors are still served. */
 const EVIDENCE_MS: DurationMs = 1_000;
-/** Reasons of failed checks at which the application runs, and may well serve its pages. */
-const STILL_ANSWERS = /^check: (HTTP (?!50[24]|5[23]\d)|.*the required text$)/;
 const OUTSIDE_KINDS: readonly Fault["kind"][] = ["site", "address", "certificate", "disk"];
 
 /** Names the thing that fails, without the time. */
@@ -359,8 +355,7 @@ function afterReturn({ stateSince, directedAt, registeredAt, maintenance, ttlMs 
 }
 
 /** An application outlives its agent, unless the agent carries its traffic. */
-function mayStillAnswer({ reason, endpoints }: ClusterRecord): boolean {
-  // Visitors wait much longer than a check does.
-  if (STILL_ANSWERS.test(reason) || isTimeoutProblem(reason)) return true;
-  return reason.startsWith(NO_HEARTBEAT) && endpoints.some(({ url }) => isHttp(url));
+function mayStillAnswer({ cause, checkFailure, endpoints }: ClusterRecord): boolean {
+  if (checkFailure) return checkFailure === "degraded";
+  return cause === "heartbeat" && endpoints.some(({ url }) => isHttp(url));
 }

@@ -1,7 +1,8 @@
 /** Asks what the loss of each cluster and each region would do to each service. */
-import { withNames } from "../../base/checks/endpoints.ts";
+
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId } from "../../base/types.ts";
+import { namesAt, positionsOf } from "../../base/wire/causes.ts";
 import { armsOf } from "../../catalog/routing/index.ts";
 import { OVERFLOW_UP_TO } from "../../catalog/view/fullness.ts";
 import { serviceKey } from "../active/lease.ts";
@@ -77,7 +78,7 @@ export class Losses {
       const services = record.services.filter(({ name }) => name === service);
       const failingEndpoints = record.failingEndpoints.map((each) => ({
         ...each,
-        reason: withNames(record, each.reason),
+        ejected: positionsOf(services, namesAt(record.services, each.ejected)),
       }));
       return { ...view, record: { ...record, services, failingEndpoints } };
     });

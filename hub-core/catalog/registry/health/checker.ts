@@ -15,8 +15,9 @@ import type { Random } from "../../../base/random.ts";
 import type { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
-import { BY_CHECK, CheckResults, type Verdict } from "./cluster-health.ts";
-import { BY_PROBE, EndpointProbe, probedUrls } from "./endpoint-probe.ts";
+import { REASONS } from "../../../base/wire/causes.ts";
+import { CheckResults, type Verdict } from "./cluster-health.ts";
+import { EndpointProbe, probedUrls } from "./endpoint-probe.ts";
 import { SecondOpinion } from "./second-opinion.ts";
 
 /** Delay of the next check while the state is about to change. It is shorter after a refused connection. */
@@ -48,10 +49,9 @@ export function checkersFor(record: ClusterRecord, shared: Checking, kept: reado
     : new Map(probedUrls(endpoints).map((url) => [url, [url]]));
   return Array.from(urls, ([url, decided]) => {
     // While a cluster drains, only its endpoints show that it fails.
-    const reason = endpointFault(record, decided[0] ?? (record.draining ? endpoints[0]?.url : null) ?? "");
-    const start = reason?.startsWith(healthCheck ? BY_CHECK : BY_PROBE)
-      ? { ...record, state: "critical" as const, reason }
-      : record;
+    const fault = endpointFault(record, decided[0] ?? (record.draining ? endpoints[0]?.url : null) ?? "");
+    const failed = fault?.cause === (healthCheck ? "check" : "probe") && { reason: fault.reason, cause: fault.cause };
+    const start: ClusterRecord = failed ? { ...record, ...failed, state: "critical", checkFailure: "down" } : record;
     const checker = kept.find((each) => each.url === url) ?? new Checker(url, start, shared);
     checker.endpoints = decided;
     return checker;
@@ -117,9 +117,9 @@ export class Checker {
   get views(): ClusterRecord["checkViews"] {
     const other = this.secondOpinion?.view;
     const own = this.results?.ownVerdict;
-    if (!other || own?.state !== "critical" || !own.reason.startsWith(BY_CHECK)) return null;
+    if (!other || !own?.failure) return null;
     const { hubId, region } = this.#shared.hub;
-    return [{ hubId, region, passes: false, detail: own.reason.slice(BY_CHECK.length) }, other];
+    return [{ hubId, region, passes: false, detail: own.reason.slice(REASONS.check.length) }, other];
   }
 
   wakeAt(): Millis {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { CheckOutcome } from "../../../base/machine/outbox.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
-import { CheckResults, clusterVerdict } from "./cluster-health.ts";
+import { CheckResults, servicesVerdict, type Verdict, worstOf } from "./cluster-health.ts";
 
 const CHECK = { url: "http://c/health", intervalMs: 2_000, timeoutMs: 1_000 };
 const OK: CheckOutcome = { kind: "answered", status: 200, latencyMs: 20 };
@@ -79,17 +79,14 @@ test("REG-33: one sick service of several warns, all sick are critical", () => {
   const [web] = clusterRecord().services;
   if (!web) throw new Error("a record has a service");
   const sick = { ...web, name: "api", healthy: false, demand: 0 };
-  expect(clusterVerdict(health().ownVerdict, null, [web, sick])).toEqual({
-    state: "warning",
-    reason: "unhealthy: api",
-  });
-  expect(clusterVerdict(health().ownVerdict, null, [sick]).state).toBe("critical");
+  expect(servicesVerdict([web, sick])).toEqual({ state: "warning", reason: "unhealthy: api", cause: "service" });
+  expect(servicesVerdict([sick])?.state).toBe("critical");
 });
 
 test("REG-33: with checks and heartbeats both, the worse counts", () => {
   const subject = health();
-  const state = (missed: string | null) => clusterVerdict(subject.ownVerdict, missed, []).state;
-  expect([state("no heartbeat for 10 ms"), state(null)]).toEqual(["critical", "passing"]);
+  const state = (missed: Verdict | null) => worstOf(subject.ownVerdict, missed).state;
+  expect([state({ state: "critical", reason: "", cause: "heartbeat" }), state(null)]).toEqual(["critical", "passing"]);
   after(subject, BROKEN, BROKEN, BROKEN);
   expect(state(null)).toBe("critical");
 });
@@ -113,6 +110,6 @@ test("REG-33: the reason fits its field whatever services are called", () => {
       demand: 0,
     };
   });
-  const { reason } = clusterVerdict(health().ownVerdict, null, services);
+  const reason = servicesVerdict(services)?.reason;
   expect(new TextEncoder().encode(reason).length).toBeLessThanOrEqual(256);
 });

@@ -3,10 +3,18 @@
  * as two failures, because it shows that nothing is listening.
  */
 
-import { type CheckOutcome, type HttpCheck, isFromService, isRefused, judge } from "../../../base/checks/outcome.ts";
+import {
+  type CheckOutcome,
+  failureOf,
+  type HttpCheck,
+  isFromService,
+  isRefused,
+  judge,
+} from "../../../base/checks/outcome.ts";
 import type { RegistryConfig } from "../../../base/config/hub-config.ts";
 import type { DurationMs } from "../../../base/types.ts";
 import type { ClusterRecord, OfferedService } from "../../../base/wire/catalog.ts";
+import { type Cause, type CheckFailure, REASONS } from "../../../base/wire/causes.ts";
 import { RoundTrip } from "./round-trip.ts";
 
 export type HealthState = "passing" | "warning" | "critical";
@@ -14,12 +22,13 @@ export type HealthState = "passing" | "warning" | "critical";
 export interface Verdict {
   readonly state: HealthState;
   readonly reason: string;
+  /** The cause that `reason` describes. It does not count while the state is passing. */
+  readonly cause: Cause | null;
+  /** Set if checks or probes have made the state critical. */
+  readonly failure?: CheckFailure | null;
 }
 
 type Thresholds = Pick<RegistryConfig, "unhealthyThreshold" | "healthyThreshold">;
-
-/** Begins the reason of every verdict that comes from health checks. */
-export const BY_CHECK = "check: ";
 
 const SEVERITY: Readonly<Record<HealthState, number>> = { passing: 0, warning: 1, critical: 2 };
 
@@ -37,7 +46,7 @@ export class CheckResults {
   constructor(thresholds: Thresholds, record: ClusterRecord) {
     this.#thresholds = thresholds;
     this.#check = { url: record.healthCheck?.url ?? "", options: record.checkOptions };
-    this.#checks = { state: healthStateOf(record), reason: record.reason };
+    this.#checks = verdictIn(record);
     this.#rtt = new RoundTrip(record.checkRttMs);
   }
 
@@ -67,7 +76,8 @@ export class CheckResults {
   checked(outcome: CheckOutcome, timeoutMs: DurationMs, excused = false): void {
     const counted = excused && outcome.kind === "answered" ? { ...outcome, latencyMs: 0 } : outcome;
     const { state, detail } = judge(counted, { ...this.#check, timeoutMs });
-    const answer = { state, reason: `${BY_CHECK}${detail}` };
+    const failure = state === "critical" ? failureOf(outcome, this.#check.options) : null;
+    const answer: Verdict = { state, reason: REASONS.check + detail, cause: "check", failure };
     if (outcome.kind === "answered" && isFromService(outcome)) this.#rtt.sample(outcome.latencyMs);
     if (answer.state === "critical") {
       this.#successes = 0;
@@ -102,36 +112,25 @@ export class CheckResults {
   }
 }
 
-/** Returns the worst of the check, heartbeat and service states. Load does not affect health. */
-export function clusterVerdict(
-  ofChecks: Verdict,
-  missedHeartbeat: string | null,
-  services: readonly OfferedService[],
-): Verdict {
-  const sick = services.filter(({ healthy }) => !healthy);
-  const verdicts: Verdict[] = [ofChecks];
-  if (missedHeartbeat !== null) verdicts.push({ state: "critical", reason: missedHeartbeat });
-  if (sick.length > 0) verdicts.push(servicesVerdict(sick, services.length));
-  return verdicts.reduce((worst, next) => (isWorse(next.state, worst.state) ? next : worst));
+/** Returns the worst verdict, and the first of equal ones. Load does not affect health. */
+export function worstOf(first: Verdict, ...others: readonly (Verdict | null)[]): Verdict {
+  return others.reduce<Verdict>((worst, next) => (next && isWorse(next.state, worst.state) ? next : worst), first);
 }
 
 export function isWorse(a: HealthState, b: HealthState): boolean {
   return SEVERITY[a] > SEVERITY[b];
 }
 
-/** True if the cluster is still in its published unhealthy state, but for a different reason. */
-export function hasNewReason({ state, reason }: Verdict, published: ClusterRecord): boolean {
-  return state !== "passing" && state === published.state && reason !== published.reason;
+/** Returns the verdict that a record implies for its checks. A drain, a window and an awaited agent count as passing. */
+export function verdictIn({ state, reason, cause, checkFailure: failure, healthCheck }: ClusterRecord): Verdict {
+  if ((state !== "warning" && state !== "critical") || cause === "agent") return { state: "passing", reason, cause };
+  return { state, reason, cause: failure ? (healthCheck ? "check" : "probe") : cause, failure };
 }
 
-/** Returns the health implied by a record. Draining and maintenance count as passing. */
-function healthStateOf({ state }: ClusterRecord): HealthState {
-  return state === "warning" || state === "critical" ? state : "passing";
-}
-
-function servicesVerdict(sick: readonly OfferedService[], all: number): Verdict {
-  const names = sick.map(({ name }) => name).join(", ");
+export function servicesVerdict(services: readonly OfferedService[]): Verdict | null {
+  const sick = services.flatMap(({ name, healthy }) => (healthy ? [] : name));
+  if (sick.length === 0) return null;
   // 80 UTF-16 code units take at most 240 bytes in UTF-8.
-  const reason = `unhealthy: ${names}`.slice(0, 80);
-  return { state: sick.length === all ? "critical" : "warning", reason };
+  const reason = (REASONS.service + sick.join(", ")).slice(0, 80);
+  return { state: sick.length === services.length ? "critical" : "warning", reason, cause: "service" };
 }

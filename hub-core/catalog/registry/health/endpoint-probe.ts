@@ -3,16 +3,15 @@
  * heartbeat (REG-79). Almost any HTTP response counts as alive. A heartbeat outweighs silence, because this hub may be
  * unable to reach a cluster that works. It never outweighs a refusal, because the cluster's own host sends that.
  */
-import type { CheckOutcome } from "../../../base/checks/outcome.ts";
+import { type CheckOutcome, failureOf } from "../../../base/checks/outcome.ts";
 import { isHttp } from "../../../base/network/endpoint-address.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import { REASONS } from "../../../base/wire/causes.ts";
 import type { Verdict } from "./cluster-health.ts";
 
 const LEAST_FAILURES = 2;
 /** Statuses with which a gateway reports an unreachable backend. Cloudflare also uses 520 and above. */
 const GATEWAY_ERRORS: ReadonlySet<number> = new Set([502, 504]);
-/** Begins the reason of every verdict that comes from probes. */
-export const BY_PROBE = "endpoint: ";
 
 export type Finding = "answers" | "undecided" | "fails" | "out-of-reach";
 
@@ -28,10 +27,9 @@ export class EndpointProbe {
   #verdict: Verdict | null;
 
   /** A failure that the record shows stands until the probes have a result. */
-  constructor({ metadata, state, reason }: ClusterRecord) {
+  constructor({ metadata, reason, checkFailure: failure }: ClusterRecord) {
     this.#mustListen = (metadata as { readonly consul?: unknown } | null)?.consul === undefined;
-    const hasFailed = state === "critical" && reason.startsWith(BY_PROBE);
-    this.#verdict = hasFailed ? { state, reason } : null;
+    this.#verdict = failure && { state: "critical", reason, cause: "probe", failure };
   }
 
   /** Null unless the endpoint counts as down. */
@@ -68,7 +66,7 @@ export class EndpointProbe {
       this.#clear();
       return "out-of-reach";
     }
-    this.#verdict = { state: "critical", reason: `${BY_PROBE}${problem}` };
+    this.#verdict = { state: "critical", reason: REASONS.probe + problem, cause: "probe", failure: failureOf(outcome) };
     return "fails";
   }
 

@@ -82,7 +82,7 @@ test.each(["a", "ab"])(
 );
 
 test("PASSIVE-9: an ejection concerns one service, and a hub that does not know of it ends it", () => {
-  const { world } = fixture({});
+  const { world } = fixture({ services: [{ name: "sho" }, { name: "shop" }] });
   const ejected = [{ clusterId: "web", service: "shop", url: "https://b.example" }];
   world.registry(OWNER).setEjected(ejected, contextAt(world.now, world.outbox(world.node(OWNER))));
   const usable = (service: string): number => {

@@ -1,5 +1,5 @@
 /** Decides which endpoints of a cluster are published as failing (REG-150). Each has its own flap damping. */
-import { concerns, type Ejection, ejectionReason, endpointFault } from "../../../base/checks/endpoints.ts";
+import { type Ejection, type EndpointFault, ejectionOf, endpointFault } from "../../../base/checks/endpoints.ts";
 import { cutToBytes } from "../../../base/input/cut-to-bytes.ts";
 import { isHttp } from "../../../base/network/endpoint-address.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
@@ -8,8 +8,6 @@ import { FlapDamper } from "./flap-damper.ts";
 
 type Listed = ClusterRecord["failingEndpoints"];
 
-/** The agent's own reason would show the private addresses behind a tunnel. */
-export const BY_AGENT = "its agent reports it as unhealthy";
 /** The reasons of a cluster's endpoints share this many bytes, so that the largest record still fits into a frame. */
 const REASONS_BYTES = 2_048;
 
@@ -24,11 +22,11 @@ export class FailingEndpoints {
     this.#windowMs = flapWindowMs;
   }
 
-  /** `faults` has the reasons by URL, and `failure` that of the whole cluster. Returns null if the record's list stays. */
+  /** `faults` has the failures by URL, and `failure` is that of the whole cluster. Returns null if the record's list stays. */
   next(
     record: ClusterRecord,
-    faults: () => ReadonlyMap<string, string>,
-    failure: string | null,
+    faults: () => ReadonlyMap<string, EndpointFault>,
+    failure: EndpointFault | null,
     now: Millis,
   ): Listed | null {
     this.heldUntil = Number.POSITIVE_INFINITY;
@@ -40,59 +38,59 @@ export class FailingEndpoints {
       hidden === null && urls.length > 1 && state !== "critical"
         ? this.#damped(record, urls, faults(), now)
         : () => hidden;
-    const ejectionOf = (url: string): string | null => {
+    const ejectionAt = (url: string): EndpointFault | null => {
       const services = this.ejected.flatMap((each) => (each.url === url ? each.service : []));
-      return ejectionReason(record, services, bytesEach(urls));
+      return ejectionOf(record, services, bytesEach(urls));
     };
-    const listed = state === "critical" ? [] : listOf(urls, (url) => faultOf(url) ?? ejectionOf(url));
+    const listed = state === "critical" ? [] : listOf(urls, (url) => faultOf(url) ?? ejectionAt(url));
     return essenceOf(listed) === essenceOf(old) ? null : listed;
   }
 
   #damped(
     record: ClusterRecord,
     urls: readonly string[],
-    faults: ReadonlyMap<string, string>,
+    faults: ReadonlyMap<string, EndpointFault>,
     now: Millis,
-  ): (url: string) => string | null {
+  ): (url: string) => EndpointFault | null {
     for (const url of this.#dampers.keys()) if (!urls.includes(url)) this.#dampers.delete(url);
     const steady = urls.filter((url) => !faults.has(url) && endpointFault(record, url) === null);
     return (url) => {
-      const [reason, published] = [faults.get(url) ?? null, endpointFault(record, url)];
-      if ((reason === null) === (published === null)) return reason;
+      const [fault, published] = [faults.get(url) ?? null, endpointFault(record, url)];
+      if ((fault === null) === (published === null)) return fault;
       const damper = this.#dampers.get(url) ?? new FlapDamper(this.#windowMs, now);
       this.#dampers.set(url, damper);
       // An endpoint that flaps is better than those that fail.
-      if (reason === null && !damper.mayImprove(now) && steady.some((other) => isHttp(other) === isHttp(url))) {
+      if (fault === null && !damper.mayImprove(now) && steady.some((other) => isHttp(other) === isHttp(url))) {
         this.heldUntil = Math.min(this.heldUntil, damper.improvesAt(now));
         return published;
       }
       damper.spend(now);
-      return reason;
+      return fault;
     };
   }
 }
 
 /** A new reason for a failed check is not worth a publication. */
 function essenceOf(listed: Listed): string {
-  return listed.map(({ index, reason }) => (concerns(reason) ? index : `${index} ${reason}`)).join();
+  return listed.map(({ index, ejected }) => `${index} ${ejected}`).join();
 }
 
 /** The failures that survive a new registration. Without heartbeats, nothing would end those that an agent reported. */
 export function inheritedFaults(former: ClusterRecord, urls: readonly string[], hasHeartbeats: boolean): Listed {
-  return listOf(urls, (url) => endpointFault(former, url)).filter(({ reason }) => hasHeartbeats || reason !== BY_AGENT);
+  return listOf(urls, (url) => endpointFault(former, url)).filter(({ cause }) => hasHeartbeats || cause !== "report");
 }
 
 export function reportedByAgent(record: ClusterRecord): string[] {
-  return record.endpoints.map(({ url }) => url).filter((url) => endpointFault(record, url) === BY_AGENT);
+  return record.endpoints.map(({ url }) => url).filter((url) => endpointFault(record, url)?.cause === "report");
 }
 
 function bytesEach(urls: readonly string[]): number {
   return Math.min(REASON_BYTES, Math.floor(REASONS_BYTES / urls.length));
 }
 
-function listOf(urls: readonly string[], reasonOf: (url: string) => string | null): Listed {
+function listOf(urls: readonly string[], faultOf: (url: string) => EndpointFault | null): Listed {
   return urls.flatMap((url, index) => {
-    const reason = reasonOf(url);
-    return reason === null ? [] : [{ index, reason: cutToBytes(reason, bytesEach(urls)) }];
+    const fault = faultOf(url);
+    return fault ? [{ ...fault, index, reason: cutToBytes(fault.reason, bytesEach(urls)) }] : [];
   });
 }

@@ -106,10 +106,8 @@ export class SecondOpinion {
     if (own.state !== "critical") return own;
     if (!this.#view?.passes) return this.#before ?? own;
     // Ids are ASCII, so characters are bytes.
-    return {
-      state: "warning",
-      reason: `check: fails from ${owner}, but passes from ${this.#view.hubId}`.slice(0, 256),
-    };
+    const reason = `check: fails from ${owner}, but passes from ${this.#view.hubId}`.slice(0, 256);
+    return { state: "warning", reason, cause: "check" };
   }
 
   #giveUp(): void {

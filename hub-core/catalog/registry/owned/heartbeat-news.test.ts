@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
-import { ejectionReason } from "../../../base/checks/endpoints.ts";
+import { ejectionOf } from "../../../base/checks/endpoints.ts";
 import { CLUSTER_DEFAULTS, type ClusterRecord } from "../../../base/wire/catalog.ts";
-import { BY_AGENT } from "../health/failing-endpoints.ts";
 import { newsOf } from "./heartbeat-news.ts";
 
 const [A, B] = ["https://a.example", "https://b.example"];
@@ -13,8 +12,8 @@ const passing = {
   endpoints: [{ url: A }, { url: B }],
   services: [shop],
 };
-const withoutB = { failingEndpoints: [{ index: 1, reason: BY_AGENT }] };
-const ejected = ejectionReason(passing as unknown as ClusterRecord, ["shop"], 100);
+const withoutB = { failingEndpoints: [{ index: 1, cause: "report" }] };
+const ejected = ejectionOf(passing as unknown as ClusterRecord, ["shop"], 100);
 const withoutShop = { services: [{ ...shop, healthy: false }] };
 
 test.each([
@@ -41,7 +40,7 @@ test.each([
   [{ services: { shop: { load: 1 } } }, {}, "major"],
   [{ services: { shop: { healthy: false } } }, {}, "major"],
   [{ failingEndpoints: [A, B] }, withoutB, "major"],
-  [{ failingEndpoints: [B] }, { failingEndpoints: [{ index: 1, reason: ejected }] }, "major"],
+  [{ failingEndpoints: [B] }, { failingEndpoints: [{ index: 1, ...ejected }] }, "major"],
 ])("ROUTE-83: the heartbeat %j of a record with %j is news of the kind %s", (report, fields, news) => {
   expect(newsOf(report, { ...passing, ...fields } as unknown as ClusterRecord)).toBe(news);
 });

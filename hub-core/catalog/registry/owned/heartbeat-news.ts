@@ -20,7 +20,7 @@ export function newsOf(report: HeartbeatReport, record: ClusterRecord): Heartbea
   if (offers.some(({ was, is }) => was.healthy !== is.healthy)) return "major";
   if (record.state === "critical") {
     if (offers.length > 0 && offers.every(({ is }) => !is.healthy)) return "none";
-    return record.healthCheck ? "minor" : "major";
+    return record.healthCheck && record.cause !== "agent" ? "minor" : "major";
   }
   // A record never lists its only endpoint as failing.
   const urls = record.endpoints.length > 1 ? record.endpoints.map(({ url }) => url) : [];

@@ -1,23 +1,31 @@
 /** One cluster that this hub owns. Tracks its heartbeats and health checks, and decides what to publish. */
 
-import { checkFaults, type Ejection } from "../../../base/checks/endpoints.ts";
+import { checkFaults, type Ejection, type EndpointFault } from "../../../base/checks/endpoints.ts";
 import type { CheckOutcome } from "../../../base/checks/outcome.ts";
 import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
 import { canonical } from "../../../base/json/canonical-json.ts";
 import type { LocalHealth } from "../../../base/load/local-health.ts";
 import type { Random } from "../../../base/random.ts";
-import { AGENT_LEAVES, NO_HEARTBEAT } from "../../../base/time/agent-silence.ts";
+import { AGENT_LEAVES } from "../../../base/time/agent-silence.ts";
 import { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState, OfferedService } from "../../../base/wire/catalog.ts";
+import { REASONS } from "../../../base/wire/causes.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import type { Priority } from "../../../base/wire/record-kind.ts";
 import { decisionsOf, withDecisions } from "../conversion/records.ts";
 import { type Checker, type Checking, checkersFor } from "../health/checker.ts";
-import { clusterVerdict, type HealthState, hasNewReason, isWorse, type Verdict } from "../health/cluster-health.ts";
+import {
+  type HealthState,
+  isWorse,
+  servicesVerdict,
+  type Verdict,
+  verdictIn,
+  worstOf,
+} from "../health/cluster-health.ts";
 import { ClusterLoad } from "../health/cluster-load.ts";
 import { Downtime, RETURN_MS } from "../health/downtime.ts";
-import { BY_AGENT, FailingEndpoints, reportedByAgent } from "../health/failing-endpoints.ts";
+import { FailingEndpoints, reportedByAgent } from "../health/failing-endpoints.ts";
 import { FlapDamper } from "../health/flap-damper.ts";
 import { HeartbeatWait } from "../health/heartbeat-wait.ts";
 import { LOAD_REFRESH_MS, type LoadPacer } from "../health/load-pacer.ts";
@@ -53,6 +61,8 @@ export interface Surroundings {
 const REASON_REFRESH_MS = 10_000;
 /** A time further in the future than this comes from a clock that was wrong. */
 const CLOCK_ERROR_MS: DurationMs = 5_000;
+const AGENT_MISSING: Verdict = { state: "critical", reason: REASONS.agent, cause: "agent" };
+const REPORTED: EndpointFault = { reason: REASONS.report, cause: "report", ejected: "" };
 
 export class OwnedCluster {
   /** The record as last published. */
@@ -65,8 +75,10 @@ export class OwnedCluster {
   readonly #failing: FailingEndpoints;
   /** The endpoints that the last heartbeat reported as failing. */
   #reported: readonly string[];
-  /** The reason, while a heartbeat is overdue. */
-  #missedHeartbeat: string | null;
+  #missedHeartbeat: Verdict | null;
+  /** After a failure, another service may get the address and pass the check. Only the agent can rule that out. */
+  #awaitsAgent: boolean;
+  #hasFailedSinceHeartbeat: boolean;
   #load: ClusterLoad;
   #services: readonly OfferedService[];
   /** A window is kept after its end, because the clock may be ahead. */
@@ -116,7 +128,10 @@ export class OwnedCluster {
     if (checkFaults(record).length < record.failingEndpoints.length) this.#failing.heldUntil = now;
     this.#reported = reportedByAgent(record);
     // Without health checks, a critical state counts as a missed heartbeat, so that a heartbeat or a probe can clear it.
-    this.#missedHeartbeat = !record.healthCheck && record.state === "critical" ? record.reason : null;
+    const inherited = !record.healthCheck && verdictIn(record).state === "critical" ? verdictIn(record) : null;
+    this.#missedHeartbeat = record.cause === "heartbeat" ? overdue(record) : inherited;
+    this.#awaitsAgent = record.agent === "awaited";
+    this.#hasFailedSinceHeartbeat = this.#awaitsAgent;
     this.#verified = record.verified;
     this.#load = new ClusterLoad(record, now);
     this.#services = record.services;
@@ -166,7 +181,7 @@ export class OwnedCluster {
     this.#load = new ClusterLoad(record, now);
     this.#services = record.services;
     this.#reported = reportedByAgent(record);
-    const start: ClusterRecord = record.healthCheck ? this.record : { ...record, state: "passing" };
+    const start: ClusterRecord = record.healthCheck ? this.record : { ...record, state: "passing", checkFailure: null };
     this.checkers = checkersFor(start, this.#checking, isOtherCheck ? [] : this.checkers);
     for (const checker of this.checkers) {
       if (moved) {
@@ -175,14 +190,11 @@ export class OwnedCluster {
       }
       if (checker.probe?.heartbeat() ?? true) checker.checkBy(now);
     }
-    this.#downtime.reset();
     if (record.declaredIn === 0) this.#heardAt = now;
-    this.#missedHeartbeat = null;
-    this.#heartbeat = new HeartbeatWait(this.record.ttlMs, now);
+    this.#showedLife(now);
   }
 
   heartbeat(report: HeartbeatReport, now: Millis): void {
-    this.#downtime.reset();
     this.#heardAt = now;
     this.#verified = true;
     this.#load.report(report, now);
@@ -195,9 +207,15 @@ export class OwnedCluster {
         return reported?.healthy === undefined ? service : { ...service, healthy: reported.healthy };
       });
     }
-    this.#missedHeartbeat = null;
     this.#reported = report.failingEndpoints ?? [];
     for (const checker of this.checkers) if (checker.probe?.heartbeat()) checker.suspect(now);
+    this.#showedLife(now);
+  }
+
+  #showedLife(now: Millis): void {
+    this.#downtime.reset();
+    this.#missedHeartbeat = null;
+    this.#hasFailedSinceHeartbeat = false;
     this.#heartbeat = new HeartbeatWait(this.record.ttlMs, now);
   }
 
@@ -206,7 +224,7 @@ export class OwnedCluster {
   }
 
   readiness(now: Millis): Readiness {
-    const { state, reason } = clusterVerdict(this.#verdictOfChecks(), this.#missedHeartbeat, this.#services);
+    const { state, reason } = this.#verdict();
     const passed = this.checkers.flatMap(({ results, passedAt }) => (results ? [passedAt] : []));
     if (state === "critical") return { fault: reason, age_ms: 0 };
     if (passed.includes(null) || this.#endpointFaults().size > 0)
@@ -248,10 +266,14 @@ export class OwnedCluster {
   /** Records a check result. Returns false if the check is obsolete. */
   checked(token: number, outcome: CheckOutcome, now: Millis, health: LocalHealth): boolean {
     const checker = this.checkers.find(({ running }) => running?.token === token);
-    if (!checker?.checked(outcome, now, health)) return checker !== undefined;
+    if (!checker) return false;
+    const hasResponded = checker.checked(outcome, now, health);
+    const hasPassed = hasResponded && !checker.results?.lastCheckFailed;
+    this.#hasFailedSinceHeartbeat ||= !hasPassed;
+    if (!hasResponded) return true;
     if (checker.results) {
-      this.#verified ||= !checker.results.lastCheckFailed;
-      this.#downtime.reset();
+      this.#verified ||= hasPassed;
+      if (!hasPassed || !this.#awaitsAgent) this.#downtime.reset();
     } else this.#missedHeartbeat = null;
     return true;
   }
@@ -259,7 +281,16 @@ export class OwnedCluster {
   /** True if the cluster has been down for long enough to be deregistered. Call `settle` first. */
   isAbandoned(now: Millis): boolean {
     const downUntil = this.#downtime.endsAt(this.#deregisterAfterMs);
-    return now >= downUntil && this.checkers.every(({ probe, unansweredAt }) => probe || unansweredAt >= downUntil);
+    const isConfirmed = ({ probe, unansweredAt, passedAt }: Checker): boolean =>
+      probe !== null || unansweredAt >= downUntil || (this.#awaitsAgent && (passedAt ?? 0) >= downUntil);
+    return now >= downUntil && this.checkers.every(isConfirmed);
+  }
+
+  /** True if only a report of the agent is missing. An instance that drains is about to leave, and is not asked. */
+  get wantsAgent(): boolean {
+    if (!this.#awaitsAgent || this.#verdict() !== AGENT_MISSING) return false;
+    const { instanceDrain } = this.#decisions;
+    return !instanceDrain.isOn || instanceDrain.registration !== Math.floor(this.record.registeredAt);
   }
 
   /** Updates the state and returns the record to publish, if any. */
@@ -271,26 +302,27 @@ export class OwnedCluster {
     // clients with its last known state.
     const best = this.#best;
     this.#verified ||= best?.secondOpinion?.isHolding === false && !best.results?.undecided;
-    const verdict = clusterVerdict(this.#verdictOfChecks(), this.#missedHeartbeat, this.#services);
+    const hasFailed = Boolean(best?.verdict?.failure) || (this.#awaitsAgent && this.#hasFailedSinceHeartbeat);
+    this.#awaitsAgent = hasFailed && this.record.agent !== "none";
+    const verdict = this.#verdict();
     const shown = this.#show(verdict, now);
     // The last check may have met a restart during the drain, and the next one may be half a minute away.
     const hasReturned = shown !== null && !isHealthState(this.record.state) && isHealthState(shown.state);
     if (hasReturned && (shown.state === "critical" || this.#endpointFaults().size > 0)) this.suspect(now);
-    const failure = verdict.state === "critical" ? verdict.reason : null;
+    const failure = verdict.state === "critical" ? faultOf(verdict) : null;
     const failingEndpoints = this.#failing.next(shown ?? this.record, () => this.#endpointFaults(), failure, now);
     // An operator may have stopped the cluster on purpose. An instance that died during its own drain will not return.
     const isExpected = this.#decisions.drain.isOn || this.#isInWindow(now);
     this.#countDowntime(verdict.state === "critical" && !isExpected && mayDeregister(this.record), now, health);
     this.#settledAt = now;
-    if (failingEndpoints) return this.#announce({ ...(shown ?? this.record), failingEndpoints }, now, "urgent");
-    if (shown) return this.#announce(shown, now, "urgent");
-    if (this.#verified !== this.record.verified) return this.#announce(this.record, now, "urgent");
-    if (this.#downtime.savedMs !== this.record.downMs) return this.#announce(this.record, now, "normal");
-    if (now >= this.#publishedAt + REASON_REFRESH_MS) {
-      const { record } = this;
-      if (hasNewReason(verdict, record)) return this.#announce({ ...record, reason: verdict.reason }, now, "normal");
-      if (canonical(this.#views()) !== canonical(record.checkViews)) return this.#announce(record, now, "normal");
-    }
+    const record = this.#explained(shown ?? this.record, verdict);
+    if (failingEndpoints) return this.#announce({ ...record, failingEndpoints }, now, "urgent");
+    if (shown || this.#verified !== record.verified) return this.#announce(record, now, "urgent");
+    const hasNewCause = record.cause !== this.record.cause || this.#awaitsAgent !== (record.agent === "awaited");
+    if (hasNewCause || this.#downtime.savedMs !== record.downMs) return this.#announce(record, now, "normal");
+    const mayRefresh = now >= this.#publishedAt + REASON_REFRESH_MS;
+    if (mayRefresh && (record !== this.record || canonical(this.#views()) !== canonical(record.checkViews)))
+      return this.#announce(record, now, "normal");
     this.#scheduleLoad(pacer, now);
     const shouldPublish =
       this.#isFirstLoad ||
@@ -310,7 +342,7 @@ export class OwnedCluster {
     const downUntil = this.#downtime.endsAt(this.#deregisterAfterMs);
     const inMaintenance = this.record.state === "maintenance";
     return Math.min(
-      this.#missedHeartbeat !== null ? Number.POSITIVE_INFINITY : this.#heartbeat.endsAt,
+      this.#isOverdue ? Number.POSITIVE_INFINITY : this.#heartbeat.endsAt,
       ...this.checkers.map((checker) => checker.wakeAt()),
       inMaintenance ? endsAt : endsAt > this.#settledAt ? startsAt : Number.POSITIVE_INFINITY,
       this.#failing.heldUntil,
@@ -359,8 +391,8 @@ export class OwnedCluster {
   }
 
   #passTime(now: Millis, health: LocalHealth): void {
-    if (this.#missedHeartbeat === null && this.#heartbeat.isOver(now, health)) {
-      this.#missedHeartbeat = `${NO_HEARTBEAT} for ${this.record.ttlMs} ms`;
+    if (!this.#isOverdue && this.#heartbeat.isOver(now, health)) {
+      this.#missedHeartbeat = overdue(this.record);
       // The heartbeats may return before the service does.
       if (!this.record.healthCheck) this.suspect(now);
     }
@@ -406,6 +438,21 @@ export class OwnedCluster {
     return { ...old, services, reason, ...changed, ...rampUntil };
   }
 
+  /** Gives the record the reason and the cause of its state. While flap damping holds a state, they stay as they were. */
+  #explained(record: ClusterRecord, verdict: Verdict): ClusterRecord {
+    const isUnhealthy = record.state === "critical" || record.state === "warning";
+    const basis = isUnhealthy && record.state === verdict.state ? verdict : verdictIn(record);
+    const found = isUnhealthy && basis.cause !== "heartbeat" ? basis.cause : null;
+    const cause = this.#isOverdue ? "heartbeat" : found;
+    const { reason, failure: checkFailure = null } = basis;
+    const isSame = reason === record.reason && cause === record.cause && checkFailure === record.checkFailure;
+    return isSame ? record : { ...record, reason, cause, checkFailure };
+  }
+
+  get #isOverdue(): boolean {
+    return this.#missedHeartbeat?.cause === "heartbeat";
+  }
+
   #wanted(verdict: Verdict, now: Millis): { readonly state: ClusterState; readonly reason: string } {
     if (this.#isInWindow(now)) return { state: "maintenance", reason: IN_MAINTENANCE };
     const by = drainedBy(this.#decisions, Math.floor(this.record.registeredAt));
@@ -428,6 +475,7 @@ export class OwnedCluster {
       ...withDecisions(loaded, this.#decisions),
       checkRttMs,
       verified: this.#verified,
+      agent: record.agent === "none" ? "none" : this.#awaitsAgent ? "awaited" : "known",
       downMs: this.#downtime.savedMs,
       checkViews: this.#views(),
       // An adopted cluster keeps the previous owner's timestamp until it is verified.
@@ -451,18 +499,20 @@ export class OwnedCluster {
     return best;
   }
 
-  #verdictOfChecks(): Verdict {
+  #verdict(): Verdict {
     // A missed heartbeat says more than a probe that may not have reached the cluster.
     const counts = this.#missedHeartbeat === null || this.checkers.every(({ probe }) => probe?.refuses ?? true);
     const reason = this.record.ttlMs === null ? "registered" : "heartbeats arrive";
-    return (counts ? this.#best?.verdict : null) ?? { state: "passing", reason };
+    const ofChecks = (counts ? this.#best?.verdict : null) ?? { state: "passing", reason, cause: null };
+    const ofAgent = this.#awaitsAgent ? AGENT_MISSING : null;
+    return worstOf(ofChecks, this.#missedHeartbeat, servicesVerdict(this.#services), ofAgent);
   }
 
   /** The reasons for which endpoints should get no clients, by their URLs. */
-  #endpointFaults(): Map<string, string> {
-    const faults = new Map(this.#reported.map((url) => [url, BY_AGENT]));
+  #endpointFaults(): Map<string, EndpointFault> {
+    const faults = new Map(this.#reported.map((url) => [url, REPORTED]));
     for (const { verdict, endpoints } of this.checkers)
-      if (verdict?.state === "critical") for (const url of endpoints) faults.set(url, verdict.reason);
+      if (verdict?.state === "critical") for (const url of endpoints) faults.set(url, faultOf(verdict));
     return faults;
   }
 
@@ -479,6 +529,14 @@ export class OwnedCluster {
 }
 
 const NEVER = { startsAt: Number.POSITIVE_INFINITY, endsAt: Number.POSITIVE_INFINITY };
+
+function overdue({ ttlMs }: ClusterRecord): Verdict {
+  return { state: "critical", reason: `${REASONS.heartbeat} for ${ttlMs} ms`, cause: "heartbeat" };
+}
+
+function faultOf({ reason, cause }: Verdict): EndpointFault {
+  return { reason, cause: cause ?? "service", ejected: "" };
+}
 
 /** True for a static registration, which has neither heartbeats nor health checks and will not be repeated. */
 function isStatic({ ttlMs, healthCheck }: ClusterRecord): boolean {

@@ -341,6 +341,7 @@ export class OwnedClusters {
     const announcement = cluster.settle(ctx.now, this.#surroundings(ctx));
     this.#schedule.touch(cluster);
     if (cluster.isAbandoned(ctx.now)) return this.#deregister(cluster.record, ctx);
+    if (cluster.wantsAgent) ctx.notify({ kind: "agent-wanted", clusterId: cluster.record.clusterId });
     if (!announcement) return;
     this.#publish(announcement, ctx);
     if (announcement.record.state === before) return;

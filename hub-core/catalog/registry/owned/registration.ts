@@ -18,8 +18,7 @@ import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { CheckOptions } from "../../../base/wire/check-options.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { withDecisions } from "../conversion/records.ts";
-import { BY_CHECK } from "../health/cluster-health.ts";
-import { BY_PROBE, hasSameProbes } from "../health/endpoint-probe.ts";
+import { hasSameProbes } from "../health/endpoint-probe.ts";
 import { inheritedFaults } from "../health/failing-endpoints.ts";
 import { MAX_RECORD_BYTES } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
@@ -137,6 +136,8 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     metadata: cluster.metadata ?? null,
     state: known?.state ?? "passing",
     reason: known?.reason ?? "registered",
+    cause: known?.cause ?? null,
+    checkFailure: known?.checkFailure ?? null,
     stateSince: known?.stateSince ?? now,
     rampUntil: known?.rampUntil ?? null,
     load: known?.load ?? 0,
@@ -154,6 +155,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     checkViews: null,
     declaredIn: 0,
     reportsReadiness: cluster.reportsReadiness ?? former?.reportsReadiness ?? null,
+    agent: cluster.reportsReadiness === undefined ? "none" : "known",
     expiringToken: null,
     failingEndpoints: former ? inheritedFaults(former, urls, cluster.ttlMs !== undefined) : [],
     decisions: null,
@@ -161,13 +163,14 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
   };
   const record = withDecisions(defined, context.decisions);
   if (known || !former || !stillFails(former, record)) return record;
-  return { ...record, state: former.state, reason: former.reason, stateSince: former.stateSince };
+  const { state, reason, checkFailure, stateSince } = former;
+  return { ...record, state, reason, cause: record.healthCheck ? "check" : "probe", checkFailure, stateSince };
 }
 
 /** True if another hub found the cluster down at an address that the new registration still has. */
 function stillFails(former: ClusterRecord, record: ClusterRecord): boolean {
-  if (former.state !== "critical" || former.healthCheck?.url !== record.healthCheck?.url) return false;
-  return former.reason.startsWith(BY_CHECK) || (former.reason.startsWith(BY_PROBE) && hasSameProbes(former, record));
+  if (!former.checkFailure || former.healthCheck?.url !== record.healthCheck?.url) return false;
+  return former.healthCheck !== null || hasSameProbes(former, record);
 }
 
 // Validates a registration against the federation's hubs and regions, which the request schema cannot do.

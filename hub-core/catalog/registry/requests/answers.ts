@@ -93,6 +93,10 @@ export interface ClusterAnswer {
   readonly metadata?: Json;
   readonly state: ClusterState;
   readonly reason: string;
+  /** Why the cluster is unhealthy. It is `heartbeat` whenever the TTL has run out. */
+  readonly cause: ClusterRecord["cause"];
+  /** True while the cluster is critical and fails its check or its probes, whatever `cause` is. */
+  readonly check_failing: boolean;
   readonly state_since_at: string;
   readonly ramp_until_at: string | null;
   readonly load: number;
@@ -239,6 +243,8 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     ...(form === "whole" ? { metadata: record.metadata } : {}),
     state: record.state,
     reason: record.reason,
+    cause: record.cause,
+    check_failing: record.checkFailure !== null,
     state_since_at: isoTime(record.stateSince),
     ramp_until_at: record.rampUntil === null ? null : isoTime(record.rampUntil),
     load: record.load,

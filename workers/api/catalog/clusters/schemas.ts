@@ -1,6 +1,7 @@
 import { z } from "@hono/zod-openapi";
 import { TIERS } from "../../../../hub-core/base/types.ts";
 import { CLUSTER_STATES, MEMBER_STATES } from "../../../../hub-core/base/wire/catalog.ts";
+import { CAUSES } from "../../../../hub-core/base/wire/causes.ts";
 import { choice, coordinatesSchema, idSchema, tagSchema } from "../../../pipeline/http/index.ts";
 
 export const registeredSchema = z
@@ -41,11 +42,19 @@ export const clusterSchema = z
     region: z.string(),
     state: z.enum(CLUSTER_STATES),
     reason: z.string().optional().openapi({ description: "The reason for the cluster's state" }),
+    cause: z
+      .enum(CAUSES)
+      .nullish()
+      .openapi({ description: "Why the cluster is unhealthy. It is `heartbeat` whenever the TTL has run out" }),
+    check_failing: z
+      .boolean()
+      .optional()
+      .openapi({ description: "True while the cluster is critical and fails its check or its probes" }),
     state_since_at: z.iso.datetime().optional(),
     failing_endpoints: z
-      .array(z.object({ url: z.string(), reason: z.string() }))
+      .array(z.object({ url: z.string(), reason: z.string(), services: z.array(z.string()).optional() }))
       .optional()
-      .openapi({ description: "The endpoints that get no clients, while others do" }),
+      .openapi({ description: "The endpoints that get no clients, while others do. An ejection names its `services`" }),
     check_views: z
       .array(z.looseObject({ hub_id: z.string(), region: z.string(), passes: z.boolean(), detail: z.string() }))
       .optional()

@@ -1,0 +1,73 @@
+/**
+ * The causes of a cluster's failure. Before protocol version 14, only the text of a reason had them. This file converts
+ * such texts, and no other code reads one.
+ */
+import type { ClusterRecord } from "./catalog.ts";
+
+export const CAUSES = ["heartbeat", "check", "probe", "service", "agent"] as const;
+export type Cause = (typeof CAUSES)[number];
+
+/** An endpoint also fails by the `report` of a heartbeat, or by an `ejection` after failed requests. */
+export const ENDPOINT_CAUSES = [...CAUSES, "report", "ejection"] as const;
+export type EndpointCause = (typeof ENDPOINT_CAUSES)[number];
+
+/** A `degraded` application fails its check, but may well serve its pages. */
+export const CHECK_FAILURES = ["down", "degraded"] as const;
+export type CheckFailure = (typeof CHECK_FAILURES)[number];
+
+/** The beginning of the reason for each cause. Older builds depend on these texts. */
+export const REASONS = {
+  heartbeat: "no heartbeat",
+  check: "check: ",
+  probe: "endpoint: ",
+  service: "unhealthy: ",
+  agent: "its address answers again, but its agent has not reported since the failure",
+  // The agent's own reason would show the private addresses behind a tunnel.
+  report: "its agent reports it as unhealthy",
+  ejection: "fails the requests for ",
+} as const satisfies Record<EndpointCause, string>;
+
+/** Precedes `positionsOf` in the reason of an ejection whose names do not fit. */
+export const BY_POSITION = `${REASONS.ejection}#`;
+const DEGRADED = /^check: (HTTP (?!50[24]|5[23]\d)|.*the required text$)|no answer from \S+ within \d/;
+
+type Services = readonly { readonly name: string }[];
+
+/** Encodes a subset of a record's services. Each hex digit has the bits of four of them, lowest first. */
+export function positionsOf(services: Services, names: readonly string[]): string {
+  const digits = Array.from({ length: Math.ceil(services.length / 4) }, (_, at) =>
+    services.slice(4 * at, 4 * at + 4).reduce((bits, { name }, i) => bits | (Number(names.includes(name)) << i), 0),
+  );
+  return digits.map((bits) => bits.toString(16)).join("");
+}
+
+export function namesAt(services: Services, positions: string): string[] {
+  const isSet = (at: number): boolean => ((Number.parseInt(positions.charAt(at >> 2), 16) >> (at & 3)) & 1) === 1;
+  return services.flatMap(({ name }, at) => (isSet(at) ? name : []));
+}
+
+export function causeInText(state: string, reason: string): Cause | null {
+  if (state !== "critical" && state !== "warning") return null;
+  return CAUSES.find((cause) => reason.startsWith(REASONS[cause])) ?? null;
+}
+
+/** Returns null unless the reason is that of an ejection. */
+export function ejectedInText(services: Services, reason: string): string[] | null {
+  if (reason.startsWith(BY_POSITION)) return namesAt(services, reason.slice(BY_POSITION.length));
+  return reason.startsWith(REASONS.ejection) ? reason.slice(REASONS.ejection.length).split(", ") : null;
+}
+
+/** Completes a record of an older version. */
+export function withCausesInText(record: ClusterRecord): ClusterRecord {
+  const { state, reason, services } = record;
+  const cause = causeInText(state, reason);
+  if (cause === null && record.failingEndpoints.length === 0) return record;
+  const hasFailed = state === "critical" && (cause === "check" || cause === "probe");
+  const failingEndpoints = record.failingEndpoints.map(({ index, reason }) => {
+    const names = ejectedInText(services, reason);
+    const cause = ENDPOINT_CAUSES.find((each) => reason.startsWith(REASONS[each])) ?? "service";
+    return { index, reason, cause, ejected: names ? positionsOf(services, names) : "" };
+  });
+  const checkFailure = hasFailed ? (DEGRADED.test(reason) ? "degraded" : "down") : null;
+  return { ...record, cause, checkFailure, agent: cause === "agent" ? "awaited" : "none", failingEndpoints };
+}
