@@ -18,6 +18,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   failures: "the requests that a sick copy harms, next to HAProxy",
   gate: "routes and proxied requests per second, with and without the gate",
   gossip: "the delay and traffic of gossip, simulated",
+  histories: "whether a decision about a cluster is lost while regions are cut off, paused and killed, on workerd",
   "hub-hours": "the billable work of idle hubs, next to the estimate of mpreg plan",
   isolates: "the load that 1,000 edge isolates put on hubs",
   "large-catalog": "an edge's first route, a simulation and the overview, with 211 hubs",
@@ -52,7 +53,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   traffic: "what counting adds to a request to a site",
 };
 
-const SWITCHES = ["--quick", "--json", "--keep", "--list"];
+const SWITCHES = ["--quick", "--json", "--keep", "--list", "--no-instances"];
 
 /** Separates the names of benchmarks from their options. Every option except the switches takes a value. */
 export function splitArguments(all: readonly string[]): { names: string[]; options: string[] } {

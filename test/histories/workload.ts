@@ -138,6 +138,8 @@ export interface WorkloadOptions {
 }
 
 export class Workload {
+  /** Every id and service begins with it. */
+  readonly prefix: string;
   readonly subjects: readonly Subject[];
   readonly separations: Separation[] = [];
   readonly #random: Random;
@@ -148,6 +150,7 @@ export class Workload {
   #drawn = 0;
 
   constructor(random: Random, { ids, prefix, origin, regions, instances, now }: WorkloadOptions) {
+    this.prefix = prefix;
     this.#random = random;
     this.#now = now;
     this.#origin = origin;

@@ -1,0 +1,149 @@
+/** Sends the requests of `test/histories` through the HTTP API, and reads every hub's answers. */
+import pLimit from "p-limit";
+import { MAX_PAGE } from "../../../hub-core/base/page-size.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import { type Coordinates, unreachable } from "../../../hub-core/base/types.ts";
+import type { Answer, Request } from "../../histories/history.ts";
+import {
+  answerOf,
+  type ClusterBody,
+  type ClusterPage,
+  NAMESPACES,
+  NOTHING_THERE,
+  type Reading,
+  type RouteBody,
+  type Subject,
+  type Workload,
+} from "../../histories/workload.ts";
+import type { LocalPlanet } from "../../planet/local-planet.ts";
+
+const PATIENCE_MS = 10_000;
+const READS_AT_ONCE = 8;
+
+interface Hub {
+  readonly hub_id: string;
+  readonly region: string;
+  readonly coordinates: Coordinates;
+}
+
+export class Callers {
+  readonly #planet: LocalPlanet;
+  readonly #random: Random;
+  readonly #hubs: readonly Hub[];
+  readonly #tokens: ReadonlyMap<string, string>;
+
+  private constructor(planet: LocalPlanet, random: Random, hubs: readonly Hub[], tokens: ReadonlyMap<string, string>) {
+    this.#planet = planet;
+    this.#random = random;
+    this.#hubs = hubs;
+    this.#tokens = tokens;
+  }
+
+  /** Issues a token for each namespace. */
+  static async of(planet: LocalPlanet, random: Random): Promise<Callers> {
+    const tokens = new Map<string, string>();
+    for (const name of NAMESPACES) {
+      const issued = await planet.mpregJson<{ token: string }>(
+        "token",
+        "issue",
+        "--namespace",
+        name,
+        "--subject",
+        name,
+      );
+      tokens.set(name, issued.token);
+    }
+    const { hubs } = (await planet.call(null, "/api/registry/status")).body as { hubs: readonly Hub[] };
+    return new Callers(planet, random, hubs, tokens);
+  }
+
+  /** Sends a request to the edge of `region`, and records its answer. */
+  async send(workload: Workload, subject: Subject, request: Request, region: string): Promise<void> {
+    const [method, path, body] = this.#httpOf(workload, subject, request);
+    const headers = {
+      authorization: `Bearer ${this.#tokens.get(request.namespace)}`,
+      ...(body && { "content-type": "application/json" }),
+      ...(request.instance !== undefined && { "if-match": `"${request.instance}"` }),
+    };
+    const url = `${this.#planet.region(region).url}/api/clusters${path}`;
+    const start = Date.now();
+    const record = (hub: string, answer: Answer): void =>
+      void subject.calls.push({ ...request, ...answer, hub, start, end: Date.now() });
+    try {
+      const signal = AbortSignal.timeout(PATIENCE_MS);
+      const response = await fetch(url, { method, headers, body: body ? JSON.stringify(body) : null, signal });
+      const text = await response.text();
+      record(response.headers.get("x-mpreg-hub") ?? region, answerOf(response.status, text ? JSON.parse(text) : null));
+    } catch (error) {
+      const isUnsent = (error as { cause?: { code?: string } }).cause?.code === "ECONNREFUSED";
+      record(region, isUnsent ? { outcome: "refused", code: "ECONNREFUSED" } : { outcome: "unknown" });
+    }
+  }
+
+  /** Throws if a hub cannot answer. */
+  async read(workload: Workload): Promise<Reading[]> {
+    const limit = pLimit(READS_AT_ONCE);
+    const readings: Reading[] = [];
+    for (const { hub_id: hub, region } of this.#hubs) {
+      const get = <T>(path: string): Promise<T | null> =>
+        limit(async () => {
+          const { status, body } = await this.#planet.call(region, `/hubs/${hub}/api/${path}`, { role: "admin" });
+          if (status === 200) return body as T;
+          if (NOTHING_THERE.includes((body as { code: string }).code)) return null;
+          throw new Error(`${hub} answered ${status} to ${path}: ${JSON.stringify(body)}`);
+        });
+      const clusters = new Map<string, ClusterBody>();
+      for (let cursor: string | null = workload.prefix; cursor?.startsWith(workload.prefix); ) {
+        const page: ClusterPage | null = await get<ClusterPage>(`clusters?limit=${MAX_PAGE}&cursor=${cursor}`);
+        for (const cluster of page?.clusters ?? []) clusters.set(cluster.cluster_id, cluster);
+        cursor = page?.next_cursor ?? null;
+      }
+      // A full hub answers a lean hub's list, so ask the lean hub itself about the clusters that it owns.
+      const isLean = (await get<{ catalog: { lean?: boolean } }>("status"))?.catalog.lean;
+      const owned = isLean ? workload.subjects.filter(({ id }) => clusters.get(id)?.hub_id === hub) : [];
+      await Promise.all(
+        owned.map(async ({ id }) => {
+          const cluster = await get<ClusterBody>(`clusters/${id}`);
+          if (cluster) clusters.set(id, cluster);
+          else clusters.delete(id);
+        }),
+      );
+      const routes = await Promise.all(
+        workload.services.flatMap((service) =>
+          NAMESPACES.map((namespace) => get<RouteBody>(`route?service=${service}&namespace=${namespace}&limit=50`)),
+        ),
+      );
+      readings.push({ hub, clusters, routes: routes.filter((route) => route !== null) });
+    }
+    return readings;
+  }
+
+  #httpOf(workload: Workload, subject: Subject, request: Request): [method: string, path: string, body?: object] {
+    const { id, region, service, ttlMs } = subject;
+    const { kind, namespace, address, metadata, window = 0 } = request;
+    switch (kind) {
+      case "register": {
+        // The coordinates of a local hub make that hub the owner, so that lean hubs own clusters too.
+        const coordinates = this.#random.pick(this.#hubs.filter((hub) => hub.region === region))?.coordinates;
+        const offer = { endpoints: [{ url: address }], services: [{ name: service }], metadata: { release: metadata } };
+        const life = { ttl_ms: ttlMs, deregister_after_ms: 0 };
+        return ["POST", "", { cluster_id: id, namespace, region, coordinates, ...offer, ...life }];
+      }
+      case "heartbeat":
+        return ["PUT", `/${id}/heartbeat`, {}];
+      case "drain":
+      case "undrain":
+        return ["POST", `/${id}/${kind}`];
+      case "window": {
+        const [starts_at, ends_at] = [workload.startOf(window), window].map((time) => new Date(time).toISOString());
+        return ["POST", `/${id}/maintenance`, { starts_at, ends_at }];
+      }
+      case "end-window":
+        return ["DELETE", `/${id}/maintenance`];
+      case "remove":
+        return ["DELETE", `/${id}`];
+      default:
+        return unreachable(kind);
+    }
+  }
+}
