@@ -63,13 +63,14 @@ await once(application.listen(await freePort(), "127.0.0.1"), "listening");
 const planet = await LocalPlanet.at(join(import.meta.dirname, "histories/regions.yaml"));
 try {
   await planet.start();
-  const callers = await Callers.of(planet, random);
+  const callers = await Callers.of(planet);
   const since = performance.now();
   const tallies: Tally[] = [];
   while (tallies.reduce((sum, { histories }) => sum + histories, 0) < WANTED) {
     const tally = await playRound(callers, tallies.length);
     tallies.push(tally);
-    console.error(`round ${tallies.length}: ${tally.histories} histories, ${tally.wrong.length} wrong`);
+    console.error(`round ${tallies.length}: ${describeTallies([tally])}`);
+    if (tally.wrong.length > 0) console.error(describeFindings(tally.wrong));
     if (tally.histories === 0) throw new Error(`a round had no history: ${describeTallies([tally])}`);
   }
   report(tallies, performance.now() - since);
@@ -163,7 +164,6 @@ async function strike(kind: Separation["kind"], region: string): Promise<() => P
 
 function report(tallies: readonly Tally[], tookMs: number): void {
   const wrong: Finding[] = tallies.flatMap((tally) => tally.wrong);
-  if (wrong.length > 0) console.error(describeFindings(wrong));
   const [totals = ""] = describeTallies(tallies).split("\n");
   const hubs = planet.state.regions.flatMap((region) => region.hubs);
   printReport(

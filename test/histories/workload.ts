@@ -1,5 +1,5 @@
 /** Draws the requests about many cluster ids, records their answers, and counts the verdicts. It sends nothing itself. */
-import type { Random } from "../../hub-core/base/random.ts";
+import { hash32, type Random } from "../../hub-core/base/random.ts";
 import { check, type Kind } from "./check.ts";
 import type { Answer, Call, Clocks, Request, Shown, View } from "./history.ts";
 
@@ -295,6 +295,14 @@ export class Workload {
       ...[...answers].map(([view, same]) => `${same.map(({ hub }) => hub).join(", ")}: ${view}`),
     ].join("\n");
   }
+}
+
+/**
+ * Picks the hub whose coordinates a registration gets, so that lean hubs own clusters too. It depends only on the
+ * address, because a repeated registration must have the same definition.
+ */
+export function hubNextTo<Hub>({ address = "" }: Request, hubs: readonly Hub[]): Hub | undefined {
+  return hubs[hash32(address) % hubs.length];
 }
 
 /** Turns the status and body of a response into an answer. */

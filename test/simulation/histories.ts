@@ -12,6 +12,7 @@ import {
   type ClusterBody,
   type ClusterPage,
   type Finding,
+  hubNextTo,
   NAMESPACES,
   NOTHING_THERE,
   REQUESTS_PER_ID,
@@ -169,9 +170,8 @@ export class Histories {
     const condition = instance === undefined ? {} : { ifRegistration: instance };
     switch (kind) {
       case "register": {
-        // The coordinates of a local hub make that hub the owner, so that lean hubs own clusters too.
         const hubs = this.#world.hubs.filter(({ identity }) => identity.region === region);
-        const coordinates = this.#random.pick(hubs)?.identity.coordinates;
+        const coordinates = hubNextTo(request, hubs)?.identity.coordinates;
         const offer = { endpoints: [{ url: address }], services: [{ name: service }], metadata: { release: metadata } };
         const cluster = { clusterId, namespace, region, coordinates, ttlMs, deregisterAfterMs: 0, ...offer };
         return { kind: "cluster-register", cluster, ...condition };

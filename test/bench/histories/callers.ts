@@ -1,13 +1,13 @@
 /** Sends the requests of `test/histories` through the HTTP API, and reads every hub's answers. */
 import pLimit from "p-limit";
 import { MAX_PAGE } from "../../../hub-core/base/page-size.ts";
-import type { Random } from "../../../hub-core/base/random.ts";
 import { type Coordinates, unreachable } from "../../../hub-core/base/types.ts";
 import type { Answer, Request } from "../../histories/history.ts";
 import {
   answerOf,
   type ClusterBody,
   type ClusterPage,
+  hubNextTo,
   NAMESPACES,
   NOTHING_THERE,
   type Reading,
@@ -28,19 +28,17 @@ interface Hub {
 
 export class Callers {
   readonly #planet: LocalPlanet;
-  readonly #random: Random;
   readonly #hubs: readonly Hub[];
   readonly #tokens: ReadonlyMap<string, string>;
 
-  private constructor(planet: LocalPlanet, random: Random, hubs: readonly Hub[], tokens: ReadonlyMap<string, string>) {
+  private constructor(planet: LocalPlanet, hubs: readonly Hub[], tokens: ReadonlyMap<string, string>) {
     this.#planet = planet;
-    this.#random = random;
     this.#hubs = hubs;
     this.#tokens = tokens;
   }
 
   /** Issues a token for each namespace. */
-  static async of(planet: LocalPlanet, random: Random): Promise<Callers> {
+  static async of(planet: LocalPlanet): Promise<Callers> {
     const tokens = new Map<string, string>();
     for (const name of NAMESPACES) {
       const issued = await planet.mpregJson<{ token: string }>(
@@ -54,7 +52,7 @@ export class Callers {
       tokens.set(name, issued.token);
     }
     const { hubs } = (await planet.call(null, "/api/registry/status")).body as { hubs: readonly Hub[] };
-    return new Callers(planet, random, hubs, tokens);
+    return new Callers(planet, hubs, tokens);
   }
 
   /** Sends a request to the edge of `region`, and records its answer. */
@@ -123,8 +121,8 @@ export class Callers {
     const { kind, namespace, address, metadata, window = 0 } = request;
     switch (kind) {
       case "register": {
-        // The coordinates of a local hub make that hub the owner, so that lean hubs own clusters too.
-        const coordinates = this.#random.pick(this.#hubs.filter((hub) => hub.region === region))?.coordinates;
+        const hubs = this.#hubs.filter((hub) => hub.region === region);
+        const coordinates = hubNextTo(request, hubs)?.coordinates;
         const offer = { endpoints: [{ url: address }], services: [{ name: service }], metadata: { release: metadata } };
         const life = { ttl_ms: ttlMs, deregister_after_ms: 0 };
         return ["POST", "", { cluster_id: id, namespace, region, coordinates, ...offer, ...life }];
