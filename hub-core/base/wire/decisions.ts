@@ -12,7 +12,7 @@ const fields = struct({
   /** It applies only to the registration that it names. */
   instanceDrain: struct({ registration: uint, at: uint, isOn: bool }),
   window: struct({ at: uint, period: nullable(period) }),
-  /** The other namespaces that have used the id. Their registrations up to `upTo` were removed, or have lost the id. */
+  /** The other namespaces that have used the id. Their registrations up to `upTo` were removed. */
   others: list(struct({ namespace: text(NAMESPACE_BYTES), upTo: uint, hasLost: bool }), MAX_OTHER_NAMESPACES),
 });
 

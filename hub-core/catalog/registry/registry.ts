@@ -621,7 +621,7 @@ export class Registry {
 
   nextDeadline(): Millis {
     return Math.min(
-      this.#catalog.hasDue || this.#store.hasVoid ? 0 : Number.POSITIVE_INFINITY,
+      this.#store.hasVoid ? 0 : this.#decisions.nextDeadline(),
       this.#recovery.nextDeadline(),
       this.outlines.nextDeadline(),
       this.#owned.nextDeadline(),

@@ -98,11 +98,12 @@ export function drainedBy({ drain, instanceDrain }: Decisions, registration: Sta
 export function decisionsIn(entry: Entry, namespace: string): Decisions {
   const { drain, instanceDrain, window } = entry.get(namespace) ?? EMPTY;
   const others = [...entry]
-    .flatMap(([other, { claim, hasLost }]) =>
-      claim && other !== namespace
-        ? [{ namespace: other, upTo: claim.registration, hasLost: hasLost || claim.kind === "owned" }]
-        : [],
-    )
+    .flatMap(([other, { claim, hasLost }]) => {
+      if (!claim || other === namespace) return [];
+      // A rival is not ended here, because this namespace's record may itself turn out to have been removed.
+      const isRival = claim.kind === "owned";
+      return [{ namespace: other, upTo: isRival ? 0 : claim.registration, hasLost: hasLost || isRival }];
+    })
     .sort((a, b) => b.upTo - a.upTo || (a.namespace < b.namespace ? -1 : 1));
   return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES) };
 }

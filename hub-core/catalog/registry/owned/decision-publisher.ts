@@ -1,6 +1,6 @@
 /** Publishes decisions about clusters, whichever hub owns them, and does this hub's part in settling a conflict (REG-17). */
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { ClusterId, DurationMs, HubIdentity } from "../../../base/types.ts";
+import type { ClusterId, DurationMs, HubIdentity, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { isEndOfLifetime, startOfLifetime } from "../conversion/lifetime.ts";
@@ -20,8 +20,14 @@ export interface DecisionPublisherOptions {
   readonly withdrawnTtlMs: DurationMs;
 }
 
+/** Time for a returning hub's log to spread. It may have the removal of the record to which this hub would yield. */
+const RIVAL_WAIT_MS: DurationMs = 30_000;
+
 export class DecisionPublisher {
   readonly #o: DecisionPublisherOptions;
+  /** This hub's clusters that have lost their id to another namespace. */
+  readonly #rivals = new Set<ClusterId>();
+  #reviewAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(options: DecisionPublisherOptions) {
     this.#o = options;
@@ -51,11 +57,22 @@ export class DecisionPublisher {
     log.publish({ key: recordKeys.cluster(clusterId), body, priority: "urgent", expiresAt: null, durable: true }, ctx);
   }
 
+  nextDeadline(): Millis {
+    return this.#o.catalog.hasDue ? 0 : this.#reviewAt;
+  }
+
   /** Call after every change of the catalog. */
   settle(ctx: Context): void {
     const { self, catalog, owned } = this.#o;
     const { claims } = catalog;
-    for (const id of catalog.takeDue()) {
+    const due = catalog.takeDue();
+    if (this.#reviewAt <= ctx.now) {
+      due.push(...this.#rivals);
+      this.#rivals.clear();
+      this.#reviewAt = Number.POSITIVE_INFINITY;
+    }
+    for (const id of due) {
+      if (!claims.duties(id).has(self.hubId) || this.#mustWait(id, ctx.now)) continue;
       const [best, ...beaten] = claims.of(id);
       const wasOwned = owned.has(id);
       const keeps = owned.isOwner(id) || owned.knowsBetter(id, ctx) || outlivesExpiry(owned.record(id), best?.body);
@@ -66,6 +83,20 @@ export class DecisionPublisher {
       const rival = (best?.origin === self.hubId ? beaten[0] : best)?.origin ?? null;
       if (wasOwned) ctx.log("info", keeps ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: id, rival });
     }
+  }
+
+  /** A registration is given up for another namespace's only when no hub can still report that one's removal. */
+  #mustWait(id: ClusterId, now: Millis): boolean {
+    const { catalog, owned } = this.#o;
+    const [own, best] = [owned.record(id), catalog.cluster(id)?.record];
+    if (!own || !best?.decisions || own.namespace === best.namespace) return false;
+    if (catalog.claims.entry(id).get(own.namespace)?.claim?.kind !== "owned") return false;
+    const hubs = [...catalog.hubs()];
+    const calmSince = Math.max(own.registeredAt, ...hubs.map(({ hubId }) => catalog.hubSince(hubId)));
+    if (now >= calmSince + RIVAL_WAIT_MS && hubs.every(({ state }) => state !== "failed")) return false;
+    this.#rivals.add(id);
+    this.#reviewAt = Math.min(this.#reviewAt, now + RIVAL_WAIT_MS);
+    return true;
   }
 
   #withdraw(id: ClusterId, ctx: Context): void {

@@ -35,10 +35,8 @@ export function replacedIn(write: ClusterWrite, record: ClusterRecord): Refusal 
   }
   // A record from an older build has no identity.
   if (own === undefined || own === identityOf(record) || record.registeredAt === 0) return null;
-  if (
-    write.kind !== "cluster-register" &&
-    record.decisions?.others.some(({ upTo, hasLost }) => hasLost && own <= upTo && own > identityOf(record))
-  )
+  // An unlimited token does not show the caller's namespace.
+  if (own > identityOf(record) && write.kind !== "cluster-register" && hasLostTo(record, () => true))
     return idTaken(clusterId);
   // This hub has not received the caller's registration yet. Another one would bring it here.
   if (own > identityOf(record)) return write.kind === "cluster-heartbeat" ? unknown(write) : null;
