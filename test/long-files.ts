@@ -33,6 +33,7 @@ export const LONG_SIMULATION_FILES = [
   "outages/outages",
   "programs/client",
   "programs/instances",
+  "programs/kubernetes",
   "simulation",
   "strong-reads",
 ].map((name) => `test/simulation/${name}.test.ts`);

@@ -253,7 +253,7 @@ function registrationOf(
   };
 }
 
-function edgeCall(context: AgentContext): EdgeCall {
+export function edgeCall(context: AgentContext): EdgeCall {
   const edges = new Edges(context);
   const limit = pLimit(MAX_PARALLEL_CALLS);
   return (method, path, { body, identity = null } = {}) =>
