@@ -122,8 +122,8 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     bytes: { 1: "0301610102", 11: "03016101020162", 14: "03016101020162010163030405010101020300040105060101610701" },
   },
   decision: {
-    sample: { clusterId: "a", incarnation: 0, namespace: "b", decisions },
-    bytes: { 1: "09", 2: "0900", 14: "290161000162010101020300040105060101610701" },
+    sample: { clusterId: "a", incarnation: 0, namespace: "b", registration: 8, decisions },
+    bytes: { 1: "09", 2: "0900", 14: "29016100016208010101020300040105060101610701" },
   },
   "hub-state": { sample: { hubId: "a", incarnation: 1, state: "left", since: 2 }, bytes: { 1: "040161010402" } },
   links: {

@@ -356,8 +356,15 @@ const decisionRecord = coreKind({
   quota: "catalog",
   reach: "everywhere",
   recovery: "republish",
-  /** `incarnation` is that of the withdrawal for which the record also stands. */
-  fields: { clusterId: id, incarnation: uint, namespace: id, decisions },
+  fields: {
+    clusterId: id,
+    /** The record also stands for a withdrawal with this incarnation. */
+    incarnation: uint,
+    namespace: id,
+    /** The last registration that the writer knew. The removal of an earlier one does not end the decisions. */
+    registration: uint,
+    decisions,
+  },
 });
 
 /**

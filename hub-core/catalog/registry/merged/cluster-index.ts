@@ -5,7 +5,7 @@
 
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId } from "../../../base/types.ts";
-import type { ClusterRecord, ClusterTombstone } from "../../../base/wire/catalog.ts";
+import type { ClusterDecision, ClusterRecord, ClusterTombstone } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { IdLists } from "../../view/id-lists.ts";
 import { endOfLifetime } from "../conversion/lifetime.ts";
@@ -17,7 +17,7 @@ import {
   type Published,
   withDecisions,
 } from "../conversion/records.ts";
-import { decisionsIn, type Entry, holderOf, isSame, outranks } from "../model/merge.ts";
+import { decisionsIn, EMPTY, type Entry, holderOf, isSame, outranks } from "../model/merge.ts";
 
 /** An owner must `absorb` what other records have in addition. Another hub must `yield`, and withdraw its record. */
 export type Duty = "absorb" | "yield";
@@ -120,8 +120,12 @@ export class ClusterIndex {
     const isAbove = (other: Published): boolean => best.body.kind === "cluster" && byIncarnation(other, best) > 0;
     if (lacksDecisions || beaten.some(isAbove)) duties.set(best.origin, "absorb");
     for (const other of beaten) {
-      const { kind } = other.body;
-      if (kind === "cluster" ? !isAbove(other) : kind === "decision" && !lacksDecisions)
+      const { body } = other;
+      const isAbsorbed = (decision: ClusterDecision): boolean =>
+        !lacksDecisions &&
+        ((best.body.kind === "cluster" && best.body.namespace === decision.namespace) ||
+          hasEnded(decision, this.entry(clusterId)));
+      if (body.kind === "cluster" ? !isAbove(other) : body.kind === "decision" && isAbsorbed(body))
         duties.set(other.origin, "yield");
     }
     return duties;
@@ -130,7 +134,10 @@ export class ClusterIndex {
   /** True if some hub's record would apply again without this tombstone. */
   suppresses(tombstone: ClusterTombstone): boolean {
     return this.of(tombstone.clusterId).some((other) => {
-      if (other.body.kind !== "cluster") return other.body.kind === "decision";
+      if (other.body.kind !== "cluster")
+        return (
+          other.body.kind === "decision" && hasEnded(other.body, mergeRecords([other, { origin: "", body: tombstone }]))
+        );
       return winnerFirst([other, { origin: "", body: tombstone }])[0] !== other;
     });
   }
@@ -185,6 +192,12 @@ const NO_DUTIES: ReadonlyMap<HubId, Duty> = new Map();
 
 function isClaim({ body }: Published): boolean {
   return body.kind === "cluster" || body.kind === "tombstone";
+}
+
+/** True if the registration that the decisions were made for is gone. */
+function hasEnded({ namespace, registration }: ClusterDecision, entry: Entry): boolean {
+  const { claim, hasLost } = entry.get(namespace) ?? EMPTY;
+  return claim !== null && claim.kind !== "owned" && (hasLost || claim.registration >= registration);
 }
 
 /** A withdrawal with the highest incarnation announces a record that is on its way, and hides the others until then. */

@@ -11,7 +11,7 @@ export interface Claim {
   readonly registration: Stamp;
   /** A cluster has `expired` if its owner has removed it after `deregister_after`. */
   readonly kind: "owned" | "expired" | "removed";
-  /** The version of the sites file that has defined the cluster, or 0. */
+  /** The stamp of the declaration that has defined the cluster, or 0. */
   readonly declaredIn: number;
   readonly incarnation: number;
   readonly hub: HubId;

@@ -39,7 +39,7 @@ export class DecisionPublisher {
     const { origin, body: best } = catalog.claims.winner(clusterId) ?? {};
     if (owned.isOwner(clusterId)) return owned.decide(clusterId, decisions, ctx);
     if (origin === self.hubId && best?.kind === "tombstone") return tombstones.amend(best, decisions, ctx);
-    const own = owned.record(clusterId);
+    const [own, entry] = [owned.record(clusterId), catalog.claims.entry(clusterId)];
     owned.drop(clusterId, ctx.now);
     const owner = catalog.hub(origin ?? "");
     // An older owner cannot read the decisions, so this hub takes the cluster to publish them.
@@ -53,7 +53,8 @@ export class DecisionPublisher {
       if (whole) return owned.take(withDecisions(whole, decisions), ctx);
     }
     const incarnation = startOfLifetime(best?.incarnation ?? 0);
-    const body = { kind: "decision", clusterId, incarnation, namespace, decisions } as const;
+    const registration = entry.get(namespace)?.claim?.registration ?? 0;
+    const body = { kind: "decision", clusterId, incarnation, namespace, registration, decisions } as const;
     log.publish({ key: recordKeys.cluster(clusterId), body, priority: "urgent", expiresAt: null, durable: true }, ctx);
   }
 
