@@ -51,6 +51,8 @@ export interface EdgeWorld {
   readonly down: Set<string>;
   /** Regions whose hubs the catalog lists as failed. */
   readonly failed: Set<string>;
+  /** Regions that the federation has removed. */
+  readonly removed: Set<string>;
   /** The static assets binding, if any. */
   assets: NonNullable<Env["ASSETS"]> | null;
   /** Sends a request to the edge of `init.region` (default: us-east). */
@@ -79,6 +81,7 @@ export function edgeWorld(): EdgeWorld {
     cut: new Set(),
     down: new Set(),
     failed: new Set(),
+    removed: new Set(),
     assets: null,
     send: async (path, options = {}) => arrive(world, await requestOf(path, options)),
     sendAndWait: (path, options) => inVirtualTime(() => world.send(path, options)),
@@ -89,6 +92,7 @@ export function edgeWorld(): EdgeWorld {
     world.cut.clear();
     world.down.clear();
     world.failed.clear();
+    world.removed.clear();
     world.localHubs = [];
     world.says = () => answered({});
     world.hubsAway = false;
@@ -147,6 +151,7 @@ function envOf(world: EdgeWorld, region: string): Env {
     if (question.kind === "registry-status")
       return answered({
         hubs: HUBS.map((each) => (world.failed.has(each.region ?? "") ? { ...each, state: "failed" } : each)),
+        removed_regions: [...world.removed],
       });
     if (question.kind === "locate") {
       const found = HUBS.find(({ hub_id }) => hub_id === question.hubId);

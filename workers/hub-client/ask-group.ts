@@ -11,7 +11,7 @@ import { answeredBy } from "./ask.ts";
 import { askInTurn, type TurnOptions } from "./ask-in-turn.ts";
 import type { HubContext } from "./context.ts";
 import type { Asked } from "./hubs.ts";
-import { groupUnknown, membersOf } from "./members.ts";
+import { groupUnknown, membersOf, unlessRemoved } from "./members.ts";
 import { agreementWithin } from "./patience.ts";
 
 type GroupOptions = Omit<TurnOptions, "withinMs"> & { readonly withinMs?: TurnOptions["withinMs"] };
@@ -54,7 +54,8 @@ async function askMembers<K extends RequestKind>(
   const members = membersOf(group, deployment, hubs);
   const nearest = await members.next();
   if (nearest.done) return groupUnknown(group, deployment, hubs);
-  return askInTurn(c, startingWith(nearest.value, members), question, patient, first);
+  const reply = await askInTurn(c, startingWith(nearest.value, members), question, patient, first);
+  return reply.ok ? reply : unlessRemoved(reply, group, deployment, hubs);
 }
 
 /** The client's Idempotency-Key or a generated one, so that a write sent to several members is applied once. */

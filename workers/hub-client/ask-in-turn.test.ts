@@ -47,6 +47,44 @@ test("a group whose unconfigured hubs have all failed is unavailable, not unknow
   expect(await response.json()).toMatchObject({ status: 503, code: "region_unreachable", reached: false });
 });
 
+test.each([
+  ["ap-south", "failed"],
+  ["eu-west", "down"],
+  ["eu-west", "cut"],
+] as const)(
+  "the keys, leases and watches of the removed region %s get a final 404 if it is %s",
+  async (region, how) => {
+    const scope = `region:${region}`;
+    const requests = [
+      [`/api/state/k?scope=${scope}`, {}],
+      [`/api/state?scope=${scope}`, {}],
+      [`/api/state/k?scope=${scope}`, { method: "PUT", json: 1 }],
+      [`/api/state/k?scope=${scope}`, { method: "DELETE" }],
+      ["/api/leases", { method: "POST", json: { ttl_ms: 10_000, scope } }],
+      [`/api/leases?scope=${scope}`, {}],
+      [`/api/watch?kinds=state&scope=${scope}`, {}],
+    ] as const;
+    world[how].add(region);
+    for (const [path, init] of requests)
+      expect((await world.sendAndWait(path, init)).status, path).toBeGreaterThan(500);
+    world.removed.add(region);
+    for (const [path, init] of requests) {
+      expect(await (await world.sendAndWait(path, init)).json(), path).toMatchObject({
+        status: 404,
+        code: "group_unknown",
+        detail: expect.stringContaining("was removed"),
+        groups: expect.not.arrayContaining([region]),
+      });
+    }
+  },
+);
+
+test("the keys of a removed region keep working while its hubs answer", async () => {
+  world.says = written;
+  world.removed.add("eu-west");
+  expect((await put("/api/state/k?scope=region:eu-west")).status).toBe(201);
+});
+
 test("an unknown group is rejected with the list of groups", async () => {
   const response = await put("/api/state/k?scope=region:mars");
   expect({ status: response.status, body: await response.json() }).toMatchObject({

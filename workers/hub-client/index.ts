@@ -32,6 +32,7 @@ export {
   membersElsewhere,
   membersOf,
   remoteParentHubs,
+  unlessRemoved,
 } from "./members.ts";
 export { nearestFirst, widestFirst } from "./nearest.ts";
 export { OtherRegions } from "./other-regions.ts";

@@ -24,6 +24,7 @@ type KnownHub = AnswerTo<"registry-status">["hubs"][number];
 /** The hubs in this region's catalog. `failure` is the error if the catalog could not be read. */
 interface KnownMembers {
   readonly known: readonly KnownHub[];
+  readonly removed: readonly RegionId[];
   readonly failure: Refusal | null;
   /** False if this region's hubs have not synced yet, so the list may be incomplete. */
   readonly isComplete: boolean;
@@ -74,14 +75,18 @@ export async function remoteParentHubs({ federation, hosted }: Deployment, hubs:
     .map(({ hub_id }) => hub_id);
 }
 
-/** The error for a group without live members: 503 if they are down or may not be known yet, and otherwise 404. */
+/** The error for a group without live members: 503 if they may return or may not be known yet, and otherwise 404. */
 export async function groupUnknown(group: GroupId, { federation }: Deployment, hubs: Hubs): Promise<Refusal> {
-  const { known, failure, isComplete } = await knownHubs(hubs);
+  const { known, removed, failure, isComplete } = await knownHubs(hubs);
   if (failure) return failure;
-  const groups = groupsOf([...federation.hubs, ...known]);
+  const groups = groupsOf([...federation.hubs, ...known]).filter((each) => !removed.includes(each));
   if (!isComplete) {
     const detail = `This region's hubs have just started and do not know yet whether group ${group} exists. Retry in a moment.`;
     return refused(503, "hub_starting", detail, { groups, synced: false });
+  }
+  if (removed.includes(group)) {
+    const detail = `Region ${group} was removed from the federation, so its keys are no longer available. Use another scope.`;
+    return refused(404, "group_unknown", detail, { groups });
   }
   if (groups.includes(group)) {
     const detail = `All hubs of group ${group} have failed or left. Start one of them, unless you have removed their region.`;
@@ -90,6 +95,19 @@ export async function groupUnknown(group: GroupId, { federation }: Deployment, h
   return refused(404, "group_unknown", `there is no group named ${group}; groups: ${groups.join(", ")}`, {
     groups,
   });
+}
+
+/** Makes the failure of a request final if the group's region was removed. The federation file may still name its hubs. */
+export async function unlessRemoved(
+  failure: Refusal,
+  group: GroupId,
+  deployment: Deployment,
+  hubs: Hubs,
+): Promise<Refusal> {
+  const mayBeRemoved = group !== GLOBAL_GROUP && hostedMembers(group, deployment).length === 0;
+  if (!mayBeRemoved || failure.problem.status < 500) return failure;
+  const { removed, isComplete } = await knownHubs(hubs);
+  return isComplete && removed.includes(group) ? groupUnknown(group, deployment, hubs) : failure;
 }
 
 function namedMembers(group: GroupId, { federation, hosted, region }: Deployment): HubId[] {
@@ -121,6 +139,7 @@ function isGone({ state }: { readonly state: string }): boolean {
 
 async function knownHubs(hubs: Hubs): Promise<KnownMembers> {
   const { reply } = await hubs.ask({ kind: "registry-status" });
-  if (!reply.ok) return { known: [], failure: reply, isComplete: false };
-  return { known: reply.value.hubs, failure: null, isComplete: !isIncomplete(reply) };
+  if (!reply.ok) return { known: [], removed: [], failure: reply, isComplete: false };
+  const { hubs: known, removed_regions: removed = [] } = reply.value;
+  return { known, removed, failure: null, isComplete: !isIncomplete(reply) };
 }

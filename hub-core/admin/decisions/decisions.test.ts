@@ -221,6 +221,7 @@ test("DECIDE-9: a region removed while up or down reports that and accepts only 
   expect(ask("l-east", { kind: "state-put", group: "east", key: "k", value: 1 }).ok).toBe(true);
   expect(ask("r-west", putGlobal).ok).toBe(true);
   expect(ask("l-west", putEventual).ok).toBe(true);
+  expect(ask("l-west", { kind: "registry-status" })).toMatchObject({ value: { removed_regions: ["east", "south"] } });
 });
 
 test("DECIDE-9: a reactivated region accepts all writes again", () => {

@@ -10,7 +10,7 @@ export interface FailingEndpoint {
   readonly url: string;
   readonly reason: string;
   /** Present for an ejection, which concerns only these services. */
-  readonly services?: string[];
+  readonly services?: readonly string[] | undefined;
 }
 
 export type EndpointFault = Omit<ClusterRecord["failingEndpoints"][number], "index">;

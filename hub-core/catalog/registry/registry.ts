@@ -539,7 +539,7 @@ export class Registry {
     const catalog = this.#catalog;
     switch (request.kind) {
       case "registry-status":
-        return answered(registryStatus(catalog, (hub) => catalog.directory.childrenOf(hub)));
+        return answered(registryStatus(catalog, catalog.directory));
       case "cluster-list":
         return listClusters(catalog, this.#o.self, request, now);
       case "cluster-get": {

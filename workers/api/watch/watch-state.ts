@@ -4,7 +4,15 @@ import { answered, type Refusal, type Reply, refused } from "../../../hub-core/b
 import type { DurationMs, GroupId, HubId, Millis } from "../../../hub-core/base/types.ts";
 import { sleep } from "../../../lib/waits.ts";
 import type { WatchStatus } from "../../../lib/watch-status.ts";
-import { groupUnknown, type HubContext, handOn, hostedMembers, membersOf, redirectOf } from "../../hub-client/index.ts";
+import {
+  groupUnknown,
+  type HubContext,
+  handOn,
+  hostedMembers,
+  membersOf,
+  redirectOf,
+  unlessRemoved,
+} from "../../hub-client/index.ts";
 import { CONFIRM_WITHIN_MS, isHubAway, MARGIN_MS, type Page, Poller } from "../../isolate/watch/shared-polls.ts";
 import { Backlog, type EventBatch, OVERLOAD_PAUSE_MS, type Source } from "../../isolate/watch/source.ts";
 import type { Call } from "../../pipeline/edge-env.ts";
@@ -50,7 +58,7 @@ async function elsewhere(c: HubContext, group: GroupId): Promise<Response | Refu
     refusal ??= answer;
     if (++tries === MAX_EDGES) break;
   }
-  return refusal ?? (await groupUnknown(group, deployment, hubs));
+  return refusal ? unlessRemoved(refusal, group, deployment, hubs) : groupUnknown(group, deployment, hubs);
 }
 
 async function begin({ env }: Call, hubs: readonly HubId[], watched: Watched): Promise<Reply<Source>> {

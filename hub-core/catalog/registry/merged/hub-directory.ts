@@ -54,6 +54,10 @@ export class HubDirectory {
     for (const id of [...this.#known.keys()]) this.#review(id, now);
   }
 
+  get removed(): readonly RegionId[] {
+    return [...this.#removed].sort();
+  }
+
   isRemoved(region: RegionId): boolean {
     return this.#removed.has(region);
   }

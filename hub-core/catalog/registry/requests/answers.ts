@@ -1,4 +1,5 @@
 /** The registry's HTTP response bodies, with snake_case fields and ISO 8601 times. */
+
 import { type FailingEndpoint, shownFaults } from "../../../base/checks/endpoints.ts";
 import { writtenCheckOptions } from "../../../base/checks/options.ts";
 import type { CatalogView, ClusterView, HubView } from "../../../base/machine/catalog-view.ts";
@@ -17,6 +18,7 @@ import {
 import type { ClusterRecord, ClusterState, MemberState, SummaryRecord } from "../../../base/wire/catalog.ts";
 import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { decisionsOf } from "../conversion/records.ts";
+import type { HubDirectory } from "../merged/hub-directory.ts";
 import type { RecordForm } from "../merged/store-view.ts";
 import { drainedBy } from "../model/merge.ts";
 import { carries } from "../owned/owned-cluster.ts";
@@ -163,6 +165,8 @@ export interface RegistryStatus {
   readonly services: number;
   readonly summaries: readonly RegionAnswer[];
   readonly groups: readonly GroupAnswer[];
+  /** Absent in the answer of an older hub. */
+  readonly removed_regions?: readonly RegionId[];
   readonly catalog_version: number;
 }
 
@@ -314,7 +318,7 @@ export function serviceDetail(catalog: CatalogView, name: string): ServiceDetail
 
 export function registryStatus(
   catalog: CatalogView & { readonly clusterCount: number; readonly serviceCount: number },
-  childrenOf: (hub: HubId) => readonly HubId[],
+  directory: Pick<HubDirectory, "childrenOf" | "removed">,
 ): RegistryStatus {
   const hubs = [...catalog.hubs()].sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
   let healthy = 0;
@@ -324,11 +328,12 @@ export function registryStatus(
     if (record.state === "draining") draining += 1;
   }
   return {
-    hubs: hubs.map((hub) => hubAnswer(hub, childrenOf(hub.hubId))),
+    hubs: hubs.map((hub) => hubAnswer(hub, directory.childrenOf(hub.hubId))),
     clusters: { total: catalog.clusterCount, healthy, draining },
     services: catalog.serviceCount,
     summaries: regionAnswers(catalog.summaries()),
     groups: hubs.flatMap((hub) => groupAnswer(hub, catalog) ?? []),
+    removed_regions: directory.removed,
     catalog_version: catalog.version,
   };
 }
