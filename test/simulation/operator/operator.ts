@@ -57,6 +57,13 @@ export const OPERATOR_MARKS: readonly string[] = [
   "promotion:queue",
 ];
 
+interface Drain {
+  readonly clusterId: string;
+  readonly server: Server;
+  /** The number of disks that had been lost before the request. */
+  readonly lostDisks: number;
+}
+
 export class Operator {
   readonly #world: World;
   readonly #random: Random;
@@ -66,6 +73,8 @@ export class Operator {
   #estate: Estate;
   #commands: Commands;
   readonly #backups: Backup[] = [];
+  /** The acknowledged drains that some hub has not shown yet. */
+  readonly #spreading = new Set<Drain>();
   /** Counts the actions, and makes new names and versions. */
   #number = 1;
   #lastReplaced: readonly string[] = [];
@@ -128,6 +137,10 @@ export class Operator {
       this.#estate.readFile();
       if (yield* name in EDITS ? this.#edit(name) : actions[name as Action]()) world.marks.reach(`operator:${name}`);
       yield* this.#commands.wait(random.jitter(PAUSE_MS, 0.9));
+    }
+    for (const drain of this.#spreading) {
+      this.#task = `see the acknowledged drain of ${drain.clusterId} at every hub`;
+      while (this.#spreading.has(drain)) yield* this.#commands.wait(POLL_MS);
     }
     yield* this.#insist("undrain", () => this.#undrain());
   }
@@ -243,17 +256,38 @@ export class Operator {
     const chosen = this.#random.pick(this.#clusters) as DeclaredCluster;
     if (this.#estate.drained.size > 1) return false;
     this.#estate.drained.add(serverOf(chosen));
+    const lostDisks = this.#lostDisks;
     if (!(yield* this.#commands.ask({ kind: "cluster-drain", clusterId: chosen.id }))) return false;
+    const drain = { clusterId: chosen.id, server: serverOf(chosen), lostDisks };
+    this.#spreading.add(drain);
+    perform(this.#follow(drain));
     yield* this.#commands.wait(2 * POLL_MS);
-    for (const hub of this.#world.hubs) {
-      const shown = yield* this.#commands.ask({ kind: "cluster-get", clusterId: chosen.id }, hub);
-      if (!shown?.draining || serverOf(shown) !== serverOf(chosen)) return true;
-    }
-    this.#decisions.close(serverOf(chosen), "drained", this.#world.clock.now);
     return true;
   }
 
+  /** Every hub must come to show an acknowledged drain, unless a later decision or the loss of a disk ends it. */
+  *#follow(drain: Drain): Script {
+    const { clusterId, server } = drain;
+    const stands = (): boolean =>
+      this.#spreading.has(drain) &&
+      this.#lostDisks === drain.lostDisks &&
+      this.#clusters.some((each) => each.id === clusterId && serverOf(each) === server);
+    for (const hub of this.#world.hubs)
+      while (stands()) {
+        const shown = yield* this.#commands.ask({ kind: "cluster-get", clusterId }, hub);
+        if (shown?.draining && serverOf(shown) === server) break;
+        yield* this.#commands.wait(POLL_MS);
+      }
+    if (stands()) this.#decisions.close(server, "drained", this.#world.clock.now);
+    this.#spreading.delete(drain);
+  }
+
+  get #lostDisks(): number {
+    return this.#world.hubs.reduce((sum, { storage }) => sum + storage.epoch, 0);
+  }
+
   *#undrain(): Script<boolean> {
+    this.#spreading.clear();
     this.#decisions.lift("drained");
     for (const { id: clusterId } of this.#estate.drained.size > 0 ? this.#clusters : [])
       if (!(yield* this.#commands.ask({ kind: "cluster-undrain", clusterId }))) return false;

@@ -65,8 +65,6 @@ function join(world: World, contact: SimHub, each: Tenant): void {
       world.marks.reach("workload:registered");
       each.hub = hub;
       each.removed = false;
-      // A hub that did not know the cluster cannot know that it was draining.
-      each.draining = null;
     },
   );
 }
@@ -79,9 +77,10 @@ function leave(world: World, contact: SimHub, each: Tenant): void {
     (redirects) => remove(each, redirects),
     ({ reply }) => {
       const unknown = reply && !reply.ok && reply.problem.code === "cluster_unknown";
-      if (!reply?.ok && !unknown) return;
+      if (!reply || (!reply.ok && !unknown)) return;
       world.marks.reach(unknown ? "workload:nothing-to-remove" : "workload:removed");
       each.removed = true;
+      if (reply.ok) each.draining = false;
       each.hub = null;
       // A hub that did not know the cluster cannot have deleted it permanently.
       if (unknown) each.doubtful = true;
