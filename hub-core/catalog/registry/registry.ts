@@ -279,6 +279,7 @@ export class Registry {
       owned,
       declared,
       decisions,
+      tombstones,
       hasLogOf: (hub) => this.hasLogOf(hub),
     });
     const { withheld } = options;

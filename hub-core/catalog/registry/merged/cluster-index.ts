@@ -14,10 +14,11 @@ import {
   decisionsOf,
   hasDecisions,
   mergeRecords,
+  namespaceOf,
   type Published,
   withDecisions,
 } from "../conversion/records.ts";
-import { decisionsIn, EMPTY, type Entry, holderOf, isSame, outranks } from "../model/merge.ts";
+import { decisionsIn, EMPTY, type Entry, holderOf, isSame } from "../model/merge.ts";
 
 /** An owner must `absorb` what other records have in addition. Another hub must `yield`, and withdraw its record. */
 export type Duty = "absorb" | "yield";
@@ -133,21 +134,17 @@ export class ClusterIndex {
 
   /** True if some hub's record would apply again without this tombstone. */
   suppresses(tombstone: ClusterTombstone): boolean {
-    return this.of(tombstone.clusterId).some((other) => {
-      if (other.body.kind !== "cluster")
-        return (
-          other.body.kind === "decision" && hasEnded(other.body, mergeRecords([other, { origin: "", body: tombstone }]))
-        );
-      return winnerFirst([other, { origin: "", body: tombstone }])[0] !== other;
-    });
+    return this.of(tombstone.clusterId).some((other) => other.body.kind !== "tombstone" && ends(tombstone, other));
   }
 
-  /** True if one of these hubs has a record that suppresses everything that this tombstone does. */
+  /** True if these hubs' records suppress everything that this tombstone does. */
   isCovered(tombstone: ClusterTombstone, by: (hub: HubId) => boolean): boolean {
     const theirs = this.of(tombstone.clusterId).filter(({ origin }) => by(origin));
     const before = mergeRecords(theirs);
-    const after = mergeRecords([...theirs, { origin: "", body: tombstone }]);
-    return [...after].every(([namespace, { claim }]) => !outranks(claim, before.get(namespace)?.claim ?? null));
+    return [...mergeRecords([...theirs, { origin: "", body: tombstone }])].every(([namespace, { claim }]) => {
+      const held = before.get(namespace)?.claim;
+      return held?.registration === claim?.registration && held?.kind === claim?.kind;
+    });
   }
 
   /** Returns the hubs whose records say that they own the cluster. */
@@ -192,6 +189,16 @@ const NO_DUTIES: ReadonlyMap<HubId, Duty> = new Map();
 
 function isClaim({ body }: Published): boolean {
   return body.kind === "cluster" || body.kind === "tombstone";
+}
+
+/** True if nothing is lost when the tombstone takes the place of this record. */
+export function ends(tombstone: ClusterTombstone, other: Published): boolean {
+  const { body } = other;
+  if (body.kind === "withdrawn") return false;
+  const entry = mergeRecords([other, { origin: "", body: tombstone }]);
+  if (body.kind === "decision") return hasEnded(body, entry);
+  const namespace = namespaceOf(body);
+  return namespace === undefined || entry.get(namespace)?.claim?.hub !== other.origin;
 }
 
 /** True if the registration that the decisions were made for is gone. */

@@ -49,10 +49,6 @@ function higher<T>(a: T, b: T, rankOf: (value: T) => Rank): T {
   return a;
 }
 
-export function outranks(a: Claim | null, b: Claim | null): boolean {
-  return higher(b, a, RANKS.claim) !== b;
-}
-
 /** Commutative, associative and idempotent, because each register keeps the maximum of a total order. */
 export function merge(a: Entry, b: Entry): Entry {
   const merged = new Map(a);

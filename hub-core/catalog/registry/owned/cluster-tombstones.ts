@@ -15,6 +15,7 @@ import { isEndOfLifetime } from "../conversion/lifetime.ts";
 import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
 import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
+import { ends } from "../merged/cluster-index.ts";
 import { decisionsIn, type Stamp, stampAfter } from "../model/merge.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { StoredDeletions } from "../records/stored-deletions.ts";
@@ -121,6 +122,15 @@ export class ClusterTombstones implements TombstoneHolder {
     this.#publish({ ...body, removal: body.removal && { ...body.removal, decisions } }, null, ctx);
   }
 
+  /** Publishes an earlier tombstone as this hub's own, unless its one record of the id is needed for something else. */
+  repeat(body: ClusterTombstone, ctx: Context): void {
+    const { self, catalog, drop } = this.#o;
+    const own = catalog.claims.of(body.clusterId).find(({ origin }) => origin === self);
+    if (own && own.body.kind !== "withdrawn" && !ends(body, own)) return;
+    drop(body.clusterId, ctx.now);
+    this.#publish(body, null, ctx);
+  }
+
   #end(id: ClusterId, removal: Omit<Removal, "at">, ctx: Context): void {
     const { catalog, drop } = this.#o;
     const offer = this.#offerOf(catalog.cluster(id)?.record);
@@ -168,9 +178,7 @@ export class ClusterTombstones implements TombstoneHolder {
       if (own?.body.kind === "tombstone" && own.expiresAt === heldUntil(own.body) && body !== own.body)
         this.#publish(own.body, this.#expiryOf(own.body, ctx.now), ctx);
       const stored = body?.kind === "cluster" && this.hasRoom && past?.removalOf(id);
-      if (!stored || !undoes(body, stored, ctx.now)) continue;
-      this.#o.drop(id, ctx.now);
-      this.#publish(stored, null, ctx);
+      if (stored && undoes(body, stored, ctx.now)) this.repeat(stored, ctx);
     }
     this.#unreviewed.clear();
   }
@@ -222,7 +230,7 @@ export class ClusterTombstones implements TombstoneHolder {
       const hub = catalog.hub(origin);
       if (isHere(origin) || !hub || !succession.decidesFor(hub)) continue;
       for (const body of held.values()) {
-        if (this.hasRoom && !catalog.claims.isCovered(body, isHere)) this.#publish(body, null, ctx);
+        if (this.hasRoom && !catalog.claims.isCovered(body, isHere)) this.repeat(body, ctx);
       }
     }
   }

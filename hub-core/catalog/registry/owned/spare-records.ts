@@ -20,6 +20,7 @@ import { decisionsIn, isSame } from "../model/merge.ts";
 import { type OwnLog, readStored, SPARE_PREFIX, spareForm } from "../records/own-log.ts";
 import type { RecordStore } from "../records/record-store.ts";
 import type { StateReader } from "../records/state-reader.ts";
+import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import type { DecisionPublisher } from "./decision-publisher.ts";
 import type { DeclaredClusters } from "./declared-clusters.ts";
 import { withoutLoad } from "./owned-cluster.ts";
@@ -36,6 +37,7 @@ interface SpareRecordsOptions {
   readonly owned: OwnedClusters;
   readonly declared: DeclaredClusters;
   readonly decisions: DecisionPublisher;
+  readonly tombstones: ClusterTombstones;
   readonly states: StateReader;
   isStorageFull?(): boolean;
   hasLogOf(hub: HubId): boolean;
@@ -121,7 +123,7 @@ export class SpareRecords {
       if (this.#isObsolete(rumor)) continue;
       const { key, body } = rumor;
       if (body.kind === "state" && body.contribution) this.#o.states.rescue(key, body.contribution, ctx);
-      else if (body.kind === "tombstone") this.#rescueRemoval(key, body, ctx);
+      else if (body.kind === "tombstone") this.#rescueRemoval(body, ctx);
       else if (body.kind === "cluster") this.#rescueCluster(body, ctx);
     }
     this.#earlier.delete(name);
@@ -205,12 +207,9 @@ export class SpareRecords {
   }
 
   /** A hub that has missed the removal may still have a spare of the cluster. */
-  #rescueRemoval(key: string, body: ClusterTombstone, ctx: Context): void {
-    const { catalog, owned, declared, log } = this.#o;
-    const { clusterId } = body;
-    if (declared.refusal(clusterId) || catalog.claims.isCovered(body, () => true)) return;
-    owned.drop(clusterId, ctx.now);
-    log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
+  #rescueRemoval(body: ClusterTombstone, ctx: Context): void {
+    const { catalog, declared, tombstones } = this.#o;
+    if (!declared.refusal(body.clusterId) && !catalog.claims.isCovered(body, () => true)) tombstones.repeat(body, ctx);
   }
 }
 
