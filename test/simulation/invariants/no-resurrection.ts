@@ -1,4 +1,4 @@
-/** Once a hub has seen a cluster's tombstone, only a record with a higher incarnation may replace it. */
+/** Once a hub has seen a cluster's tombstone, only a later registration may replace it. */
 import type { HubId } from "../../../hub-core/base/types.ts";
 import { Violation } from "../failure.ts";
 import type { World } from "../world.ts";
@@ -6,6 +6,8 @@ import type { Invariant } from "./invariant.ts";
 
 interface Grave {
   readonly incarnation: number;
+  /** The last registration that was removed. Null in an older protocol, which has only the incarnation. */
+  readonly registration: number | null;
   readonly origin: HubId;
 }
 
@@ -27,12 +29,17 @@ export function noResurrection(): Invariant {
       for (const origin of changed) {
         for (const { body } of logOf(origin)) {
           if (body.kind !== "tombstone" || body.incarnation < (graves.get(body.clusterId)?.incarnation ?? 0)) continue;
-          graves.set(body.clusterId, { incarnation: body.incarnation, origin });
+          graves.set(body.clusterId, {
+            incarnation: body.incarnation,
+            registration: body.removal?.registration ?? null,
+            origin,
+          });
         }
       }
-      for (const [clusterId, { incarnation, origin }] of graves) {
+      for (const [clusterId, { incarnation, registration, origin }] of graves) {
         const standing = catalog.cluster(clusterId);
         if (!standing || standing.record.incarnation > incarnation || lostStorage(world, origin)) continue;
+        if (registration !== null && standing.record.registeredAt > registration) continue;
         throw new Violation(
           name,
           `${clusterId} stands at ${hub.id} with incarnation ${standing.record.incarnation}, buried up to ${incarnation}`,
