@@ -41,6 +41,7 @@ jobs:
           - npm run simulate -- --snapshots --hubs 3 --regions 2 --minutes 6 --seeds 3
           - npm run simulate -- --operator --hubs 3 --regions 2 --minutes 2 --clusters 0 --clients 0 --seeds 10
           - npm run simulate -- --programs --hubs 4 --regions 3 --minutes 2 --seeds 3
+          - npm run simulate -- --histories --lean --seeds 3
           - npm run bench -- --quick scale --only=simulated,growth
           - npm run deploy:check
           - npm run test:processes
