@@ -11,7 +11,7 @@ import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
 import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
-import { STORED_SLICE_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { RELEASED_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { maxCatalogAgeMs } from "../../hub-core/sites/edges/feed-pace.ts";
 import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
@@ -293,7 +293,7 @@ export class Follower {
   async #ask({ url }: SiteRegion, held: Snapshot | null, env: SiteEnv, withTraffic: boolean): Promise<FeedAnswer> {
     const unreachable = Array.from(this.#unreachable, ([cluster_id, hub_id]) => ({ cluster_id, hub_id }));
     const request: FeedRequest = {
-      protocol_version: STORED_SLICE_VERSION,
+      protocol_version: RELEASED_VERSION,
       rules_digest: held?.rules_digest ?? null,
       digests: held?.sections.map(({ digest }) => digest) ?? [],
       unreachable,

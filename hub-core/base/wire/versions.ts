@@ -51,7 +51,6 @@ export const EVIDENCE_SINCE = 13;
 export const DECISIONS_SINCE = 14;
 /** The newest version of the previous release, which must read the stored records and slices after a rollback. */
 export const RELEASED_VERSION = 12;
-export const STORED_SLICE_VERSION = RELEASED_VERSION;
 
 export interface VersionRange {
   readonly oldest: number;

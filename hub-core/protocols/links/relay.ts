@@ -9,7 +9,7 @@ import { DecodeError, decode, encode } from "../../base/wire/codec.ts";
 import { consensusMessages, traceMessages } from "../../base/wire/consensus-messages.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../../base/wire/messages.ts";
 import { claimMessages, registryMessages } from "../../base/wire/registry-messages.ts";
-import { LEAN_SINCE } from "../../base/wire/versions.ts";
+import { DECISIONS_SINCE, LEAN_SINCE } from "../../base/wire/versions.ts";
 
 /**
  * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
@@ -18,6 +18,8 @@ const RELAYED_VERSION = 2;
 /** The messages between a lean hub and a full one are an exception, because both have at least `LEAN_SINCE`. */
 const LEAN_MESSAGES = { ...claimMessages, ...registryMessages };
 const LEAN_TAGS: readonly number[] = Object.values(LEAN_MESSAGES).map(({ tag }) => tag);
+/** No message has this tag. It says that the message after it has the version `DECISIONS_SINCE`. */
+const WITH_DECISIONS = 0;
 /** Hop limit that stops forwarding loops. */
 const MAX_HOPS = 6;
 /**
@@ -71,7 +73,9 @@ export class Relay {
     const version = message.kind in LEAN_MESSAGES ? LEAN_SINCE : RELAYED_VERSION;
     if (messageSince(message.kind) > version) return linked && ctx.send(to, message);
     if (linked && !silent && !this.#oneWay.has(to)) return ctx.send(to, message);
-    const bytes = encode(messageCodec, message, version);
+    const hasDecisions = version === LEAN_SINCE && (this.#o.catalog.hub(to)?.record?.protocol ?? 0) >= DECISIONS_SINCE;
+    const encoded = encode(messageCodec, message, hasDecisions ? DECISIONS_SINCE : version);
+    const bytes = hasDecisions ? new Uint8Array([WITH_DECISIONS, ...encoded]) : encoded;
     const relayed = { kind: "group-relay", group, from: this.#o.self, to, hops: 1, message: bytes } as const;
     const passed = this.#pass(relayed, null, ctx);
     if (!linked || (silent && passed)) return passed;
@@ -94,8 +98,11 @@ export class Relay {
   /** Returns the inner message if it is addressed to this hub. Otherwise forwards it and returns null. */
   receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Relayable } | null {
     if (relayed.to === this.#o.self) {
-      const version = LEAN_TAGS.includes(relayed.message[0] ?? 0) ? LEAN_SINCE : RELAYED_VERSION;
-      const message = decode(messageCodec, relayed.message, version);
+      const [tag = WITH_DECISIONS] = relayed.message;
+      const message =
+        tag === WITH_DECISIONS
+          ? decode(messageCodec, relayed.message.subarray(1), DECISIONS_SINCE)
+          : decode(messageCodec, relayed.message, LEAN_TAGS.includes(tag) ? LEAN_SINCE : RELAYED_VERSION);
       const fits =
         !(message instanceof DecodeError) &&
         isRelayable(message) &&

@@ -2,7 +2,7 @@
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Reply } from "../../base/problem.ts";
 import { DEFAULT_NAMESPACE, type HubId, type Millis } from "../../base/types.ts";
-import { STORED_SLICE_VERSION } from "../../base/wire/versions.ts";
+import { RELEASED_VERSION } from "../../base/wire/versions.ts";
 import { SliceCopy, SliceSource } from "../../catalog/mirror/index.ts";
 import { type DecisionAnswer, describeDecision, type MadeDecision, replayOn } from "../../catalog/replay/index.ts";
 import type { RouteQuestion, RoutingAnswers } from "../../catalog/routing/index.ts";
@@ -20,13 +20,11 @@ export function keepDecisions(
   if (questions.length === 0) return null;
   const namespaces = questions.map(namespaceOf);
   const services = [...new Set(questions.map(({ service }) => service))];
-  const sections = new SliceSource(catalog)
-    .sections(services, namespaces, STORED_SLICE_VERSION)
-    .map(({ items }) => items);
+  const sections = new SliceSource(catalog).sections(services, namespaces, RELEASED_VERSION).map(({ items }) => items);
   const texts = questions.map((question) => JSON.stringify(question));
   if (new TextEncoder().encode([...sections, ...texts].join("")).length > KEPT_DECISIONS_BYTES)
     return keepDecisions(catalog, hubId, questions.slice(0, -1), at);
-  const slice = { at, hubId, protocol: STORED_SLICE_VERSION, sections };
+  const slice = { at, hubId, protocol: RELEASED_VERSION, sections };
   const decisions = questions.map((question, index) => {
     const text = texts[index] as string;
     const reply = replayKept(slice, text);

@@ -127,8 +127,9 @@ export class ClusterTombstones implements TombstoneHolder {
     const { self, catalog, drop } = this.#o;
     const own = catalog.claims.of(body.clusterId).find(({ origin }) => origin === self);
     if (own && own.body.kind !== "withdrawn" && !ends(body, own)) return;
+    const decisions = decisionsIn(catalog.claims.entry(body.clusterId, body), body.removal?.namespace ?? "");
     drop(body.clusterId, ctx.now);
-    this.#publish(body, null, ctx);
+    this.amend(body, decisions, ctx);
   }
 
   #end(id: ClusterId, removal: Omit<Removal, "at">, ctx: Context): void {
