@@ -35,7 +35,7 @@ function everywhere(world: World): Set<string> {
   );
 }
 
-test("REG-74: a request on one side of a partition survives an adoption on the other", () => {
+test("REG-15: a request on one side of a partition survives an adoption on the other", () => {
   const world = divided();
   ask(world, "r2-l1", { kind: "cluster-drain", clusterId: "a" });
   world.heal(ISLAND);
@@ -44,7 +44,7 @@ test("REG-74: a request on one side of a partition survives an adoption on the o
   expect(world.registry("r2-l1").catalog.cluster("a")?.record.metadata).toEqual({ team: "blue" });
 });
 
-test("REG-74: the latest request from either side of a partition wins", () => {
+test("REG-15: the latest request from either side of a partition wins", () => {
   for (const [first, second] of [
     ["r2-l1", "r1-l1"],
     ["r1-l1", "r2-l1"],
@@ -60,7 +60,7 @@ test("REG-74: the latest request from either side of a partition wins", () => {
   }
 });
 
-test("REG-74: a removal outranks whatever was asked of the cluster on the other side", () => {
+test("REG-15: a removal outranks whatever was asked of the cluster on the other side", () => {
   const world = divided();
   ask(world, "r1-l1", { kind: "cluster-remove", clusterId: "a" });
   world.run(1_000);
@@ -73,7 +73,7 @@ test("REG-74: a removal outranks whatever was asked of the cluster on the other 
 test.each([
   ["r2-l1", "r1-l1"],
   ["r1-l1", "r2-l1"],
-])("REG-74: after a removal and a registration at %s, a later registration at %s wins", (first, second) => {
+])("REG-15: after a removal and a registration at %s, a later registration at %s wins", (first, second) => {
   const world = divided();
   ask(world, first, { kind: "cluster-remove", clusterId: "a" });
   world.register(first, "a", { metadata: { team: "earlier" } });
@@ -85,7 +85,7 @@ test.each([
   expect(world.registry("g").catalog.cluster("a")?.record.metadata).toEqual({ team: "later" });
 });
 
-test("REG-74: a request that was not replicated before a crash takes effect after the restart", () => {
+test("REG-15: a request that was not replicated before a crash takes effect after the restart", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   world.register("r1-l1", "a");
@@ -115,7 +115,7 @@ function recordAt(world: World, hub: string): ClusterRecord {
   return view.record;
 }
 
-test("REG-74: a late assignment does not override a newer request", () => {
+test("REG-15: a late assignment does not override a newer request", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   world.register("r1-l1", "a");
@@ -132,7 +132,7 @@ test("REG-74: a late assignment does not override a newer request", () => {
   expect(recordAt(world, "g").state).toBe("draining");
 });
 
-test("REG-74: a hub that has only the reduced record of a later registration does not publish an earlier one", () => {
+test("REG-15: a hub that has only the reduced record of a later registration does not publish an earlier one", () => {
   const world = new World({ hubs: planet(2, 1) });
   world.run(100);
   world.register("r2-l1", "a", { metadata: { team: "blue" } });
@@ -153,7 +153,7 @@ test("REG-74: a hub that has only the reduced record of a later registration doe
   expect(recordAt(world, "g").metadata).toEqual({ team: "red" });
 });
 
-test("REG-74: a cluster drained before its maintenance is drained after it, across a restart and a new registration", () => {
+test("REG-15: a cluster drained before its maintenance is drained after it, across a restart and a new registration", () => {
   const world = new World({ hubs: planet(1, 1) });
   world.run(100);
   for (const id of ["a", "b"]) world.register("r1-l1", id);

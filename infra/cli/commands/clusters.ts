@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Cluster } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
-import { callOk, type InputOf, segment, type Target } from "../../base/api.ts";
+import { call, callOk, type InputOf, segment, type Target } from "../../base/api.ts";
 import { EXIT, usageError } from "../../base/errors.ts";
 import { allClusters, nameOf, recordOf } from "../catalog.ts";
 import { print } from "../output.ts";
@@ -104,6 +104,33 @@ async function find(id: string, options: TargetOptions): Promise<{ target: Targe
   return { target, cluster, input: { param: { id: segment(cluster.cluster_id) }, header: {} } };
 }
 
+async function end(id: string, options: TargetOptions, write: Parameters<typeof change>[2]): Promise<void> {
+  if (!(await endsWhileAbsent(id, options, write))) await change(id, options, write);
+}
+
+/** A cluster whose instance has left is not in the catalog, but its drain and window wait for the next instance. */
+async function endsWhileAbsent(
+  id: string,
+  options: TargetOptions,
+  write: (
+    cluster: ClusterApi,
+    input: Input,
+  ) => ReturnType<ClusterApi["drain"]["$post"]> | ReturnType<ClusterApi["$delete"]>,
+): Promise<boolean> {
+  if (/^\.{0,2}$/.test(id)) return false;
+  const target = await resolveTarget(options, "operator");
+  const input = { param: { id: segment(id) }, header: {} };
+  if ((await call(target, ({ api }) => api.clusters[":id"].$get(input))).status !== 404) return false;
+  const { ok } = await call<unknown>(target, ({ api }) => write(api.clusters[":id"], input));
+  if (ok)
+    print(
+      options.json,
+      { cluster_id: id, registered: false },
+      () => `${id} is not registered now. The change applies when it returns.`,
+    );
+  return ok;
+}
+
 async function change(
   id: string,
   options: TargetOptions,
@@ -118,7 +145,7 @@ const timeoutOf = ({ timeout }: WaitOptions): number =>
   durationMs(timeout, "--timeout", { unit: "s", mostMs: FURTHEST_MS });
 
 async function undrain(id: string, options: WaitOptions): Promise<void> {
-  if (!options.wait) return change(id, options, (cluster, input) => cluster.undrain.$post(input));
+  if (!options.wait) return end(id, options, (cluster, input) => cluster.undrain.$post(input));
   const { target, cluster } = await find(id, options);
   const undrained = await undrainAndWait(target, cluster, timeoutOf(options));
   print(options.json, undrained, () => `${cluster.cluster_id} is in service again`);
@@ -141,7 +168,7 @@ async function drain(id: string, options: WaitOptions): Promise<void> {
 }
 
 function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
-  if (options.end) return change(id, options, (cluster, input) => cluster.maintenance.$delete(input));
+  if (options.end) return end(id, options, (cluster, input) => cluster.maintenance.$delete(input));
   const json = windowOf(options, Date.now());
   return change(id, options, (cluster, input) => cluster.maintenance.$post({ ...input, json }));
 }
@@ -174,6 +201,7 @@ async function check(id: string, options: TargetOptions): Promise<void> {
 }
 
 async function remove(id: string, options: TargetOptions): Promise<void> {
+  if (await endsWhileAbsent(id, options, (cluster, input) => cluster.$delete(input))) return;
   const { target, cluster, input } = await find(id, options);
   await callOk(target, ({ api }) => api.clusters[":id"].$delete(input));
   const { cluster_id } = cluster;

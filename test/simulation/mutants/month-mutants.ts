@@ -41,9 +41,8 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   {
     name: "lets a tombstone expire before every hub has confirmed it",
     file: `${REGISTRY}/owned/cluster-tombstones.ts`,
-    find: 'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, null, ctx);',
-    replace:
-      'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, ctx.now + 86_400_000, ctx);',
+    find: "at: Math.floor(ctx.now) }, offer), null, ctx);",
+    replace: "at: Math.floor(ctx.now) }, offer), ctx.now + 86_400_000, ctx);",
     scenario: lasting("long-partition"),
     withinSeeds: 8,
   },
@@ -74,8 +73,8 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   {
     name: "counts a drain or a maintenance window as downtime",
     file: `${REGISTRY}/owned/owned-cluster.ts`,
-    find: 'this.#wanted(verdict, now).state === "critical" &&',
-    replace: 'verdict.state === "critical" &&',
+    find: "this.#decisions.drain.isOn || this.#isInWindow(now);",
+    replace: "false;",
     scenario: lasting("long-freeze"),
     withinSeeds: 8,
   },

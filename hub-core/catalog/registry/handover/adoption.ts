@@ -125,7 +125,8 @@ export class Adoption {
     let homeless = 0;
     for (const { owner, record } of orphans) {
       if (placed >= batch) break;
-      const target = newOwnerOf(record, owner.region, this.#o, offers, this.#hasRoomHere(), ctx.now);
+      const hasRoomHere = this.#hasRoomHere() && !owned.hasRivalOf(record);
+      const target = newOwnerOf(record, owner.region, this.#o, offers, hasRoomHere, ctx.now);
       if (!target) {
         homeless += 1;
         continue;

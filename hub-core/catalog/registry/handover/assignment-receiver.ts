@@ -41,7 +41,7 @@ export class AssignmentReceiver {
     const { self, owned, catalog, draining } = this.#o;
     if (owned.isOwner(record.clusterId)) return true;
     if (!catalog.claims.wouldWin({ ...record, incarnation: record.incarnation + 1 })) return false;
-    if (!owned.hasRoom || draining()) return false;
+    if (!owned.hasRoom || draining() || owned.hasRivalOf(record)) return false;
     if (purpose === "declaration") owned.register(record, ctx, true);
     // A lean hub does not have the sender's record.
     else if (purpose === "hand-back" && isLean(catalog.hub(self.hubId))) owned.take(record, ctx, record.verified);

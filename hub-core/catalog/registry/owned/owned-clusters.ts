@@ -88,6 +88,11 @@ export class OwnedClusters {
     return this.has(id) && this.#o.catalog.claims.winner(id)?.origin === this.#o.config.hub.hubId;
   }
 
+  /** True if this hub's one record of the id belongs to another namespace, which may still get the id (REG-16). */
+  hasRivalOf({ clusterId, namespace }: ClusterRecord): boolean {
+    return (this.record(clusterId)?.namespace ?? namespace) !== namespace;
+  }
+
   record(id: ClusterId): ClusterRecord | undefined {
     return this.#clusters.get(id)?.record;
   }

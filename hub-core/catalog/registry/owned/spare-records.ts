@@ -191,6 +191,7 @@ export class SpareRecords {
     const { claims } = catalog;
     const { clusterId, declaredIn, namespace } = spare;
     const best = claims.winner(clusterId)?.body;
+    if (owned.hasRivalOf(spare)) return;
     if (!claims.wouldWin({ ...spare, incarnation: 0 })) {
       const merged = decisionsIn(claims.entry(clusterId, spare), namespace);
       const isLacking =

@@ -13,7 +13,7 @@ import type { DecisionPublisher } from "../owned/decision-publisher.ts";
 import type { DeclaredClusters } from "../owned/declared-clusters.ts";
 import { shortfalls, type Withheld } from "../owned/maintenance-safety.ts";
 import { clusterAnswer } from "./answers.ts";
-import { identityOf, isOfInstance, replacedIn, unknown } from "./identity.ts";
+import { contested, identityOf, isOfInstance, replacedIn, unknown } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
@@ -48,6 +48,7 @@ export class ClusterWrites {
     if (typeof place !== "string") return place;
     const mistake = replacedIn(write, view.record) ?? this.#late(write, ctx.now) ?? this.#unfit(write, ctx.now);
     if (mistake) return mistake;
+    if (this.#o.owned.hasRivalOf(view.record)) return contested(write.clusterId);
     if (place === "take") {
       this.#o.owned.take(view.record, ctx);
       ctx.log("info", "cluster_taken_over", { cluster_id: write.clusterId, from: view.owner });

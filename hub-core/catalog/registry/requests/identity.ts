@@ -14,6 +14,14 @@ export function idTaken(id: ClusterId): Refusal {
   return refused(409, "id_taken", `Another namespace has registered ${id} first. Choose another cluster_id.`);
 }
 
+export function contested(id: ClusterId): Refusal {
+  return refused(
+    503,
+    "owner_unsettled",
+    `Two namespaces have registered ${id} at the same time. Retry at another edge.`,
+  );
+}
+
 export function identityOf({ registeredAt }: ClusterRecord): Stamp {
   return Math.floor(registeredAt);
 }

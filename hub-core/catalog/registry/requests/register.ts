@@ -16,7 +16,7 @@ import type { OwnedClusters } from "../owned/owned-clusters.ts";
 import { hasRoom, nearestFirst, shortageOf } from "../owned/placement.ts";
 import { checkSize, inheritedDecisions, recordOf, validateRegistration } from "../owned/registration.ts";
 import type { RegistryAnswers } from "./answers.ts";
-import { identityOf, replacedIn } from "./identity.ts";
+import { contested, identityOf, replacedIn } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
@@ -51,6 +51,7 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const where = placeOf(cluster, former, hub);
   const refusal = (known ? null : elsewhere(write, where, hub)) ?? (former && replacedIn(write, former));
   if (refusal) return refusal;
+  if (former && owned.hasRivalOf(former)) return contested(clusterId);
   const at = Math.max(stampAfter(catalog.claims.entry(clusterId), now), tombstones.removedAt(clusterId) + 1);
   const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
   const others = inherited.others.filter((other) => other.namespace !== namespace);

@@ -127,7 +127,7 @@ test("REG-29: a write that is refused takes nothing over", () => {
   expect(maintain(world.now, world.now + 60_000)).toMatchObject({ ok: true, value: { hub_id: "r1-l2" } });
 });
 
-test("REG-16, REG-40: a deleted cluster is gone everywhere and stays gone, also when its old hub comes back", () => {
+test("REG-16, REG-60: a deleted cluster is gone everywhere and stays gone, also when its old hub comes back", () => {
   const { world, ask, register } = federation({ registry: { adoptAfterMs: 600_000 } });
   register("r1-l1", "a");
   world.run(1_000);
@@ -143,7 +143,7 @@ test("REG-16, REG-40: a deleted cluster is gone everywhere and stays gone, also 
   expect(world.registry("g").catalog.cluster("a")?.record.incarnation).toBeGreaterThan(2);
 });
 
-test("REG-40: a deletion outlives a hand-over that is under way", () => {
+test("REG-60: a deletion outlives a hand-over that is under way", () => {
   const { world, ask, register } = federation();
   register("r1-l1", "a");
   world.run(1_000);

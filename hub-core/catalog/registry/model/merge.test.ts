@@ -1,0 +1,80 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { decisionsIn, EMPTY, type Entry, entryOf, holderOf, merge, type Registers, stampAfter } from "./merge.ts";
+
+/** Small ranges make ties likely. */
+const stamp = fc.nat(3);
+const plain = <T extends Record<string, fc.Arbitrary<unknown>>>(fields: T) =>
+  fc.record(fields, { noNullPrototype: true });
+const registers = plain({
+  claim: fc.option(
+    plain({
+      registration: stamp,
+      kind: fc.constantFrom("owned", "expired", "removed"),
+      declaredIn: fc.nat(1),
+      incarnation: fc.nat(2),
+      hub: fc.constantFrom("a", "b"),
+    }),
+  ),
+  drain: plain({ at: stamp, isOn: fc.boolean() }),
+  instanceDrain: plain({ registration: stamp, at: stamp, isOn: fc.boolean() }),
+  window: plain({ at: stamp, period: fc.option(plain({ startsAt: stamp, endsAt: stamp })) }),
+  heldSince: stamp,
+  hasLost: fc.boolean(),
+}) as unknown as fc.Arbitrary<Registers>;
+const entry: fc.Arbitrary<Entry> = fc
+  .array(fc.tuple(fc.constantFrom("shop", "lab", "mail"), registers), { maxLength: 3 })
+  .map((all) => new Map(all));
+const RUNS = { numRuns: 2_000 };
+
+test("REG-15: the merge is commutative, and so is the choice of the namespace", () => {
+  fc.assert(
+    fc.property(entry, entry, (a, b) => {
+      expect(merge(a, b)).toEqual(merge(b, a));
+      expect(holderOf(merge(a, b))).toBe(holderOf(merge(b, a)));
+    }),
+    RUNS,
+  );
+});
+
+test("REG-15: the merge is associative", () => {
+  fc.assert(
+    fc.property(entry, entry, entry, (a, b, c) => {
+      expect(merge(merge(a, b), c)).toEqual(merge(a, merge(b, c)));
+    }),
+    RUNS,
+  );
+});
+
+test("REG-15: the merge is idempotent", () => {
+  fc.assert(
+    fc.property(entry, entry, (a, b) => {
+      expect(merge(a, a)).toEqual(a);
+      expect(merge(merge(a, b), b)).toEqual(merge(a, b));
+    }),
+    RUNS,
+  );
+});
+
+test("REG-15: a new stamp wins its register and changes no other, however far the clock is behind", () => {
+  fc.assert(
+    fc.property(entry, fc.boolean(), (known, isOn) => {
+      const before = known.get("shop") ?? EMPTY;
+      const drain = { at: stampAfter(known, 0), isOn };
+      const after = merge(known, new Map([["shop", { ...EMPTY, drain }]]));
+      expect(after).toEqual(new Map([...known, ["shop", { ...before, drain }]]));
+    }),
+  );
+});
+
+test("REG-16: a record carries the other namespaces' removals, and ends none of their registrations", () => {
+  fc.assert(
+    fc.property(entry, (known) => {
+      const carried = entryOf("shop", decisionsIn(known, "shop"));
+      for (const [namespace, { claim }] of known) {
+        if (namespace === "shop" || !claim) continue;
+        expect(carried.get(namespace)?.claim?.registration).toBe(claim.kind === "owned" ? 0 : claim.registration);
+      }
+    }),
+  );
+});

@@ -1,0 +1,19 @@
+/**
+ * `npm run explore:catalog`: every short history of one cluster id at three hubs. Exit code 1 when a promise was broken.
+ *   npm run explore:catalog -- --requests 4 --steps 6
+ */
+import { parseArgs } from "node:util";
+import { explore } from "../explore.ts";
+import { describeExploration } from "../report.ts";
+import { describeHistory, Histories, SCENARIOS } from "./hubs.ts";
+
+const { values } = parseArgs({
+  options: { requests: { type: "string", default: "4" }, steps: { type: "string", default: "6" } },
+});
+
+for (const [name, asks] of Object.entries(SCENARIOS)) {
+  const bounds = { states: 3_000_000, depth: Number(values.steps) };
+  const result = explore(new Histories(asks, Number(values.requests)), bounds);
+  console.log(describeExploration(name, result, describeHistory));
+  if (result.violation) process.exitCode = 1;
+}
