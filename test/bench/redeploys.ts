@@ -107,7 +107,11 @@ class Lane {
     const owed = this.#releases.filter((release) => release.isHealthyAndUndrained);
     const chosen = await this.#route(EDGES[redeploy.routes++ % EDGES.length] as string);
     const isOwed = owed.some((release) => release.isHealthyAndUndrained) && askedAt - this.#killedAt > EXCUSED_MS;
-    if (isOwed && !chosen?.answers) redeploy.failedAt.push(askedAt);
+    if (!isOwed || chosen?.answers) return;
+    if (redeploy.failedAt.push(askedAt) > 1) return;
+    const shown = await planet.call(null, `/api/clusters/${this.#id}`).catch(() => null);
+    const { state = "unknown", reason = "" } = (shown?.body ?? {}) as { state?: string; reason?: string };
+    process.stderr.write(`${this.#id} fails in "${redeploy.order}", and is ${state} ${reason}\n`);
   }
 
   async #route(edge: string): Promise<Release | undefined> {
