@@ -284,6 +284,14 @@ test("an agent that is replaced while it drains leaves the cluster to its succes
   expect(second.told.filter(({ event }) => event === "registered")).toHaveLength(1);
 });
 
+test("AGENT-2: the hub tells an agent that its cluster was removed, and the agent registers it again", async () => {
+  const agent = await AgentProcess.beside(await Service.start(), "removed");
+  expect((await call(us, "/api/clusters/removed", { method: "DELETE", role: "operator" })).status).toBe(204);
+  expect((await agent.says("disconnected")).detail).toContain("needs a new registration");
+  await expect.poll(() => agent.told.filter(({ event }) => event === "registered")).toHaveLength(2);
+  await named("removed");
+});
+
 test("a second agent does not end an operator's drain", async () => {
   const [old, next] = [await Service.start(), await Service.start()];
   await AgentProcess.beside(old, "kept-out");

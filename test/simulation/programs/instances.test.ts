@@ -190,6 +190,24 @@ class Scene {
   }
 }
 
+test.each(["SIGTERM", "SIGKILL"])("a standby takes over without a gap if only the new agent gets %s", (signal) => {
+  const world = new World({ seed: 1, topology: federation(4, "responsive", 3), kind: realHubs });
+  world.answerCheck = () => ({ after: 5, outcome: { kind: "answered", status: 200, latencyMs: 5 } });
+  return onVirtualTime(world, "responsive", 120_000, async (internet, _, loop) => {
+    new Machines(world, loop, internet);
+    const [edge, old, next] = [internet.edges[0] as string, new Release(0), new Release(1)];
+    const read = async (): Promise<unknown> => (await internet.run("client", edge, () => fetch(edge + PATH))).json();
+    for (const release of [old, next]) {
+      void internet.run(release.url, edge, () => release.run(() => release.asAgent([edge])));
+      await sleep(5_000);
+    }
+    if (signal === "SIGTERM") next.stop.abort();
+    else next.kill();
+    for (let i = 0; i < 400; i++, await sleep(50)) expect(await read()).toMatchObject({ state: "passing" });
+    expect(await read()).toMatchObject({ endpoints: [{ url: old.url }] });
+  });
+});
+
 const seeds = SEED ? [Number(SEED)] : Array.from({ length: Number(SEEDS) }, (_, index) => index + 1);
 
 test.each(seeds)("order %i: the newest instance that runs has the cluster, and an operator's drain holds", (seed) => {
