@@ -6,7 +6,7 @@ import type { HubView } from "../../../base/machine/catalog-view.ts";
 import { AGENT_LEAVES } from "../../../base/time/agent-silence.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../base/types.ts";
 import type { ClusterDecision, ClusterRecord, ClusterTombstone, Withdrawal } from "../../../base/wire/catalog.ts";
-import { type Decisions, isUndecided, NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import { type Decisions, isUndecided, NO_DECISIONS, STAMP_STEPS } from "../../../base/wire/decisions.ts";
 import { DECISIONS_SINCE } from "../../../base/wire/versions.ts";
 import {
   type Claim,
@@ -30,6 +30,7 @@ export interface Published {
 
 export type Removal = NonNullable<ClusterTombstone["removal"]>;
 
+const LAST_FRACTION = 1 - 1 / STAMP_STEPS;
 const KIND_ORDER = { tombstone: 3, cluster: 2, decision: 1, withdrawn: 0 } as const;
 
 /** The order in which older hubs rank records, lowest first. */
@@ -66,7 +67,9 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
   };
   if (body.kind === "cluster") {
     const { namespace, declaredIn } = body;
-    const registration = Math.floor(body.registeredAt) || earlier(namespace);
+    // An older hub drops the stamp's fraction, and a much older one the whole stamp.
+    const isWhole = body.registeredAt > 0 && (body.decisions || body.registeredAt !== Math.floor(earlier(namespace)));
+    const registration = isWhole ? body.registeredAt : earlier(namespace);
     const claim: Claim = { registration, kind: "owned", declaredIn, incarnation, hub };
     if (body.decisions) return entryOf(namespace, body.decisions, { claim, heldSince: body.heldSince });
     const decisions = decisionsOf({ ...body, directedAt: body.directedAt || stampAfter(below, 0) });
@@ -81,11 +84,16 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
   const { removal } = body;
   if (removal) return entryOf(removal.namespace, removal.decisions, { claim: claimAt(removal.registration) });
   const at = Math.floor(body.deletedAt);
-  const cleared = { ...EMPTY, drain: { at, isOn: false }, window: { at, period: null }, claim: claimAt(at) };
+  const cleared = {
+    ...EMPTY,
+    drain: { at, isOn: false },
+    window: { at, period: null },
+    claim: claimAt(at + LAST_FRACTION),
+  };
   return new Map(
     namespaces.map((namespace) => [
       namespace,
-      kind === "removed" ? cleared : { ...EMPTY, claim: claimAt(Math.min(at, earlier(namespace))) },
+      kind === "removed" ? cleared : { ...EMPTY, claim: claimAt(Math.min(at + LAST_FRACTION, earlier(namespace))) },
     ]),
   );
 }
@@ -98,7 +106,7 @@ export function decisionsOf(record: ClusterRecord): Decisions {
   const byInstance = isDrained && record.reason === AGENT_LEAVES;
   return {
     drain: { at, isOn: isDrained && !byInstance },
-    instanceDrain: { registration: Math.floor(record.registeredAt), at, isOn: byInstance },
+    instanceDrain: { registration: record.registeredAt, at, isOn: byInstance },
     window: { at, period: record.maintenance },
     others: [],
   };
@@ -119,16 +127,16 @@ export function withDecisions(record: ClusterRecord, decided: Decisions): Cluste
     ...record,
     decisions: isUndecided(decided) ? NO_DECISIONS : decided,
     heldSince: record.heldSince || Math.floor(registeredAt),
-    draining: drainedBy(decided, Math.floor(registeredAt)) !== null,
+    draining: drainedBy(decided, registeredAt) !== null,
     maintenance: window.period,
-    directedAt: Math.max(registeredAt, drain.at, instanceDrain.at, window.at),
+    directedAt: Math.max(Math.floor(registeredAt), drain.at, instanceDrain.at, window.at),
   };
 }
 
 /** Builds the tombstone of a request. An older hub lets it yield to each registration after `deletedAt`. */
 export function tombstoneOf(clusterId: ClusterId, highest: number, removal: Removal, offer: string): ClusterTombstone {
   const incarnation = endOfLifetime(highest);
-  return { kind: "tombstone", clusterId, incarnation, deletedAt: removal.registration, offer, removal };
+  return { kind: "tombstone", clusterId, incarnation, deletedAt: Math.floor(removal.registration), offer, removal };
 }
 
 /** Returns until when the tombstone keeps a drain or a window for the next registration, or 0. */

@@ -81,13 +81,17 @@ export function stampAfter(entry: Entry, now: Millis): Stamp {
     r.instanceDrain.at,
     r.window.at,
   ]);
-  return Math.max(Math.floor(now), Math.max(0, ...stamps) + 1);
+  return Math.max(Math.floor(now), Math.floor(Math.max(0, ...stamps)) + 1);
 }
 
 /** Says who has drained this registration. */
-export function drainedBy({ drain, instanceDrain }: Decisions, registration: Stamp): "operator" | "instance" | null {
-  if (drain.isOn) return "operator";
-  return instanceDrain.isOn && instanceDrain.registration === registration ? "instance" : null;
+export function drainedBy(decisions: Decisions, registration: Stamp): "operator" | "instance" | null {
+  return decisions.drain.isOn ? "operator" : isInstanceDraining(decisions, registration) ? "instance" : null;
+}
+
+/** An operator's later undrain ends the instance's drain too. */
+export function isInstanceDraining({ drain, instanceDrain: own }: Decisions, registration: Stamp): boolean {
+  return own.isOn && own.registration === registration && (drain.isOn || drain.at <= own.at);
 }
 
 /** Returns what a record of this namespace carries. A hub has one record for each id, so that includes the others' ends. */

@@ -105,7 +105,7 @@ export class ClusterTombstones implements TombstoneHolder {
     const decisions = decisionsOf(record);
     const removal = {
       namespace,
-      registration: Math.floor(registeredAt),
+      registration: registeredAt,
       at: Math.floor(ctx.now),
       keptUntil: 0,
       decisions,
@@ -262,7 +262,7 @@ function undoes(record: ClusterRecord, { incarnation, deletedAt, removal }: Clus
   const { declaredIn, registeredAt, namespace } = record;
   if (declaredIn > 0 || record.incarnation > incarnation || (removal?.namespace ?? namespace) !== namespace)
     return false;
-  return registeredAt > 0 && registeredAt <= deletedAt && deletedAt <= now;
+  return registeredAt > 0 && Math.floor(registeredAt) <= deletedAt && deletedAt <= now;
 }
 
 function fingerprintOf({ clusterId, incarnation }: ClusterTombstone): number {

@@ -354,7 +354,7 @@ export class DeclaredClusters {
     const full = (): HubView[] => this.#informedHubs(ctx.now).filter((hub) => !isLean(hub));
     const remover = isOrphan ? nearestFirst(full(), record.coordinates)[0]?.hubId : owner;
     if (remover === undefined || (remover !== self.hubId && !this.#actsFor(remover)) || !tombstones.hasRoom) return;
-    tombstones.leave(record, Math.floor(record.registeredAt), ctx);
+    tombstones.leave(record, record.registeredAt, ctx);
     ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });
   }
 

@@ -31,7 +31,7 @@ import { HeartbeatWait } from "../health/heartbeat-wait.ts";
 import { LOAD_REFRESH_MS, type LoadPacer } from "../health/load-pacer.ts";
 import { hasSameEnds, shouldPublishRtt } from "../health/round-trip.ts";
 import { DRAINED, IN_MAINTENANCE } from "../merged/cluster-index.ts";
-import { drainedBy } from "../model/merge.ts";
+import { drainedBy, isInstanceDraining } from "../model/merge.ts";
 
 export interface HeartbeatReport {
   readonly load?: number | undefined;
@@ -289,8 +289,7 @@ export class OwnedCluster {
   /** True if only a report of the agent is missing. An instance that drains is about to leave, and is not asked. */
   get wantsAgent(): boolean {
     if (!this.#awaitsAgent || this.#verdict() !== AGENT_MISSING) return false;
-    const { instanceDrain } = this.#decisions;
-    return !instanceDrain.isOn || instanceDrain.registration !== Math.floor(this.record.registeredAt);
+    return !isInstanceDraining(this.#decisions, this.record.registeredAt);
   }
 
   /** Updates the state and returns the record to publish, if any. */
@@ -455,7 +454,7 @@ export class OwnedCluster {
 
   #wanted(verdict: Verdict, now: Millis): { readonly state: ClusterState; readonly reason: string } {
     if (this.#isInWindow(now)) return { state: "maintenance", reason: IN_MAINTENANCE };
-    const by = drainedBy(this.#decisions, Math.floor(this.record.registeredAt));
+    const by = drainedBy(this.#decisions, this.record.registeredAt);
     return by ? { state: "draining", reason: by === "instance" ? AGENT_LEAVES : DRAINED } : verdict;
   }
 

@@ -16,13 +16,13 @@ import {
   type Tier,
 } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState, MemberState, SummaryRecord } from "../../../base/wire/catalog.ts";
-import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { decisionsOf } from "../conversion/records.ts";
 import type { HubDirectory } from "../merged/hub-directory.ts";
 import type { RecordForm } from "../merged/store-view.ts";
-import { drainedBy } from "../model/merge.ts";
+import { drainedBy, isInstanceDraining } from "../model/merge.ts";
 import { carries } from "../owned/owned-cluster.ts";
 import { isServing, serviceTotals } from "../owned/summary.ts";
+import { numberOf } from "./identity.ts";
 
 export interface HubAnswer {
   readonly hub_id: HubId;
@@ -221,7 +221,7 @@ function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
 /** Formats a cluster for the API. `form` says whether this hub has the full record or only the fields for routing. */
 export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Millis, form: RecordForm): ClusterAnswer {
   const { checkViews, coordinates } = record;
-  const [decisions, registration] = [decisionsOf(record), Math.floor(record.registeredAt)];
+  const [decisions, registration] = [decisionsOf(record), record.registeredAt];
   const by = drainedBy(decisions, registration);
   const maintenance = record.maintenance && now < record.maintenance.endsAt ? record.maintenance : null;
   return {
@@ -256,8 +256,8 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     check_rtt_ms: record.checkRttMs,
     draining: by !== null,
     drained_by: by,
-    instance_draining: drainedBy({ ...decisions, drain: NO_DECISIONS.drain }, registration) !== null,
-    registration,
+    instance_draining: isInstanceDraining(decisions, registration),
+    registration: numberOf(registration),
     maintenance: maintenance && { starts_at: isoTime(maintenance.startsAt), ends_at: isoTime(maintenance.endsAt) },
     vouched,
     updated_at: isoTime(record.updatedAt),

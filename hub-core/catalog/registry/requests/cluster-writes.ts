@@ -13,7 +13,7 @@ import type { DecisionPublisher } from "../owned/decision-publisher.ts";
 import type { DeclaredClusters } from "../owned/declared-clusters.ts";
 import { shortfalls, type Withheld } from "../owned/maintenance-safety.ts";
 import { clusterAnswer } from "./answers.ts";
-import { contested, identityOf, isOfInstance, replacedIn, unknown } from "./identity.ts";
+import { contested, isOfInstance, isStampOf, namedBy, replacedIn, unknown } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
@@ -86,11 +86,11 @@ export class ClusterWrites {
         owned.suspect(clusterId, ctx);
         return answered(null, 202);
       case "cluster-remove":
-        if (isOfInstance(write)) tombstones.leave(record, write.ifRegistration ?? identityOf(record), ctx);
+        if (isOfInstance(write)) tombstones.leave(record, namedBy(write) ?? record.registeredAt, ctx);
         else tombstones.remove(clusterId, namespace, ctx);
         return answered(null, 204);
       default: {
-        this.#decide(clusterId, namespace, (at) => decisionOf(write, at, identityOf(record)), ctx);
+        this.#decide(clusterId, namespace, (at) => decisionOf(write, at, record.registeredAt), ctx);
         const view = catalog.cluster(clusterId);
         return view ? answered(clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner)))) : unknown(write);
       }
@@ -181,13 +181,12 @@ export function keptFor({ claims }: Catalog, id: ClusterId, now: Millis): string
   return heldUntil({ ...last, removal }) > now ? removal.namespace : undefined;
 }
 
-/** An operator's undrain ends the instance's drain too. */
 function decisionOf(write: Change, at: Stamp, present: Stamp): Partial<Decisions> {
   if (write.kind === "cluster-maintenance")
     return { window: { at, period: { startsAt: write.startsAt, endsAt: write.endsAt } } };
   if (write.kind !== "cluster-drain" && write.kind !== "cluster-undrain") return { window: { at, period: null } };
   const isOn = write.kind === "cluster-drain";
-  const instanceDrain = { registration: present && (write.ifRegistration ?? present), at, isOn };
-  if (isOfInstance(write)) return { instanceDrain };
-  return { drain: { at, isOn }, ...(!isOn && { instanceDrain }) };
+  if (!isOfInstance(write)) return { drain: { at, isOn } };
+  const named = namedBy(write) ?? present;
+  return { instanceDrain: { registration: isStampOf(named, present) ? present : named, at, isOn } };
 }
