@@ -1,0 +1,152 @@
+import { expect, test } from "vitest";
+import type { Reply } from "../../base/problem.ts";
+import { federation } from "./requests/requests.test-helper.ts";
+
+const HOUR = 3_600_000;
+const R2 = ["r2", "r2-l1", "r2-l2"];
+const A = { clusterId: "a" };
+const codeOf = (reply: Reply) => (reply.ok ? reply.status : reply.problem.code);
+
+function scene() {
+  const { world, ask } = federation();
+  const register = (hub: string, more: object = {}, options: object = {}) => {
+    const cluster = { ...A, endpoints: [{ url: "http://old" }], services: [{ name: "web" }], ...more };
+    return ask(hub, { kind: "cluster-register", cluster, assigned: true, ...options });
+  };
+  const start = (hub: string, more: object = {}) => {
+    const reply = register(hub, more);
+    world.run(1_000);
+    return { ifRegistration: (reply.ok && (reply.value as { registration: number }).registration) || 0 };
+  };
+  /** What the running hubs show, once if all agree. */
+  const shown = () => {
+    const records = [...world.nodes.values()].flatMap(({ up, registry }) =>
+      up ? [registry.catalog.cluster("a")?.record] : [],
+    );
+    return [
+      ...new Set(
+        records.map((each) => (each ? `${each.namespace} ${each.endpoints[0]?.url} ${each.state}` : "absent")),
+      ),
+    ];
+  };
+  const ownerAt = (hub: string) => world.owners(hub, ["a"]).a as string;
+  return { world, ask, register, start, shown, ownerAt };
+}
+
+test("REG-15: a drain on one side of a partition and a new address on the other both hold", () => {
+  const { world, ask, start, shown, ownerAt } = scene();
+  start("r2-l1");
+  world.cut(R2);
+  world.run(20_000);
+  expect(codeOf(ask(ownerAt("r1"), { kind: "cluster-drain", ...A }))).toBe(200);
+  world.run(1_000);
+  start("r2-l1", { endpoints: [{ url: "http://new" }] });
+  world.heal(R2);
+  world.run(20_000);
+  expect(shown()).toEqual(["default http://new draining"]);
+});
+
+test("REG-29: a local hub leaves another region's cluster to a hub that has its metadata", () => {
+  const { world, ask, start } = scene();
+  start("r2", { ttlMs: HOUR, metadata: { team: "shop" } });
+  for (const hub of R2) world.kill(hub);
+  world.run(700);
+  expect(ask("r1-l1", { kind: "cluster-heartbeat", ...A })).toMatchObject({ problem: { extra: { hub_id: "r1" } } });
+  expect(codeOf(ask("r1-l1", { kind: "cluster-drain", ...A }))).toBe(200);
+  world.run(30_000);
+  expect(world.registry("g").catalog.cluster("a")?.record).toMatchObject({
+    metadata: { team: "shop" },
+    state: "draining",
+  });
+});
+
+test("REG-29: any hub publishes a decision, and the owner refuses the request that the edge has given up", () => {
+  const { world, ask, start, shown } = scene();
+  start("r2-l1");
+  const notAfter = world.now + 5_000;
+  world.run(5_000);
+  expect(ask("r1", { kind: "cluster-drain", ...A, withoutOwner: true })).toMatchObject({
+    value: { state: "draining" },
+  });
+  world.run(1_000);
+  expect(shown()).toEqual(["default http://old draining"]);
+  expect(world.registry("g").storeFor(null).newest("r1", "cluster/a")?.body.kind).toBe("withdrawn");
+  ask("r1", { kind: "cluster-undrain", ...A, withoutOwner: true });
+  world.run(1_000);
+  expect(codeOf(ask("r2-l1", { kind: "cluster-drain", ...A, notAfter }))).toBe("region_unreachable");
+  expect(shown()).toEqual(["default http://old passing"]);
+});
+
+test("REG-60: a replaced instance cannot remove, drain, keep alive or displace its successor", () => {
+  const { ask, register, start, shown } = scene();
+  const old = start("r1-l1");
+  start("r1-l1", { endpoints: [{ url: "http://new" }] });
+  for (const kind of ["cluster-heartbeat", "cluster-drain", "cluster-undrain", "cluster-remove"] as const)
+    expect(codeOf(ask("r1-l1", { kind, ...A, ...old }))).toBe("version_mismatch");
+  expect(codeOf(register("r1-l1", {}, old))).toBe("version_mismatch");
+  expect(shown()).toEqual(["default http://new passing"]);
+});
+
+test("REG-60: a start ends the instance's drain, and a reconnection does not", () => {
+  const { world, ask, register, start, shown } = scene();
+  const own = start("r1-l1");
+  ask("r1-l1", { kind: "cluster-drain", ...A, ...own });
+  expect(register("r1-l1", {}, own)).toMatchObject({ value: { registration: own.ifRegistration } });
+  world.run(1_000);
+  expect(shown()).toEqual(["default http://old draining"]);
+  start("r1-l1");
+  expect(shown()).toEqual(["default http://old passing"]);
+});
+
+test("REG-60: two hubs give out different identities in the same millisecond", () => {
+  const { world, register } = scene();
+  world.leap(1_800_000_000_000);
+  const [first, second] = ["r1-l1", "r2-l1"].map((hub) => register(hub)).map((reply) => reply.ok && reply.value);
+  expect(first).toMatchObject({ registration: expect.toSatisfy(Number.isSafeInteger) });
+  expect(second).not.toMatchObject({ registration: (first as { registration: number }).registration });
+});
+
+test.each([
+  ["its instance leaves", null, 60_000, "draining"],
+  ["deregister_after has passed", null, HOUR + 1_000, "passing"],
+  ["an operator ends it meanwhile", "cluster-undrain", 60_000, "passing"],
+  ["an operator removes the cluster meanwhile", "cluster-remove", 60_000, "passing"],
+] as const)("REG-60: an operator's drain after %s", (_, kind, awayMs, state) => {
+  const { world, ask, start, shown } = scene();
+  const own = start("r1-l1", { deregisterAfterMs: HOUR });
+  ask("r1-l1", { kind: "cluster-drain", ...A });
+  ask("r1-l1", { kind: "cluster-remove", ...A, ...own });
+  world.run(1_000);
+  expect(shown()).toEqual(["absent"]);
+  if (kind) expect(codeOf(ask("r2", { kind, ...A }))).toBe(204);
+  world.leap(awayMs);
+  world.run(1_000);
+  start("r2-l1");
+  expect(shown()).toEqual([`default http://old ${state}`]);
+});
+
+test("REG-38: a cluster that died during its own drain is removed", () => {
+  const { world, ask, start, shown } = scene();
+  const own = start("r1-l1", { endpoints: [{ url: "tcp://old:1" }], ttlMs: 10_000, deregisterAfterMs: 60_000 });
+  ask("r1-l1", { kind: "cluster-drain", ...A, ...own });
+  world.run(60_000);
+  expect(shown()).toEqual(["default tcp://old:1 draining"]);
+  world.run(20_000);
+  expect(shown()).toEqual(["absent"]);
+});
+
+test.each([
+  ["stays", false, "lab"],
+  ["is removed", true, "shop"],
+])("REG-16: of two namespaces that register one id, the first %s", (_, isRemoved, holder) => {
+  const { world, ask, register, start, shown, ownerAt } = scene();
+  world.cut(R2);
+  start("r2-l1", { namespace: "lab" });
+  start("r1-l1", { namespace: "shop" });
+  if (isRemoved) ask("r2-l1", { kind: "cluster-remove", ...A });
+  world.heal(R2);
+  world.run(90_000);
+  expect(shown()).toEqual([`${holder} http://old passing`]);
+  expect(codeOf(register(ownerAt("g"), { namespace: "shop" }))).toBe(isRemoved ? 200 : "id_taken");
+  expect([...world.nodes.values()].filter(({ registry }) => registry.clustersOwned > 0)).toHaveLength(1);
+});
