@@ -31,7 +31,7 @@ import {
   uint,
   union,
 } from "./codec.ts";
-import { decisions, period, registrationStamp } from "./decisions.ts";
+import { decisions, period } from "./decisions.ts";
 import { type Carried, coreKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 import {
@@ -278,7 +278,7 @@ export const clusterRecord = coreKind({
     /** False after an adoption, until the new owner has checked the cluster or received its heartbeat. */
     verified: since(2, bool, true),
     /** The stamp of the registration, which is also its identity. 0 means unknown. */
-    registeredAt: since(7, registrationStamp, 0),
+    registeredAt: since(7, uint, 0),
     /** The cluster's own `deregister_after`, where 0 means never. Null if the hub's setting applies. */
     deregisterAfterMs: since(7, nullable(uint), null),
     /** The downtime that counts towards `deregister_after`, updated every few minutes. */
@@ -333,7 +333,7 @@ const tombstone = coreKind({
         struct({
           namespace: id,
           /** The tombstone ends the registrations up to this stamp. */
-          registration: registrationStamp,
+          registration: uint,
           at: uint,
           /** A registration before this time inherits the operator's drain and window. */
           keptUntil: uint,
@@ -362,7 +362,7 @@ const decisionRecord = coreKind({
     incarnation: uint,
     namespace: id,
     /** The last registration that the writer knew. The removal of an earlier one does not end the decisions. */
-    registration: registrationStamp,
+    registration: uint,
     decisions,
   },
 });

@@ -1,17 +1,8 @@
 /** Wire format of the decisions that merge apart from a cluster's definition. `registry/model` merges them. */
-import { bool, type Codec, type Decoded, list, nullable, scaled, struct, text, uint } from "./codec.ts";
-import { DECISIONS_SINCE } from "./versions.ts";
+import { bool, type Codec, type Decoded, list, nullable, struct, text, uint } from "./codec.ts";
 
 export const MAX_OTHER_NAMESPACES = 8;
 const NAMESPACE_BYTES = 128;
-
-/** A registration's stamp has a fraction that names its hub, so that two hubs never give out the same one. */
-export const STAMP_STEPS = 256;
-const inFractions = scaled(STAMP_STEPS);
-export const registrationStamp: Codec<number> = {
-  write: (w, value) => (w.version < DECISIONS_SINCE ? uint.write(w, Math.floor(value)) : inFractions.write(w, value)),
-  read: (r) => (r.version < DECISIONS_SINCE ? uint : inFractions).read(r),
-};
 
 export const period = struct({ startsAt: uint, endsAt: uint });
 
@@ -19,13 +10,10 @@ export const period = struct({ startsAt: uint, endsAt: uint });
 const fields = struct({
   drain: struct({ at: uint, isOn: bool }),
   /** It applies only to the registration that it names. */
-  instanceDrain: struct({ registration: registrationStamp, at: uint, isOn: bool }),
+  instanceDrain: struct({ registration: uint, at: uint, isOn: bool }),
   window: struct({ at: uint, period: nullable(period) }),
   /** The other namespaces that have used the id. Their registrations up to `upTo` were removed. */
-  others: list(
-    struct({ namespace: text(NAMESPACE_BYTES), upTo: registrationStamp, hasLost: bool }),
-    MAX_OTHER_NAMESPACES,
-  ),
+  others: list(struct({ namespace: text(NAMESPACE_BYTES), upTo: uint, hasLost: bool }), MAX_OTHER_NAMESPACES),
 });
 
 export type Decisions = Decoded<typeof fields>;

@@ -99,8 +99,7 @@ test("REG-60: a start ends the instance's drain, and a reconnection does not", (
 });
 
 test("REG-60: two hubs give out different identities in the same millisecond", () => {
-  const { world, register } = scene();
-  world.leap(1_800_000_000_000);
+  const { register } = scene();
   const [first, second] = ["r1-l1", "r2-l1"].map((hub) => register(hub)).map((reply) => reply.ok && reply.value);
   expect(first).toMatchObject({ registration: expect.toSatisfy(Number.isSafeInteger) });
   expect(second).not.toMatchObject({ registration: (first as { registration: number }).registration });
@@ -149,4 +148,10 @@ test.each([
   expect(shown()).toEqual([`${holder} http://old passing`]);
   expect(codeOf(register(ownerAt("g"), { namespace: "shop" }))).toBe(isRemoved ? 200 : "id_taken");
   expect([...world.nodes.values()].filter(({ registry }) => registry.clustersOwned > 0)).toHaveLength(1);
+});
+
+test("REG-60: an identity from the far future is refused", () => {
+  const { ask, start } = scene();
+  start("r1-l1");
+  expect(codeOf(ask("r1-l1", { kind: "cluster-remove", ...A, ifRegistration: 9e12 }))).toBe("version_mismatch");
 });

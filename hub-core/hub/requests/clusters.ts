@@ -82,9 +82,9 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
       return reply;
     },
   },
-  "cluster-remove": ofInstance("cluster.remove"),
-  "cluster-drain": ofInstance("cluster.drain"),
-  "cluster-undrain": ofInstance("cluster.undrain"),
+  "cluster-remove": { ...change("cluster.remove"), agents: ownCluster },
+  "cluster-drain": { ...change("cluster.drain"), agents: ownCluster },
+  "cluster-undrain": { ...change("cluster.undrain"), agents: ownCluster },
   "cluster-maintenance": change("cluster.maintenance"),
   "cluster-maintenance-end": change("cluster.maintenance_end"),
   "cluster-get": { ...LISTING, subject, access: inClustersNamespace, agents: true, answer },
@@ -124,18 +124,6 @@ function change(action: string | null): Rules<Hub, OfCluster> {
     // Another hub may own the cluster by now.
     needsSync: (_, { onlyIfSynced = false }) => onlyIfSynced,
     answer,
-  };
-}
-
-/** An agent's token never speaks for an operator, even if an older agent or edge leaves out the registration. */
-function ofInstance(
-  action: string,
-): Rules<Hub, Extract<OfCluster, { kind: "cluster-remove" | "cluster-drain" | "cluster-undrain" }>> {
-  return {
-    ...change(action),
-    agents: ownCluster,
-    answer: (hub, request, ctx, { caller }) =>
-      answer(hub, caller?.role === "agent" ? { ...request, byAgent: true } : request, ctx),
   };
 }
 

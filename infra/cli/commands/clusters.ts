@@ -13,6 +13,8 @@ import { clusterDetails, clusterSummary, clusterTable, type Window } from "./clu
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
 import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "./preview.ts";
 
+type Write = (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>;
+
 interface ListOptions extends TargetOptions {
   readonly service?: string;
   readonly state?: Cluster["state"];
@@ -104,10 +106,6 @@ async function find(id: string, options: TargetOptions): Promise<{ target: Targe
   return { target, cluster, input: { param: { id: segment(cluster.cluster_id) }, header: {} } };
 }
 
-async function end(id: string, options: TargetOptions, write: Parameters<typeof change>[2]): Promise<void> {
-  if (!(await endsWhileAbsent(id, options, write))) await change(id, options, write);
-}
-
 /** A cluster whose instance has left is not in the catalog, but its drain and window wait for the next instance. */
 async function endsWhileAbsent(
   id: string,
@@ -126,16 +124,12 @@ async function endsWhileAbsent(
     print(
       options.json,
       { cluster_id: id, registered: false },
-      () => `${id} is not registered now. The change applies when it returns.`,
+      () => `${id} has no instance now. What you have ended will not apply to the next one.`,
     );
   return ok;
 }
 
-async function change(
-  id: string,
-  options: TargetOptions,
-  write: (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>,
-): Promise<void> {
+async function change(id: string, options: TargetOptions, write: Write): Promise<void> {
   const { target, input } = await find(id, options);
   const changed = await callOk(target, ({ api }) => write(api.clusters[":id"], input));
   print(options.json, changed, () => clusterSummary(changed));
@@ -145,7 +139,9 @@ const timeoutOf = ({ timeout }: WaitOptions): number =>
   durationMs(timeout, "--timeout", { unit: "s", mostMs: FURTHEST_MS });
 
 async function undrain(id: string, options: WaitOptions): Promise<void> {
-  if (!options.wait) return end(id, options, (cluster, input) => cluster.undrain.$post(input));
+  const write: Write = (cluster, input) => cluster.undrain.$post(input);
+  if (await endsWhileAbsent(id, options, write)) return;
+  if (!options.wait) return change(id, options, write);
   const { target, cluster } = await find(id, options);
   const undrained = await undrainAndWait(target, cluster, timeoutOf(options));
   print(options.json, undrained, () => `${cluster.cluster_id} is in service again`);
@@ -167,8 +163,9 @@ async function drain(id: string, options: WaitOptions): Promise<void> {
   print(options.json, drained, () => clusterSummary(drained));
 }
 
-function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
-  if (options.end) return end(id, options, (cluster, input) => cluster.maintenance.$delete(input));
+async function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
+  const end: Write = (cluster, input) => cluster.maintenance.$delete(input);
+  if (options.end) return (await endsWhileAbsent(id, options, end)) ? undefined : change(id, options, end);
   const json = windowOf(options, Date.now());
   return change(id, options, (cluster, input) => cluster.maintenance.$post({ ...input, json }));
 }

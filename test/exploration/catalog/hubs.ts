@@ -15,7 +15,7 @@ const CONFIGS = planet(2, 0).map((hub) => testConfig(hub));
 const HUBS = CONFIGS.map(({ hub }) => hub.hubId);
 const ID = "web-1";
 const KEY = recordKeys.cluster(ID);
-const START = 1_800_000_000_000;
+const START = 1_000_000;
 const CLOCKS = { skewMs: 0, agreedAt: [] };
 const MAX_ROUNDS = 10;
 

@@ -6,7 +6,7 @@ import type { HubView } from "../../../base/machine/catalog-view.ts";
 import { AGENT_LEAVES } from "../../../base/time/agent-silence.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../base/types.ts";
 import type { ClusterDecision, ClusterRecord, ClusterTombstone, Withdrawal } from "../../../base/wire/catalog.ts";
-import { type Decisions, isUndecided, NO_DECISIONS, STAMP_STEPS } from "../../../base/wire/decisions.ts";
+import { type Decisions, isUndecided, NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { DECISIONS_SINCE } from "../../../base/wire/versions.ts";
 import {
   type Claim,
@@ -30,7 +30,6 @@ export interface Published {
 
 export type Removal = NonNullable<ClusterTombstone["removal"]>;
 
-const LAST_FRACTION = 1 - 1 / STAMP_STEPS;
 const KIND_ORDER = { tombstone: 3, cluster: 2, decision: 1, withdrawn: 0 } as const;
 
 /** The order in which older hubs rank records, lowest first. */
@@ -67,15 +66,14 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
   };
   if (body.kind === "cluster") {
     const { namespace, declaredIn } = body;
-    // An older hub drops the stamp's fraction, and a much older one the whole stamp.
-    const isWhole = body.registeredAt > 0 && (body.decisions || body.registeredAt !== Math.floor(earlier(namespace)));
-    const registration = isWhole ? body.registeredAt : earlier(namespace);
+    const registration = body.registeredAt || earlier(namespace);
     const claim: Claim = { registration, kind: "owned", declaredIn, incarnation, hub };
     if (body.decisions) return entryOf(namespace, body.decisions, { claim, heldSince: body.heldSince });
     const decisions = decisionsOf({ ...body, directedAt: body.directedAt || stampAfter(below, 0) });
+    // An older hub gives the id to the latest request, whatever its namespace. Two hubs would otherwise reclaim it in turn.
     const replaced = namespaces.map((other): [string, typeof EMPTY] => [
       other,
-      { ...EMPTY, claim: removalAt(registration - 1) },
+      { ...EMPTY, claim: removalAt(Math.max(registration, body.directedAt) - 1) },
     ]);
     return new Map([...replaced, ...entryOf(namespace, decisions, { claim })]);
   }
@@ -83,24 +81,19 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
   const claimAt = (registration: number): Claim => ({ registration, kind, declaredIn: 0, incarnation, hub });
   const { removal } = body;
   if (removal) return entryOf(removal.namespace, removal.decisions, { claim: claimAt(removal.registration) });
-  const at = Math.floor(body.deletedAt);
-  const cleared = {
-    ...EMPTY,
-    drain: { at, isOn: false },
-    window: { at, period: null },
-    claim: claimAt(at + LAST_FRACTION),
-  };
+  const at = body.deletedAt;
+  const cleared = { ...EMPTY, drain: { at, isOn: false }, window: { at, period: null }, claim: claimAt(at) };
   return new Map(
     namespaces.map((namespace) => [
       namespace,
-      kind === "removed" ? cleared : { ...EMPTY, claim: claimAt(Math.min(at + LAST_FRACTION, earlier(namespace))) },
+      kind === "removed" ? cleared : { ...EMPTY, claim: claimAt(Math.min(at, earlier(namespace))) },
     ]),
   );
 }
 
 export function decisionsOf(record: ClusterRecord): Decisions {
   if (record.decisions) return record.decisions;
-  const at = Math.floor(record.directedAt) || 1;
+  const at = record.directedAt || 1;
   // Protocol version 1 shows a drain only in the state, and no older record has a field for who has asked for it.
   const isDrained = record.draining || record.state === "draining";
   const byInstance = isDrained && record.reason === AGENT_LEAVES;
@@ -126,17 +119,17 @@ export function withDecisions(record: ClusterRecord, decided: Decisions): Cluste
   return {
     ...record,
     decisions: isUndecided(decided) ? NO_DECISIONS : decided,
-    heldSince: record.heldSince || Math.floor(registeredAt),
+    heldSince: record.heldSince || registeredAt,
     draining: drainedBy(decided, registeredAt) !== null,
     maintenance: window.period,
-    directedAt: Math.max(Math.floor(registeredAt), drain.at, instanceDrain.at, window.at),
+    directedAt: Math.max(registeredAt, drain.at, instanceDrain.at, window.at),
   };
 }
 
 /** Builds the tombstone of a request. An older hub lets it yield to each registration after `deletedAt`. */
 export function tombstoneOf(clusterId: ClusterId, highest: number, removal: Removal, offer: string): ClusterTombstone {
   const incarnation = endOfLifetime(highest);
-  return { kind: "tombstone", clusterId, incarnation, deletedAt: Math.floor(removal.registration), offer, removal };
+  return { kind: "tombstone", clusterId, incarnation, deletedAt: removal.registration, offer, removal };
 }
 
 /** Returns until when the tombstone keeps a drain or a window for the next registration, or 0. */

@@ -81,7 +81,7 @@ export function stampAfter(entry: Entry, now: Millis): Stamp {
     r.instanceDrain.at,
     r.window.at,
   ]);
-  return Math.max(Math.floor(now), Math.floor(Math.max(0, ...stamps)) + 1);
+  return Math.max(Math.floor(now), Math.max(0, ...stamps) + 1);
 }
 
 /** Says who has drained this registration. */
@@ -92,6 +92,16 @@ export function drainedBy(decisions: Decisions, registration: Stamp): "operator"
 /** An operator's later undrain ends the instance's drain too. */
 export function isInstanceDraining({ drain, instanceDrain: own }: Decisions, registration: Stamp): boolean {
   return own.isOn && own.registration === registration && (drain.isOn || drain.at <= own.at);
+}
+
+/** Ends the drain and the window as early as it can, so that it overrides no decision that this hub has not seen. */
+export function lapsed(decisions: Decisions): Decisions {
+  const { drain, window } = decisions;
+  return {
+    ...decisions,
+    drain: drain.isOn ? { at: drain.at + 1, isOn: false } : drain,
+    window: window.period ? { at: window.at + 1, period: null } : window,
+  };
 }
 
 /** Returns what a record of this namespace carries. A hub has one record for each id, so that includes the others' ends. */

@@ -16,7 +16,7 @@ import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion
 import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { ends } from "../merged/cluster-index.ts";
-import { decisionsIn, type Stamp, stampAfter } from "../model/merge.ts";
+import { decisionsIn, lapsed, type Stamp, stampAfter } from "../model/merge.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { StoredDeletions } from "../records/stored-deletions.ts";
 import type { Succession } from "./succession.ts";
@@ -91,7 +91,8 @@ export class ClusterTombstones implements TombstoneHolder {
     const keptMs = record.deregisterAfterMs ?? this.#o.config.deregisterAfterMs;
     const keptUntil = declaredIn > 0 ? 0 : keptMs === 0 ? Number.MAX_SAFE_INTEGER : Math.floor(ctx.now + keptMs);
     const entry = this.#o.catalog.claims.entry(clusterId);
-    const decisions = decisionsIn(entry, namespace);
+    const known = decisionsIn(entry, namespace);
+    const decisions = declaredIn > 0 ? lapsed(known) : known;
     this.#end(
       clusterId,
       { namespace, registration: registration || stampAfter(entry, ctx.now), keptUntil, decisions },
@@ -262,7 +263,7 @@ function undoes(record: ClusterRecord, { incarnation, deletedAt, removal }: Clus
   const { declaredIn, registeredAt, namespace } = record;
   if (declaredIn > 0 || record.incarnation > incarnation || (removal?.namespace ?? namespace) !== namespace)
     return false;
-  return registeredAt > 0 && Math.floor(registeredAt) <= deletedAt && deletedAt <= now;
+  return registeredAt > 0 && registeredAt <= deletedAt && deletedAt <= now;
 }
 
 function fingerprintOf({ clusterId, incarnation }: ClusterTombstone): number {

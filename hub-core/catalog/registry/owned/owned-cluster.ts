@@ -71,7 +71,7 @@ export class OwnedCluster {
   checkers: readonly Checker[];
   readonly #config: RegistryConfig;
   readonly #checking: Checking;
-  readonly #damper: FlapDamper;
+  #damper: FlapDamper;
   readonly #failing: FailingEndpoints;
   /** The endpoints that the last heartbeat reported as failing. */
   #reported: readonly string[];
@@ -175,6 +175,9 @@ export class OwnedCluster {
       !record.healthCheck !== !this.record.healthCheck ||
       canonical(record.checkOptions) !== canonical(this.record.checkOptions);
     const moved = !hasSameEnds(record, this.record);
+    // A new instance must not wait because an earlier one has failed.
+    if (record.agent !== "none" && record.registeredAt !== this.record.registeredAt)
+      this.#damper = new FlapDamper(this.#config.flapWindowMs, now);
     this.record = moved ? { ...record, checkRttMs: null } : record;
     this.decide(decisionsOf(record));
     this.#verified = true;

@@ -330,7 +330,7 @@ export class OwnedClusters {
 
   #withAllDecisions(record: ClusterRecord): ClusterRecord {
     const entry = this.#o.catalog.claims.entry(record.clusterId, record);
-    const heldSince = Math.min(entry.get(record.namespace)?.heldSince ?? 0, Math.floor(record.registeredAt));
+    const heldSince = Math.min(entry.get(record.namespace)?.heldSince ?? 0, record.registeredAt);
     return withDecisions({ ...record, heldSince }, decisionsIn(entry, record.namespace));
   }
 

@@ -22,7 +22,7 @@ import { hasSameProbes } from "../health/endpoint-probe.ts";
 import { inheritedFaults } from "../health/failing-endpoints.ts";
 import { MAX_RECORD_BYTES } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
-import { decisionsIn, type Stamp } from "../model/merge.ts";
+import { decisionsIn, lapsed, type Stamp } from "../model/merge.ts";
 import { recordSize } from "../records/own-log.ts";
 import { carries } from "./owned-cluster.ts";
 
@@ -78,14 +78,7 @@ export function inheritedDecisions({ claims }: Catalog, id: ClusterId, namespace
   const entry = claims.entry(id);
   const decisions = decisionsIn(entry, namespace);
   const last = claims.of(id).find(({ origin }) => origin === entry.get(namespace)?.claim?.hub)?.body;
-  if (last?.kind !== "tombstone" || now < (last.removal?.keptUntil ?? 0)) return decisions;
-  // The stamps stay as early as they can, so that the hub overrides no decision that it has not seen.
-  const { drain, window } = decisions;
-  return {
-    ...decisions,
-    drain: drain.isOn ? { at: drain.at + 1, isOn: false } : drain,
-    window: window.period ? { at: window.at + 1, period: null } : window,
-  };
+  return last?.kind === "tombstone" && now >= (last.removal?.keptUntil ?? 0) ? lapsed(decisions) : decisions;
 }
 
 /** Fills in defaults so that the timeout never exceeds the interval. */

@@ -22,7 +22,6 @@ import type { RecordForm } from "../merged/store-view.ts";
 import { drainedBy, isInstanceDraining } from "../model/merge.ts";
 import { carries } from "../owned/owned-cluster.ts";
 import { isServing, serviceTotals } from "../owned/summary.ts";
-import { numberOf } from "./identity.ts";
 
 export interface HubAnswer {
   readonly hub_id: HubId;
@@ -257,7 +256,7 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     draining: by !== null,
     drained_by: by,
     instance_draining: isInstanceDraining(decisions, registration),
-    registration: numberOf(registration),
+    registration,
     maintenance: maintenance && { starts_at: isoTime(maintenance.startsAt), ends_at: isoTime(maintenance.endsAt) },
     vouched,
     updated_at: isoTime(record.updatedAt),

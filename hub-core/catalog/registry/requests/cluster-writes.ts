@@ -13,7 +13,7 @@ import type { DecisionPublisher } from "../owned/decision-publisher.ts";
 import type { DeclaredClusters } from "../owned/declared-clusters.ts";
 import { shortfalls, type Withheld } from "../owned/maintenance-safety.ts";
 import { clusterAnswer } from "./answers.ts";
-import { contested, isOfInstance, isStampOf, namedBy, replacedIn, unknown } from "./identity.ts";
+import { contested, isOfInstance, replacedIn, unknown } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
@@ -46,7 +46,8 @@ export class ClusterWrites {
     if (refusal || !view) return refusal ?? this.#changeAbsent(write, ctx);
     const place = this.#placeFor(write, view);
     if (typeof place !== "string") return place;
-    const mistake = replacedIn(write, view.record) ?? this.#late(write, ctx.now) ?? this.#unfit(write, ctx.now);
+    const mistake =
+      replacedIn(write, view.record, ctx.now) ?? this.#late(write, ctx.now) ?? this.#unfit(write, ctx.now);
     if (mistake) return mistake;
     if (this.#o.owned.hasRivalOf(view.record)) return contested(write.clusterId);
     if (place === "take") {
@@ -86,7 +87,7 @@ export class ClusterWrites {
         owned.suspect(clusterId, ctx);
         return answered(null, 202);
       case "cluster-remove":
-        if (isOfInstance(write)) tombstones.leave(record, namedBy(write) ?? record.registeredAt, ctx);
+        if (isOfInstance(write)) tombstones.leave(record, write.ifRegistration ?? record.registeredAt, ctx);
         else tombstones.remove(clusterId, namespace, ctx);
         return answered(null, 204);
       default: {
@@ -187,6 +188,5 @@ function decisionOf(write: Change, at: Stamp, present: Stamp): Partial<Decisions
   if (write.kind !== "cluster-drain" && write.kind !== "cluster-undrain") return { window: { at, period: null } };
   const isOn = write.kind === "cluster-drain";
   if (!isOfInstance(write)) return { drain: { at, isOn } };
-  const named = namedBy(write) ?? present;
-  return { instanceDrain: { registration: isStampOf(named, present) ? present : named, at, isOn } };
+  return { instanceDrain: { registration: present && (write.ifRegistration ?? present), at, isOn } };
 }

@@ -5,8 +5,7 @@ import { answered, type Refusal, type Reply, refused } from "../../../base/probl
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import { DEFAULT_NAMESPACE, type HubIdentity } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
-import { type Decisions, STAMP_STEPS } from "../../../base/wire/decisions.ts";
-import { predatesDecisions } from "../conversion/records.ts";
+import type { Decisions } from "../../../base/wire/decisions.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import { isSamePeriod, type Stamp, stampAfter } from "../model/merge.ts";
@@ -17,7 +16,7 @@ import type { OwnedClusters } from "../owned/owned-clusters.ts";
 import { hasRoom, nearestFirst, shortageOf } from "../owned/placement.ts";
 import { checkSize, inheritedDecisions, recordOf, validateRegistration } from "../owned/registration.ts";
 import type { RegistryAnswers } from "./answers.ts";
-import { contested, EARLIEST_FRACTION, namedBy, numberOf, replacedIn } from "./identity.ts";
+import { contested, MAX_CLOCK_ERROR_MS, replacedIn } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
@@ -36,8 +35,6 @@ export type Restored = NonNullable<Register["restored"]>;
 
 /** Maximum redirects per registration. Hubs could otherwise loop, because their views of each other's capacity lag. */
 const MAX_REDIRECTS = 3;
-/** No hub has given out an identity that lies further in the future. */
-const MAX_CLOCK_ERROR_MS = 60_000;
 
 export function register(write: Register, hub: Registrar, ctx: Context): Reply<RegistryAnswers["cluster-register"]> {
   const { self, config, catalog, owned, tombstones, metrics } = hub;
@@ -50,13 +47,10 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const known = owned.isOwner(clusterId) ? owned.record(clusterId) : undefined;
   const former = known ?? catalog.cluster(clusterId)?.record;
   const where = placeOf(cluster, former, hub);
-  const refusal = (known ? null : elsewhere(write, where, hub)) ?? (former && replacedIn(write, former));
+  const refusal = (known ? null : elsewhere(write, where, hub)) ?? (former && replacedIn(write, former, now));
   if (refusal) return refusal;
   if (former && owned.hasRivalOf(former)) return contested(clusterId);
-  const at = Math.max(
-    stampAfter(catalog.claims.entry(clusterId), now),
-    Math.floor(tombstones.removedAt(clusterId)) + 1,
-  );
+  const at = Math.max(stampAfter(catalog.claims.entry(clusterId), now), tombstones.removedAt(clusterId) + 1);
   const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
   const others = inherited.others.filter((other) => other.namespace !== namespace);
   // An unlimited token can move the id to another namespace.
@@ -64,7 +58,7 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const decisions = { ...inherited, others, ...(restored && restoredIn(inherited, restored, at)) };
   const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
   const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
-  const started = recordOf(cluster, { ...context, registration: at + fractionOf(hub, at) });
+  const started = recordOf(cluster, { ...context, registration: ownStampFrom(at, hub) });
   const own = continuedBy(write, started, hub);
   const record = own === null ? started : recordOf(cluster, { ...context, registration: own });
   const oversize = checkSize(record);
@@ -72,25 +66,28 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   owned.register(record, ctx);
   metrics.count("registry_registrations_total");
   const answer = { cluster_id: clusterId, hub_id: self.hubId, catalog_version: catalog.version, ttl_ms: record.ttlMs };
-  return answered({ ...answer, registration: numberOf(record.registeredAt) }, former ? 200 : 201);
+  return answered({ ...answer, registration: record.registeredAt }, former ? 200 : 201);
 }
 
-/** Returns this hub's place among all hubs. An older hub would misread an identity that has a fraction. */
-function fractionOf({ self, catalog }: Registrar, at: Stamp): number {
+/** The hubs take turns with the milliseconds, so that two of them do not give out the same identity. */
+function ownStampFrom(at: Stamp, { self, catalog }: Registrar): Stamp {
   const hubs = [...catalog.hubs()];
-  if (at < EARLIEST_FRACTION || hubs.some(predatesDecisions)) return 0;
-  return (1 + (hubs.filter(({ hubId }) => hubId < self.hubId).length % (STAMP_STEPS - 1))) / STAMP_STEPS;
+  const place = hubs.filter(({ hubId }) => hubId < self.hubId).length;
+  return at + ((place - (at % hubs.length) + hubs.length) % hubs.length);
 }
 
 /** Returns the identity that a reconnection keeps, or the restore of what is registered already. A start gets null. */
 function continuedBy(write: Register, started: ClusterRecord, { self, catalog, tombstones }: Registrar): Stamp | null {
   const { clusterId, namespace, registeredAt } = started;
   const view = catalog.cluster(clusterId);
-  const own = namedBy(write) ?? (write.restored && view?.record.namespace === namespace ? view.record.registeredAt : 0);
+  const own =
+    write.ifRegistration ?? (write.restored && view?.record.namespace === namespace ? view.record.registeredAt : 0);
   const last = catalog.claims.entry(clusterId).get(namespace)?.claim;
-  const hasEnded = last && (last.kind === "removed" ? own <= last.registration : own < last.registration);
-  if (hasEnded || Math.floor(own) <= tombstones.removedAt(clusterId) || own > registeredAt + MAX_CLOCK_ERROR_MS)
-    return null;
+  const endedUpTo = Math.max(
+    tombstones.removedAt(clusterId),
+    (last?.registration ?? 0) - Number(last?.kind !== "removed"),
+  );
+  if (own <= endedUpTo || own > registeredAt + MAX_CLOCK_ERROR_MS) return null;
   if (!view || view.record.registeredAt !== own) return own;
   // Hubs can differ in the default coordinates, and in how much metadata they hold.
   const { record, owner } = view;
