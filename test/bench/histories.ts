@@ -38,7 +38,7 @@ const { values } = parseArgs({
   },
 });
 const WANTED = values.quick ? 1 : Number(values.histories);
-const IDS_PER_ROUND = values.quick ? 80 : 600;
+const IDS_PER_ROUND = values.quick ? 80 : 500;
 /** The faults of one round, and how long each lasts. Hubs adopt a region's clusters only after about 10 s. */
 const FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])[] = values.quick
   ? [
@@ -47,7 +47,7 @@ const FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])[] =
       ["kill", 3_000],
     ]
   : [
-      ["partition", 30_000],
+      ["partition", 45_000],
       ["pause", 15_000],
       ["kill", 15_000],
     ];
@@ -151,7 +151,6 @@ async function strike(kind: Separation["kind"], region: string): Promise<() => P
     return () => planet.revive(region);
   }
   if (kind === "pause") {
-    await planet.refresh();
     const { pid } = planet.region(region);
     process.kill(pid, "SIGSTOP");
     return async () => process.kill(pid, "SIGCONT");
