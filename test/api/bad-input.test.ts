@@ -22,8 +22,8 @@ const REGISTRATION = {
   endpoints: [{ url: "https://paris-1.example", weight: 1 }],
   services: [{ name: "checkout", version: "1.2.0", tags: ["gold"], weight: 1, capacity: 100 }],
   health_check: { url: "https://paris-1.example/health", interval_ms: 5_000, timeout_ms: 1_000 },
-  ttl_ms: 60_000,
-  // Counting its downtime would change the catalog while a request waits.
+  // An expiring TTL and the count of downtime would change the catalog while a request waits.
+  ttl_ms: 86_400_000,
   deregister_after_ms: 0,
   metadata: { owner: "team" },
 };

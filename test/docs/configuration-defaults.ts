@@ -1,7 +1,9 @@
 /** The defaults that `defaultOf` cannot find. They are read from the results of parsing files that set nothing optional. */
+
 import { resolveCaddy } from "../../hub-core/base/config/caddy.ts";
 import type { Parsed } from "../../hub-core/base/config/config-error.ts";
 import { parseFederationFile, parseNodeFile, resolveObservability } from "../../hub-core/base/config/index.ts";
+import { NO_DECISIONS } from "../../hub-core/base/wire/decisions.ts";
 import { type RegistrationContext, recordOf } from "../../hub-core/catalog/registry/owned/registration.ts";
 import { registrationOf, registrationSchema } from "../../hub-core/catalog/registry/requests/registration-schemas.ts";
 import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
@@ -35,7 +37,9 @@ const node = parsed(parseNodeFile(NODE_FILE, {}));
 const caddy = resolveCaddy({ enabled: true });
 const agent = parsed(parseClusterFile(CLUSTER_FILE, {}));
 // The agent leaves some defaults to the hub. None of them depends on the context.
-const record = recordOf(registrationOf(registrationSchema.parse(agent.registration)), {} as RegistrationContext);
+const record = recordOf(registrationOf(registrationSchema.parse(agent.registration)), {
+  decisions: NO_DECISIONS,
+} as RegistrationContext);
 
 const seconds = (ms: number | null | undefined): number | null => (typeof ms === "number" ? ms / 1_000 : null);
 

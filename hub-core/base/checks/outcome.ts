@@ -166,7 +166,7 @@ function shortened(url: string): string {
   return `${whole}…`;
 }
 
-/** Classifies a failed check. Visitors wait much longer than a check does, so a time-out does not show an outage. */
+/** Classifies a failed check. Clients wait much longer than a check does, so a time-out does not show an outage. */
 export function failureOf(outcome: CheckOutcome, options?: HttpCheck["options"]): CheckFailure {
   if (outcome.kind !== "answered") return outcome.kind === "timeout" ? "degraded" : "down";
   const { status, body } = outcome;

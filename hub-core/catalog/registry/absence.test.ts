@@ -118,7 +118,7 @@ test("REG-100: a tombstone that an older build stored with an expiry still suppr
     kind: "tombstone",
     clusterId: "a",
     incarnation: 2 ** 20 - 1,
-    deletedAt: world.now + 1,
+    deletedAt: world.now + world.nodes.size,
     offer: "",
     removal: null,
   } as const;

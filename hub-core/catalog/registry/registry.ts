@@ -546,7 +546,8 @@ export class Registry {
       case "cluster-get": {
         const view = catalog.cluster(request.clusterId);
         if (view) return answered(clusterAnswer(view, now, formAt(this.#o.self, catalog.hub(view.owner))));
-        const unknown = refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`);
+        const kept = this.keptFor(request.clusterId, now) === undefined ? undefined : { decisions_kept: true };
+        const unknown = refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`, kept);
         return this.idempotentWrites.whereSent(request.clusterId, now) ?? unknown;
       }
       case "hub-remove": {

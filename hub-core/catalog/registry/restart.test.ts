@@ -311,10 +311,11 @@ test("REG-7: an expired tombstone is kept while it suppresses another hub's reco
   }
 });
 
-test("REG-17: of two hubs that registered one id at once the lower withdraws, and both agree", () => {
+test("REG-17: of two hubs that registered one id at once the earlier withdraws, and both agree", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   world.register("r1-l1", "a");
+  world.leap(world.nodes.size);
   world.register("r1-l2", "a");
   world.run(2_000);
   for (const { registry } of world.nodes.values()) expect(registry.catalog.cluster("a")?.owner).toBe("r1-l2");

@@ -2,7 +2,7 @@
 
 import type { Caller } from "../../base/caller.ts";
 import type { Context } from "../../base/machine/outbox.ts";
-import { covers, foreignName } from "../../base/namespaces.ts";
+import { covers, foreignName, type Namespaces } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
 import { type Reply, refused } from "../../base/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
@@ -87,7 +87,7 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
   "cluster-undrain": { ...change("cluster.undrain"), agents: ownCluster },
   "cluster-maintenance": change("cluster.maintenance"),
   "cluster-maintenance-end": change("cluster.maintenance_end"),
-  "cluster-get": { ...LISTING, subject, access: inClustersNamespace, agents: true, answer },
+  "cluster-get": { ...LISTING, subject, access, agents: true, answer },
   "cluster-list": {
     ...CATALOG_LISTING,
     access: "filtered",
@@ -116,15 +116,22 @@ function change(action: string | null): Rules<Hub, OfCluster> {
     ...URGENT_WRITE,
     audit: action === null ? null : ({ clusterId }) => ({ action, target: clusterId }),
     subject,
-    access: (request, limit, hub) => {
-      const kept = hub.registry.keptFor(request.clusterId, hub.now);
-      if (kept === undefined || covers(limit, kept)) return inClustersNamespace(request, limit, hub);
-      return refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`);
-    },
+    access,
     // Another hub may own the cluster by now.
     needsSync: (_, { onlyIfSynced = false }) => onlyIfSynced,
     answer,
   };
+}
+
+/** The drain and the window that a cluster has left behind belong to its namespace too. */
+function access(
+  request: { readonly clusterId: ClusterId },
+  limit: Namespaces,
+  hub: Pick<Hub, "registry" | "now">,
+): Reply | null {
+  const kept = hub.registry.keptFor(request.clusterId, hub.now);
+  if (kept === undefined || covers(limit, kept)) return inClustersNamespace(request, limit, hub);
+  return refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`);
 }
 
 /** A window must leave enough capacity, and a restore must not remove the only cluster that may serve. */

@@ -18,6 +18,12 @@ test("a misspelled id removes nothing, and the error names the similar one", asy
   expect(edge.asked.map(({ method }) => method)).not.toContain("DELETE");
 });
 
+test("undrain ends the drain of a cluster whose instance has left", async () => {
+  edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [200, {}]);
+  expect((await edge.run("clusters", "undrain", "a", "--wait")).out).toContain("a has no instance now");
+  expect(edge.asked.at(-1)).toMatchObject({ method: "POST", url: "/api/clusters/a/undrain" });
+});
+
 test("check fails when it makes the cluster critical", async () => {
   const state = (): string => (edge.asked.some(({ url }) => url.endsWith("/check")) ? "critical" : "passing");
   edge.says = () => [200, { cluster_id: "a", vouched: true, state: state() }];

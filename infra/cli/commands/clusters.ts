@@ -118,7 +118,8 @@ async function endsWhileAbsent(
   if (/^\.{0,2}$/.test(id)) return false;
   const target = await resolveTarget(options, "operator");
   const input = { param: { id: segment(id) }, header: {} };
-  if ((await call(target, ({ api }) => api.clusters[":id"].$get(input))).status !== 404) return false;
+  const found = await call(target, ({ api }) => api.clusters[":id"].$get(input));
+  if (found.ok || found.problem.decisions_kept !== true) return false;
   const { ok } = await call<unknown>(target, ({ api }) => write(api.clusters[":id"], input));
   if (ok)
     print(
