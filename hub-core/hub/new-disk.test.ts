@@ -184,6 +184,20 @@ test.each([
     expect(registry.catalog.cluster("manual")?.record.draining).toBe(draining);
 });
 
+test("REG-16: a spare that an early registration brings back does not go to another namespace", () => {
+  const servers = withRecordsAtB();
+  const { api, world } = servers;
+  servers.stop("c");
+  servers.boot("c");
+  const cluster = { clusterId: "manual", namespace: "lab", endpoints: [{ url: "https://lab.example" }], services: [] };
+  expect(api.ask("c", { kind: "cluster-register", cluster, assigned: true })).toMatchObject({
+    problem: { code: "id_taken" },
+  });
+  world.run(10_000);
+  for (const { registry } of world.hubs.values())
+    expect(registry.catalog.cluster("manual")?.record.namespace).toBe("default");
+});
+
 test.each([
   [0, "runs"],
   [3, "is down"],

@@ -7,13 +7,18 @@ const NAMESPACE_BYTES = 128;
 export const period = struct({ startsAt: uint, endsAt: uint });
 
 /** Each `at` is a stamp of the hybrid clock, or 0 if nobody has decided. */
+const drain = struct({ at: uint, isOn: bool });
+const window = struct({ at: uint, period: nullable(period) });
+
+/** Another namespace that has used the id. Its registrations up to `upTo` were removed. */
+const other = struct({ namespace: text(NAMESPACE_BYTES), upTo: uint, hasLost: bool, keptUntil: uint, drain, window });
+
 const fields = struct({
-  drain: struct({ at: uint, isOn: bool }),
+  drain,
   /** It applies only to the registration that it names. */
   instanceDrain: struct({ registration: uint, at: uint, isOn: bool }),
-  window: struct({ at: uint, period: nullable(period) }),
-  /** The other namespaces that have used the id. Their registrations up to `upTo` were removed. */
-  others: list(struct({ namespace: text(NAMESPACE_BYTES), upTo: uint, hasLost: bool }), MAX_OTHER_NAMESPACES),
+  window,
+  others: list(other, MAX_OTHER_NAMESPACES),
 });
 
 export type Decisions = Decoded<typeof fields>;

@@ -155,3 +155,15 @@ test("REG-60: an identity from the far future is refused", () => {
   start("r1-l1");
   expect(codeOf(ask("r1-l1", { kind: "cluster-remove", ...A, ifRegistration: 9e12 }))).toBe("version_mismatch");
 });
+
+test("REG-16: a drain waits for the next instance, although another namespace uses the id in between", () => {
+  const { ask, start, shown } = scene();
+  const own = start("r1-l1", { deregisterAfterMs: HOUR });
+  ask("r1-l1", { kind: "cluster-drain", ...A });
+  ask("r1-l1", { kind: "cluster-remove", ...A, ...own });
+  start("r1-l1", { namespace: "lab" });
+  expect(shown()).toEqual(["lab http://old passing"]);
+  ask("r1-l1", { kind: "cluster-remove", ...A });
+  start("r1-l1");
+  expect(shown()).toEqual(["default http://old draining"]);
+});

@@ -13,6 +13,7 @@ import type { Metrics } from "../../base/telemetry/metrics.ts";
 import {
   belongsTo,
   type ClusterId,
+  DEFAULT_NAMESPACE,
   type GroupId,
   type HubId,
   type HubIdentity,
@@ -57,6 +58,7 @@ import type { Withheld } from "./owned/maintenance-safety.ts";
 import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
 import { isLoaded, type Readiness, withoutLoad } from "./owned/owned-cluster.ts";
 import { OwnedClusters } from "./owned/owned-clusters.ts";
+import type { ClusterRegistration } from "./owned/registration.ts";
 import { RememberedRegions } from "./owned/remembered-regions.ts";
 import { SelfRecords } from "./owned/self-records.ts";
 import { SpareRecords } from "./owned/spare-records.ts";
@@ -70,6 +72,7 @@ import { StoredDeletions } from "./records/stored-deletions.ts";
 import { clusterAnswer, registryStatus } from "./requests/answers.ts";
 import { ClusterWrites, keptFor } from "./requests/cluster-writes.ts";
 import { IdempotentWrites } from "./requests/idempotent-writes.ts";
+import { idTaken } from "./requests/identity.ts";
 import { getService, listClusters, listServices } from "./requests/listing.ts";
 import type { RegistryRequest, WriteOptions } from "./requests/registry-requests.ts";
 import { usageOf } from "./usage.ts";
@@ -561,14 +564,22 @@ export class Registry {
       case "service-get":
         return getService(catalog, request.name);
       default: {
-        // An agent may return before the hub is synced. Its registration must continue the earlier record.
-        if (request.kind === "cluster-register" && !this.declared.refusal(request.cluster.clusterId))
-          this.#spares.decide(recordKeys.cluster(request.cluster.clusterId), ctx);
-        const reply = this.idempotentWrites.answer(request, ctx);
+        const reply =
+          (request.kind === "cluster-register" && this.#recall(request.cluster, ctx)) ||
+          this.idempotentWrites.answer(request, ctx);
         this.#settle(ctx);
         return reply;
       }
     }
+  }
+
+  /** An agent may return before the hub is synced. Its registration must continue the spare, unless that is not its own. */
+  #recall({ clusterId, namespace = DEFAULT_NAMESPACE }: ClusterRegistration, ctx: Context): Reply | null {
+    const before = this.#catalog.cluster(clusterId)?.record.namespace;
+    if (!this.declared.refusal(clusterId)) this.#spares.decide(recordKeys.cluster(clusterId), ctx);
+    const after = this.#catalog.cluster(clusterId)?.record.namespace;
+    // The caller's access was checked before the spare appeared.
+    return after === before || after === namespace ? null : idTaken(clusterId);
   }
 
   /** Returns the state of every hub that is known to have existed. */

@@ -119,7 +119,7 @@ async function endsWhileAbsent(
   const target = await resolveTarget(options, "operator");
   const input = { param: { id: segment(id) }, header: {} };
   const found = await call(target, ({ api }) => api.clusters[":id"].$get(input));
-  if (found.ok || found.problem.decisions_kept !== true) return false;
+  if (found.ok || (found.body as { decisions_kept?: unknown } | null)?.decisions_kept !== true) return false;
   const { ok } = await call<unknown>(target, ({ api }) => write(api.clusters[":id"], input));
   if (ok)
     print(

@@ -67,7 +67,7 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
   if (body.kind === "cluster") {
     const { namespace, declaredIn } = body;
     const registration = body.registeredAt || earlier(namespace);
-    const claim: Claim = { registration, kind: "owned", declaredIn, incarnation, hub };
+    const claim: Claim = { registration, kind: "owned", declaredIn, incarnation, hub, keptUntil: 0 };
     if (body.decisions) return entryOf(namespace, body.decisions, { claim, heldSince: body.heldSince });
     const decisions = decisionsOf({ ...body, directedAt: body.directedAt || stampAfter(below, 0) });
     // An older hub gives the id to the latest request, whatever its namespace. Two hubs would otherwise reclaim it in turn.
@@ -78,7 +78,14 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
     return new Map([...replaced, ...entryOf(namespace, decisions, { claim })]);
   }
   const kind = isEndOfLifetime(incarnation) ? "removed" : "expired";
-  const claimAt = (registration: number): Claim => ({ registration, kind, declaredIn: 0, incarnation, hub });
+  const claimAt = (registration: number): Claim => ({
+    registration,
+    kind,
+    declaredIn: 0,
+    incarnation,
+    hub,
+    keptUntil: body.removal?.keptUntil ?? 0,
+  });
   const { removal } = body;
   if (removal) return entryOf(removal.namespace, removal.decisions, { claim: claimAt(removal.registration) });
   const at = body.deletedAt;

@@ -13,6 +13,7 @@ const registers = plain({
       kind: fc.constantFrom("owned", "expired", "removed"),
       declaredIn: fc.nat(1),
       incarnation: fc.nat(2),
+      keptUntil: fc.nat(1),
       hub: fc.constantFrom("a", "b"),
     }),
   ),

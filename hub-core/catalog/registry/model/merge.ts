@@ -1,5 +1,6 @@
 /** The model of the catalog: what hubs know about one cluster id, and how they merge it. README.md explains it. */
-import type { HubId, Millis } from "../../../base/types.ts";
+import { canonical } from "../../../base/json/canonical-json.ts";
+import type { HubId, Json, Millis } from "../../../base/types.ts";
 import { type Decisions, MAX_OTHER_NAMESPACES, NO_DECISIONS } from "../../../base/wire/decisions.ts";
 
 /** A reading of the hybrid clock. */
@@ -15,6 +16,8 @@ export interface Claim {
   readonly declaredIn: number;
   readonly incarnation: number;
   readonly hub: HubId;
+  /** After a removal, a registration before this time inherits the operator's drain and window. */
+  readonly keptUntil: Millis;
 }
 
 /** What one namespace has decided about the id. */
@@ -37,7 +40,9 @@ type Rank = readonly (number | boolean | string)[];
 /** Each rank contains the whole value, so two values with the same rank are equal. */
 const RANKS = {
   claim: (c: Claim | null): Rank =>
-    c ? [c.registration, c.kind === "removed", c.declaredIn, c.incarnation, c.kind === "expired", c.hub] : [-1],
+    c
+      ? [c.registration, c.kind === "removed", c.declaredIn, c.incarnation, c.kind === "expired", c.hub, c.keptUntil]
+      : [-1],
   drain: ({ at, isOn }: Registers["drain"]): Rank => [at, isOn],
   instanceDrain: ({ registration, at, isOn }: Registers["instanceDrain"]): Rank => [registration, at, isOn],
   window: ({ at, period }: Registers["window"]): Rank => [at, period?.endsAt ?? -1, period?.startsAt ?? -1],
@@ -108,11 +113,12 @@ export function lapsed(decisions: Decisions): Decisions {
 export function decisionsIn(entry: Entry, namespace: string): Decisions {
   const { drain, instanceDrain, window } = entry.get(namespace) ?? EMPTY;
   const others = [...entry]
-    .flatMap(([other, { claim, hasLost }]) => {
+    .flatMap(([other, { claim, hasLost, drain, window }]) => {
       if (!claim || other === namespace) return [];
       // A rival is not ended here, because this namespace's record may itself turn out to have been removed.
       const isRival = claim.kind === "owned";
-      return [{ namespace: other, upTo: isRival ? 0 : claim.registration, hasLost: hasLost || isRival }];
+      const [upTo, keptUntil] = [isRival ? 0 : claim.registration, claim.keptUntil];
+      return [{ namespace: other, upTo, hasLost: hasLost || isRival, keptUntil, drain, window }];
     })
     .sort((a, b) => b.upTo - a.upTo || (a.namespace < b.namespace ? -1 : 1));
   return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES) };
@@ -121,24 +127,19 @@ export function decisionsIn(entry: Entry, namespace: string): Decisions {
 /** The inverse of `decisionsIn`. */
 export function entryOf(namespace: string, { others, ...decided }: Decisions, own: Partial<Registers> = {}): Entry {
   const entry = new Map<string, Registers>();
-  for (const { namespace: other, upTo, hasLost } of others)
-    entry.set(other, { ...EMPTY, hasLost, claim: removalAt(upTo) });
+  for (const { namespace: other, upTo, keptUntil, ...theirs } of others)
+    entry.set(other, { ...EMPTY, ...theirs, claim: removalAt(upTo, keptUntil) });
   return entry.set(namespace, { ...EMPTY, ...decided, ...own });
 }
 
 /** A removal that no hub stands for. */
-export function removalAt(registration: Stamp): Claim {
-  return { registration, kind: "removed", declaredIn: 0, incarnation: 0, hub: "" };
+export function removalAt(registration: Stamp, keptUntil: Millis = 0): Claim {
+  return { registration, kind: "removed", declaredIn: 0, incarnation: 0, hub: "", keptUntil };
 }
 
 export function isSame(a: Decisions, b: Decisions): boolean {
   const textOf = ({ drain, instanceDrain, window, others }: Decisions): string =>
-    JSON.stringify([
-      RANKS.drain(drain),
-      RANKS.instanceDrain(instanceDrain),
-      RANKS.window(window),
-      others.map(Object.values),
-    ]);
+    canonical([drain, instanceDrain, window, others] as Json);
   return a === b || textOf(a) === textOf(b);
 }
 

@@ -77,8 +77,8 @@ export interface RegistrationContext {
 export function inheritedDecisions({ claims }: Catalog, id: ClusterId, namespace: string, now: Millis): Decisions {
   const entry = claims.entry(id);
   const decisions = decisionsIn(entry, namespace);
-  const last = claims.of(id).find(({ origin }) => origin === entry.get(namespace)?.claim?.hub)?.body;
-  return last?.kind === "tombstone" && now >= (last.removal?.keptUntil ?? 0) ? lapsed(decisions) : decisions;
+  const last = entry.get(namespace)?.claim;
+  return last && last.kind !== "owned" && now >= last.keptUntil ? lapsed(decisions) : decisions;
 }
 
 /** Fills in defaults so that the timeout never exceeds the interval. */

@@ -3,7 +3,6 @@ import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
-import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { decisionsOf, heldUntil, predatesDecisions } from "../conversion/records.ts";
 import type { Catalog } from "../merged/catalog.ts";
@@ -54,7 +53,7 @@ export class ClusterWrites {
       this.#o.owned.take(view.record, ctx);
       ctx.log("info", "cluster_taken_over", { cluster_id: write.clusterId, from: view.owner });
     }
-    return this.#change(write, view.record, ctx);
+    return this.#change(write, view, ctx);
   }
 
   /** Says whether this hub applies the write as it is, or takes the cluster first. Otherwise it returns the reply. */
@@ -76,8 +75,9 @@ export class ClusterWrites {
     return parent && !catalog.directory.isGone(parent.hubId) ? redirect(parent) : unknown(write);
   }
 
-  #change(write: Change, record: ClusterRecord, ctx: Context): Reply {
+  #change(write: Change, before: ClusterView, ctx: Context): Reply {
     const { self, catalog, owned, tombstones } = this.#o;
+    const { record } = before;
     const { clusterId, namespace } = record;
     switch (write.kind) {
       case "cluster-heartbeat":
@@ -92,8 +92,9 @@ export class ClusterWrites {
         return answered(null, 204);
       default: {
         this.#decide(clusterId, namespace, (at) => decisionOf(write, at, record.registeredAt), ctx);
-        const view = catalog.cluster(clusterId);
-        return view ? answered(clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner)))) : unknown(write);
+        // The decision is published, so the answer must not be a refusal.
+        const view = catalog.cluster(clusterId) ?? before;
+        return answered(clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner))));
       }
     }
   }

@@ -54,7 +54,15 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
   const others = inherited.others.filter((other) => other.namespace !== namespace);
   // An unlimited token can move the id to another namespace.
-  if (former && former.namespace !== namespace) others.push({ namespace: former.namespace, upTo: at, hasLost: false });
+  if (former && former.namespace !== namespace)
+    others.push({
+      namespace: former.namespace,
+      upTo: at,
+      hasLost: false,
+      keptUntil: 0,
+      drain: inherited.drain,
+      window: inherited.window,
+    });
   const decisions = { ...inherited, others, ...(restored && restoredIn(inherited, restored, at)) };
   const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
   const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
