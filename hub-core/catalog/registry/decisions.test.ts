@@ -167,3 +167,16 @@ test("REG-16: a drain waits for the next instance, although another namespace us
   start("r1-l1");
   expect(shown()).toEqual(["default http://old draining"]);
 });
+
+test("REG-60: a replaced instance does not end its successor's drain at a hub that has not seen the successor", () => {
+  const { world, ask, start, shown, ownerAt } = scene();
+  const old = start("r2-l1");
+  world.cut(R2);
+  world.run(20_000);
+  const successor = start(ownerAt("r1"), { endpoints: [{ url: "http://new" }] });
+  ask("r2-l1", { kind: "cluster-drain", ...A, ...successor });
+  ask("r2-l1", { kind: "cluster-undrain", ...A, ...old });
+  world.heal(R2);
+  world.run(20_000);
+  expect(shown()).toEqual(["default http://new draining"]);
+});

@@ -3,11 +3,11 @@ import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
-import type { Decisions } from "../../../base/wire/decisions.ts";
+import { type Decisions, NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { decisionsOf, heldUntil, predatesDecisions } from "../conversion/records.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
-import { decisionsIn, type Stamp, stampAfter } from "../model/merge.ts";
+import { decisionsIn, entryOf, merge, type Stamp, stampAfter } from "../model/merge.ts";
 import type { DecisionPublisher } from "../owned/decision-publisher.ts";
 import type { DeclaredClusters } from "../owned/declared-clusters.ts";
 import { shortfalls, type Withheld } from "../owned/maintenance-safety.ts";
@@ -121,8 +121,8 @@ export class ClusterWrites {
 
   #decide(id: ClusterId, namespace: string, change: (at: Stamp) => Partial<Decisions>, ctx: Context): void {
     const entry = this.#o.catalog.claims.entry(id);
-    const decisions = { ...decisionsIn(entry, namespace), ...change(stampAfter(entry, ctx.now)) };
-    this.#o.decisions.publish(id, namespace, decisions, ctx);
+    const decided = entryOf(namespace, { ...NO_DECISIONS, ...change(stampAfter(entry, ctx.now)) });
+    this.#o.decisions.publish(id, namespace, decisionsIn(merge(entry, decided), namespace), ctx);
   }
 
   #late({ kind, clusterId, notAfter }: Change, now: Millis): Refusal | null {
