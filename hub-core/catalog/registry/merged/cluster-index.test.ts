@@ -1,7 +1,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { endOfLifetime, startOfLifetime } from "../conversion/lifetime.ts";
-import { byIncarnation, type Published as Claim } from "../conversion/records.ts";
+import { byIncarnation, type Published as Claim, tombstoneOf, withDecisions } from "../conversion/records.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
 import { ClusterIndex } from "./cluster-index.ts";
 
@@ -71,4 +72,24 @@ test("REG-15: the winner, its owner's list and what is lost equal a search of al
       }
     }),
   );
+});
+
+const removal = { namespace: "default", registration: 20, at: 20, keptUntil: 0, decisions: NO_DECISIONS };
+const stamped = (incarnation: number, registeredAt: number, decisions = NO_DECISIONS) =>
+  withDecisions(clusterRecord({ clusterId: "x", incarnation, registeredAt }), decisions);
+
+test("REG-17: a tombstone absorbs an undrain, which may concern a registration that has not arrived", () => {
+  const index = new ClusterIndex("self", () => false);
+  index.set("a", "x", stamped(2, 10, { ...NO_DECISIONS, drain: { at: 40, isOn: false } }));
+  index.set("b", "x", tombstoneOf("x", 1, removal, ""));
+  expect(Object.fromEntries(index.duties("x"))).toEqual({ a: "yield", b: "absorb" });
+});
+
+test("REG-17: the latest registration outbids a withdrawal that hides it", () => {
+  const index = new ClusterIndex("self", () => false);
+  index.set("a", "x", stamped(1, 30));
+  index.set("b", "x", tombstoneOf("x", 1, removal, ""));
+  index.set("c", "x", withdrawal("c", endOfLifetime(1) + 1).body);
+  expect(index.views.has("x")).toBe(false);
+  expect(Object.fromEntries(index.duties("x"))).toEqual({ a: "absorb" });
 });

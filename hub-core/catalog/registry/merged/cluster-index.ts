@@ -100,10 +100,10 @@ export class ClusterIndex {
     return holderOf(entry) === record.namespace && kind === "owned" && hub === "";
   }
 
-  /** Returns the merged decisions, if the winning record lacks some and could keep them. */
+  /** Returns the merged decisions, if the winning record lacks some. A tombstone keeps them for an unseen registration. */
   unabsorbed(clusterId: ClusterId): { readonly namespace: string; readonly decisions: Decisions } | undefined {
     const best = this.winner(clusterId)?.body;
-    const kept = best?.kind === "tombstone" && best.removal?.keptUntil ? best.removal : undefined;
+    const kept = best?.kind === "tombstone" ? best.removal : undefined;
     const namespace = best?.kind === "cluster" ? best.namespace : kept?.namespace;
     if (namespace === undefined) return undefined;
     const decisions = decisionsIn(this.entry(clusterId), namespace);
@@ -114,7 +114,12 @@ export class ClusterIndex {
   /** Returns what each hub must do, so that one record remains which has all decisions (REG-17). */
   duties(clusterId: ClusterId): ReadonlyMap<HubId, Duty> {
     const [best, ...beaten] = this.#disputed.get(clusterId) ?? [];
-    if (!best || beaten.length === 0 || !isClaim(best)) return NO_DUTIES;
+    if (!best || beaten.length === 0) return NO_DUTIES;
+    if (!isClaim(best)) {
+      // The record that a withdrawal announces may have been removed since. The hidden winner must then outbid it.
+      const [hidden] = winnerFirst(beaten.filter(isClaim));
+      return hidden?.body.kind === "cluster" ? new Map([[hidden.origin, "absorb"]]) : NO_DUTIES;
+    }
     const duties = new Map<HubId, Duty>();
     const lacksDecisions = this.unabsorbed(clusterId) !== undefined;
     // Older hubs compare only incarnations. If this record were withdrawn too early, they could withdraw the winner too.

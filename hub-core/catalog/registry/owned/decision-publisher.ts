@@ -25,8 +25,8 @@ const RIVAL_WAIT_MS: DurationMs = 30_000;
 
 export class DecisionPublisher {
   readonly #o: DecisionPublisherOptions;
-  /** This hub's clusters that have lost their id to another namespace. */
-  readonly #rivals = new Set<ClusterId>();
+  /** The clusters whose duty must wait, and since when. */
+  #waiting = new Map<ClusterId, Millis>();
   #reviewAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(options: DecisionPublisherOptions) {
@@ -67,16 +67,26 @@ export class DecisionPublisher {
     const { self, catalog, owned } = this.#o;
     const { claims } = catalog;
     const due = catalog.takeDue();
+    const waiting = this.#waiting;
     if (this.#reviewAt <= ctx.now) {
-      due.push(...this.#rivals);
-      this.#rivals.clear();
+      due.push(...waiting.keys());
+      this.#waiting = new Map();
       this.#reviewAt = Number.POSITIVE_INFINITY;
     }
     for (const id of due) {
-      if (!claims.duties(id).has(self.hubId) || this.#mustWait(id, ctx.now)) continue;
+      const duty = claims.duties(id).get(self.hubId);
+      const since = waiting.get(id) ?? ctx.now;
+      if (duty && this.#mustWait(id, since, ctx.now)) {
+        this.#waiting.set(id, since);
+        this.#reviewAt = Math.min(this.#reviewAt, ctx.now + RIVAL_WAIT_MS);
+        continue;
+      }
+      this.#waiting.delete(id);
+      if (!duty) continue;
       const [best, ...beaten] = claims.of(id);
       const wasOwned = owned.has(id);
-      const keeps = owned.isOwner(id) || owned.knowsBetter(id, ctx) || outlivesExpiry(owned.record(id), best?.body);
+      const keeps =
+        (wasOwned && duty === "absorb") || owned.knowsBetter(id, ctx) || outlivesExpiry(owned.record(id), best?.body);
       const lacking = claims.unabsorbed(id);
       if (keeps) owned.reclaim(id, ctx);
       else if (lacking) this.publish(id, lacking.namespace, lacking.decisions, ctx);
@@ -87,17 +97,17 @@ export class DecisionPublisher {
   }
 
   /** A registration is given up for another namespace's only when no hub can still report that one's removal. */
-  #mustWait(id: ClusterId, now: Millis): boolean {
+  #mustWait(id: ClusterId, since: Millis, now: Millis): boolean {
     const { catalog, owned } = this.#o;
+    // A withdrawal hides this hub's record, and the one that it announces gets time to arrive.
+    const kind = catalog.claims.winner(id)?.body.kind;
+    if (kind === "withdrawn" || kind === "decision") return now < since + RIVAL_WAIT_MS;
     const [own, best] = [owned.record(id), catalog.cluster(id)?.record];
     if (!own || !best?.decisions || own.namespace === best.namespace) return false;
     if (catalog.claims.entry(id).get(own.namespace)?.claim?.kind !== "owned") return false;
     const hubs = [...catalog.hubs()];
     const calmSince = Math.max(own.registeredAt, ...hubs.map(({ hubId }) => catalog.hubSince(hubId)));
-    if (now >= calmSince + RIVAL_WAIT_MS && hubs.every(({ state }) => state !== "failed")) return false;
-    this.#rivals.add(id);
-    this.#reviewAt = Math.min(this.#reviewAt, now + RIVAL_WAIT_MS);
-    return true;
+    return now < calmSince + RIVAL_WAIT_MS || hubs.some(({ state }) => state === "failed");
   }
 
   #withdraw(id: ClusterId, ctx: Context): void {
