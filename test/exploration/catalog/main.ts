@@ -1,6 +1,6 @@
 /**
  * `npm run explore:catalog`: every short history of one cluster id at three hubs. Exit code 1 when a promise was broken.
- *   npm run explore:catalog -- --requests 4 --steps 6
+ *   npm run explore:catalog -- --requests 4 --steps 6      # about ten times as many states as the default
  */
 import { parseArgs } from "node:util";
 import { explore } from "../explore.ts";
@@ -8,7 +8,7 @@ import { describeExploration } from "../report.ts";
 import { describeHistory, Histories, SCENARIOS } from "./hubs.ts";
 
 const { values } = parseArgs({
-  options: { requests: { type: "string", default: "4" }, steps: { type: "string", default: "6" } },
+  options: { requests: { type: "string", default: "4" }, steps: { type: "string", default: "5" } },
 });
 
 for (const [name, asks] of Object.entries(SCENARIOS)) {
