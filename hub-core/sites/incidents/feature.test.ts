@@ -458,6 +458,8 @@ test("INC-8, INC-10: the evidence and the decisions outlast restarts, 89 days an
   lab.register("west", "web-west", { services: [{ name: "web", version: "2.0.0" }] });
   lab.register("west", "spare");
   lab.register("west", "unrelated", { services: [{ name: "api" }] });
+  // A registration can be stamped a few milliseconds late (REG-60).
+  lab.world.run(10);
   for (const clusterId of ["spare", "unrelated"]) lab.do("west", { kind: "cluster-drain", clusterId });
   lab.dead.add("web-west");
   lab.world.run(3_000);
