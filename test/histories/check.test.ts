@@ -88,7 +88,7 @@ test("a drain after an operator's removal may be lost only if its hub showed the
   expect(judge(steps("a2"), shown(2))).toEqual(["drain lost"]);
 });
 
-test("a cluster that all hubs knew is not displaced, even if its owner is told", () => {
+test("a cluster that all hubs knew is not displaced, even if its namespace gets id_taken", () => {
   const kinds = judge([register(1), lab(register(2)), TOLD], inLab(2), { skewMs: 0, agreedAt: [5] });
   expect(kinds).toEqual(["changed by another namespace", "lost cluster"]);
 });

@@ -1,4 +1,4 @@
-/** What the callers of one cluster id sent and received. Times are in milliseconds, on the callers' common clock. */
+/** The requests and answers about one cluster id. Times are in milliseconds, on the callers' common clock. */
 
 export interface Request {
   readonly kind: "register" | "heartbeat" | "drain" | "undrain" | "window" | "end-window" | "remove";

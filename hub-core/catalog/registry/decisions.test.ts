@@ -18,7 +18,7 @@ function scene() {
     world.run(1_000);
     return { ifRegistration: (reply.ok && (reply.value as { registration: number }).registration) || 0 };
   };
-  /** What the running hubs show, once if all agree. */
+  /** Returns the distinct views of the cluster among the running hubs. */
   const shown = () => {
     const records = [...world.nodes.values()].flatMap(({ up, registry }) =>
       up ? [registry.catalog.cluster("a")?.record] : [],

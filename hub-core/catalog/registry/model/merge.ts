@@ -20,7 +20,7 @@ export interface Claim {
   readonly keptUntil: Millis;
 }
 
-/** What one namespace has decided about the id. */
+/** The registers of one cluster id in one namespace. */
 export interface Registers extends Omit<Decisions, "others"> {
   readonly claim: Claim | null;
   /** The stamp of the namespace's first registration. */
