@@ -32,6 +32,7 @@ import {
   union,
 } from "./codec.ts";
 import { decisions, period } from "./decisions.ts";
+import { startOfLifetime } from "./lifetime.ts";
 import { type Carried, coreKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 import {
@@ -358,7 +359,7 @@ const decisionRecord = coreKind({
   recovery: "republish",
   fields: {
     clusterId: id,
-    /** The record also stands for a withdrawal with this incarnation. */
+    /** The highest incarnation that the writer knew. Only a record with a higher one can take the decisions over. */
     incarnation: uint,
     namespace: id,
     /** The last registration that the writer knew. The removal of an earlier one does not end the decisions. */
@@ -599,7 +600,7 @@ export const recordBody: Codec<RecordBody> = {
   write: (w, body) => {
     // An older hub would take the callers' time for a report, and apply it to other services.
     const firstVersion = body.kind === "latency" && body.callers > 0 ? EVIDENCE_SINCE : rulesOf(body).since;
-    const incarnation = body.kind === "decision" ? body.incarnation : 0;
+    const incarnation = body.kind === "decision" ? startOfLifetime(body.incarnation) : 0;
     if (w.version < firstVersion) coreBody.write(w, { kind: "withdrawn", incarnation });
     else if (body.kind === "carried") body.of.codec.write(w, body.record);
     else coreBody.write(w, body);

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { endOfLifetime } from "./lifetime.ts";
+import { endOfLifetime } from "../../../base/wire/lifetime.ts";
 
 test("REG-60: a removal outranks every change of owner of that lifetime, before or after it, known or not", () => {
   fc.assert(

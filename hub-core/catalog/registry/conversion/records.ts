@@ -7,6 +7,7 @@ import { AGENT_LEAVES } from "../../../base/time/agent-silence.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type HubId, type Millis } from "../../../base/types.ts";
 import type { ClusterDecision, ClusterRecord, ClusterTombstone, Withdrawal } from "../../../base/wire/catalog.ts";
 import { type Decisions, isUndecided, NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import { endOfLifetime, isEndOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { DECISIONS_SINCE } from "../../../base/wire/versions.ts";
 import {
   type Claim,
@@ -20,7 +21,6 @@ import {
   removalAt,
   stampAfter,
 } from "../model/merge.ts";
-import { endOfLifetime, isEndOfLifetime } from "./lifetime.ts";
 
 /** One hub's record about a cluster. */
 export interface Published {
@@ -32,9 +32,11 @@ export type Removal = NonNullable<ClusterTombstone["removal"]>;
 
 const KIND_ORDER = { tombstone: 3, cluster: 2, decision: 1, withdrawn: 0 } as const;
 
-/** The order in which older hubs rank records, lowest first. */
+/** The order in which older hubs rank records, lowest first. They receive a decision as a withdrawal. */
 export function byIncarnation({ origin: a, body: x }: Published, { origin: b, body: y }: Published): number {
-  return x.incarnation - y.incarnation || KIND_ORDER[x.kind] - KIND_ORDER[y.kind] || (a > b ? 1 : a < b ? -1 : 0);
+  const of = ({ kind, incarnation }: Published["body"]): number =>
+    kind === "decision" ? startOfLifetime(incarnation) : incarnation;
+  return of(x) - of(y) || KIND_ORDER[x.kind] - KIND_ORDER[y.kind] || (a > b ? 1 : a < b ? -1 : 0);
 }
 
 /** True if the hub neither reads nor forwards separate decisions. */

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
-import { endOfLifetime, startOfLifetime } from "../conversion/lifetime.ts";
+import { endOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { byIncarnation, type Published as Claim, tombstoneOf, withDecisions } from "../conversion/records.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
 import { ClusterIndex } from "./cluster-index.ts";
@@ -92,4 +92,22 @@ test("REG-17: the latest registration outbids a withdrawal that hides it", () =>
   index.set("c", "x", withdrawal("c", endOfLifetime(1) + 1).body);
   expect(index.views.has("x")).toBe(false);
   expect(Object.fromEntries(index.duties("x"))).toEqual({ a: "absorb" });
+});
+
+test("REG-17: a decision yields only to a record above all that its writer knew, because an equal one may have yielded", () => {
+  const decisions = { ...NO_DECISIONS, drain: { at: 40, isOn: true } };
+  const index = new ClusterIndex("self", () => false);
+  index.set("a", "x", stamped(5, 10, decisions));
+  index.set("b", "x", {
+    kind: "decision",
+    clusterId: "x",
+    incarnation: 5,
+    namespace: "default",
+    registration: 10,
+    decisions,
+  });
+  expect(index.views.get("x")?.owner).toBe("a");
+  expect(Object.fromEntries(index.duties("x"))).toEqual({ a: "absorb" });
+  index.set("a", "x", stamped(6, 10, decisions));
+  expect(Object.fromEntries(index.duties("x"))).toEqual({ b: "yield" });
 });

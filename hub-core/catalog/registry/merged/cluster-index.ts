@@ -7,8 +7,8 @@ import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId } from "../../../base/types.ts";
 import type { ClusterDecision, ClusterRecord, ClusterTombstone } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
+import { endOfLifetime } from "../../../base/wire/lifetime.ts";
 import { IdLists } from "../../view/id-lists.ts";
-import { endOfLifetime } from "../conversion/lifetime.ts";
 import {
   byIncarnation,
   decisionsOf,
@@ -122,8 +122,12 @@ export class ClusterIndex {
     }
     const duties = new Map<HubId, Duty>();
     const lacksDecisions = this.unabsorbed(clusterId) !== undefined;
-    // Older hubs compare only incarnations. If this record were withdrawn too early, they could withdraw the winner too.
-    const isAbove = (other: Published): boolean => best.body.kind === "cluster" && byIncarnation(other, best) > 0;
+    // Decisions only ever pass to a higher incarnation. Two hubs could otherwise each yield to the other's outdated record.
+    const isAbove = (other: Published): boolean =>
+      best.body.kind === "cluster" &&
+      (other.body.kind === "decision"
+        ? other.body.incarnation >= best.body.incarnation
+        : byIncarnation(other, best) > 0);
     if (lacksDecisions || beaten.some(isAbove)) duties.set(best.origin, "absorb");
     for (const other of beaten) {
       const { body } = other;
@@ -131,7 +135,7 @@ export class ClusterIndex {
         !lacksDecisions &&
         ((best.body.kind === "cluster" && best.body.namespace === decision.namespace) ||
           hasEnded(decision, this.entry(clusterId)));
-      if (body.kind === "cluster" ? !isAbove(other) : body.kind === "decision" && isAbsorbed(body))
+      if (!isAbove(other) && (body.kind === "cluster" || (body.kind === "decision" && isAbsorbed(body))))
         duties.set(other.origin, "yield");
     }
     return duties;

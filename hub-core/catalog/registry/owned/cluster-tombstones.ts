@@ -11,7 +11,7 @@ import { hash32 } from "../../../base/random.ts";
 import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
-import { isEndOfLifetime } from "../conversion/lifetime.ts";
+import { isEndOfLifetime } from "../../../base/wire/lifetime.ts";
 import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
 import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";

@@ -3,7 +3,7 @@ import type { Context } from "../../../base/machine/outbox.ts";
 import type { ClusterId, DurationMs, HubIdentity, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
-import { isEndOfLifetime, startOfLifetime } from "../conversion/lifetime.ts";
+import { isEndOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { type Published, predatesDecisions, withDecisions } from "../conversion/records.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
@@ -52,7 +52,7 @@ export class DecisionPublisher {
       const whole = own?.registeredAt === best.registeredAt ? own : formAt(self, owner) === "whole" ? best : undefined;
       if (whole) return owned.take(withDecisions(whole, decisions), ctx);
     }
-    const incarnation = startOfLifetime(best?.incarnation ?? 0);
+    const incarnation = catalog.claims.highestIncarnation(clusterId);
     const registration = entry.get(namespace)?.claim?.registration ?? 0;
     const body = { kind: "decision", clusterId, incarnation, namespace, registration, decisions } as const;
     log.publish({ key: recordKeys.cluster(clusterId), body, priority: "urgent", expiresAt: null, durable: true }, ctx);
