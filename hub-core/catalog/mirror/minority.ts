@@ -33,13 +33,13 @@ function inMinoritySince(
 
 /** Keeps the result of `inMinoritySince` until a hub changes, because every heartbeat asks for it. */
 export class Majority {
-  readonly #catalog: CatalogView & { readonly hubsVersion: number };
+  readonly #catalog: CatalogView & { readonly changes: { readonly hubs: number } };
   readonly #self: HubIdentity;
   readonly #removed: () => ReadonlySet<RegionId>;
   #known: { readonly version: number; readonly removed: object; readonly since: Millis | null } | null = null;
 
   constructor(
-    catalog: CatalogView & { readonly hubsVersion: number },
+    catalog: CatalogView & { readonly changes: { readonly hubs: number } },
     self: HubIdentity,
     removed: () => ReadonlySet<RegionId>,
   ) {
@@ -49,7 +49,7 @@ export class Majority {
   }
 
   get lostSince(): Millis | null {
-    const [version, removed] = [this.#catalog.hubsVersion, this.#removed()];
+    const [version, removed] = [this.#catalog.changes.hubs, this.#removed()];
     if (this.#known?.version !== version || this.#known.removed !== removed)
       this.#known = { version, removed, since: inMinoritySince(this.#catalog, this.#self, removed) };
     return this.#known.since;

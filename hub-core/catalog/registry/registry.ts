@@ -3,20 +3,17 @@
  */
 
 import type { Ejection } from "../../base/checks/endpoints.ts";
-import { type HubConfig, isNode } from "../../base/config/hub-config.ts";
+import { isNode } from "../../base/config/hub-config.ts";
 import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
-import type { CheckOutcome, Context, Notice, StoredOutcome, StoredRecord } from "../../base/machine/outbox.ts";
+import type { CheckOutcome, Context, Notice } from "../../base/machine/outbox.ts";
 import { adviceOn } from "../../base/machine/tombstones.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
-import type { Random } from "../../base/random.ts";
-import type { Metrics } from "../../base/telemetry/metrics.ts";
 import {
   belongsTo,
   type ClusterId,
   DEFAULT_NAMESPACE,
   type GroupId,
   type HubId,
-  type HubIdentity,
   type Millis,
   type RegionId,
   unreachable,
@@ -27,19 +24,17 @@ import {
   type Leadership,
   type MemberState,
   type RecordBody,
-  type Rumor,
   type RumorStore,
   recordKeys,
   type SummaryRecord,
 } from "../../base/wire/catalog.ts";
-import type { FeatureRecord, Priority, RecordChange, RecordKind } from "../../base/wire/record-kind.ts";
+import type { FeatureRecord, Priority, RecordKind } from "../../base/wire/record-kind.ts";
 import { Adoption } from "./handover/adoption.ts";
-import { AssignmentReceiver } from "./handover/assignment-receiver.ts";
-import { Evacuation } from "./handover/evacuation.ts";
+import { acceptAssignment } from "./handover/assignment-receiver.ts";
 import { HandBack } from "./handover/hand-back.ts";
 import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
 import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
-import { maxRecordsPerOrigin, maxTombstones, maxWithdrawals } from "./limits.ts";
+import { MAX_IDEMPOTENCY_KEYS, MAX_ORIGINS, maxRecordsPerOrigin } from "./limits.ts";
 import { Catalog } from "./merged/catalog.ts";
 import { claimsAbroad, type Defeat, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
 import { RegionOutlines } from "./merged/outlines.ts";
@@ -47,17 +42,17 @@ import { isChangingOwner } from "./merged/owner-change.ts";
 import { formAt, isSource, storeFor } from "./merged/store-view.ts";
 import { Upkeep } from "./merged/upkeep.ts";
 import { stampAfter } from "./model/merge.ts";
-import { type Assign, type Assigned, Assignments, type Relayed } from "./owned/assignments.ts";
+import { type Assign, type Assigned, Assignments } from "./owned/assignments.ts";
 import { ClusterTombstones } from "./owned/cluster-tombstones.ts";
 import { Compaction } from "./owned/compaction.ts";
 import { DecisionPublisher } from "./owned/decision-publisher.ts";
 import { DeclaredClusters } from "./owned/declared-clusters.ts";
-import type { UsedToken } from "./owned/expiring-token.ts";
+import { expiringTokenOf, type UsedToken } from "./owned/expiring-token.ts";
 import { LogRecovery } from "./owned/log-recovery.ts";
-import type { Withheld } from "./owned/maintenance-safety.ts";
 import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
-import { isLoaded, type Readiness, withoutLoad } from "./owned/owned-cluster.ts";
+import { type Readiness, withoutLoad } from "./owned/owned-cluster.ts";
 import { OwnedClusters } from "./owned/owned-clusters.ts";
+import type { RegistryOptions, Uses } from "./owned/parts.ts";
 import type { ClusterRegistration } from "./owned/registration.ts";
 import { RememberedRegions } from "./owned/remembered-regions.ts";
 import { SelfRecords } from "./owned/self-records.ts";
@@ -67,56 +62,16 @@ import { AuditRecords } from "./records/audit-records.ts";
 import { Confirmations } from "./records/confirmations.ts";
 import { type LatencyShortage, OwnLog, readStoredLog } from "./records/own-log.ts";
 import { RecordStore } from "./records/record-store.ts";
-import type { StateReader } from "./records/state-reader.ts";
 import { StoredDeletions } from "./records/stored-deletions.ts";
 import { clusterAnswer, registryStatus } from "./requests/answers.ts";
 import { ClusterWrites, keptFor } from "./requests/cluster-writes.ts";
-import { IdempotentWrites } from "./requests/idempotent-writes.ts";
+import { IdempotentWrites } from "./requests/idempotency.ts";
 import { idTaken } from "./requests/identity.ts";
 import { getService, listClusters, listServices } from "./requests/listing.ts";
 import type { RegistryRequest, WriteOptions } from "./requests/registry-requests.ts";
-import { usageOf } from "./usage.ts";
-
-export interface RegistryOptions {
-  readonly self: HubIdentity;
-  readonly incarnation: number;
-  readonly replica: number;
-  /** Sequence numbers below this may have been used before the restart. */
-  readonly seqCeiling: number;
-  readonly firstStartedAt: Millis;
-  /** This hub's stored records, by key. */
-  readonly storedRecords: ReadonlyMap<string, StoredRecord>;
-  readonly storedOutcomes: ReadonlyMap<string, StoredOutcome>;
-  readonly config: HubConfig;
-  /** The hubs that the configuration and storage name. */
-  readonly configured: readonly HubIdentity[];
-  /** The hubs that shared a group with this one before its start, and had not left. */
-  readonly formerPeers: readonly HubIdentity[];
-  readonly softwareVersion: string;
-  /** Set if the hub's links use an older version than its build has. */
-  readonly protocolVersion?: number | undefined;
-  readonly random: Random;
-  readonly metrics: Metrics;
-  /** Receives the records of eventual keys. */
-  readonly states: StateReader;
-  readonly withheld?: Withheld;
-  /** The kinds of record that the hub carries for features, whether or not it runs them. */
-  readonly records: readonly RecordKind[];
-  /** Called for each change to a record of those kinds, including this hub's own. */
-  recordChanged?(change: RecordChange): void;
-  isStorageFull?(): boolean;
-  readonly relay?: Relayed;
-  /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
-  reserveSeq(upTo: number): void;
-}
-
-/** Time for a child to reconnect after its parent restarts. */
-const CHILD_GRACE_MS = 10_000;
-/** Anti-entropy rounds during which a hub that lost its log requests it from its peers. */
-const RECOVERY_ROUNDS = 3;
 
 export class Registry {
-  readonly #o: RegistryOptions;
+  readonly #o: Uses<"store" | "log" | "owned" | "assignments" | "draining"> & RegistryOptions;
   readonly #catalog: Catalog;
   readonly #store: RecordStore;
   readonly outlines: RegionOutlines;
@@ -129,36 +84,29 @@ export class Registry {
   readonly confirmations: Confirmations;
   readonly pastDeletions: StoredDeletions | null;
   readonly declared: DeclaredClusters;
+  readonly idempotentWrites: IdempotentWrites;
   readonly #tombstones: ClusterTombstones;
   readonly #decisions: DecisionPublisher;
   readonly #compaction: Compaction;
-  readonly #assignments: Assignments;
   readonly #opinions: OpinionExchange;
   readonly #adoption: Adoption;
   readonly #handBack: HandBack;
-  readonly #evacuation: Evacuation;
-  readonly #assignmentReceiver: AssignmentReceiver;
   readonly #hubStatePublisher: HubStatePublisher;
   readonly #orphanProber: OrphanRegionProber;
   readonly #upkeep: Upkeep;
-  readonly idempotentWrites: IdempotentWrites;
+  readonly #writes: ClusterWrites;
   readonly #recovery: LogRecovery;
   readonly #spares: SpareRecords;
-  readonly #stored: readonly Rumor[];
-  readonly #unreadable: readonly string[];
   #seenDirectory = -1;
 
   constructor(options: RegistryOptions) {
-    this.#o = options;
-    const { self, incarnation, config, metrics, random } = options;
-    const catalog = new Catalog(self, incarnation);
-    this.#catalog = catalog;
+    const { self, config, metrics } = options;
+    const catalog = new Catalog(self, options.incarnation);
     const store = new RecordStore({
+      ...options,
       self: self.hubId,
       maxRecordsPerOrigin: maxRecordsPerOrigin(config, options.records),
-      records: options.records,
-      metrics,
-      skipsDetailsOf: (origin) => outlines.skipsDetailsOf(origin),
+      skipsDetailsOf: (origin) => this.outlines.skipsDetailsOf(origin),
       listener: {
         changed: (...change) => this.#changed(...change),
         echoed: (rumor, now) => this.#recovery.echoed(rumor, now),
@@ -166,143 +114,68 @@ export class Registry {
         remembered: () => this.#recovery.remembered(),
       },
     });
-    this.#store = store;
-    const outlines: RegionOutlines = new RegionOutlines(self, config.seeds, store, catalog);
-    this.outlines = outlines;
-    const lacksDetails = (): boolean => outlines.lacksDetails;
-    const log = new OwnLog({
-      self: self.hubId,
+    const outlines = new RegionOutlines(self, config.seeds, store, catalog);
+    const log = new OwnLog({ ...options, self: self.hubId, store, evicted: (now) => this.#compaction.hasten(now) });
+    [this.#catalog, this.#store, this.outlines, this.#log] = [catalog, store, outlines, log];
+    const shared = {
+      ...options,
+      catalog,
       store,
-      seqCeiling: options.seqCeiling,
-      firstStartedAt: options.firstStartedAt,
-      maxTombstones: maxTombstones(config),
-      maxWithdrawals: maxWithdrawals(config),
-      metrics,
-      reserveSeq: (upTo) => options.reserveSeq(upTo),
-      evicted: (now) => this.#compaction.hasten(now),
-    });
-    this.#log = log;
-    this.regions = new RememberedRegions(self, catalog.directory, log);
+      outlines,
+      log,
+      succession: new Succession({ ...options, catalog }),
+      assignments: new Assignments(self, catalog.directory, metrics, options.relay),
+      draining: () => this.draining,
+      hasLogOf: (hub: HubId) => this.hasLogOf(hub),
+    };
+    this.regions = new RememberedRegions(shared);
     this.audits = new AuditRecords(store, log);
     this.pastDeletions = isNode(config) ? new StoredDeletions(self.hubId, options.storedRecords) : null;
-    const succession = new Succession(self, catalog);
     this.confirmations = new Confirmations({
       self: self.hubId,
       census: () => this.census(),
-      holders: () => [tombstones, options.states.tombstones],
+      holders: () => [this.#tombstones, options.states.tombstones],
       leanness: (hub) => (!isLean(catalog.hub(hub)) ? "full" : outlines.isAbroad(hub) ? "lean-abroad" : "lean-here"),
       hasLogToReport: (hub) => this.hasLogOf(hub, recordKeys.stateGraves),
       publish: (report, ctx) => this.publish(recordKeys.stateGraves, report, "bulk", null, ctx),
     });
-    const tombstones: ClusterTombstones = new ClusterTombstones({
-      self: self.hubId,
-      config: config.registry,
-      catalog,
-      log,
-      succession,
+    this.#tombstones = new ClusterTombstones({
+      ...shared,
       confirmer: this.confirmations,
       past: this.pastDeletions,
-      drop: (id, now) => owned.drop(id, now),
+      drop: (id, now) => this.#owned.drop(id, now),
       offerOf: (record) => this.declared.offerOf(record),
-      isAbroad: (hub) => outlines.isAbroad(hub),
     });
-    this.#tombstones = tombstones;
-    this.#opinions = new OpinionExchange({ self, catalog, metrics, nextHop: (to) => this.#assignments.nextHop(to) });
-    const owned = new OwnedClusters({
-      config,
-      log,
-      catalog,
-      tombstones,
+    this.#opinions = new OpinionExchange(shared);
+    this.#owned = new OwnedClusters({
+      ...shared,
+      tombstones: this.#tombstones,
       opinions: this.#opinions,
-      random,
-      metrics,
       counted: (now) => this.selfRecords.counted(now),
       spilling: () => this.#summarized()?.spilling,
     });
-    this.#owned = owned;
-    this.selfRecords = new SelfRecords({ ...options, catalog, log, owned, lacksDetails });
-    this.#compaction = new Compaction({ log, owned, firstStartedAt: options.firstStartedAt });
-    const assignments = new Assignments(self, catalog.directory, metrics, options.relay);
-    this.#assignments = assignments;
-    const draining = () => this.selfRecords.draining;
-    this.#adoption = new Adoption({ self, config, catalog, owned, assignments, succession, metrics, draining });
-    this.#handBack = new HandBack({ self, config, catalog, owned, assignments });
-    this.#evacuation = new Evacuation({ self, catalog, owned, assignments, metrics, draining });
-    this.#assignmentReceiver = new AssignmentReceiver({ self, catalog, owned, assignments, metrics, draining });
-    const { adoptAfterMs, tombstoneTtlMs } = config.registry;
-    this.#hubStatePublisher = new HubStatePublisher({
-      self,
-      catalog,
-      log,
-      succession,
-      configured: options.configured,
-      formerPeers: options.formerPeers,
-      childGraceMs: adoptAfterMs + CHILD_GRACE_MS,
-    });
-    const decisions = new DecisionPublisher({ self, catalog, log, owned, tombstones, withdrawnTtlMs: tombstoneTtlMs });
-    this.#decisions = decisions;
-    this.#orphanProber = new OrphanRegionProber({
-      self,
-      catalog,
-      log,
-      succession,
-      pauseToleranceMs: config.membership.pauseToleranceMs,
-      refutationMs: config.network.restMs,
-      withdrawnTtlMs: tombstoneTtlMs,
-    });
-    this.#upkeep = new Upkeep({ self: self.hubId, config, store, catalog, log });
-    const recoveryMs = RECOVERY_ROUNDS * config.gossip.antiEntropyIntervalMs;
-    this.#recovery = new LogRecovery({
-      ...options,
-      log,
-      store,
-      owned,
-      withdrawnTtlMs: tombstoneTtlMs,
-      recoveryMs,
-      compaction: this.#compaction,
-    });
-    const declared = new DeclaredClusters({
-      self,
-      config,
-      catalog,
-      owned,
-      tombstones,
-      assignments,
-      draining,
-      lacksDetails,
-      hasLogOf: (hub) => this.hasLogOf(hub),
-    });
-    this.declared = declared;
-    this.#spares = new SpareRecords({
-      ...options,
-      isNode: isNode(config),
-      store,
-      catalog,
-      log,
-      owned,
-      declared,
-      decisions,
-      tombstones,
-      hasLogOf: (hub) => this.hasLogOf(hub),
-    });
-    const { withheld } = options;
-    const writes = new ClusterWrites({
-      self,
-      config,
-      catalog,
-      owned,
-      declared,
-      decisions,
-      tombstones,
-      metrics,
-      draining,
-      withheld,
-    });
-    this.idempotentWrites = new IdempotentWrites({ catalog, writes, storedOutcomes: options.storedOutcomes });
-    [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId, store.kinds);
+    const parts = { ...shared, tombstones: this.#tombstones, owned: this.#owned };
+    this.#o = parts;
+    this.selfRecords = new SelfRecords(parts);
+    this.#compaction = new Compaction(parts);
+    this.#adoption = new Adoption(parts);
+    this.#handBack = new HandBack(parts);
+    this.#hubStatePublisher = new HubStatePublisher(parts);
+    this.#orphanProber = new OrphanRegionProber(parts);
+    this.#upkeep = new Upkeep(parts);
+    this.#recovery = new LogRecovery({ ...parts, compaction: this.#compaction });
+    this.#decisions = new DecisionPublisher(parts);
+    this.declared = new DeclaredClusters(parts);
+    const all = { ...parts, decisions: this.#decisions, declared: this.declared };
+    this.#spares = new SpareRecords(all);
+    this.#writes = new ClusterWrites(all);
+    this.idempotentWrites = new IdempotentWrites(options.storedOutcomes, (hub) => catalog.directory.isGone(hub));
   }
 
-  get catalog(): CatalogView & Pick<Catalog, "contested" | "hubsVersion" | "presenceVersion"> {
+  get catalog(): CatalogView & {
+    readonly contested: ReadonlySet<ClusterId>;
+    readonly changes: Readonly<Catalog["changes"]>;
+  } {
     return this.#catalog;
   }
 
@@ -354,16 +227,6 @@ export class Registry {
     );
   }
 
-  get hasContests(): boolean {
-    return this.#catalog.contested.size > 0;
-  }
-
-  /** Increases whenever `unseenDefeats` may have grown. */
-  get defeatsVersion(): number {
-    const catalog = this.#catalog;
-    return catalog.contestsVersion + catalog.hubsVersion;
-  }
-
   /** Runs `act` with a catalog that has these claims too. The hub first yields or reclaims the clusters that it has lost. */
   borrow(claims: LentClaims, ctx: Context, act?: () => void): void {
     const lacking = claims.filter(({ origin, key }) => isClusterKey(key) && !this.#store.newest(origin, key));
@@ -376,7 +239,7 @@ export class Registry {
 
   /** Undefined unless this hub owns the cluster. */
   readiness(id: ClusterId, now: Millis): Readiness | undefined {
-    return this.#owned.readiness(id, now);
+    return this.#owned.cluster(id)?.readiness(now);
   }
 
   /** Replaces the ejections in the records of this hub's clusters. */
@@ -386,7 +249,10 @@ export class Registry {
 
   /** Call after an accepted request of the cluster's agent. */
   tokenUsed(id: ClusterId, used: UsedToken, ctx: Context): void {
-    this.#owned.tokenUsed(id, used, ctx);
+    const record = this.#owned.record(id);
+    const expiringToken = record ? expiringTokenOf(record, used, ctx.now) : null;
+    if (expiringToken?.expiresAt !== record?.expiringToken?.expiresAt)
+      this.#owned.republish(id, ctx, { expiringToken });
   }
 
   /** The used fraction of the quota to which this kind counts. */
@@ -406,18 +272,17 @@ export class Registry {
     const { self, incarnation } = this.#o;
     this.#catalog.directory.setMember(self, incarnation, "alive", now);
     this.#log.begin(now);
-    const withoutLoads = this.#stored.map((rumor) =>
+    const [stored, unreadable] = readStoredLog(this.#o.storedRecords, self.hubId, this.#store.kinds);
+    const withoutLoads = stored.map((rumor) =>
       rumor.body.kind === "cluster" ? { ...rumor, body: withoutLoad(rumor.body) } : rumor,
     );
-    this.#log.restore(withoutLoads, this.#unreadable, ctx);
+    this.#log.restore(withoutLoads, unreadable, ctx);
     this.selfRecords.start(ctx);
-    for (const { body } of this.#stored) {
-      if (body.kind === "cluster") this.#owned.restore(withoutLoad(body), isLoaded(body), ctx);
-    }
+    for (const { body } of stored) if (body.kind === "cluster") this.#owned.restore(body, ctx);
     this.#tombstones.start(ctx);
     this.#compaction.start(now);
     const { diskSince = 0 } = this.#o.config;
-    const hasBooted = this.#stored.some(({ body }) => body.kind === "hub" && body.startedAt < diskSince);
+    const hasBooted = stored.some(({ body }) => body.kind === "hub" && body.startedAt < diskSince);
     if (isNode(this.#o.config)) this.#compaction.repeat(hasBooted, now);
     // Peers have the new log by now, so their requests would not start the interrupted recovery again.
     if (this.#compaction.isHeld) this.#recovery.remembered();
@@ -481,7 +346,7 @@ export class Registry {
 
   /** True while this draining hub is still handing clusters to other hubs. */
   get evacuates(): boolean {
-    return this.#evacuation.isUnderWay;
+    return this.#adoption.evacuates;
   }
 
   /** Call after gossip has added records to the store. */
@@ -503,16 +368,16 @@ export class Registry {
   receive(_from: HubId, message: Assign | Assigned | OpinionRequest | Opinion, ctx: Context): void {
     if (message.to !== this.#o.self.hubId) {
       const next = { ...message, hops: message.hops + 1 };
-      if (next.kind === "assign" || next.kind === "assigned") this.#assignments.forward(next, ctx);
+      if (next.kind === "assign" || next.kind === "assigned") this.#o.assignments.forward(next, ctx);
       else this.#opinions.forward(next, ctx);
       return;
     }
     switch (message.kind) {
       case "assign":
-        this.#assignmentReceiver.accept(message, ctx);
+        acceptAssignment(message, this.#o, ctx);
         break;
       case "assigned": {
-        const taken = this.#assignments.answered(message, ctx.now);
+        const taken = this.#o.assignments.answered(message, ctx.now);
         this.#o.metrics.count("registry_clusters_assigned_total", taken.length);
         break;
       }
@@ -529,12 +394,7 @@ export class Registry {
   request(request: RegistryRequest, ctx: Context): Reply {
     const reply = this.#answer(request, ctx);
     if (reply.ok || reply.problem.code !== "cluster_unknown" || !("clusterId" in request)) return reply;
-    const records = {
-      catalog: this.#catalog,
-      store: this.#store,
-      withdrawnTtlMs: this.#o.config.registry.tombstoneTtlMs,
-    };
-    if (!isChangingOwner(request.clusterId, records, ctx.now)) return reply;
+    if (!isChangingOwner(request.clusterId, this.#o, ctx.now)) return reply;
     return refused(404, "cluster_unknown", reply.problem.detail, { changing_owner: true });
   }
 
@@ -551,7 +411,7 @@ export class Registry {
         if (view) return answered(clusterAnswer(view, now, formAt(this.#o.self, catalog.hub(view.owner))));
         const kept = this.keptFor(request.clusterId, now) === undefined ? undefined : { decisions_kept: true };
         const unknown = refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`, kept);
-        return this.idempotentWrites.whereSent(request.clusterId, now) ?? unknown;
+        return this.#writes.whereSent(request.clusterId, now) ?? unknown;
       }
       case "hub-remove": {
         const reply = this.once(request, () => this.#hubStatePublisher.remove(request.hubId, ctx), ctx);
@@ -566,7 +426,7 @@ export class Registry {
       default: {
         const reply =
           (request.kind === "cluster-register" && this.#recall(request.cluster, ctx)) ||
-          this.idempotentWrites.answer(request, ctx);
+          this.once(request, () => this.#writes.answer(request, ctx), ctx);
         this.#settle(ctx);
         return reply;
       }
@@ -609,7 +469,7 @@ export class Registry {
     return awaited.failed.length > 0 ? adviceOn(awaited) : null;
   }
 
-  /** Runs `act` at most once per idempotency key. Used for writes outside the registry. */
+  /** Runs `act` at most once per idempotency key. */
   once(write: WriteOptions, act: () => Reply, ctx: Context): Reply {
     return this.idempotentWrites.once(write, act, ctx);
   }
@@ -639,11 +499,10 @@ export class Registry {
       this.outlines.nextDeadline(),
       this.#owned.nextDeadline(),
       this.selfRecords.nextDeadline(),
-      this.#assignments.nextDeadline(),
+      this.#o.assignments.nextDeadline(),
       this.#adoption.nextDeadline(),
       Math.max(this.declared.nextDeadline(), this.#recovery.expectedUntil),
       this.#handBack.nextDeadline(),
-      this.#evacuation.nextDeadline(),
       this.#hubStatePublisher.nextDeadline(),
       this.#orphanProber.nextDeadline(),
       this.#upkeep.nextDeadline(),
@@ -656,11 +515,10 @@ export class Registry {
   tick(ctx: Context): void {
     if (this.#recovery.tick(ctx)) this.selfRecords.republish(ctx);
     this.#owned.tick(ctx);
-    this.#assignments.tick(ctx);
+    this.#o.assignments.tick(ctx);
     this.#adoption.tick(ctx);
     if (ctx.now >= this.#recovery.expectedUntil) this.declared.tick(ctx);
     this.#handBack.tick(ctx);
-    this.#evacuation.tick(ctx);
     this.#hubStatePublisher.tick(ctx);
     this.#orphanProber.tick(ctx);
     this.#tombstones.tick(ctx.now);
@@ -676,6 +534,7 @@ export class Registry {
   status() {
     const catalog = this.#catalog;
     const summarized = this.#summarized();
+    const { catalogQuota, stateQuota, auditQuota, origins } = this.#store;
     return {
       catalog: {
         hubs: [...catalog.hubs()].length,
@@ -685,12 +544,18 @@ export class Registry {
         version: catalog.version,
         clusters_waiting_for_room: this.#adoption.waiting,
       },
-      limits: usageOf({
-        owned: this.#owned,
-        store: this.#store,
-        tombstones: this.#tombstones,
-        idempotentWrites: this.idempotentWrites,
-      }),
+      limits: {
+        clusters: { used: this.#owned.size, max: this.#owned.capacity },
+        records: catalogQuota.usage.records,
+        record_bytes: catalogQuota.usage.bytes,
+        unconfirmed_removals: this.#tombstones.usage,
+        state_records: stateQuota.usage.records,
+        state_bytes: stateQuota.usage.bytes,
+        audit_records: auditQuota.usage.records,
+        audit_bytes: auditQuota.usage.bytes,
+        origins: { used: origins, max: MAX_ORIGINS },
+        idempotency_keys: { used: this.idempotentWrites.keys, max: MAX_IDEMPOTENCY_KEYS },
+      },
     };
   }
 
@@ -737,7 +602,6 @@ export class Registry {
     this.#adoption.review(now);
     this.declared.review(now);
     this.#handBack.review(now);
-    this.#evacuation.review(now);
     this.selfRecords.review(ctx);
   }
 }

@@ -127,9 +127,10 @@ export class Claims {
   #tellLosers(ctx: StepContext): void {
     const { now } = ctx;
     const { lean, registry } = this.#hub;
-    if (registry.defeatsVersion !== this.#seenDefeats) {
-      this.#seenDefeats = registry.defeatsVersion;
-      if (registry.hasContests) this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + TELL_SPACING_MS));
+    const { changes, contested } = registry.catalog;
+    if (changes.contests + changes.hubs !== this.#seenDefeats) {
+      this.#seenDefeats = changes.contests + changes.hubs;
+      if (contested.size > 0) this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + TELL_SPACING_MS));
     }
     if (this.#tellAt > now) return;
     const before = this.#told;

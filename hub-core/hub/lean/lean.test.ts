@@ -546,11 +546,11 @@ test("LEAN-11: a canary takes its steps although the lean hubs do not see its cl
 test("LEAN-11: no lean hub is asked for a second opinion", () => {
   const { world, hub, register } = planet();
   register("east", "far");
-  const { self, metrics, registry } = hub("east");
+  const { self, config, metrics, registry } = hub("east");
   const catalog = registry.catalog as Catalog;
   // Without a next hop, the exchange tries every candidate.
   const nextHop = vi.fn((_to: string) => null);
-  const exchange = new OpinionExchange({ self, catalog, metrics, nextHop });
+  const exchange = new OpinionExchange({ self, config, catalog, metrics, assignments: { nextHop } as never });
   const record = catalog.cluster("far")?.record as ClusterRecord;
   world.act("east", (_, ctx) => exchange.ask(record, { url: "https://far.example.com", timeoutMs: 1_000 }, null, ctx));
   expect(nextHop.mock.calls.flat()).toEqual(["west", "w1", "w2"]);
@@ -575,9 +575,9 @@ test("LEAN-2: a lean hub forgets a hub that has left, although it never saw anot
 test("REG-24: a hub's new number of clusters makes no other hub review all hubs", () => {
   const { world, hub, register } = planet();
   const { catalog } = hub("w3").registry;
-  const before = [catalog.hubsVersion, catalog.presenceVersion];
+  const before = [catalog.changes.hubs, catalog.changes.presence];
   register("east", "far");
   world.run(1_000);
   expect(catalog.hub("east")?.record?.clusters).toBe(1);
-  expect([catalog.hubsVersion, catalog.presenceVersion]).toEqual(before);
+  expect([catalog.changes.hubs, catalog.changes.presence]).toEqual(before);
 });

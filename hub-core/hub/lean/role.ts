@@ -86,7 +86,7 @@ export class LeanRole {
     const { actingCoordinator, catchUp, registry, self } = this.#hub;
     if (this.#locals.length === 0 && self.tier !== "local") return false;
     if (this.#askAt <= ctx.now) this.#ask(ctx);
-    const inputs = [registry.catalog.presenceVersion, catchUp.done(ctx.now), actingCoordinator.group];
+    const inputs = [registry.catalog.changes.presence, catchUp.done(ctx.now), actingCoordinator.group];
     if (this.#changeAt > ctx.now && inputs.every((input, index) => input === this.#seen[index])) return false;
     this.#seen = inputs;
     const need = this.#need();

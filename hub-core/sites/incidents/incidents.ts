@@ -266,7 +266,7 @@ export class Incidents {
     if (body.kind === "hub" && notice.from !== null) {
       // The version stays the same if a hub's record changes only its number of clusters.
       const seen = this.#seenHubs;
-      this.#seenHubs = this.#hub.registry.catalog.hubsVersion;
+      this.#seenHubs = this.#hub.registry.catalog.changes.hubs;
       return this.#seenHubs !== seen;
     }
     // The other hubs read clusters only for their alarms about visitors.

@@ -23,8 +23,8 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   {
     name: "brings nothing of its region up as a stand-in",
     file: "hub-core/catalog/registry/merged/store-view.ts",
-    find: 'return this.#provenance(origin) === "own-region";',
-    replace: 'return this.#provenance(origin) === "unknown";',
+    find: 'boolean => provenance(origin) === "own-region";',
+    replace: 'boolean => provenance(origin) === "unknown";',
     scenario: lost(),
     withinSeeds: 6,
   },

@@ -12,18 +12,18 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   {
     name: "discards its clusters after a stop of more than a day",
     file: `${REGISTRY}/registry.ts`,
-    find: 'if (body.kind === "cluster") this.#owned.restore(withoutLoad(body), isLoaded(body), ctx);',
-    replace: `if (body.kind === "cluster" && now - body.updatedAt > 86_400_000) this.#owned.release(body.clusterId, ctx);
-      else if (body.kind === "cluster") this.#owned.restore(withoutLoad(body), isLoaded(body), ctx);`,
+    find: 'if (body.kind === "cluster") this.#owned.restore(body, ctx);',
+    replace: `if (body.kind === "cluster" && now - body.updatedAt > 86_400_000) this.#log.withdraw(recordKeys.cluster(body.clusterId), ctx);
+      else if (body.kind === "cluster") this.#owned.restore(body, ctx);`,
     scenario: lasting("long-stop"),
     withinSeeds: 8,
   },
   {
     name: "discards its eventual keys after a stop of more than a day",
     file: `${REGISTRY}/registry.ts`,
-    find: "const withoutLoads = this.#stored.map((rumor) =>",
-    replace: `const wasAway = this.#stored.some(({ body }) => body.kind === "hub" && now - body.startedAt > 86_400_000);
-    const withoutLoads = this.#stored.filter(({ key }) => !wasAway || !isStateKey(key)).map((rumor) =>`,
+    find: "const withoutLoads = stored.map((rumor) =>",
+    replace: `const wasAway = stored.some(({ body }) => body.kind === "hub" && now - body.startedAt > 86_400_000);
+    const withoutLoads = stored.filter(({ key }) => !wasAway || !isStateKey(key)).map((rumor) =>`,
     scenario: lasting("long-stop"),
     withinSeeds: 8,
   },

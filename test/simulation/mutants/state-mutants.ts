@@ -99,8 +99,8 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a retry with the same Idempotency-Key again",
-    file: "hub-core/catalog/registry/requests/idempotent-writes.ts",
-    find: "const reply = act();\n    this.#idempotency.record(write, reply, ctx);",
+    file: "hub-core/catalog/registry/requests/idempotency.ts",
+    find: "const reply = act();\n    this.#record(write, reply, ctx);",
     replace: "const reply = act();",
     scenario: written("freeze,slow-hub", "--minutes", "3"),
     withinSeeds: 8,

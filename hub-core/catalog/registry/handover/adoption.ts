@@ -1,153 +1,134 @@
 /**
- * Reassigns the clusters of a failed or departed hub to the nearest reachable hub with free capacity. Clusters move in
- * small batches to avoid a burst. A cluster that fits nowhere stays unchecked and is retried.
+ * Finds new owners for the clusters of a hub that has failed or left, and for this hub's own while it drains. Clusters move
+ * in small batches to avoid a burst. A cluster that fits nowhere stays where it is and is retried.
  */
-import type { HubConfig } from "../../../base/config/hub-config.ts";
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { Metrics } from "../../../base/telemetry/metrics.ts";
-import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import type { HubId, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import { MAX_ASSIGNED } from "../../../base/wire/registry-messages.ts";
-import type { Catalog } from "../merged/catalog.ts";
-import type { Assignments } from "../owned/assignments.ts";
-import type { OwnedClusters } from "../owned/owned-clusters.ts";
-import { newOwnerOf } from "../owned/placement.ts";
-import type { Succession } from "../owned/succession.ts";
+import type { Uses } from "../owned/parts.ts";
+import { hasRoom, nearestIn } from "../owned/placement.ts";
 
-export interface AdoptionOptions {
-  readonly self: HubIdentity;
-  readonly config: HubConfig;
-  readonly catalog: Catalog;
-  readonly owned: OwnedClusters;
-  readonly assignments: Assignments;
-  readonly succession: Succession;
-  readonly metrics: Metrics;
-  /** This hub takes no clusters while it drains. */
-  draining(): boolean;
-}
+type Options = Uses<"owned" | "assignments" | "succession" | "draining">;
+/** The clusters that the current batch offers to each hub. */
+type Offers = Map<HubId, ClusterRecord[]>;
 
 const BATCH_INTERVAL_MS = 100;
 /** Retry interval while all hubs are full or offers are still unanswered. */
 const RETRY_MS = 1_000;
 
 export class Adoption {
-  readonly #o: AdoptionOptions;
-  #seenOrphans = 0;
-  #seenHubs = 0;
+  /** Number of orphaned clusters for which no hub had capacity in the last attempt. */
+  waiting = 0;
+  readonly #o: Options;
+  #seenCatalog = 0;
+  #seenOwned = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   #lastBatchAt: Millis = Number.NEGATIVE_INFINITY;
-  #waiting = 0;
+  /** True if the last attempt found no hub for any cluster. */
+  #isStuck = false;
 
-  constructor(options: AdoptionOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
-  /** Number of clusters for which no hub had capacity in the last attempt. */
-  get waiting(): number {
-    return this.#waiting;
+  /** True while this draining hub is still handing clusters to other hubs. It checks them until their new records arrive. */
+  get evacuates(): boolean {
+    const { self, catalog, assignments, draining } = this.#o;
+    return draining() && catalog.claims.ownedBy(self.hubId).some((id) => assignments.isPending(id) || !this.#isStuck);
   }
 
   nextDeadline(): Millis {
     return this.#wakeAt;
   }
 
-  /**
-   * Schedules the next adoptions. Call after every catalog change. Returns quickly if no hub or orphaned cluster has
-   * changed.
-   */
+  /** Call after every catalog change. Returns quickly if no hub, and no cluster that must move, has changed. */
   review(now: Millis): void {
-    const { orphansVersion, hubsVersion } = this.#o.catalog;
-    if (orphansVersion === this.#seenOrphans && hubsVersion === this.#seenHubs) return;
-    this.#seenOrphans = orphansVersion;
-    this.#seenHubs = hubsVersion;
+    const { orphans, hubs } = this.#o.catalog.changes;
+    const ownedVersion = this.#o.draining() ? this.#o.owned.changes : -1;
+    if (orphans + hubs === this.#seenCatalog && ownedVersion === this.#seenOwned) return;
+    [this.#seenCatalog, this.#seenOwned] = [orphans + hubs, ownedVersion];
     this.#plan(now);
   }
 
   tick(ctx: Context): void {
     const { now } = ctx;
     if (this.#wakeAt > now) return;
-    if (now < this.#lastBatchAt + BATCH_INTERVAL_MS) {
-      this.#wakeAt = this.#lastBatchAt + BATCH_INTERVAL_MS;
-      return;
-    }
-    const orphans = this.#orphans(now);
+    this.#wakeAt = this.#lastBatchAt + BATCH_INTERVAL_MS;
+    if (this.#wakeAt > now) return;
     this.#lastBatchAt = now;
-    const left = this.#place(orphans, ctx);
-    if (left === "more") this.#wakeAt = now + BATCH_INTERVAL_MS;
-    else if (left === "waiting") this.#wakeAt = now + RETRY_MS;
-    else this.#plan(now);
-  }
-
-  /** Schedules the next tick for the time at which a dead hub's clusters become due for adoption. */
-  #plan(now: Millis): void {
-    let next = Number.POSITIVE_INFINITY;
-    for (const { hub, dueAt } of this.#dead()) {
-      const open = this.#o.catalog.claims.ownedBy(hub.hubId).some((id) => !this.#o.assignments.isPending(id));
-      next = Math.min(next, Math.max(dueAt, now + (open ? 0 : RETRY_MS)));
-    }
-    this.#wakeAt = next;
-  }
-
-  /** Yields the dead hubs whose clusters this hub must reassign. A hub that left on purpose gets no grace period. */
-  *#dead(): IterableIterator<{ hub: HubView; dueAt: Millis }> {
-    const { catalog, succession, config } = this.#o;
-    const gone = [...catalog.claims.owners()].filter((owner) => catalog.directory.isGone(owner));
-    for (const owner of gone.sort()) {
-      const hub = catalog.hub(owner);
-      if (!hub || !succession.decidesFor(hub)) continue;
-      const wait = hub.state === "left" ? 0 : config.registry.adoptAfterMs;
-      yield { hub, dueAt: catalog.silentSince(owner) + wait };
-    }
-  }
-
-  #orphans(now: Millis): { readonly owner: HubView; readonly record: ClusterRecord }[] {
-    const { catalog, assignments } = this.#o;
-    const orphans: { owner: HubView; record: ClusterRecord }[] = [];
-    for (const { hub, dueAt } of this.#dead()) {
-      if (dueAt > now) continue;
-      for (const id of catalog.claims.ownedBy(hub.hubId).toSorted()) {
-        const record = catalog.cluster(id)?.record;
-        if (record && !assignments.isPending(id)) orphans.push({ owner: hub, record });
-      }
-    }
-    return orphans;
-  }
-
-  #place(
-    orphans: readonly { readonly owner: HubView; readonly record: ClusterRecord }[],
-    ctx: Context,
-  ): "none" | "more" | "waiting" {
     const { self, owned, assignments, metrics } = this.#o;
-    const offers = new Map<HubId, ClusterRecord[]>();
+    const [due, offers] = [this.#due(now), new Map() as Offers];
     const batch = Math.min(MAX_ASSIGNED, assignments.room);
-    let placed = 0;
-    let homeless = 0;
-    for (const { owner, record } of orphans) {
+    let [tried, placed] = [0, 0];
+    this.waiting = 0;
+    for (const { owner, record } of due) {
       if (placed >= batch) break;
-      const hasRoomHere = this.#hasRoomHere() && !owned.hasRivalOf(record);
-      const target = newOwnerOf(record, owner.region, this.#o, offers, hasRoomHere, ctx.now);
-      if (!target) {
-        homeless += 1;
+      tried += 1;
+      const isOwn = owner.hubId === self.hubId;
+      const to = this.#newOwnerOf(record, owner, offers, now)?.hubId;
+      if (to === undefined) {
+        if (!isOwn) this.waiting += 1;
         continue;
       }
       placed += 1;
-      if (target.hubId === self.hubId) {
+      if (to === self.hubId) {
         owned.take(record, ctx);
         metrics.count("registry_clusters_adopted_total");
-      } else {
-        offers.set(target.hubId, [...(offers.get(target.hubId) ?? []), record]);
-      }
-      ctx.log("info", "cluster_assigned", { cluster_id: record.clusterId, from: owner.hubId, to: target.hubId });
+      } else offers.set(to, [...(offers.get(to) ?? []), record]);
+      if (isOwn) metrics.count("registry_clusters_evacuated_total");
+      else ctx.log("info", "cluster_assigned", { cluster_id: record.clusterId, from: owner.hubId, to });
     }
     for (const [hub, records] of offers) assignments.offer("adoption", hub, records, ctx);
-    this.#waiting = homeless;
-    if (homeless > 0) metrics.count("registry_adoptions_without_room_total", homeless);
-    if (placed > 0 && orphans.length > placed + homeless) return "more";
-    return orphans.length > placed ? "waiting" : "none";
+    if (this.waiting > 0) metrics.count("registry_adoptions_without_room_total", this.waiting);
+    this.#isStuck = tried > 0 && placed === 0;
+    if (due.length === placed) this.#plan(now);
+    else this.#wakeAt = now + (placed > 0 && due.length > tried ? BATCH_INTERVAL_MS : RETRY_MS);
   }
 
-  #hasRoomHere(): boolean {
-    return this.#o.owned.hasRoom && !this.#o.draining();
+  /** Schedules the next tick for the time at which a hub's clusters become due. */
+  #plan(now: Millis): void {
+    this.#wakeAt = Number.POSITIVE_INFINITY;
+    for (const { owner, dueAt } of this.#formerOwners()) {
+      const open = this.#o.catalog.claims.ownedBy(owner.hubId).some((id) => !this.#o.assignments.isPending(id));
+      this.#wakeAt = Math.min(this.#wakeAt, Math.max(dueAt, now + (open ? 0 : RETRY_MS)));
+    }
+  }
+
+  /** Yields the hubs whose clusters this hub must reassign. Only a hub that has failed gets a grace period. */
+  *#formerOwners(): IterableIterator<{ owner: HubView; dueAt: Millis }> {
+    const { self, catalog, succession, config, draining } = this.#o;
+    const mustGive = (hub: HubId): boolean => (hub === self.hubId ? draining() : catalog.directory.isGone(hub));
+    for (const hubId of [...catalog.claims.owners()].filter(mustGive).sort()) {
+      const owner = catalog.hub(hubId);
+      if (!owner || (hubId !== self.hubId && !succession.decidesFor(owner))) continue;
+      yield {
+        owner,
+        dueAt: catalog.silentSince(hubId) + (owner.state === "failed" ? config.registry.adoptAfterMs : 0),
+      };
+    }
+  }
+
+  #due(now: Millis): { readonly owner: HubView; readonly record: ClusterRecord }[] {
+    const { catalog, assignments } = this.#o;
+    return [...this.#formerOwners()].flatMap(({ owner, dueAt }) =>
+      (dueAt > now ? [] : catalog.claims.ownedBy(owner.hubId).toSorted()).flatMap((id) => {
+        const record = catalog.cluster(id)?.record;
+        return record && !assignments.isPending(id) ? [{ owner, record }] : [];
+      }),
+    );
+  }
+
+  /** Returns the nearest reachable hub with free capacity, preferably in the former owner's region. */
+  #newOwnerOf(record: ClusterRecord, { region }: HubView, offers: Offers, now: Millis): HubView | undefined {
+    const { self, catalog, owned, assignments, draining } = this.#o;
+    const isOpen = (hub: HubView): boolean => {
+      const { hubId } = hub;
+      if (hubId === self.hubId) return owned.hasRoom && !draining() && !owned.hasRivalOf(record);
+      const promised = assignments.promisedTo(hubId) + (offers.get(hubId)?.length ?? 0);
+      return catalog.directory.isMember(hubId) && hasRoom(hub, promised) && !assignments.avoids(hubId, now);
+    };
+    return nearestIn(region, [...catalog.hubs()].filter(isOpen), record.coordinates);
   }
 }

@@ -2,23 +2,15 @@
  * Returns adopted clusters to their home hub, or to another hub of their region if the home hub cannot take them. The
  * rate is limited, so that a recovering region is not flooded.
  */
-import type { HubConfig } from "../../../base/config/hub-config.ts";
+
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
-import type { Catalog } from "../merged/catalog.ts";
-import type { Assignments } from "../owned/assignments.ts";
-import type { OwnedClusters } from "../owned/owned-clusters.ts";
+import type { Uses } from "../owned/parts.ts";
 import { hasRoom, nearestFirst } from "../owned/placement.ts";
 
-export interface HandBackOptions {
-  readonly self: HubIdentity;
-  readonly config: HubConfig;
-  readonly catalog: Catalog;
-  readonly owned: OwnedClusters;
-  readonly assignments: Assignments;
-}
+type Options = Uses<"owned" | "assignments">;
 
 /** A recovered hub must stay alive for this long before it gets clusters back. */
 const STABLE_MS: DurationMs = 5_000;
@@ -33,7 +25,7 @@ const BATCH_INTERVAL_MS = 1_000;
 type Belonging = Pick<ClusterRecord, "homeHub" | "region">;
 
 export class HandBack {
-  readonly #o: HandBackOptions;
+  readonly #o: Options;
   #seenHubs = -1;
   #seenRoom = -1;
   #seenOwned = -1;
@@ -42,7 +34,7 @@ export class HandBack {
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   #lastBatchAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(options: HandBackOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
@@ -53,11 +45,11 @@ export class HandBack {
   review(now: Millis): void {
     const { catalog, owned } = this.#o;
     const hasSameHubs = this.#hasGuests
-      ? catalog.roomVersion === this.#seenRoom
-      : catalog.hubsVersion === this.#seenHubs;
+      ? catalog.changes.room === this.#seenRoom
+      : catalog.changes.hubs === this.#seenHubs;
     if (hasSameHubs && owned.changes === this.#seenOwned) return;
-    this.#seenHubs = catalog.hubsVersion;
-    this.#seenRoom = catalog.roomVersion;
+    this.#seenHubs = catalog.changes.hubs;
+    this.#seenRoom = catalog.changes.room;
     this.#seenOwned = owned.changes;
     this.#plan(now);
   }

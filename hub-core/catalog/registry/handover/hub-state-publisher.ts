@@ -2,43 +2,36 @@
  * Publishes the states of a group's members from its coordinator to the rest of the federation. Suspicions stay within
  * the group. A hub without a published state is assumed to be alive.
  */
+
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Reply, refused } from "../../../base/problem.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import type { HubId, Millis } from "../../../base/types.ts";
 import { type HubStateRecord, isGone, recordKeys } from "../../../base/wire/catalog.ts";
-import type { Catalog } from "../merged/catalog.ts";
-import type { Succession } from "../owned/succession.ts";
+import type { Uses } from "../owned/parts.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { RegistryAnswers } from "../requests/answers.ts";
 
-export interface HubStatePublisherOptions {
-  readonly self: HubIdentity;
-  readonly catalog: Catalog;
-  readonly log: OwnLog;
-  readonly succession: Succession;
-  /** The hubs that the configuration and storage name. */
-  readonly configured: readonly HubIdentity[];
-  /** The hubs that shared a group with this one before its start, and had not left. */
-  readonly formerPeers: readonly HubIdentity[];
-  /** Time after our start within which a known child must rejoin before it is published as failed. */
-  readonly childGraceMs: DurationMs;
-}
+type Options = Uses<"log" | "succession" | "configured" | "formerPeers">;
+
+/** Time for a child to reconnect after its parent restarts. */
+const CHILD_GRACE_MS = 10_000;
 
 export class HubStatePublisher {
-  readonly #o: HubStatePublisherOptions;
-  #startedAt: Millis = Number.POSITIVE_INFINITY;
+  readonly #o: Options;
+  /** A known child that has not rejoined by this time is published as failed. */
+  #graceEndsAt: Millis = Number.POSITIVE_INFINITY;
   #seenHubs = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   /** When the former peers that have not returned count as failed. */
   #rollCallAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(options: HubStatePublisherOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
   start(now: Millis): void {
-    this.#startedAt = now;
-    if (this.#o.formerPeers.length > 0) this.#rollCallAt = now + this.#o.childGraceMs;
+    this.#graceEndsAt = now + this.#o.config.registry.adoptAfterMs + CHILD_GRACE_MS;
+    if (this.#o.formerPeers.length > 0) this.#rollCallAt = this.#graceEndsAt;
   }
 
   nextDeadline(): Millis {
@@ -48,8 +41,8 @@ export class HubStatePublisher {
   /** Publishes the member states that have changed. Call whenever a hub changes in the catalog. */
   review(ctx: Context): void {
     const { catalog } = this.#o;
-    if (catalog.hubsVersion === this.#seenHubs) return;
-    this.#seenHubs = catalog.hubsVersion;
+    if (catalog.changes.hubs === this.#seenHubs) return;
+    this.#seenHubs = catalog.changes.hubs;
     this.#publishAll(ctx);
   }
 
@@ -93,9 +86,8 @@ export class HubStatePublisher {
       }
       if (view.state === "left") continue;
       // The child is known from before our restart and has not rejoined the group since.
-      const dueAt = this.#startedAt + this.#o.childGraceMs;
-      if (ctx.now >= dueAt) this.#publish(hubId, view.incarnation, "failed", ctx);
-      else this.#wakeAt = Math.min(this.#wakeAt, dueAt);
+      if (ctx.now >= this.#graceEndsAt) this.#publish(hubId, view.incarnation, "failed", ctx);
+      else this.#wakeAt = this.#graceEndsAt;
     }
   }
 

@@ -3,29 +3,15 @@
  * global hub does this. Probing starts while the regional hub is suspected, but the results apply only once it has
  * failed. A hub counts as failed after two refused dials, or after being silent for the pause tolerance.
  */
+
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import type { HubId, Millis } from "../../../base/types.ts";
 import { isGone, recordKeys } from "../../../base/wire/catalog.ts";
-import type { Catalog } from "../merged/catalog.ts";
-import type { Succession } from "../owned/succession.ts";
-import type { OwnLog } from "../records/own-log.ts";
+import type { Uses } from "../owned/parts.ts";
 import { publishedStateOf, publishHubState } from "./hub-state-publisher.ts";
 
-export interface OrphanRegionProberOptions {
-  readonly self: HubIdentity;
-  readonly catalog: Catalog;
-  readonly log: OwnLog;
-  readonly succession: Succession;
-  /** How long a hub may stay silent. Two consecutive probes fit into this time. */
-  readonly pauseToleranceMs: DurationMs;
-  /**
-   * Delay of the first probe while the regional hub is only suspected. Hibernating hubs have few connections for their
-   * requests. Probing a whole region would delay this hub's own traffic, and it would be suspected next.
-   */
-  readonly refutationMs: DurationMs;
-  readonly withdrawnTtlMs: DurationMs;
-}
+type Options = Uses<"log" | "succession">;
 
 interface Probes {
   misses: number;
@@ -48,11 +34,11 @@ const MISSES_TO_FAIL = 2;
 const REFUSED_WITHIN_MS = 1_000;
 
 export class OrphanRegionProber {
-  readonly #o: OrphanRegionProberOptions;
+  readonly #o: Options;
   readonly #probes = new Map<HubId, Probes>();
   #seenHubs = -1;
 
-  constructor(options: OrphanRegionProberOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
@@ -65,11 +51,13 @@ export class OrphanRegionProber {
   /** Updates the set of hubs to probe and withdraws obsolete reports. Call after every change to a hub's view. */
   review(ctx: Context): void {
     const { catalog } = this.#o;
-    if (catalog.hubsVersion === this.#seenHubs) return;
-    this.#seenHubs = catalog.hubsVersion;
+    if (catalog.changes.hubs === this.#seenHubs) return;
+    this.#seenHubs = catalog.changes.hubs;
     const orphans = this.#orphans();
     for (const [hubId, parent] of orphans) {
-      const firstAt = isGone(parent.state) ? ctx.now : ctx.now + this.#o.refutationMs;
+      // Hibernating hubs have few connections. Probing a whole region on a mere suspicion would delay this hub's own
+      // traffic, and it would be suspected next.
+      const firstAt = isGone(parent.state) ? ctx.now : ctx.now + this.#o.config.network.restMs;
       const planned = this.#probes.get(hubId);
       if (planned && planned.startedAt <= firstAt) continue;
       this.#probes.set(hubId, { ...NO_MISSES, startedAt: firstAt, nextAt: firstAt });
@@ -100,7 +88,8 @@ export class OrphanRegionProber {
     if (!probes?.underWay || !view) return;
     probes.underWay = false;
     if (answered) Object.assign(probes, NO_MISSES);
-    else this.#missed(probes, now);
+    else probes.misses += 1;
+    probes.silent ||= !answered && now - probes.startedAt >= REFUSED_WITHIN_MS;
     const settled = answered || this.#isGone(probes, now);
     probes.nextAt = now + (settled ? PROBE_INTERVAL_MS : probes.silent ? 0 : RETRY_MS);
     if (!settled) return;
@@ -114,17 +103,12 @@ export class OrphanRegionProber {
     probes.underWay = true;
     probes.startedAt = now;
     probes.missingSince ??= now;
-    probes.nextAt = now + this.#o.pauseToleranceMs / MISSES_TO_FAIL;
-  }
-
-  #missed(probes: Probes, now: Millis): void {
-    probes.misses += 1;
-    if (now - probes.startedAt >= REFUSED_WITHIN_MS) probes.silent = true;
+    probes.nextAt = now + this.#o.config.membership.pauseToleranceMs / MISSES_TO_FAIL;
   }
 
   #isGone({ misses, silent, missingSince }: Probes, now: Millis): boolean {
     if (misses < MISSES_TO_FAIL || missingSince === null) return false;
-    return !silent || now - missingSince >= this.#o.pauseToleranceMs;
+    return !silent || now - missingSince >= this.#o.config.membership.pauseToleranceMs;
   }
 
   /** Returns the local hubs of the orphaned regions for which this hub is responsible, each with its parent. */
@@ -148,7 +132,7 @@ export class OrphanRegionProber {
 
   /** Withdraws our reports about hubs whose region has a coordinator again. */
   #withdrawReports(orphans: ReadonlyMap<HubId, HubView>, ctx: Context): void {
-    const { self, catalog, log, withdrawnTtlMs } = this.#o;
+    const { self, catalog, log } = this.#o;
     // `HubStatePublisher` would publish the report on a failed acting coordinator again, and so on without end.
     const failed = catalog.directory
       .guests()
@@ -163,12 +147,7 @@ export class OrphanRegionProber {
       const coordinator = catalog.directory.coordinatorOf(parent);
       // Keep the report if the region has no coordinator, or if we are its coordinator.
       if (coordinator === null || coordinator.hubId === self.hubId) continue;
-      const key = recordKeys.hubState(body.hubId);
-      const expiresAt = ctx.now + withdrawnTtlMs;
-      log.publish(
-        { key, body: { kind: "withdrawn", incarnation: 0 }, priority: "normal", expiresAt, durable: true },
-        ctx,
-      );
+      log.withdraw(recordKeys.hubState(body.hubId), ctx);
     }
   }
 }

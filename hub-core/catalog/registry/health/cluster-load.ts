@@ -3,10 +3,17 @@ import type { DurationMs, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, loadAsCarried } from "../../../base/wire/catalog.ts";
 import { LEAST_DEMAND, OVERFLOW_UP_TO, OWN_UP_TO, partKept } from "../../view/fullness.ts";
 
-export interface LoadReport {
+export interface HeartbeatReport {
   readonly load?: number | undefined;
   readonly inFlight?: number | undefined;
-  readonly services?: Readonly<Record<string, { readonly load?: number | undefined }>> | undefined;
+  readonly services?: Readonly<Record<string, ServiceReport>> | undefined;
+  readonly failingEndpoints?: readonly string[] | undefined;
+}
+
+type ServiceReport = { readonly load?: number | undefined; readonly healthy?: boolean | undefined };
+
+export function reportOn(name: string, { services = {} }: HeartbeatReport): ServiceReport {
+  return (Object.hasOwn(services, name) && services[name]) || {};
 }
 
 type Loads = Pick<ClusterRecord, "load" | "inFlight" | "services">;
@@ -42,11 +49,12 @@ export class ClusterLoad {
     }));
   }
 
-  report({ load, inFlight, services = {} }: LoadReport, now: Millis): void {
+  report(report: HeartbeatReport, now: Millis): void {
+    const { load, inFlight } = report;
     if (load !== undefined) this.#load = this.#full.filter(load, now);
     this.#inFlight = inFlight ?? this.#inFlight;
     for (const service of this.#services) {
-      const reported = Object.hasOwn(services, service.name) ? services[service.name]?.load : undefined;
+      const reported = reportOn(service.name, report).load;
       if (reported !== undefined) service.load = service.full.filter(reported, now);
     }
   }

@@ -45,6 +45,21 @@ const LATENCY_PREFIX = recordKeys.latency("", "").slice(0, -1);
 export class Catalog implements CatalogView {
   readonly claims: ClusterIndex;
   readonly directory: HubDirectory;
+  /** The clusters for which some hub has a duty. */
+  readonly contested = new Set<ClusterId>();
+  /** Each counter increases with one kind of change, so that a component can skip its work after the others. */
+  readonly changes = {
+    /** Any change to a hub, except its number of clusters, which changes far more often. */
+    hubs: 0,
+    /** A hub may have gained or lost room for clusters. */
+    room: 0,
+    /** A hub has joined, left, failed or moved, or has changed its protocol version or role. */
+    presence: 0,
+    /** A cluster may have lost its owner. */
+    orphans: 0,
+    /** A hub may have got a duty. */
+    contests: 0,
+  };
   readonly #self: HubId;
   readonly #services = new ServiceIndex();
   readonly #views: ClusterIndex["views"];
@@ -53,20 +68,14 @@ export class Catalog implements CatalogView {
   readonly #summaries = new Map<HubId, SummaryRecord>();
   /** The clusters for which this hub has a duty (see `ClusterIndex.duties`). */
   readonly #due = new Set<ClusterId>();
-  readonly #contested = new Set<ClusterId>();
   /** When a hub that counts as gone last took a cluster back. */
   readonly #reclaimedAt = new Map<HubId, Millis>();
-  #contestsVersion = 0;
   readonly #journal: ChangeJournal<ClusterId>;
   /** Each hub's view as of its last change to `networkVersion`. */
   readonly #nodes = new Map<HubId, HubView>();
   #version: number;
   #networkVersion = 0;
   #changedAt: Millis = 0;
-  #hubsVersion = 0;
-  #countsVersion = 0;
-  #presenceVersion = 0;
-  #orphansVersion = 0;
   #sortedIds: readonly ClusterId[] | null = null;
 
   /** The version is derived from the incarnation, so it keeps increasing across restarts. */
@@ -78,8 +87,9 @@ export class Catalog implements CatalogView {
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, this.#version);
     this.directory = new HubDirectory(self, incarnation, (hubId) => {
       this.#version += 1;
-      this.#hubsVersion += 1;
-      if (this.directory.isGone(hubId)) this.#orphansVersion += 1;
+      this.changes.hubs += 1;
+      this.changes.room += 1;
+      if (this.directory.isGone(hubId)) this.changes.orphans += 1;
       this.#reviewNode(hubId);
     });
   }
@@ -100,39 +110,9 @@ export class Catalog implements CatalogView {
     return this.#changedAt;
   }
 
-  /** Increases when a hub may have gained or lost room for clusters. */
-  get roomVersion(): number {
-    return this.#hubsVersion + this.#countsVersion;
-  }
-
-  /** Increases with every change to a hub, except its number of clusters, which changes far more often. */
-  get hubsVersion(): number {
-    return this.#hubsVersion;
-  }
-
-  /** Increases when a hub joins, leaves, fails, moves, or changes its protocol version or role, but not for the much more frequent load updates. */
-  get presenceVersion(): number {
-    return this.#presenceVersion;
-  }
-
-  /** Increases whenever a cluster may have lost its owner. */
-  get orphansVersion(): number {
-    return this.#orphansVersion;
-  }
-
   /** Returns since when nothing has shown that a hub which is gone may still run. */
   silentSince(hub: HubId): Millis {
     return Math.max(this.directory.changedAt(hub), this.#reclaimedAt.get(hub) ?? 0);
-  }
-
-  /** The clusters for which some hub has a duty. */
-  get contested(): ReadonlySet<ClusterId> {
-    return this.#contested;
-  }
-
-  /** Increases whenever a hub may have got a duty. */
-  get contestsVersion(): number {
-    return this.#contestsVersion;
   }
 
   get clusterCount(): number {
@@ -215,7 +195,7 @@ export class Catalog implements CatalogView {
     if (body === null || body.kind === "withdrawn") return this.#removed(origin, key, body, now);
     switch (body.kind) {
       case "hub":
-        if (this.directory.recount(origin, body)) this.#countsVersion += 1;
+        if (this.directory.recount(origin, body)) this.changes.room += 1;
         else this.directory.setRecord(origin, body, now);
         return this.#touched(body.startedAt, now);
       case "cluster":
@@ -272,9 +252,9 @@ export class Catalog implements CatalogView {
     const duties = this.claims.duties(clusterId);
     if (duties.has(this.#self)) this.#due.add(clusterId);
     else this.#due.delete(clusterId);
-    if (duties.size > 0) this.#contested.add(clusterId);
-    else this.#contested.delete(clusterId);
-    if (duties.size > 0) this.#contestsVersion += 1;
+    if (duties.size > 0) this.contested.add(clusterId);
+    else this.contested.delete(clusterId);
+    if (duties.size > 0) this.changes.contests += 1;
     if (!hasChanged) return;
     if (held && held.owner !== origin && this.#views.get(clusterId)?.owner === origin && this.directory.isGone(origin))
       this.#reclaimedAt.set(origin, now);
@@ -286,7 +266,7 @@ export class Catalog implements CatalogView {
     const view = this.#views.get(clusterId);
     this.#services.replace(clusterId, held?.record, view?.record);
     if (!held !== !view) this.#sortedIds = null;
-    if (view && this.directory.isGone(view.owner)) this.#orphansVersion += 1;
+    if (view && this.directory.isGone(view.owner)) this.changes.orphans += 1;
     this.#journal.add(this.#version, clusterId);
   }
 
@@ -294,7 +274,7 @@ export class Catalog implements CatalogView {
     const view = this.directory.view(hubId);
     if (sameNode(this.#nodes.get(hubId), view)) return;
     this.#networkVersion += 1;
-    this.#presenceVersion += 1;
+    this.changes.presence += 1;
     if (view) this.#nodes.set(hubId, view);
     else this.#nodes.delete(hubId);
     this.#reclaimedAt.delete(hubId);

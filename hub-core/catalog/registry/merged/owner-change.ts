@@ -4,28 +4,21 @@
  */
 import type { ClusterId, DurationMs, Millis } from "../../../base/types.ts";
 import { recordKeys } from "../../../base/wire/catalog.ts";
-import type { RecordStore } from "../records/record-store.ts";
-import type { Catalog } from "./catalog.ts";
+import type { UpkeepOptions } from "./upkeep.ts";
 
 /** Time allowed for the new owner's record to arrive, including 10 s of clock skew. */
 const ARRIVES_WITHIN_MS: DurationMs = 15_000;
-
-interface Records {
-  readonly catalog: Catalog;
-  readonly store: RecordStore;
-  readonly withdrawnTtlMs: DurationMs;
-}
 
 /**
  * True if the cluster is probably moving between hubs: its former owner has just withdrawn its record, and it was not
  * deleted. Call it for a cluster that is missing from the catalog.
  */
-export function isChangingOwner(id: ClusterId, { catalog, store, withdrawnTtlMs }: Records, now: Millis): boolean {
+export function isChangingOwner(id: ClusterId, { config, catalog, store }: UpkeepOptions, now: Millis): boolean {
   if (catalog.claims.winner(id)?.body.kind === "tombstone") return false;
   return [...catalog.hubs()].some(({ hubId }) => {
     const rumor = store.newest(hubId, recordKeys.cluster(id));
     if (rumor?.body.kind !== "withdrawn" || rumor.expiresAt === null) return false;
-    const withdrawnAt = rumor.expiresAt - withdrawnTtlMs;
+    const withdrawnAt = rumor.expiresAt - config.registry.tombstoneTtlMs;
     return now - withdrawnAt < ARRIVES_WITHIN_MS;
   });
 }

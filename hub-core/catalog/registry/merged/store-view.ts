@@ -1,51 +1,14 @@
-/** Base class for filtered views of the store. The version vector and digest are passed through unchanged. */
+/**
+ * Selects the view of the store for gossip in one group. Local hubs get other regions' records with reduced metadata,
+ * and such a record must never travel back up.
+ */
 
-import {
-  downGroupOf,
-  type GroupId,
-  type HubId,
-  type HubIdentity,
-  type Millis,
-  upGroupOf,
-} from "../../../base/types.ts";
-import { type Rumor, type RumorStore, rulesOf, type VersionVector } from "../../../base/wire/catalog.ts";
+import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../../../base/types.ts";
+import { type Rumor, type RumorStore, rulesOf } from "../../../base/wire/catalog.ts";
 import { contentOf, withContent } from "../records/kinds.ts";
 import type { RecordStore } from "../records/record-store.ts";
 import { sharedRumor } from "../records/shared-rumors.ts";
 import type { Catalog } from "./catalog.ts";
-
-type Changes = ReturnType<RumorStore["changesSince"]>;
-
-export abstract class StoreView {
-  protected readonly store: RecordStore;
-
-  constructor(store: RecordStore) {
-    this.store = store;
-  }
-
-  vector(): VersionVector {
-    return this.store.vector();
-  }
-
-  completeTo(origin: HubId): number {
-    return this.store.completeTo(origin);
-  }
-
-  digest(): readonly [number, number] {
-    return this.store.digest();
-  }
-
-  newest(origin: HubId, key: string): Rumor | undefined {
-    return this.store.newest(origin, key);
-  }
-
-  covers(origin: HubId, seq: number, key: string): boolean {
-    return this.store.covers(origin, seq, key);
-  }
-}
-
-// A regional hub's view of the store for gossip with its local hubs. The region's own records are sent in full. Records
-// of other regions are sent in routing form (with reduced metadata), so they are never accepted back.
 
 export type Provenance = "own-region" | "foreign" | "unknown";
 
@@ -59,41 +22,62 @@ export function provenanceOf(origin: HubId, hub: HubIdentity | undefined, self: 
   return hub.region === self.region && hub.parent === self.hubId ? "own-region" : "foreign";
 }
 
-export class RegionalStore extends StoreView implements RumorStore {
-  readonly #provenance: (origin: HubId) => Provenance;
-  readonly #region: string;
+type Classify = (origin: HubId) => Provenance;
 
-  constructor(store: RecordStore, region: string, provenance: (origin: HubId) => Provenance) {
-    super(store);
-    this.#region = region;
-    this.#provenance = provenance;
-  }
+/** A regional hub's view for its local hubs. It sends the records of other regions in routing form, and accepts none. */
+export function downwardView(store: RecordStore, region: string, provenance: Classify): RumorStore {
+  const formOf = (rumor: Rumor): Rumor => (provenance(rumor.origin) === "foreign" ? routingForm(rumor) : rumor);
+  return {
+    ...unfiltered(store),
+    get(origin, seq) {
+      const rumor = store.get(origin, seq);
+      return rumor && formOf(rumor);
+    },
+    changesSince(...range) {
+      const changes = store.changesSince(...range);
+      return { ...changes, rumors: changes.rumors.map(formOf) };
+    },
+    // Records of an unknown origin are rejected until its hub record or membership reveals its region.
+    apply(rumor, from, now) {
+      const origin =
+        rumor.body.kind === "hub" && rumor.body.region === region ? "own-region" : provenance(rumor.origin);
+      if (origin === "own-region") return store.apply(rumor, from, now);
+      return origin === "foreign" ? "stale" : "rejected";
+    },
+    completeUpTo(origin, upTo) {
+      if (provenance(origin) === "own-region") store.completeUpTo(origin, upTo);
+    },
+  };
+}
 
-  get(origin: HubId, seq: number): Rumor | undefined {
-    const rumor = this.store.get(origin, seq);
-    return rumor && this.#form(rumor);
-  }
+/** An acting coordinator's view for the global group. It sends only its own region's records, and reduces the others. */
+function upwardView(store: RecordStore, provenance: Classify): RumorStore {
+  const isOurs = (origin: HubId): boolean => provenance(origin) === "own-region";
+  return {
+    ...unfiltered(store),
+    get: (origin, seq) => (isOurs(origin) ? store.get(origin, seq) : undefined),
+    changesSince: (origin, after, ...limits) =>
+      isOurs(origin) ? store.changesSince(origin, after, ...limits) : { rumors: [], upTo: after, more: false },
+    // From an unknown origin, only the hub record is accepted, which reveals its region.
+    apply(rumor, from, now) {
+      const origin = provenance(rumor.origin);
+      if (origin === "unknown" && rumor.body.kind !== "hub") return "rejected";
+      return store.apply(origin === "foreign" ? routingForm(rumor) : rumor, from, now);
+    },
+    completeUpTo(origin, upTo) {
+      if (provenance(origin) !== "unknown") store.completeUpTo(origin, upTo);
+    },
+  };
+}
 
-  changesSince(origin: HubId, after: number, maxBytes: number, maxRumors?: number): Changes {
-    const changes = this.store.changesSince(origin, after, maxBytes, maxRumors);
-    return { ...changes, rumors: changes.rumors.map((rumor) => this.#form(rumor)) };
-  }
-
-  /** Rejects records of an unknown origin until its hub record or membership reveals its region. */
-  apply(rumor: Rumor, from: HubId, now: Millis): "applied" | "stale" | "rejected" {
-    const introducesItself = rumor.body.kind === "hub" && rumor.body.region === this.#region;
-    const provenance = introducesItself ? "own-region" : this.#provenance(rumor.origin);
-    if (provenance === "own-region") return this.store.apply(rumor, from, now);
-    return provenance === "foreign" ? "stale" : "rejected";
-  }
-
-  completeUpTo(origin: HubId, upTo: number): void {
-    if (this.#provenance(origin) === "own-region") this.store.completeUpTo(origin, upTo);
-  }
-
-  #form(rumor: Rumor): Rumor {
-    return this.#provenance(rumor.origin) === "foreign" ? routingForm(rumor) : rumor;
-  }
+function unfiltered(store: RecordStore): Pick<RumorStore, "vector" | "completeTo" | "digest" | "newest" | "covers"> {
+  return {
+    vector: () => store.vector(),
+    completeTo: (origin) => store.completeTo(origin),
+    digest: () => store.digest(),
+    newest: (origin, key) => store.newest(origin, key),
+    covers: (origin, seq, key) => store.covers(origin, seq, key),
+  };
 }
 
 /** Local hubs hold other regions' records in "routing" form, with reduced metadata. All other records are "whole". */
@@ -115,57 +99,12 @@ export function routingForm(rumor: Rumor): Rumor {
   return reduced === whole ? rumor : sharedRumor({ ...rumor, body: withContent(rumor.body, reduced) });
 }
 
-// An acting coordinator's view of the store for gossip in the global group. It sends only its own region's records,
-// because it holds the others with reduced metadata. Records received from other regions are reduced too.
-
-export class UpwardStore extends StoreView implements RumorStore {
-  readonly #provenance: (origin: HubId) => Provenance;
-
-  constructor(store: RecordStore, provenance: (origin: HubId) => Provenance) {
-    super(store);
-    this.#provenance = provenance;
-  }
-
-  get(origin: HubId, seq: number): Rumor | undefined {
-    return this.#isOurs(origin) ? this.store.get(origin, seq) : undefined;
-  }
-
-  changesSince(origin: HubId, after: number, maxBytes: number, maxRumors?: number): Changes {
-    return this.#isOurs(origin)
-      ? this.store.changesSince(origin, after, maxBytes, maxRumors)
-      : { rumors: [], upTo: after, more: false };
-  }
-
-  /** From an unknown origin, accepts only the hub record, which reveals its region. */
-  apply(rumor: Rumor, from: HubId, now: Millis): "applied" | "stale" | "rejected" {
-    switch (this.#provenance(rumor.origin)) {
-      case "own-region":
-        return this.store.apply(rumor, from, now);
-      case "foreign":
-        return this.store.apply(routingForm(rumor), from, now);
-      case "unknown":
-        return rumor.body.kind === "hub" ? this.store.apply(rumor, from, now) : "rejected";
-    }
-  }
-
-  completeUpTo(origin: HubId, upTo: number): void {
-    if (this.#provenance(origin) !== "unknown") this.store.completeUpTo(origin, upTo);
-  }
-
-  #isOurs(origin: HubId): boolean {
-    return this.#provenance(origin) === "own-region";
-  }
-}
-
-// Selects the view of the store for gossip in one group. Local hubs get other regions' records with reduced metadata,
-// and an acting coordinator must not send those reduced records back to the global group.
-
 /** Returns the unfiltered store if `group` is null. */
 export function storeFor(group: GroupId | null, self: HubIdentity, store: RecordStore, catalog: Catalog): RumorStore {
   const provenance = (origin: HubId) => provenanceOf(origin, catalog.hub(origin), self);
   if (group === null) return store;
-  if (self.tier === "regional" && group === downGroupOf(self)) return new RegionalStore(store, self.region, provenance);
-  return self.tier === "local" && group !== upGroupOf(self) ? new UpwardStore(store, provenance) : store;
+  if (self.tier === "regional" && group === downGroupOf(self)) return downwardView(store, self.region, provenance);
+  return self.tier === "local" && group !== upGroupOf(self) ? upwardView(store, provenance) : store;
 }
 
 /** False if one of the views above keeps this log from travelling from `peer` to this hub, although the peer has it. */

@@ -2,7 +2,7 @@
 import type { HubConfig } from "../../../base/config/hub-config.ts";
 import { isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
+import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import type { Rumor } from "../../../base/wire/catalog.ts";
 import { COMPACT_EVERY_MS } from "../limits.ts";
 import type { OwnLog } from "../records/own-log.ts";
@@ -10,7 +10,7 @@ import type { RecordStore } from "../records/record-store.ts";
 import type { Catalog } from "./catalog.ts";
 
 export interface UpkeepOptions {
-  readonly self: HubId;
+  readonly self: HubIdentity;
   readonly config: HubConfig;
   readonly store: RecordStore;
   readonly catalog: Catalog;
@@ -39,11 +39,11 @@ export class Upkeep {
   review(ctx: Context): void {
     const { now } = ctx;
     const { catalog, store, self } = this.#o;
-    if (catalog.presenceVersion === this.#seenPresence) return;
-    this.#seenPresence = catalog.presenceVersion;
+    if (catalog.changes.presence === this.#seenPresence) return;
+    this.#seenPresence = catalog.changes.presence;
     for (const { hubId } of catalog.hubs()) {
       const since = this.#goneSince.get(hubId);
-      const gone = hubId !== self && catalog.directory.isGone(hubId);
+      const gone = hubId !== self.hubId && catalog.directory.isGone(hubId);
       if (gone && since === undefined) this.#goneSince.set(hubId, now);
       if (gone || since === undefined) continue;
       this.#goneSince.delete(hubId);
@@ -72,7 +72,7 @@ export class Upkeep {
       if (gapped.has(hubId) && now - since >= GAP_PATIENCE_MS) store.giveUpGaps(hubId);
       const long = now - since >= this.#forgetAfterMs();
       // A lean hub does not see an adoption by another region, and its full hubs keep what is left to adopt.
-      const isNeeded = catalog.claims.ownedBy(hubId).length > 0 && !isLean(catalog.hub(this.#o.self));
+      const isNeeded = catalog.claims.ownedBy(hubId).length > 0 && !isLean(catalog.hub(this.#o.self.hubId));
       if (!long || !this.#hasLeft(hubId) || isNeeded) continue;
       store.collect(hubId, now);
       if (!catalog.hub(hubId)) this.#goneSince.delete(hubId);

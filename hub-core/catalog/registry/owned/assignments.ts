@@ -44,8 +44,8 @@ export class Assignments {
   readonly #metrics: Metrics;
   readonly #relay: Relayed | undefined;
   readonly #offers = new Map<number, Offer>();
-  readonly #pending = new Map<ClusterId, HubId>();
-  readonly #settling = new Map<ClusterId, { readonly by: HubId; readonly until: Millis }>();
+  /** The clusters that were offered, or accepted so recently that the new owner's record may not have arrived. */
+  readonly #pending = new Map<ClusterId, { readonly to: HubId; readonly until: Millis }>();
   readonly #avoided = new Map<HubId, Millis>();
   #assignment = 0;
 
@@ -58,15 +58,15 @@ export class Assignments {
 
   /** How many more clusters may be offered now. */
   get room(): number {
-    return Math.max(0, MAX_PENDING - this.#pending.size - this.#settling.size);
+    return Math.max(0, MAX_PENDING - this.#pending.size);
   }
 
   isPending(id: ClusterId): boolean {
-    return this.#pending.has(id) || this.#settling.has(id);
+    return this.#pending.has(id);
   }
 
   avoids(hub: HubId, now: Millis): boolean {
-    return (this.#avoided.get(hub) ?? 0) > now;
+    return this.avoidsUntil(hub) > now;
   }
 
   /** Returns when `hub` may receive offers again. */
@@ -77,26 +77,17 @@ export class Assignments {
   /** Number of clusters offered to `hub` that its published count may not include yet. */
   promisedTo(hub: HubId): number {
     let promised = 0;
-    for (const to of this.#pending.values()) if (to === hub) promised += 1;
-    for (const { by } of this.#settling.values()) if (by === hub) promised += 1;
+    for (const { to } of this.#pending.values()) if (to === hub) promised += 1;
     return promised;
   }
 
   offer(purpose: Assign["purpose"], to: HubId, records: readonly ClusterRecord[], ctx: Context): void {
     for (const clusters of batches(records)) {
-      this.#assignment += 1;
-      const message: Assign = {
-        kind: "assign",
-        assignment: this.#assignment,
-        from: this.#self.hubId,
-        to,
-        hops: 0,
-        purpose,
-        clusters,
-      };
+      const assignment = ++this.#assignment;
+      const message: Assign = { kind: "assign", assignment, from: this.#self.hubId, to, hops: 0, purpose, clusters };
       const clusterIds = clusters.map(({ clusterId }) => clusterId);
-      for (const id of clusterIds) this.#pending.set(id, to);
-      this.#offers.set(this.#assignment, { message, clusterIds, sentAt: ctx.now, tries: 1 });
+      for (const id of clusterIds) this.#pending.set(id, { to, until: Number.POSITIVE_INFINITY });
+      this.#offers.set(assignment, { message, clusterIds, sentAt: ctx.now, tries: 1 });
       this.forward(message, ctx);
     }
   }
@@ -110,7 +101,7 @@ export class Assignments {
     const taken = message.taken.filter((id) => offered.has(id));
     // Thousands of declared clusters cannot wait for each other, and a repeated offer goes to the same hub.
     if (offer.message.purpose !== "declaration")
-      for (const id of taken) this.#settling.set(id, { by: message.from, until: now + SETTLE_MS });
+      for (const id of taken) this.#pending.set(id, { to: message.from, until: now + SETTLE_MS });
     if (message.refused.length > 0) this.#avoided.set(message.from, now + AVOID_MS);
     return taken;
   }
@@ -141,14 +132,14 @@ export class Assignments {
   nextDeadline(): Millis {
     let next = Number.POSITIVE_INFINITY;
     for (const { sentAt } of this.#offers.values()) next = Math.min(next, sentAt + RETRY_MS);
-    for (const { until } of this.#settling.values()) next = Math.min(next, until);
+    for (const { until } of this.#pending.values()) next = Math.min(next, until);
     for (const until of this.#avoided.values()) next = Math.min(next, until);
     return next;
   }
 
   tick(ctx: Context): void {
     const { now } = ctx;
-    for (const [id, { until }] of this.#settling) if (until <= now) this.#settling.delete(id);
+    for (const [id, { until }] of this.#pending) if (until <= now) this.#pending.delete(id);
     for (const [hub, until] of this.#avoided) if (until <= now) this.#avoided.delete(hub);
     for (const [assignment, offer] of this.#offers) {
       if (offer.sentAt + RETRY_MS > now) continue;

@@ -1,21 +1,15 @@
 /** Defaults for the region and coordinates of a cluster whose registration omits them. */
-import type { HubConfig } from "../../../base/config/hub-config.ts";
+
 import { greatCircleKm } from "../../../base/network/great-circle.ts";
 import type { Coordinates, HubIdentity, RegionId } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
-import type { Catalog } from "../merged/catalog.ts";
+import type { Uses } from "./parts.ts";
 import { nearestFirst } from "./placement.ts";
 import type { ClusterRegistration } from "./registration.ts";
 
 export interface ClusterPlace {
   readonly region: RegionId;
   readonly coordinates: Coordinates;
-}
-
-interface Surroundings {
-  readonly self: HubIdentity;
-  readonly config: Pick<HubConfig, "seeds" | "above">;
-  readonly catalog: Catalog;
 }
 
 /**
@@ -25,7 +19,7 @@ interface Surroundings {
 export function placeOf(
   { region: named, coordinates }: Pick<ClusterRegistration, "region" | "coordinates">,
   former: ClusterRecord | undefined,
-  around: Surroundings,
+  around: Uses,
 ): ClusterPlace {
   if (coordinates) return { region: named ?? regionAt(coordinates, former, around), coordinates };
   const region = named ?? former?.region ?? around.self.region;
@@ -33,7 +27,7 @@ export function placeOf(
 }
 
 /** A cluster that has not moved keeps its region, also when a nearer hub joins. */
-function regionAt(coordinates: Coordinates, former: ClusterRecord | undefined, around: Surroundings): RegionId {
+function regionAt(coordinates: Coordinates, former: ClusterRecord | undefined, around: Uses): RegionId {
   const { self, catalog } = around;
   const hubs = knownHubs(around).filter(({ region }) => !catalog.directory.isRemoved(region));
   const kmTo = (other: { readonly coordinates: Coordinates }): number =>
@@ -47,14 +41,14 @@ function regionAt(coordinates: Coordinates, former: ClusterRecord | undefined, a
 }
 
 /** Returns the coordinates of the region's regional hub. */
-function centreOf(region: RegionId, around: Surroundings): Coordinates {
+function centreOf(region: RegionId, around: Uses): Coordinates {
   const hubs = knownHubs(around).filter((hub) => hub.region === region && hub.tier === "regional");
   const { coordinates } = hubs.sort((a, b) => (a.hubId < b.hubId ? -1 : 1))[0] ?? around.self;
   return coordinates;
 }
 
 /** Includes configured hubs, because the catalog forgets a hub that has been down for a day. */
-function knownHubs({ self, config, catalog }: Surroundings): HubIdentity[] {
+function knownHubs({ self, config, catalog }: Uses): HubIdentity[] {
   const hubs: HubIdentity[] = [...config.above, ...config.seeds, self, ...catalog.hubs()];
   return [...new Map(hubs.map((hub) => [hub.hubId, hub])).values()];
 }

@@ -3,7 +3,6 @@
  * publishes it again with one (REG-100).
  */
 
-import type { RegistryConfig } from "../../../base/config/hub-config.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { adviceOn, type Confirmer, type Settled, type TombstoneHolder } from "../../../base/machine/tombstones.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
@@ -14,25 +13,17 @@ import type { Decisions } from "../../../base/wire/decisions.ts";
 import { isEndOfLifetime } from "../../../base/wire/lifetime.ts";
 import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
 import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
-import type { Catalog } from "../merged/catalog.ts";
 import { ends } from "../merged/cluster-index.ts";
 import { decisionsIn, lapsed, type Stamp, stampAfter } from "../model/merge.ts";
-import type { OwnLog } from "../records/own-log.ts";
 import type { StoredDeletions } from "../records/stored-deletions.ts";
-import type { Succession } from "./succession.ts";
+import type { Uses } from "./parts.ts";
 
-export interface ClusterTombstonesOptions {
-  readonly self: HubId;
-  readonly config: RegistryConfig;
-  readonly catalog: Catalog;
-  readonly log: OwnLog;
-  readonly succession: Succession;
+interface Options extends Uses<"log" | "succession" | "outlines"> {
   readonly confirmer: Confirmer;
   /** Null unless the hub is a node. */
   readonly past: StoredDeletions | null;
   drop(id: ClusterId, now: Millis): void;
   offerOf(record: ClusterRecord): string;
-  isAbroad(hub: HubId): boolean;
 }
 
 /** Every hub answers a request for confirmation. A hub therefore waits for this many tombstones, or for their TTL. */
@@ -41,7 +32,7 @@ const BATCH = 100;
 const WAS_DECLARED = "declared";
 
 export class ClusterTombstones implements TombstoneHolder {
-  readonly #o: ClusterTombstonesOptions;
+  readonly #o: Options;
   /** The unconfirmed tombstones of all hubs, by origin and record key. */
   readonly #unconfirmed = new Map<HubId, Map<string, ClusterTombstone>>();
   #size = 0;
@@ -50,7 +41,7 @@ export class ClusterTombstones implements TombstoneHolder {
   /** When the oldest of this hub's own tombstones reaches its TTL. */
   #ripeAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(options: ClusterTombstonesOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
@@ -63,7 +54,7 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 
   get usage(): { readonly used: number; readonly max: number } {
-    return { used: this.#unconfirmed.get(this.#o.self)?.size ?? 0, max: MAX_OWN_UNCONFIRMED };
+    return { used: this.#unconfirmed.get(this.#o.self.hubId)?.size ?? 0, max: MAX_OWN_UNCONFIRMED };
   }
 
   get hasRoom(): boolean {
@@ -88,34 +79,21 @@ export class ClusterTombstones implements TombstoneHolder {
   /** Ends one registration. The operator's drain and window wait for the next one, unless the cluster was declared. */
   leave(record: ClusterRecord, registration: Stamp, ctx: Context): void {
     const { clusterId, namespace, declaredIn } = record;
-    const keptMs = record.deregisterAfterMs ?? this.#o.config.deregisterAfterMs;
+    const keptMs = record.deregisterAfterMs ?? this.#o.config.registry.deregisterAfterMs;
     const keptUntil = declaredIn > 0 ? 0 : keptMs === 0 ? Number.MAX_SAFE_INTEGER : Math.floor(ctx.now + keptMs);
     const entry = this.#o.catalog.claims.entry(clusterId);
     const known = decisionsIn(entry, namespace);
     const decisions = declaredIn > 0 ? lapsed(known) : known;
-    this.#end(
-      clusterId,
-      { namespace, registration: registration || stampAfter(entry, ctx.now), keptUntil, decisions },
-      ctx,
-    );
+    const upTo = registration || stampAfter(entry, ctx.now);
+    this.#end(clusterId, { namespace, registration: upTo, keptUntil, decisions }, ctx);
   }
 
   /** Ends only this hub's claim, so that the removal yields to a concurrent adoption (REG-38). */
   expire(record: ClusterRecord, ctx: Context): void {
     const { clusterId, namespace, incarnation, registeredAt, directedAt: deletedAt } = record;
-    const decisions = decisionsOf(record);
-    const removal = {
-      namespace,
-      registration: registeredAt,
-      at: Math.floor(ctx.now),
-      keptUntil: 0,
-      decisions,
-    };
-    this.#publish(
-      { kind: "tombstone", clusterId, incarnation, deletedAt, offer: this.#offerOf(record), removal },
-      null,
-      ctx,
-    );
+    const [decisions, offer] = [decisionsOf(record), this.#offerOf(record)];
+    const removal = { namespace, registration: registeredAt, at: Math.floor(ctx.now), keptUntil: 0, decisions };
+    this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer, removal }, null, ctx);
   }
 
   /** Replaces the decisions that this hub's tombstone keeps. */
@@ -126,7 +104,7 @@ export class ClusterTombstones implements TombstoneHolder {
   /** Publishes an earlier tombstone as this hub's own, unless its one record of the id is needed for something else. */
   repeat(body: ClusterTombstone, ctx: Context): void {
     const { self, catalog, drop } = this.#o;
-    const own = catalog.claims.of(body.clusterId).find(({ origin }) => origin === self);
+    const own = catalog.claims.of(body.clusterId).find(({ origin }) => origin === self.hubId);
     if (own && own.body.kind !== "withdrawn" && !ends(body, own)) return;
     const decisions = decisionsIn(catalog.claims.entry(body.clusterId, body), body.removal?.namespace ?? "");
     drop(body.clusterId, ctx.now);
@@ -196,8 +174,8 @@ export class ClusterTombstones implements TombstoneHolder {
       for (const body of held.values()) {
         if (this.#o.catalog.claims.suppresses(body)) continue;
         const fingerprint = fingerprintOf(body);
-        if (this.#o.isAbroad(origin) && !this.#o.confirmer.speaksForRegion(fingerprint)) continue;
-        yield { fingerprint, isRipe: isRipe && origin === this.#o.self };
+        if (this.#o.outlines.isAbroad(origin) && !this.#o.confirmer.speaksForRegion(fingerprint)) continue;
+        yield { fingerprint, isRipe: isRipe && origin === this.#o.self.hubId };
       }
     }
   }
@@ -238,18 +216,19 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 
   #expiryOf(body: ClusterTombstone, now: Millis): Millis {
-    const isLast = this.#o.catalog.claims.winner(body.clusterId)?.origin === this.#o.self;
-    return Math.max(now + this.#o.config.tombstoneTtlMs, isLast ? heldUntil(body) : 0);
+    const isLast = this.#o.catalog.claims.winner(body.clusterId)?.origin === this.#o.self.hubId;
+    return Math.max(now + this.#o.config.registry.tombstoneTtlMs, isLast ? heldUntil(body) : 0);
   }
 
   #oldestRipeAt(): Millis {
     return (
-      Math.min(...this.#own().map(({ deletedAt, removal }) => removal?.at ?? deletedAt)) + this.#o.config.tombstoneTtlMs
+      Math.min(...this.#own().map(({ deletedAt, removal }) => removal?.at ?? deletedAt)) +
+      this.#o.config.registry.tombstoneTtlMs
     );
   }
 
   #own(): ClusterTombstone[] {
-    return [...(this.#unconfirmed.get(this.#o.self)?.values() ?? [])];
+    return [...(this.#unconfirmed.get(this.#o.self.hubId)?.values() ?? [])];
   }
 
   #publish(body: ClusterTombstone, expiresAt: Millis | null, ctx: Context): void {

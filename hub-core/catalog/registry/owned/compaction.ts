@@ -2,26 +2,22 @@
  * Withdrawals and confirmed tombstones expire, so a hub that was away can miss one and keep the record that it replaced.
  * Once a day, a hub therefore publishes its records again, and then declares all its older ones void (REG-101).
  */
+
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import { isStateKey, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import type { RecordRules } from "../../../base/wire/record-kind.ts";
 import { COMPACT_EVERY_MS } from "../limits.ts";
-import type { OwnLog } from "../records/own-log.ts";
-import type { OwnedClusters } from "./owned-clusters.ts";
+import type { Uses } from "./parts.ts";
 
-export interface CompactionOptions {
-  readonly log: OwnLog;
-  readonly owned: OwnedClusters;
-  readonly firstStartedAt: Millis;
-}
+type Options = Uses<"log" | "owned" | "firstStartedAt">;
 
 /** This pace keeps gossip's queues short. */
 const RECORDS_PER_ROUND = 20;
 const ROUND_MS: DurationMs = 100;
 
 export class Compaction {
-  readonly #o: CompactionOptions;
+  readonly #o: Options;
   #isHeld = false;
   #toRepeat: string[] = [];
   #repeatAt: Millis = Number.POSITIVE_INFINITY;
@@ -29,7 +25,7 @@ export class Compaction {
   /** The keys that remain to be published, and the last sequence number from before the first of them. */
   #running: { readonly keys: string[]; readonly upTo: number } | null = null;
 
-  constructor(options: CompactionOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 

@@ -1,35 +1,26 @@
 /** Publishes decisions about clusters, whichever hub owns them, and does this hub's part in settling a conflict (REG-17). */
+
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { ClusterId, DurationMs, HubIdentity, Millis } from "../../../base/types.ts";
+import type { ClusterId, DurationMs, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { isEndOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { type Published, predatesDecisions, withDecisions } from "../conversion/records.ts";
-import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
-import type { OwnLog } from "../records/own-log.ts";
-import type { ClusterTombstones } from "./cluster-tombstones.ts";
-import type { OwnedClusters } from "./owned-clusters.ts";
+import type { Uses } from "./parts.ts";
 
-export interface DecisionPublisherOptions {
-  readonly self: HubIdentity;
-  readonly catalog: Catalog;
-  readonly log: OwnLog;
-  readonly owned: OwnedClusters;
-  readonly tombstones: ClusterTombstones;
-  readonly withdrawnTtlMs: DurationMs;
-}
+type Options = Uses<"log" | "owned" | "tombstones">;
 
 /** Time for a returning hub's log to spread. It may have the removal of the record to which this hub would yield. */
 const RIVAL_WAIT_MS: DurationMs = 30_000;
 
 export class DecisionPublisher {
-  readonly #o: DecisionPublisherOptions;
+  readonly #o: Options;
   /** The clusters whose duty must wait, and since when. */
   #waiting = new Map<ClusterId, Millis>();
   #reviewAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(options: DecisionPublisherOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
@@ -111,14 +102,9 @@ export class DecisionPublisher {
   }
 
   #withdraw(id: ClusterId, ctx: Context): void {
-    const { catalog, log, owned, withdrawnTtlMs } = this.#o;
+    const { catalog, log, owned } = this.#o;
     owned.drop(id, ctx.now);
-    const body = {
-      kind: "withdrawn",
-      incarnation: startOfLifetime(catalog.claims.winner(id)?.body.incarnation ?? 0),
-    } as const;
-    const expiresAt = ctx.now + withdrawnTtlMs;
-    log.publish({ key: recordKeys.cluster(id), body, priority: "normal", expiresAt, durable: true }, ctx);
+    log.withdraw(recordKeys.cluster(id), ctx, startOfLifetime(catalog.claims.winner(id)?.body.incarnation ?? 0));
   }
 }
 

@@ -3,7 +3,7 @@
  * computes from the catalog whether a difference is its own to correct. A lean hub cannot tell that a cluster is missing,
  * so its coordinator assigns it those that it should register, and removes those that must go (LEAN-8).
  */
-import type { HubConfig } from "../../../base/config/hub-config.ts";
+
 import { canonical } from "../../../base/json/canonical-json.ts";
 import { type ClusterView, type HubView, isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
@@ -14,17 +14,13 @@ import {
   DEFAULT_NAMESPACE,
   type DurationMs,
   type HubId,
-  type HubIdentity,
   type Json,
   type Millis,
 } from "../../../base/types.ts";
 import { asCarried, type ClusterRecord, isGone, OFFER_CHARS } from "../../../base/wire/catalog.ts";
-import type { Catalog } from "../merged/catalog.ts";
 import { stampAfter } from "../model/merge.ts";
-import type { Assignments } from "./assignments.ts";
 import { type ClusterPlace, placeOf } from "./cluster-place.ts";
-import type { ClusterTombstones } from "./cluster-tombstones.ts";
-import type { OwnedClusters } from "./owned-clusters.ts";
+import type { Uses } from "./parts.ts";
 import { nearestFirst } from "./placement.ts";
 import { PlacementRound, placeKey } from "./placement-round.ts";
 import {
@@ -44,17 +40,7 @@ export interface DeclaredSet {
   readonly headers: ReadonlyMap<string, number>;
 }
 
-export interface DeclaredClustersOptions {
-  readonly self: HubIdentity;
-  readonly config: HubConfig;
-  readonly catalog: Catalog;
-  readonly owned: OwnedClusters;
-  readonly tombstones: ClusterTombstones;
-  readonly assignments: Assignments;
-  draining(): boolean;
-  lacksDetails(): boolean;
-  hasLogOf(hub: HubId): boolean;
-}
+type Options = Uses<"owned" | "tombstones" | "assignments" | "outlines" | "draining" | "hasLogOf">;
 
 interface Wanted {
   readonly cluster: ClusterRegistration;
@@ -88,7 +74,7 @@ const ASSIGN_AGAIN_MS: DurationMs = 1_000;
 const CHANGES_AT_ONCE = 500;
 
 export class DeclaredClusters {
-  readonly #o: DeclaredClustersOptions;
+  readonly #o: Options;
   #stamps: ReadonlyMap<string, number> = new Map();
   #wanted: ReadonlyMap<ClusterId, Wanted> = new Map();
   #stamp = 0;
@@ -116,7 +102,7 @@ export class DeclaredClusters {
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   #pausedUntil: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(options: DeclaredClustersOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
@@ -225,16 +211,16 @@ export class DeclaredClusters {
   /** Call after every change of the catalog. */
   review(now: Millis): void {
     const { catalog } = this.#o;
-    if (this.#isLean !== this.#o.lacksDetails()) {
+    if (this.#isLean !== this.#o.outlines.lacksDetails) {
       this.#isLean = !this.#isLean;
       this.#received = new Set();
       return this.#startOver(now);
     }
     if (this.#stamp === 0 || catalog.version === this.#seenVersion) return;
     const changed = this.#seenVersion === null ? null : catalog.changedSince(this.#seenVersion);
-    let hasNews = catalog.roomVersion !== this.#seenHubs;
+    let hasNews = catalog.changes.room !== this.#seenHubs;
     this.#seenVersion = catalog.version;
-    this.#seenHubs = catalog.roomVersion;
+    this.#seenHubs = catalog.changes.room;
     const wanted = this.#isLean ? [] : this.#wanted.keys();
     for (const id of changed ?? [...wanted, ...this.#open.keys(), ...catalog.sortedClusterIds()]) {
       if (this.#matches(id)) hasNews = this.#open.delete(id) || hasNews;
@@ -323,7 +309,7 @@ export class DeclaredClusters {
     if (!isOwn && mayWait) return;
     const present = view && this.recordFor(cluster, stamp, now);
     if (present && definitionOf(view.record) === definitionOf(present)) {
-      if (isOwn) owned.restamp(clusterId, stamp, ctx);
+      if (isOwn) owned.republish(clusterId, ctx, { declaredIn: stamp });
       return;
     }
     // Every pass meets the thousands of clusters that other hubs have yet to register, so those get no record.
@@ -376,8 +362,8 @@ export class DeclaredClusters {
 
   #beginPass(now: Millis): Pass {
     const { catalog, assignments } = this.#o;
-    if (this.#placesVersion !== catalog.presenceVersion) this.#places.clear();
-    this.#placesVersion = catalog.presenceVersion;
+    if (this.#placesVersion !== catalog.changes.presence) this.#places.clear();
+    this.#placesVersion = catalog.changes.presence;
     const placement = new PlacementRound(this.#owners(now), this.#o.self.region, (hub) => this.#roomAt(hub));
     return { placement, offers: new Map(), room: assignments.room, awaitsLogs: this.#awaitsLogs(now) };
   }

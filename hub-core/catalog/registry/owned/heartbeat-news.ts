@@ -1,9 +1,8 @@
 /** Predicts from a cluster's published record whether a heartbeat will change its routes (ROUTE-83). */
 import { endpointFault } from "../../../base/checks/endpoints.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
-import { isLoadStep, NEARLY_FULL } from "../health/cluster-load.ts";
+import { type HeartbeatReport, isLoadStep, NEARLY_FULL, reportOn } from "../health/cluster-load.ts";
 import { reportedByAgent } from "../health/failing-endpoints.ts";
-import type { HeartbeatReport } from "./owned-cluster.ts";
 
 /**
  * - `major`: the cluster, or one of its services or endpoints, fails, recovers or becomes full.
@@ -12,10 +11,10 @@ import type { HeartbeatReport } from "./owned-cluster.ts";
 export type HeartbeatNews = "none" | "minor" | "major";
 
 export function newsOf(report: HeartbeatReport, record: ClusterRecord): HeartbeatNews {
-  const { services = {}, failingEndpoints: failing = [] } = report;
+  const { failingEndpoints: failing = [] } = report;
   const offers = record.services.map((was) => {
-    const reported = Object.hasOwn(services, was.name) ? services[was.name] : undefined;
-    return { was, is: { load: reported?.load ?? was.load, healthy: reported?.healthy ?? was.healthy } };
+    const reported = reportOn(was.name, report);
+    return { was, is: { load: reported.load ?? was.load, healthy: reported.healthy ?? was.healthy } };
   });
   if (offers.some(({ was, is }) => was.healthy !== is.healthy)) return "major";
   if (record.state === "critical") {

@@ -2,32 +2,23 @@
  * Recovers a hub's own log from its peers after a loss of storage. The hub temporarily omits its log from its version
  * vector, so that anti-entropy sends it all surviving records. It then republishes them with higher sequence numbers.
  */
+
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import { type Rumor, recordKeys, rulesOf } from "../../../base/wire/catalog.ts";
 import { contentOf, withContent } from "../records/kinds.ts";
-import { numberAt, type OwnLog } from "../records/own-log.ts";
-import type { RecordStore } from "../records/record-store.ts";
+import { numberAt } from "../records/own-log.ts";
 import type { Compaction } from "./compaction.ts";
-import type { OwnedClusters } from "./owned-clusters.ts";
+import type { Uses } from "./parts.ts";
 
-export interface LogRecoveryOptions {
-  readonly log: OwnLog;
-  readonly store: RecordStore;
-  readonly owned: OwnedClusters;
-  readonly metrics: Metrics;
-  /** Stays the same across restarts, and changes when the hub loses its storage. */
-  readonly replica: number;
-  readonly firstStartedAt: Millis;
-  readonly withdrawnTtlMs: DurationMs;
-  /** How long the hub requests its own log from its peers. */
-  readonly recoveryMs: DurationMs;
+interface Options extends Uses<"log" | "store" | "owned" | "replica" | "firstStartedAt"> {
   readonly compaction: Compaction;
 }
 
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
 const MAX_ECHOES = 8_192;
+/** Anti-entropy rounds during which the hub requests its own log from its peers. */
+const RECOVERY_ROUNDS = 3;
 const GATHER_MS = 500;
 /** Time for a corrected hub record to reach the peers. */
 const CORRECTED_WITHIN_MS: DurationMs = 10_000;
@@ -42,7 +33,7 @@ const SAME_LOSS_MS: DurationMs = 300_000;
 const START_AT_NEXT_TICK = 0;
 
 export class LogRecovery {
-  readonly #o: LogRecoveryOptions;
+  readonly #o: Options;
   /** The newest recovered record per key. Records beyond the limit arrive again later. */
   readonly #echoes = new Map<string, Rumor>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
@@ -53,7 +44,7 @@ export class LogRecovery {
   /** Whether a peer has sent its whole copy of the lost log. */
   #isAnswered = false;
 
-  constructor(options: LogRecoveryOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
@@ -120,20 +111,21 @@ export class LogRecovery {
       this.#startAt = Number.POSITIVE_INFINITY;
       if (!this.#isAnswered) this.remembered();
     }
+    const recoveryMs = RECOVERY_ROUNDS * this.#o.config.gossip.antiEntropyIntervalMs;
     // After a freeze or a jump of the clock, the peers have not had their time to send the records.
-    const wasInterrupted = now - this.#vouchAt > this.#o.recoveryMs;
+    const wasInterrupted = now - this.#vouchAt > recoveryMs;
     if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {
       this.#expectedUntil = now + FIRST_BATCH_WITHIN_MS;
       this.#isAnswered = false;
       this.#o.compaction.hold(ctx);
-      this.#setAsking(true, now + this.#o.recoveryMs);
+      this.#setAsking(true, now + recoveryMs);
     } else if (this.#vouchAt <= now && this.#isAnswered) {
       if (this.#echoes.size > 0) this.#recover(ctx);
       this.#setAsking(false, Number.POSITIVE_INFINITY);
       this.#o.compaction.release(now);
     } else if (this.#vouchAt <= now) {
       // Peers can fetch the new log only while the hub does not ask, and may have nothing else to answer with.
-      this.#setAsking(!this.#isAsking, now + this.#o.recoveryMs);
+      this.#setAsking(!this.#isAsking, now + recoveryMs);
     }
     return restored;
   }
@@ -163,15 +155,11 @@ export class LogRecovery {
   }
 
   #restore({ key, body, expiresAt }: Rumor, ctx: Context): void {
-    const { log, owned, replica, withdrawnTtlMs } = this.#o;
+    const { log, owned, replica } = this.#o;
     if (body.kind === "cluster" && owned.hasRoom) return owned.register(body, ctx);
     const rules = rulesOf(body);
     if (rules.recovery === "ignore") return;
-    if (rules.recovery === "withdraw") {
-      const withdrawal = { key, body: { kind: "withdrawn", incarnation: 0 }, priority: "normal" } as const;
-      log.publish({ ...withdrawal, expiresAt: ctx.now + withdrawnTtlMs, durable: true }, ctx);
-      return;
-    }
+    if (rules.recovery === "withdraw") return log.withdraw(key, ctx);
     const own = () => log.rumors().flatMap((each) => (rulesOf(each.body) === rules ? [contentOf(each.body)] : []));
     const amended = rules.recovery === "republish" ? {} : rules.recovery.amend(contentOf(body), { replica, own });
     const restored = amended.body ? withContent(body, amended.body) : body;

@@ -1,28 +1,23 @@
 /** Asks hubs of other regions for second opinions on failed checks, and runs the checks that they ask for (REG-142). */
+
 import { type CheckOutcome, type HttpCheck, judge } from "../../../base/checks/outcome.ts";
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { Metrics } from "../../../base/telemetry/metrics.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { MessageOf } from "../../../base/wire/messages.ts";
 import { CHECK_OPTIONS_SINCE } from "../../../base/wire/versions.ts";
 import { isSameEverywhere } from "../health/same-everywhere.ts";
 import type { Asked } from "../health/second-opinion.ts";
 import { MAX_OPINIONS_GIVEN, MAX_OPINIONS_WAITING } from "../limits.ts";
-import type { Catalog } from "../merged/catalog.ts";
 import { MAX_HOPS } from "./assignments.ts";
+import type { Uses } from "./parts.ts";
 import { nearestFirst } from "./placement.ts";
 
 export type OpinionRequest = MessageOf<"opinion-request">;
 export type Opinion = MessageOf<"opinion">;
 
-export interface OpinionExchangeOptions {
-  readonly self: HubIdentity;
-  readonly catalog: Catalog;
-  readonly metrics: Metrics;
-  nextHop(to: HubId): HubId | null;
-}
+type Options = Uses<"assignments">;
 
 /** A request that has waited this long for a free slot is dropped. */
 const WAIT_MS: DurationMs = 1_000;
@@ -32,13 +27,13 @@ const TRAVEL_MS: DurationMs = 1_000;
 const FIRST_TOKEN = 2 ** 41;
 
 export class OpinionExchange {
-  readonly #o: OpinionExchangeOptions;
+  readonly #o: Options;
   #waiting: { readonly request: OpinionRequest; readonly until: Millis }[] = [];
   readonly #running = new Map<number, { readonly request: OpinionRequest; readonly giveUpAt: Millis }>();
   #token = FIRST_TOKEN;
   #request = 0;
 
-  constructor(options: OpinionExchangeOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
@@ -61,7 +56,7 @@ export class OpinionExchange {
   }
 
   forward(message: OpinionRequest | Opinion, ctx: Context): boolean {
-    const hop = this.#o.nextHop(message.to);
+    const hop = this.#o.assignments.nextHop(message.to);
     return hop !== null && message.hops < MAX_HOPS && ctx.send(hop, message);
   }
 

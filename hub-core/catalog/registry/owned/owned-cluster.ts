@@ -23,7 +23,7 @@ import {
   verdictIn,
   worstOf,
 } from "../health/cluster-health.ts";
-import { ClusterLoad } from "../health/cluster-load.ts";
+import { ClusterLoad, type HeartbeatReport, reportOn } from "../health/cluster-load.ts";
 import { Downtime, RETURN_MS } from "../health/downtime.ts";
 import { FailingEndpoints, reportedByAgent } from "../health/failing-endpoints.ts";
 import { FlapDamper } from "../health/flap-damper.ts";
@@ -32,15 +32,6 @@ import { LOAD_REFRESH_MS, type LoadPacer } from "../health/load-pacer.ts";
 import { hasSameEnds, shouldPublishRtt } from "../health/round-trip.ts";
 import { DRAINED, IN_MAINTENANCE } from "../merged/cluster-index.ts";
 import { drainedBy, isInstanceDraining } from "../model/merge.ts";
-
-export interface HeartbeatReport {
-  readonly load?: number | undefined;
-  readonly inFlight?: number | undefined;
-  readonly services?:
-    | Readonly<Record<string, { readonly load?: number | undefined; readonly healthy?: boolean | undefined }>>
-    | undefined;
-  readonly failingEndpoints?: readonly string[] | undefined;
-}
 
 export interface Announcement {
   readonly record: ClusterRecord;
@@ -146,22 +137,13 @@ export class OwnedCluster {
       if (checker.verdict || isSilent) checker.checkBy(now + Math.floor(random.float() * checkWithinMs));
   }
 
-  /**
-   * Restores a cluster from storage after a restart. `hadLoad` means that other hubs may hold a non-zero load for it.
-   */
-  static restored(
-    record: ClusterRecord,
-    hadLoad: boolean,
-    ...rest: [hub: HubConfig, random: Random, now: Millis, checkWithinMs: DurationMs]
-  ): OwnedCluster {
-    const cluster = new OwnedCluster(record, ...rest);
-    cluster.#isLoadUnknown = hadLoad;
-    cluster.#isLoadStored = hadLoad;
-    if (hadLoad) cluster.#loadRefreshAt = cluster.#publishedAt + LOAD_REFRESH_MS;
+  /** Call for a cluster that was read from storage. `hadLoad` means that other hubs may hold a non-zero load for it. */
+  restored(hadLoad: boolean, now: Millis): void {
+    this.#isLoadUnknown = hadLoad;
+    this.#isLoadStored = hadLoad;
+    if (hadLoad) this.#loadRefreshAt = now + LOAD_REFRESH_MS;
     // The cluster may have recovered while its hub was down, so it first gets time to show that.
-    const now = rest[2];
-    cluster.#downtime.postpone(now + Math.min(RETURN_MS, cluster.#deregisterAfterMs));
-    return cluster;
+    this.#downtime.postpone(now + Math.min(RETURN_MS, this.#deregisterAfterMs));
   }
 
   /** The requests in flight as last reported, even if that is not published yet. */
@@ -203,13 +185,11 @@ export class OwnedCluster {
     this.#load.report(report, now);
     this.#isFirstLoad ||= this.#isLoadUnknown;
     this.#isLoadUnknown = false;
-    const { services } = report;
-    if (services) {
-      this.#services = this.#services.map((service) => {
-        const reported = Object.hasOwn(services, service.name) ? services[service.name] : undefined;
-        return reported?.healthy === undefined ? service : { ...service, healthy: reported.healthy };
-      });
-    }
+    if (report.services)
+      this.#services = this.#services.map((each) => ({
+        ...each,
+        healthy: reportOn(each.name, report).healthy ?? each.healthy,
+      }));
     this.#reported = report.failingEndpoints ?? [];
     for (const checker of this.checkers) if (checker.probe?.heartbeat()) checker.suspect(now);
     this.#showedLife(now);

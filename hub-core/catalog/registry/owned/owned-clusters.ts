@@ -1,41 +1,24 @@
 /** Manages the clusters that this hub owns (at most `maxClusters`): checks, heartbeats, publication and removal. */
+
 import type { Ejection } from "../../../base/checks/endpoints.ts";
-import type { HubConfig } from "../../../base/config/hub-config.ts";
 import { type CheckOutcome, type Context, MAX_CHECKS_AT_ONCE, MAX_HUNG_CHECKS } from "../../../base/machine/outbox.ts";
-import type { Random } from "../../../base/random.ts";
-import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import { type ClusterId, invariant, type Millis } from "../../../base/types.ts";
 import { type ClusterRecord, isGone, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { decisionsOf, withDecisions } from "../conversion/records.ts";
+import type { HeartbeatReport } from "../health/cluster-load.ts";
 import { LoadPacer } from "../health/load-pacer.ts";
 import { Overflow } from "../health/overflow.ts";
 import { hasSameEnds, type Trip } from "../health/round-trip.ts";
 import { MAX_OPINIONS_ASKED } from "../limits.ts";
-import type { Catalog } from "../merged/catalog.ts";
 import { decisionsIn } from "../model/merge.ts";
-import type { OwnLog } from "../records/own-log.ts";
-import type { ClusterTombstones } from "./cluster-tombstones.ts";
-import { expiringTokenOf, type UsedToken } from "./expiring-token.ts";
 import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
-import {
-  type Announcement,
-  carries,
-  type HeartbeatReport,
-  OwnedCluster,
-  type Readiness,
-  type Surroundings,
-} from "./owned-cluster.ts";
+import { type Announcement, carries, isLoaded, OwnedCluster, type Surroundings, withoutLoad } from "./owned-cluster.ts";
+import type { Uses } from "./parts.ts";
 import { Schedule } from "./schedule.ts";
 
-export interface OwnedClustersOptions {
-  readonly config: HubConfig;
-  readonly log: OwnLog;
-  readonly catalog: Catalog;
-  readonly tombstones: ClusterTombstones;
+interface Options extends Uses<"log" | "tombstones" | "random"> {
   readonly opinions: OpinionExchange;
-  readonly random: Random;
-  readonly metrics: Metrics;
   /** Called when the number of clusters changes. */
   counted(now: Millis): void;
   /** See `Overflow`. */
@@ -46,7 +29,7 @@ export interface OwnedClustersOptions {
 export const FIRST_CHECKS_MS = 2_000;
 
 export class OwnedClusters {
-  readonly #o: OwnedClustersOptions;
+  readonly #o: Options;
   readonly #clusters = new Map<ClusterId, OwnedCluster>();
   /** Our round-trip times to clusters that moved to other hubs, kept for their return. */
   readonly #measured = new Map<ClusterId, Trip>();
@@ -57,7 +40,7 @@ export class OwnedClusters {
   #checkToken = 0;
   #changes = 0;
 
-  constructor(options: OwnedClustersOptions) {
+  constructor(options: Options) {
     this.#o = options;
     this.overflow = new Overflow(options.catalog, options.spilling);
   }
@@ -97,8 +80,8 @@ export class OwnedClusters {
     return this.#clusters.get(id)?.record;
   }
 
-  readiness(id: ClusterId, now: Millis): Readiness | undefined {
-    return this.#clusters.get(id)?.readiness(now);
+  cluster(id: ClusterId): Pick<OwnedCluster, "readiness" | "inFlight"> | undefined {
+    return this.#clusters.get(id);
   }
 
   /** True if another hub has adopted the cluster blindly, and this one has reason to say that it works (REG-151). */
@@ -107,24 +90,15 @@ export class OwnedClusters {
     return adopted !== undefined && this.#clusters.get(id)?.knowsBetter(adopted.stateSince, now, health) === true;
   }
 
-  inFlight(id: ClusterId): number | undefined {
-    return this.#clusters.get(id)?.inFlight;
-  }
-
   *records(): IterableIterator<ClusterRecord> {
     for (const { record } of this.#clusters.values()) yield record;
   }
 
-  /**
-   * Restores a stored cluster at startup, even above a lowered limit. `hadLoad` means that the stored record had a
-   * non-zero load.
-   */
-  restore(record: ClusterRecord, hadLoad: boolean, ctx: Context): void {
-    const { config, random } = this.#o;
-    const cluster = OwnedCluster.restored(record, hadLoad, config, random, ctx.now, FIRST_CHECKS_MS);
-    this.#clusters.set(record.clusterId, cluster);
-    this.#schedule.touch(cluster);
-    this.#counted(ctx.now);
+  /** Restores a stored cluster at startup, even above a lowered limit. */
+  restore(stored: ClusterRecord, ctx: Context): void {
+    const record = withoutLoad(stored);
+    const cluster = this.#hold(record, ctx.now, FIRST_CHECKS_MS);
+    cluster.restored(isLoaded(stored), ctx.now);
     if (cluster.record !== record) this.republish(record.clusterId, ctx);
   }
 
@@ -181,27 +155,12 @@ export class OwnedClusters {
     for (const cluster of this.#clusters.values()) if (cluster.setEjected(all)) this.#settle(cluster, ctx);
   }
 
-  /** Publishes and stores the cluster's current record, although nothing has changed. */
-  republish(id: ClusterId, ctx: Context): void {
-    const cluster = this.#clusters.get(id);
-    if (cluster) this.#publish(cluster.current(ctx.now), ctx);
-  }
-
-  /** Notes that a newer declaration describes the cluster as it is. Unlike a registration, this leaves its checks alone. */
-  restamp(id: ClusterId, declaredIn: number, ctx: Context): void {
-    const cluster = this.#clusters.get(id);
-    invariant(cluster !== undefined, "only an owned cluster is changed");
-    cluster.record = { ...cluster.record, declaredIn };
-    this.republish(id, ctx);
-  }
-
-  tokenUsed(id: ClusterId, used: UsedToken, ctx: Context): void {
+  /** Publishes and stores the cluster's current record. Unlike a registration, `noted` leaves its checks alone. */
+  republish(id: ClusterId, ctx: Context, noted?: Partial<Pick<ClusterRecord, "declaredIn" | "expiringToken">>): void {
     const cluster = this.#clusters.get(id);
     if (!cluster) return;
-    const expiringToken = expiringTokenOf(cluster.record, used, ctx.now);
-    if (expiringToken?.expiresAt === cluster.record.expiringToken?.expiresAt) return;
-    cluster.record = { ...cluster.record, expiringToken };
-    this.republish(id, ctx);
+    cluster.record = { ...cluster.record, ...noted };
+    this.#publish(cluster.current(ctx.now), ctx);
   }
 
   /** Publishes the cluster with all decisions, and with an incarnation above all others (REG-17, REG-151). */
@@ -285,9 +244,9 @@ export class OwnedClusters {
     return [homeHub, ...catalog.claims.claimants(clusterId)].some((hub) => directory.stateOf(hub) === "failed");
   }
 
-  #hold(record: ClusterRecord, now: Millis): OwnedCluster {
+  #hold(record: ClusterRecord, now: Millis, checkWithinMs = 0): OwnedCluster {
     const { config, random } = this.#o;
-    const cluster = new OwnedCluster(record, config, random, now, 0);
+    const cluster = new OwnedCluster(record, config, random, now, checkWithinMs);
     this.#clusters.set(record.clusterId, cluster);
     this.#schedule.touch(cluster);
     this.#counted(now);

@@ -1,6 +1,6 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
 
-import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
+import type { RegistryConfig } from "../../../base/config/hub-config.ts";
 import { nodeAddressOf } from "../../../base/network/endpoint-address.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
 import {
@@ -9,12 +9,11 @@ import {
   DEFAULT_NAMESPACE,
   type DurationMs,
   type HubId,
-  type HubIdentity,
   type Json,
   type Millis,
   type RegionId,
 } from "../../../base/types.ts";
-import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
+import { CLUSTER_DEFAULTS, type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { CheckOptions } from "../../../base/wire/check-options.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { withDecisions } from "../conversion/records.ts";
@@ -25,6 +24,7 @@ import type { Catalog } from "../merged/catalog.ts";
 import { decisionsIn, lapsed, type Stamp } from "../model/merge.ts";
 import { recordSize } from "../records/own-log.ts";
 import { carries } from "./owned-cluster.ts";
+import type { Uses } from "./parts.ts";
 
 export interface ClusterRegistration {
   readonly clusterId: ClusterId;
@@ -96,7 +96,9 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
   const isInUse = known !== undefined && carries(known.state);
   const urls = cluster.endpoints.map(({ url }) => url);
   const defined: ClusterRecord = {
-    kind: "cluster",
+    ...CLUSTER_DEFAULTS,
+    stateSince: now,
+    ...(known && measuredIn(known)),
     clusterId: cluster.clusterId,
     incarnation: context.incarnation,
     homeHub: known?.homeHub ?? context.self,
@@ -127,37 +129,23 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     namespace: cluster.namespace ?? DEFAULT_NAMESPACE,
     jurisdiction: cluster.jurisdiction ?? null,
     metadata: cluster.metadata ?? null,
-    state: known?.state ?? "passing",
-    reason: known?.reason ?? "registered",
-    cause: known?.cause ?? null,
-    checkFailure: known?.checkFailure ?? null,
-    stateSince: known?.stateSince ?? now,
-    rampUntil: known?.rampUntil ?? null,
-    load: known?.load ?? 0,
-    inFlight: known?.inFlight ?? 0,
-    checkRttMs: known?.checkRttMs ?? null,
-    maintenance: null,
-    draining: false,
-    directedAt: 0,
     updatedAt: now,
-    verified: true,
     registeredAt: context.registration,
     deregisterAfterMs: cluster.deregisterAfterMs ?? null,
-    downMs: 0,
     checkOptions: cluster.checkOptions ?? null,
-    checkViews: null,
-    declaredIn: 0,
     reportsReadiness: cluster.reportsReadiness ?? former?.reportsReadiness ?? null,
     agent: cluster.reportsReadiness === undefined ? "none" : "known",
-    expiringToken: null,
     failingEndpoints: former ? inheritedFaults(former, urls, cluster.ttlMs !== undefined) : [],
-    decisions: null,
-    heldSince: 0,
   };
   const record = withDecisions(defined, context.decisions);
   if (known || !former || !stillFails(former, record)) return record;
   const { state, reason, checkFailure, stateSince } = former;
   return { ...record, state, reason, cause: record.healthCheck ? "check" : "probe", checkFailure, stateSince };
+}
+
+function measuredIn(known: ClusterRecord): Partial<ClusterRecord> {
+  const { state, reason, cause, checkFailure, stateSince, rampUntil, load, inFlight, checkRttMs } = known;
+  return { state, reason, cause, checkFailure, stateSince, rampUntil, load, inFlight, checkRttMs };
 }
 
 /** True if another hub found the cluster down at an address that the new registration still has. */
@@ -166,15 +154,8 @@ function stillFails(former: ClusterRecord, record: ClusterRecord): boolean {
   return former.healthCheck !== null || hasSameProbes(former, record);
 }
 
-// Validates a registration against the federation's hubs and regions, which the request schema cannot do.
-
-interface Surroundings {
-  readonly self: HubIdentity;
-  readonly config: HubConfig;
-  readonly catalog: Catalog;
-}
-
-export function validateRegistration(cluster: ClusterRegistration, around: Surroundings): Refusal | null {
+/** Validates a registration against the federation's hubs and regions, which the request schema cannot do. */
+export function validateRegistration(cluster: ClusterRegistration, around: Uses): Refusal | null {
   const { clusterId, region, coordinates, endpoints } = cluster;
   const { self, config, catalog } = around;
   const isHub = clusterId === self.hubId || config.seeds.some(({ hubId }) => hubId === clusterId);

@@ -3,22 +3,17 @@
  * nothing else would show that its region exists, and a backup would leave its keys out.
  */
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { HubIdentity, RegionId } from "../../../base/types.ts";
+import type { RegionId } from "../../../base/types.ts";
 import { MAX_REMEMBERED_REGIONS, type RecordBody, recordKeys } from "../../../base/wire/catalog.ts";
-import type { HubDirectory } from "../merged/hub-directory.ts";
-import type { OwnLog } from "../records/own-log.ts";
+import type { Uses } from "./parts.ts";
 
 export class RememberedRegions {
-  readonly #self: HubIdentity;
-  readonly #directory: HubDirectory;
-  readonly #log: OwnLog;
+  readonly #o: Uses<"log">;
   readonly #regions = new Set<RegionId>();
   #hasGrown = false;
 
-  constructor(self: HubIdentity, directory: HubDirectory, log: OwnLog) {
-    this.#self = self;
-    this.#directory = directory;
-    this.#log = log;
+  constructor(options: Uses<"log">) {
+    this.#o = options;
   }
 
   get all(): RegionId[] {
@@ -31,19 +26,19 @@ export class RememberedRegions {
   }
 
   hubsChanged(): void {
-    if (this.#self.tier === "local") return;
+    if (this.#o.self.tier === "local") return;
     // A hub whose join was refused counts as left too, but has no record.
-    for (const { tier, region, state, record } of this.#directory.views())
+    for (const { tier, region, state, record } of this.#o.catalog.hubs())
       if (tier === "regional" && (state === "failed" || (state === "left" && record))) this.#add(region);
   }
 
   store(ctx: Context): void {
-    if (!this.#hasGrown || this.#self.tier === "local") return;
+    if (!this.#hasGrown || this.#o.self.tier === "local") return;
     this.#hasGrown = false;
-    const stored = this.#log.newest(recordKeys.regions)?.body;
+    const stored = this.#o.log.newest(recordKeys.regions)?.body;
     if (stored?.kind === "regions" && stored.regions.length === this.#regions.size) return;
     const body = { kind: "regions", regions: this.all } as const;
-    this.#log.publish({ key: recordKeys.regions, body, priority: "normal", expiresAt: null, durable: true }, ctx);
+    this.#o.log.publish({ key: recordKeys.regions, body, priority: "normal", expiresAt: null, durable: true }, ctx);
   }
 
   #add(region: RegionId): void {

@@ -1,7 +1,7 @@
 /**
  * Publishes the records that describe this hub: its identity and load, its link measurements and its region's summary.
  */
-import type { HubConfig } from "../../../base/config/hub-config.ts";
+
 import type { Context } from "../../../base/machine/outbox.ts";
 import { Beat } from "../../../base/time/beat.ts";
 import type { GroupId, HubIdentity, Millis } from "../../../base/types.ts";
@@ -16,25 +16,11 @@ import {
 import { GLOBAL_GROUP } from "../../../base/wire/log.ts";
 import type { Priority } from "../../../base/wire/record-kind.ts";
 import { LEAN_SINCE, NEWEST_VERSION } from "../../../base/wire/versions.ts";
-import type { Catalog } from "../merged/catalog.ts";
-import type { OwnLog } from "../records/own-log.ts";
 import { LinkTrips, linksRecord, type MeasuredLink, shouldPublish } from "./links-record.ts";
-import type { OwnedClusters } from "./owned-clusters.ts";
+import type { Uses } from "./parts.ts";
 import { sameSummary, summaryOf } from "./summary.ts";
 
-export interface SelfRecordsOptions {
-  readonly self: HubIdentity;
-  readonly incarnation: number;
-  readonly config: HubConfig;
-  readonly replica: number;
-  readonly softwareVersion: string;
-  readonly catalog: Catalog;
-  readonly log: OwnLog;
-  readonly owned: OwnedClusters;
-  /** Set if the hub's links use an older version than its build has. */
-  readonly protocolVersion?: number | undefined;
-  lacksDetails(): boolean;
-}
+type Options = Uses<"log" | "owned" | "outlines" | "incarnation" | "replica" | "softwareVersion" | "protocolVersion">;
 
 /** A hub's memory of having met two logs of a group. */
 interface Split {
@@ -53,7 +39,7 @@ const SUMMARY_SPACING_MS = 5_000;
 const CORRECTION_SPACING_MS = 5_000;
 
 export class SelfRecords {
-  readonly #o: SelfRecordsOptions;
+  readonly #o: Options;
   readonly #beat: Beat;
   #startedAt: Millis = 0;
   #draining = false;
@@ -79,7 +65,7 @@ export class SelfRecords {
   #publishedIsLean = false;
   #publishedStamp = 0;
 
-  constructor(options: SelfRecordsOptions) {
+  constructor(options: Options) {
     this.#o = options;
     this.#beat = new Beat(options.config.network.restMs);
   }
@@ -193,7 +179,7 @@ export class SelfRecords {
   review(ctx: Context): void {
     const { now } = ctx;
     const { self, catalog } = this.#o;
-    if (this.#o.lacksDetails() !== this.#publishedIsLean) this.#publishHub(ctx);
+    if (this.#o.outlines.lacksDetails !== this.#publishedIsLean) this.#publishHub(ctx);
     if (!this.#summarises(self) || catalog.version === this.#seenVersion) return;
     this.#seenVersion = catalog.version;
     const next = this.#summarisedAt + SUMMARY_SPACING_MS;
@@ -229,10 +215,11 @@ export class SelfRecords {
     const { now } = ctx;
     const { self, owned, log, incarnation, softwareVersion } = this.#o;
     // Peers act in place of a hub whose stamp or role is late, so neither may wait behind its clusters.
-    const isUrgent = this.#declaredStamp !== this.#publishedStamp || this.#o.lacksDetails() !== this.#publishedIsLean;
+    const isUrgent =
+      this.#declaredStamp !== this.#publishedStamp || this.#o.outlines.lacksDetails !== this.#publishedIsLean;
     this.#publishedStamp = this.#declaredStamp;
     this.#publishedHasRoom = owned.hasRoom;
-    this.#publishedIsLean = this.#o.lacksDetails();
+    this.#publishedIsLean = this.#o.outlines.lacksDetails;
     this.#hubPublishedAt = now;
     this.#hubAt = Number.POSITIVE_INFINITY;
     this.#countAt = Number.POSITIVE_INFINITY;
@@ -270,7 +257,7 @@ export class SelfRecords {
     this.#summaryAt = Number.POSITIVE_INFINITY;
     this.#summarisedAt = ctx.now;
     const { self, config, catalog, log } = this.#o;
-    const hasFigures = config.hasLeanHubs && !this.#o.lacksDetails();
+    const hasFigures = config.hasLeanHubs && !this.#o.outlines.lacksDetails;
     const figures = hasFigures
       ? {
           clusters: catalog.clusterCount,

@@ -2,8 +2,10 @@
  * Stores spares of the other hubs' records that nothing could create again (REG-104). Gossip never sees a spare. After a
  * start, the hub publishes as its own those that have not come back, as it would have done at their origin's failure.
  */
-import type { Context, StoredRecord } from "../../../base/machine/outbox.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../../../base/types.ts";
+
+import { isNode } from "../../../base/config/hub-config.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
+import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import {
   type ClusterRecord,
   type ClusterTombstone,
@@ -14,34 +16,24 @@ import {
 import { DecodeError } from "../../../base/wire/codec.ts";
 import { decisionsOf, heldUntil, namespaceOf } from "../conversion/records.ts";
 import { MAX_RECORDS, MAX_STATE_RECORDS } from "../limits.ts";
-import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import { decisionsIn, isSame } from "../model/merge.ts";
-import { type OwnLog, readStored, SPARE_PREFIX, spareForm } from "../records/own-log.ts";
-import type { RecordStore } from "../records/record-store.ts";
-import type { StateReader } from "../records/state-reader.ts";
-import type { ClusterTombstones } from "./cluster-tombstones.ts";
-import type { DecisionPublisher } from "./decision-publisher.ts";
-import type { DeclaredClusters } from "./declared-clusters.ts";
+import { readStored, SPARE_PREFIX, spareForm } from "../records/own-log.ts";
 import { withoutLoad } from "./owned-cluster.ts";
-import type { OwnedClusters } from "./owned-clusters.ts";
+import type { Uses } from "./parts.ts";
 
-interface SpareRecordsOptions {
-  readonly self: HubIdentity;
-  /** A hub that is not a node keeps only drains and windows, because Cloudflare loses no disk and bills each row. */
-  readonly isNode: boolean;
-  readonly storedRecords: ReadonlyMap<string, StoredRecord>;
-  readonly store: RecordStore;
-  readonly catalog: Catalog;
-  readonly log: OwnLog;
-  readonly owned: OwnedClusters;
-  readonly declared: DeclaredClusters;
-  readonly decisions: DecisionPublisher;
-  readonly tombstones: ClusterTombstones;
-  readonly states: StateReader;
-  isStorageFull?(): boolean;
-  hasLogOf(hub: HubId): boolean;
-}
+type Options = Uses<
+  | "store"
+  | "log"
+  | "owned"
+  | "declared"
+  | "decisions"
+  | "tombstones"
+  | "states"
+  | "storedRecords"
+  | "isStorageFull"
+  | "hasLogOf"
+>;
 
 interface Spare {
   readonly row: string;
@@ -56,7 +48,7 @@ const OVERDUE_COMPACTION_MS: DurationMs = 60_000;
 const CLUSTER_PREFIX = recordKeys.cluster("");
 
 export class SpareRecords {
-  readonly #o: SpareRecordsOptions;
+  readonly #o: Options;
   /** The spares of records that are in the store, by `nameOf`. */
   readonly #current = new Map<string, Spare>();
   /** The spares from before the start. A name has several if the hub has stopped again before it was synced. */
@@ -68,7 +60,7 @@ export class SpareRecords {
   #lastRow = 0;
   #isSynced = false;
 
-  constructor(options: SpareRecordsOptions) {
+  constructor(options: Options) {
     this.#o = options;
     for (const [row, { newest }] of options.storedRecords) {
       if (!row.startsWith(SPARE_PREFIX)) continue;
@@ -87,10 +79,13 @@ export class SpareRecords {
     return !this.#isSynced && this.#earlier.size > 0;
   }
 
-  /** Call for each change of a cluster or an eventual key. */
+  /**
+   * Call for each change of a cluster or an eventual key. A hub that is not a node keeps only drains and windows, because
+   * Cloudflare loses no disk and bills each row.
+   */
   changed(origin: HubId, key: string): void {
-    const { isNode, self } = this.#o;
-    if (isNode || (self.tier !== "local" && !isStateKey(key)))
+    const { config, self } = this.#o;
+    if (isNode(config) || (self.tier !== "local" && !isStateKey(key)))
       this.#changed.set(nameOf({ origin, key }), { origin, key });
   }
 
@@ -176,14 +171,14 @@ export class SpareRecords {
   }
 
   #worthKeeping(place: Place, now: Millis): Rumor | undefined {
-    const { self, isNode, catalog } = this.#o;
+    const { self, config, catalog } = this.#o;
     const rumor = this.#latest(place);
     if (!rumor || rumor.origin === self.hubId || rumor.expiresAt !== null) return undefined;
     const { body } = rumor;
     if (body.kind === "tombstone" && heldUntil(body) > now) return rumor;
-    if (body.kind !== "cluster") return isNode && body.kind !== "decision" ? rumor : undefined;
+    if (body.kind !== "cluster") return isNode(config) && body.kind !== "decision" ? rumor : undefined;
     if (formAt(self, catalog.hub(rumor.origin)) !== "whole") return undefined;
-    return isHeld(body, now) || (isNode && !returnsByItself(body)) ? rumor : undefined;
+    return isHeld(body, now) || (isNode(config) && !returnsByItself(body)) ? rumor : undefined;
   }
 
   #rescueCluster(spare: ClusterRecord, ctx: Context): void {

@@ -3,18 +3,16 @@
  * catalogs agree.
  */
 import type { HubView } from "../../../base/machine/catalog-view.ts";
-import { type HubId, type HubIdentity, type RegionId, unreachable, upGroupOf } from "../../../base/types.ts";
+import { type HubId, type RegionId, unreachable, upGroupOf } from "../../../base/types.ts";
 import { isGone } from "../../../base/wire/catalog.ts";
-import type { Catalog } from "../merged/catalog.ts";
+import type { Uses } from "./parts.ts";
 import { nearestTo } from "./placement.ts";
 
 export class Succession {
-  readonly #self: HubIdentity;
-  readonly #catalog: Catalog;
+  readonly #o: Uses;
 
-  constructor(self: HubIdentity, catalog: Catalog) {
-    this.#self = self;
-    this.#catalog = catalog;
+  constructor(options: Uses) {
+    this.#o = options;
   }
 
   /** Returns the live regional or global hub nearest to a failed regional hub. */
@@ -30,9 +28,9 @@ export class Succession {
    * id.
    */
   actsFor(parent: HubId): boolean {
-    if (this.#self.parent !== parent) return false;
-    const { hubId } = this.#self;
-    const coordinator = this.#catalog.directory.coordinatorOf(parent);
+    if (this.#o.self.parent !== parent) return false;
+    const { hubId } = this.#o.self;
+    const coordinator = this.#o.catalog.directory.coordinatorOf(parent);
     if (coordinator) return coordinator.hubId === hubId;
     return !this.#others((hub) => hub.parent === parent && hub.hubId < hubId).length;
   }
@@ -43,7 +41,7 @@ export class Succession {
 
   /** Whether this hub decides who adopts the clusters of a hub that is gone. */
   decidesFor(dead: HubView): boolean {
-    const { hubId, tier } = this.#self;
+    const { hubId, tier } = this.#o.self;
     switch (dead.tier) {
       case "local":
         return this.#decidesFor(dead.parent, dead.region);
@@ -51,7 +49,7 @@ export class Succession {
         return this.#decidesFor(dead.hubId, dead.region);
       case "global": {
         if (tier !== "regional") return false;
-        const coordinator = this.#catalog.directory.coordinatorOf(dead.hubId);
+        const coordinator = this.#o.catalog.directory.coordinatorOf(dead.hubId);
         if (coordinator) return coordinator.hubId === hubId;
         const heir = nearestTo(
           dead.coordinates,
@@ -70,14 +68,14 @@ export class Succession {
    */
   #decidesFor(regional: HubId | null, region: RegionId): boolean {
     if (regional === null) return false;
-    const coordinator = this.#catalog.directory.coordinatorOf(regional);
-    if (coordinator) return coordinator.hubId === this.#self.hubId;
-    if (upGroupOf(this.#self) === region) return this.actsFor(regional);
-    const view = this.#catalog.hub(regional);
-    return view !== undefined && this.isRegionGone(region) && this.proberOf(view) === this.#self.hubId;
+    const coordinator = this.#o.catalog.directory.coordinatorOf(regional);
+    if (coordinator) return coordinator.hubId === this.#o.self.hubId;
+    if (upGroupOf(this.#o.self) === region) return this.actsFor(regional);
+    const view = this.#o.catalog.hub(regional);
+    return view !== undefined && this.isRegionGone(region) && this.proberOf(view) === this.#o.self.hubId;
   }
 
   #others(which: (hub: HubView) => boolean): HubView[] {
-    return [...this.#catalog.hubs()].filter((hub) => !isGone(hub.state) && which(hub));
+    return [...this.#o.catalog.hubs()].filter((hub) => !isGone(hub.state) && which(hub));
   }
 }

@@ -10,49 +10,37 @@ import { carries } from "./owned-cluster.ts";
  */
 const MAX_SUMMARY_SERVICES = 128;
 
+export type Offer = { readonly cluster: ClusterView; readonly service: OfferedService };
+
 export interface ServiceTotals {
-  clusters: number;
-  healthy: number;
-  /** Total capacity of the healthy clusters; null if one of them is unlimited. */
-  capacity: number | null;
+  readonly clusters: number;
+  readonly healthy: number;
+  /** Total capacity of the healthy clusters in concurrent requests; null if one of them is unlimited. */
+  readonly capacity: number | null;
   /** Mean load of the healthy clusters from 0 to 1, weighted by capacity if all declare one. */
-  load: number;
+  readonly load: number;
 }
 
 export function isServing({ record, vouched }: ClusterView, service: OfferedService): boolean {
   return vouched && carries(record.state) && service.healthy;
 }
 
-export function serviceTotals(offers: Iterable<{ cluster: ClusterView; service: OfferedService }>): ServiceTotals {
-  let [clusters, healthy, capacity, used, loads, unlimited] = [0, 0, 0, 0, 0, false];
-  for (const { cluster, service } of offers) {
-    clusters += 1;
-    if (!isServing(cluster, service)) continue;
-    healthy += 1;
-    const load = Math.max(service.load, cluster.record.load);
-    loads += load;
-    if (service.capacity === null) unlimited = true;
-    else {
-      capacity += service.capacity;
-      used += load * service.capacity;
-    }
-  }
-  const load = !unlimited && capacity > 0 ? used / capacity : healthy > 0 ? loads / healthy : 0;
-  return { clusters, healthy, capacity: unlimited ? null : capacity, load: Math.round(load * 100) / 100 };
+export function serviceTotals(offers: readonly Offer[]): ServiceTotals {
+  const healthy = offers.filter(({ cluster, service }) => isServing(cluster, service));
+  const sum = (of: (offer: Offer) => number): number => healthy.reduce((total, offer) => total + of(offer), 0);
+  const loadOf = ({ cluster, service }: Offer): number => Math.max(service.load, cluster.record.load);
+  const isUnlimited = healthy.some(({ service }) => service.capacity === null);
+  const capacity = isUnlimited ? null : sum(({ service }) => service.capacity ?? 0);
+  const used = sum((offer) => loadOf(offer) * (offer.service.capacity ?? 0));
+  const load = capacity ? used / capacity : sum(loadOf) / Math.max(1, healthy.length);
+  return { clusters: offers.length, healthy: healthy.length, capacity, load: Math.round(load * 100) / 100 };
 }
 
 /** Builds a region's summary. If there are too many services, keeps those with the most clusters. */
 export function summaryOf(catalog: CatalogView, region: RegionId, now: Millis): SummaryRecord {
   const clusters = [...catalog.clusters()].filter(({ record }) => record.region === region);
-  const offers = new Map<string, { cluster: ClusterView; service: OfferedService }[]>();
-  for (const cluster of clusters) {
-    for (const service of cluster.record.services) {
-      const others = offers.get(service.name);
-      if (others) others.push({ cluster, service });
-      else offers.set(service.name, [{ cluster, service }]);
-    }
-  }
-  const services = [...offers].map(([name, list]) => {
+  const offers = clusters.flatMap((cluster) => cluster.record.services.map((service) => ({ cluster, service })));
+  const services = [...Map.groupBy(offers, ({ service }) => service.name)].map(([name, list]) => {
     const totals = serviceTotals(list);
     return { ...totals, name, capacity: totals.capacity ?? 0 };
   });

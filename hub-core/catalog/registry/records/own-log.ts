@@ -1,4 +1,5 @@
 /** This hub's origin log. Each change gets the next sequence number, is stored if durable, and is passed to gossip. */
+import type { HubConfig } from "../../../base/config/hub-config.ts";
 import type { Context, Outbox, StoredRecord } from "../../../base/machine/outbox.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import { type HubId, invariant, type Millis } from "../../../base/types.ts";
@@ -14,7 +15,7 @@ import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import type { Priority, RecordKind } from "../../../base/wire/record-kind.ts";
 import { DECISIONS_SINCE, NEWEST_VERSION, RELEASED_VERSION } from "../../../base/wire/versions.ts";
 import { heldUntil } from "../conversion/records.ts";
-import { MAX_LATENCIES, MAX_TESTS } from "../limits.ts";
+import { MAX_LATENCIES, MAX_TESTS, maxTombstones, maxWithdrawals } from "../limits.ts";
 import { contentOf, type Kinds } from "./kinds.ts";
 import type { RecordStore } from "./record-store.ts";
 
@@ -33,20 +34,14 @@ const SPARE_VERSION = 11;
 export const SPARE_PREFIX = "spare/";
 /** Begins those that hold past deletions of eventual keys. */
 export const DELETION_PREFIX = "deleted/";
-/**
- * A new log starts at the sequence number `now / MS_PER_NUMBER`. No hub uses numbers that fast, so the new log starts
- * above any log that the hub has lost.
- */
-const MS_PER_NUMBER = 1;
 
 export interface OwnLogOptions {
   readonly self: HubId;
+  readonly config: HubConfig;
   readonly store: RecordStore;
   readonly seqCeiling: number;
   /** Stays the same across restarts, and changes when the hub loses its storage. */
   readonly firstStartedAt: Millis;
-  readonly maxTombstones: number;
-  readonly maxWithdrawals: number;
   readonly metrics: Metrics;
   reserveSeq(upTo: number): void;
   /** Called after as many evictions as the log may hold tombstones. */
@@ -168,6 +163,12 @@ export class OwnLog {
     return true;
   }
 
+  /** Replaces a record with its withdrawal, which is kept for as long as a confirmed tombstone. */
+  withdraw(key: string, ctx: Context, incarnation = 0): void {
+    const expiresAt = ctx.now + this.#o.config.registry.tombstoneTtlMs;
+    this.publish({ key, body: { kind: "withdrawn", incarnation }, priority: "normal", expiresAt, durable: true }, ctx);
+  }
+
   /** Stores a record without publishing it. A null `body` reverts storage to the last published record. */
   keep(key: string, body: RecordBody | null, out: Outbox): void {
     const published = this.newest(key);
@@ -220,7 +221,7 @@ export class OwnLog {
     this.#o.store.drop(this.#o.self, oldest, ctx.now);
     this.forget([oldest], ctx);
     this.#o.metrics.count("registry_records_displaced_total", 1, { kind });
-    if (kind !== "test" && ++this.#evictions % this.#o.maxTombstones === 0) this.#o.evicted(ctx.now);
+    if (kind !== "test" && ++this.#evictions % maxTombstones(this.#o.config) === 0) this.#o.evicted(ctx.now);
     return true;
   }
 
@@ -237,10 +238,10 @@ export class OwnLog {
   #limitOf(kind: RecordBody["kind"]): number | null {
     switch (kind) {
       case "tombstone":
-        return this.#o.maxTombstones;
+        return maxTombstones(this.#o.config);
       case "withdrawn":
       case "decision":
-        return this.#o.maxWithdrawals;
+        return maxWithdrawals(this.#o.config);
       case "latency":
         return MAX_LATENCIES;
       case "test":
@@ -251,8 +252,9 @@ export class OwnLog {
   }
 }
 
+/** No hub uses a number per millisecond, so a new log that starts here lies above any log that the hub has lost. */
 export function numberAt(now: Millis): number {
-  return Math.floor(now / MS_PER_NUMBER);
+  return Math.floor(now);
 }
 
 /** Returns null for an unconfirmed tombstone, which is never evicted, and for callers' times, which have their own limit. */

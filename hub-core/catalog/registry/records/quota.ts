@@ -24,6 +24,11 @@ export class Quota {
     return this.#bytes;
   }
 
+  get usage(): Record<"records" | "bytes", { readonly used: number; readonly max: number }> {
+    const { records, bytes } = this.#max;
+    return { records: { used: this.#records, max: records }, bytes: { used: this.#bytes, max: bytes } };
+  }
+
   /** The used fraction of the nearer limit. */
   get fullness(): number {
     return Math.max(this.#records / this.#max.records, this.#bytes / this.#max.bytes);

@@ -5,7 +5,7 @@ import type { HubIdentity } from "../../../base/types.ts";
 import { type ClusterRecord, type RecordBody, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { MAX_AHEAD } from "../limits.ts";
 import { Catalog } from "../merged/catalog.ts";
-import { RegionalStore } from "../merged/store-view.ts";
+import { downwardView } from "../merged/store-view.ts";
 import { hub } from "../planet.test-helper.ts";
 import { RecordStore } from "./record-store.ts";
 import { clusterRecord, hubRecord } from "./records.test-helper.ts";
@@ -369,7 +369,7 @@ test("REG-10: local hubs get the records of other regions in routing form, and t
   store.apply(rumor("far", 2, cluster("x", 1, { metadata: { a: 1 } })), "g", NOW);
   store.apply(rumor("near", 1, hubRecord({ region: "r", parent: "p" })), "near", NOW);
   store.apply(rumor("near", 2, cluster("y", 1, { metadata: { b: 2 } })), "near", NOW);
-  const down = new RegionalStore(store, "r", (origin) => {
+  const down = downwardView(store, "r", (origin) => {
     const found = catalog.hub(origin);
     return found ? (found.region === "r" ? "own-region" : "foreign") : "unknown";
   });
@@ -388,7 +388,7 @@ test("a record in routing form is built once, and shares its services with the w
   const [regional, local] = [replica().store, replica().store];
   const whole = cluster("shared", 1, { metadata: { routing: { weight: 2 }, team: "a" } });
   regional.apply(rumor("far", 1, whole), "g", NOW);
-  const down = new RegionalStore(regional, "r", () => "foreign");
+  const down = downwardView(regional, "r", () => "foreign");
   const [sent] = down.changesSince("far", 0, 9_999).rumors;
   expect(down.get("far", 1)).toBe(sent);
   local.apply(structuredClone(sent) as Rumor, "p", NOW);
@@ -403,7 +403,7 @@ test.each<[string, (store: RecordStore) => unknown]>([
 ])("the isolate keeps neither form of a record after %s", (_, remove) => {
   const { store } = replica();
   store.apply(rumor("far", 1, cluster("gone", 1, { metadata: { team: "a" } })), "g", NOW);
-  const forms = [store, new RegionalStore(store, "r", () => "foreign")].map((view) => view.get("far", 1) as Rumor);
+  const forms = [store, downwardView(store, "r", () => "foreign")].map((view) => view.get("far", 1) as Rumor);
   const isPooled = (form: Rumor): boolean => sharedRumor({ ...form }) === form;
   expect(forms.map(isPooled)).toEqual([true, true]);
   remove(store);

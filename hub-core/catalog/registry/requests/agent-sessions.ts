@@ -107,13 +107,8 @@ export class AgentSessions {
     const named = message.type === "register" ? message.cluster : message;
     const about = "cluster_id" in named ? named.cluster_id : clusterId;
     if (about === null) {
-      return [
-        send(
-          agent,
-          number,
-          refused(409, "not_registered", "Send a `register` message first. This connection has no cluster yet."),
-        ),
-      ];
+      const detail = "Send a `register` message first. This connection has no cluster yet.";
+      return [send(agent, number, refused(409, "not_registered", detail))];
     }
     if (clusterId !== null && about !== clusterId) {
       const detail = `This connection has registered ${clusterId}. Open another connection for ${about}.`;
@@ -129,14 +124,14 @@ export class AgentSessions {
     if (!session) return [];
     const answer = send(agent, seq, reply);
     const to = redirectedTo(reply);
-    if (to !== null) return [answer, ...this.#silence(agent), close(agent, CLOSE.redirect, `ask ${to}`)];
+    if (to !== null) return [answer, this.#keep(agent, null), close(agent, CLOSE.redirect, `ask ${to}`)];
     if (!reply.ok) {
       const { code } = reply.problem;
       if (code === "hub_left") return [answer, ...this.#dismiss(agent)];
       if (code === "token_revoked") return [answer, close(agent, CLOSE.token, "the token was revoked")];
       return [answer];
     }
-    if (request.kind === "cluster-remove") return [answer, ...this.#silence(agent), close(agent, CLOSE.left, "left")];
+    if (request.kind === "cluster-remove") return [answer, this.#keep(agent, null), close(agent, CLOSE.left, "left")];
     if (request.kind === "cluster-check")
       return [send(agent, seq, answered({ has_agent: this.#hasAgent(request.clusterId, agent) }))];
     const value = reply.value as { readonly registration?: number };
@@ -153,7 +148,7 @@ export class AgentSessions {
   recalled(clusterId: ClusterId): AgentAct[] {
     const agent = this.#agentOf(clusterId);
     if (agent === undefined || this.#leaving.has(agent)) return [];
-    return [...this.#silence(agent), close(agent, CLOSE.restart, "the cluster needs a new registration")];
+    return [this.#keep(agent, null), close(agent, CLOSE.restart, "the cluster needs a new registration")];
   }
 
   /**
@@ -197,7 +192,7 @@ export class AgentSessions {
   }
 
   #dismiss(agent: AgentId): AgentAct[] {
-    return [...this.#silence(agent), close(agent, CLOSE.restart, "this hub has left")];
+    return [this.#keep(agent, null), close(agent, CLOSE.restart, "this hub has left")];
   }
 
   /** Closes older sockets for the same cluster. They belong to a broken connection or to a replaced agent. */
@@ -205,13 +200,9 @@ export class AgentSessions {
     const others = [...this.#sessions].filter(([agent, session]) => agent !== by && session.clusterId === clusterId);
     if (others.some(([agent]) => !this.#leaving.has(agent))) this.#standbyAt.set(by, this.#receivedAt.get(by) ?? 0);
     return others.flatMap(([agent]) => [
-      ...this.#silence(agent),
+      this.#keep(agent, null),
       close(agent, CLOSE.replaced, "another agent has registered the cluster"),
     ]);
-  }
-
-  #silence(agent: AgentId): AgentAct[] {
-    return [this.#keep(agent, null)];
   }
 
   #keep(agent: AgentId, clusterId: ClusterId | null, registration?: number): AgentAct {

@@ -15,13 +15,20 @@ import {
   type RegionId,
   type Tier,
 } from "../../../base/types.ts";
-import type { ClusterRecord, ClusterState, MemberState, SummaryRecord } from "../../../base/wire/catalog.ts";
+import type {
+  CheckView,
+  ClusterRecord,
+  ClusterState,
+  MemberState,
+  OfferedService,
+  SummaryRecord,
+} from "../../../base/wire/catalog.ts";
 import { decisionsOf } from "../conversion/records.ts";
 import type { HubDirectory } from "../merged/hub-directory.ts";
 import type { RecordForm } from "../merged/store-view.ts";
 import { drainedBy, isInstanceDraining } from "../model/merge.ts";
 import { carries } from "../owned/owned-cluster.ts";
-import { isServing, serviceTotals } from "../owned/summary.ts";
+import { isServing, type Offer, type ServiceTotals, serviceTotals } from "../owned/summary.ts";
 
 export interface HubAnswer {
   readonly hub_id: HubId;
@@ -61,26 +68,13 @@ export interface ClusterAnswer {
   readonly incarnation: number;
   readonly region: string;
   readonly coordinates: Coordinates;
-  readonly endpoints: readonly { readonly url: string; readonly weight: number }[];
+  readonly endpoints: ClusterRecord["endpoints"];
   /** The endpoints that get no clients, while others do. */
   readonly failing_endpoints?: readonly FailingEndpoint[] | undefined;
-  readonly services: readonly {
-    readonly name: string;
-    readonly version: string | null;
-    readonly tags: readonly string[];
-    readonly weight: number;
-    readonly capacity: number | null;
-    readonly load: number;
-    readonly healthy: boolean;
-  }[];
+  readonly services: readonly Omit<OfferedService, "demand">[];
   readonly health_check: CheckAnswer | null;
   /** The results of the owner and of a hub in another region. Absent unless the check fails and both have a result. */
-  readonly check_views?: readonly {
-    readonly hub_id: HubId;
-    readonly region: RegionId;
-    readonly passes: boolean;
-    readonly detail: string;
-  }[];
+  readonly check_views?: readonly (Omit<CheckView, "hubId"> & { readonly hub_id: HubId })[];
   readonly ttl_ms: number | null;
   /** Absent unless the token of the cluster's agent is about to expire, or has expired. */
   readonly token_expires_at?: string;
@@ -117,14 +111,9 @@ export interface ClusterAnswer {
   readonly age_ms: number;
 }
 
-export interface ServiceAnswer {
+export interface ServiceAnswer extends ServiceTotals {
   readonly name: string;
-  readonly clusters: number;
-  readonly healthy: number;
   readonly regions: readonly string[];
-  /** Total capacity of the healthy clusters in concurrent requests; null if one of them is unlimited. */
-  readonly capacity: number | null;
-  readonly load: number;
 }
 
 /** A group and its coordinator, according to the catalog. */
@@ -232,9 +221,7 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     coordinates: { latitude: coordinates.latitude, longitude: coordinates.longitude },
     endpoints: record.endpoints.map(({ url, weight }) => ({ url, weight })),
     ...shownFaults(record),
-    services: record.services.map(({ name, version, tags, weight, capacity, load, healthy }) => {
-      return { name, version, tags, weight, capacity, load, healthy };
-    }),
+    services: record.services.map(({ demand: _, ...offered }) => offered),
     health_check: checkAnswer(record),
     ...(checkViews && { check_views: checkViews.map(({ hubId, ...view }) => ({ hub_id: hubId, ...view })) }),
     ttl_ms: record.ttlMs,
@@ -292,12 +279,10 @@ export function serviceDetail(catalog: CatalogView, name: string): ServiceDetail
   const summary = serviceAnswer(catalog, name);
   return {
     ...summary,
-    by_region: summary.regions.map((region) => {
-      const { clusters, healthy, capacity, load } = serviceTotals(
-        offers.filter(({ cluster }) => cluster.record.region === region),
-      );
-      return { region, clusters, healthy, capacity, load };
-    }),
+    by_region: summary.regions.map((region) => ({
+      region,
+      ...serviceTotals(offers.filter(({ cluster }) => cluster.record.region === region)),
+    })),
     offered_by: offers.map(({ cluster, service }) => ({
       cluster_id: cluster.record.clusterId,
       hub_id: cluster.owner,
@@ -373,7 +358,7 @@ function regionAnswers(summaries: Iterable<SummaryRecord>): RegionAnswer[] {
   }));
 }
 
-function offersOf(catalog: CatalogView, name: string) {
+function offersOf(catalog: CatalogView, name: string): Offer[] {
   const offers = [...catalog.clustersOffering(name)].flatMap((cluster) =>
     cluster.record.services.filter((service) => service.name === name).map((service) => ({ cluster, service })),
   );

@@ -3,42 +3,43 @@ import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
+import { isGone } from "../../../base/wire/catalog.ts";
 import { type Decisions, NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { decisionsOf, heldUntil, predatesDecisions } from "../conversion/records.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import { decisionsIn, entryOf, merge, type Stamp, stampAfter } from "../model/merge.ts";
-import type { DecisionPublisher } from "../owned/decision-publisher.ts";
-import type { DeclaredClusters } from "../owned/declared-clusters.ts";
-import { shortfalls, type Withheld } from "../owned/maintenance-safety.ts";
+import { shortfalls } from "../owned/maintenance-safety.ts";
+import type { Uses } from "../owned/parts.ts";
 import { clusterAnswer } from "./answers.ts";
 import { contested, isOfInstance, replacedIn, unknown } from "./identity.ts";
-import { redirect } from "./redirect.ts";
+import { RecentRedirects, redirect, redirectedTo } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
-export interface ClusterWritesOptions extends Registrar {
-  readonly declared: DeclaredClusters;
-  readonly decisions: DecisionPublisher;
-  readonly withheld?: Withheld | undefined;
-}
+type Options = Registrar & Uses<"declared" | "decisions" | "withheld">;
 
 type Maintain = Extract<ClusterWrite, { kind: "cluster-maintenance" }>;
 type Change = Exclude<ClusterWrite, Register>;
 
 export class ClusterWrites {
-  readonly #o: ClusterWritesOptions;
+  readonly #o: Options;
+  readonly #redirects = new RecentRedirects();
 
-  constructor(options: ClusterWritesOptions) {
+  constructor(options: Options) {
     this.#o = options;
   }
 
   answer(write: ClusterWrite, ctx: Context): Reply {
     const { declared } = this.#o;
     if (write.kind === "cluster-register") {
-      const refusal = declared.refusal(write.cluster.clusterId);
-      if (!refusal) return register(write, this.#o, ctx);
-      return write.restored ? this.#restoreDeclared(write.cluster.clusterId, write.restored, ctx) : refusal;
+      const { cluster, restored } = write;
+      const refusal = declared.refusal(cluster.clusterId);
+      if (refusal) return restored ? this.#restoreDeclared(cluster.clusterId, restored, ctx) : refusal;
+      const reply = register(write, this.#o, ctx);
+      const to = redirectedTo(reply);
+      if (to !== null) this.#redirects.note(cluster.clusterId, to, ctx.now);
+      return reply;
     }
     const view = this.#o.catalog.cluster(write.clusterId);
     const refusal = write.kind === "cluster-remove" ? declared.refusal(write.clusterId) : null;
@@ -54,6 +55,13 @@ export class ClusterWrites {
       ctx.log("info", "cluster_taken_over", { cluster_id: write.clusterId, from: view.owner });
     }
     return this.#change(write, view, ctx);
+  }
+
+  /** Returns the redirect given to a recent registration, if the cluster's record has not arrived yet. */
+  whereSent(id: ClusterId, now: Millis): Refusal | undefined {
+    const { catalog } = this.#o;
+    const to = catalog.claims.winner(id) ? undefined : catalog.hub(this.#redirects.find(id, now) ?? "");
+    return to && !isGone(to.state) ? redirect(to) : undefined;
   }
 
   /** Says whether this hub applies the write as it is, or takes the cluster first. Otherwise it returns the reply. */
@@ -103,6 +111,8 @@ export class ClusterWrites {
   #changeAbsent(write: Change, ctx: Context): Reply {
     const { catalog, tombstones } = this.#o;
     const { kind, clusterId } = write;
+    const sent = this.whereSent(clusterId, ctx.now);
+    if (sent) return sent;
     const namespace = isOfInstance(write) ? undefined : keptFor(catalog, clusterId, ctx.now);
     if (namespace !== undefined && (kind === "cluster-undrain" || kind === "cluster-maintenance-end")) {
       this.#decide(clusterId, namespace, (at) => decisionOf(write, at, 0), ctx);
@@ -110,9 +120,9 @@ export class ClusterWrites {
     }
     if (kind !== "cluster-remove") return unknown(write);
     if (namespace !== undefined) {
-      if (!tombstones.hasRoom) return tombstones.refusal() as Refusal;
-      tombstones.remove(clusterId, namespace, ctx);
-      return answered(null, 204);
+      const refusal = tombstones.refusal();
+      if (!refusal) tombstones.remove(clusterId, namespace, ctx);
+      return refusal ?? answered(null, 204);
     }
     // Another hub, or this hub before a restart, may have performed the first attempt.
     const isRetry = write.idempotencyKey !== undefined && catalog.claims.winner(clusterId)?.body.kind === "tombstone";
@@ -126,15 +136,10 @@ export class ClusterWrites {
   }
 
   #late({ kind, clusterId, notAfter }: Change, now: Millis): Refusal | null {
-    if (
-      notAfter === undefined ||
-      !this.#mayDecide(kind) ||
-      stampAfter(this.#o.catalog.claims.entry(clusterId), now) < notAfter
-    )
-      return null;
-    return refused(503, "region_unreachable", "The request has arrived too late. Nothing was changed.", {
-      reached: false,
-    });
+    if (notAfter === undefined || !this.#mayDecide(kind)) return null;
+    if (stampAfter(this.#o.catalog.claims.entry(clusterId), now) < notAfter) return null;
+    const detail = "The request has arrived too late. Nothing was changed.";
+    return refused(503, "region_unreachable", detail, { reached: false });
   }
 
   /** True if a hub other than the owner can publish the write. */
@@ -167,7 +172,7 @@ export class ClusterWrites {
       return refused(422, "maintenance_over", "ends_at must lie in the future and after starts_at.");
     }
     const { catalog, owned, withheld } = this.#o;
-    const short = shortfalls(catalog, clusterId, { startsAt, endsAt }, owned.inFlight(clusterId), withheld);
+    const short = shortfalls(catalog, clusterId, { startsAt, endsAt }, owned.cluster(clusterId)?.inFlight, withheld);
     if (short.length === 0) return null;
     const names = short.map(({ service }) => service).join(", ");
     const detail = `Without ${clusterId} the other clusters could not carry the load of: ${names}.`;

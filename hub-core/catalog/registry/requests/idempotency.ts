@@ -5,25 +5,43 @@
 import type { Context, Outbox, StoredOutcome } from "../../../base/machine/outbox.ts";
 import { type Reply, refused } from "../../../base/problem.ts";
 import { hash32 } from "../../../base/random.ts";
-import type { Millis } from "../../../base/types.ts";
+import type { HubId, Millis } from "../../../base/types.ts";
 import { IDEMPOTENCY_TTL_MS, MAX_IDEMPOTENCY_KEYS } from "../limits.ts";
 import { redirectedTo } from "./redirect.ts";
 import type { WriteOptions } from "./registry-requests.ts";
 
-export class IdempotencyTable {
+export class IdempotentWrites {
   /** Outcomes in insertion order, oldest first. */
   readonly #outcomes: Map<string, StoredOutcome>;
+  readonly #isGone: (hub: HubId) => boolean;
 
-  constructor(stored: ReadonlyMap<string, StoredOutcome>) {
+  constructor(stored: ReadonlyMap<string, StoredOutcome>, isGone: (hub: HubId) => boolean) {
+    this.#isGone = isGone;
     this.#outcomes = new Map([...stored].sort(([, a], [, b]) => a.at - b.at));
   }
 
-  get size(): number {
+  /** Number of stored idempotency keys. */
+  get keys(): number {
     return this.#outcomes.size;
   }
 
+  /** Runs `act` at most once per idempotency key. */
+  once(write: WriteOptions, act: () => Reply, ctx: Context): Reply {
+    const first = this.#recall(write, ctx.now);
+    const to = first ? redirectedTo(first) : null;
+    if (first && (to === null || !this.#isGone(to))) return first;
+    const reply = act();
+    this.#record(write, reply, ctx);
+    return reply;
+  }
+
+  /** True if the write has succeeded before, so that it gets the stored reply and changes nothing. */
+  isRepeated(write: WriteOptions, now: Millis): boolean {
+    return this.#recall(write, now)?.ok === true;
+  }
+
   /** Returns the original reply, an error if the key was used for a different request, or undefined for a new key. */
-  recall(write: WriteOptions, now: Millis): Reply | undefined {
+  #recall(write: WriteOptions, now: Millis): Reply | undefined {
     if (write.idempotencyKey === undefined) return undefined;
     const outcome = this.#outcomes.get(write.idempotencyKey);
     if (!outcome || now - outcome.at >= IDEMPOTENCY_TTL_MS) return undefined;
@@ -38,23 +56,20 @@ export class IdempotencyTable {
    * Server errors are not stored, so that a retry can succeed. Redirects are stored, because only the first attempt's
    * target knows its outcome.
    */
-  record(write: WriteOptions, reply: Reply, ctx: Context): void {
+  #record(write: WriteOptions, reply: Reply, ctx: Context): void {
     if (write.idempotencyKey === undefined || (!reply.ok && reply.problem.status >= 500)) return;
     this.#forget(write.idempotencyKey, ctx);
-    for (const [key, { at }] of this.#outcomes) {
-      if (this.#outcomes.size < MAX_IDEMPOTENCY_KEYS && ctx.now - at < IDEMPOTENCY_TTL_MS) break;
-      this.#forget(key, ctx);
-    }
+    this.cleanUp(ctx, MAX_IDEMPOTENCY_KEYS - 1);
     const value = { request: fingerprint(write), reply, at: ctx.now };
     this.#outcomes.set(write.idempotencyKey, value);
     ctx.persist({ table: "outcome", key: write.idempotencyKey, value });
   }
 
-  /** Removes expired outcomes and returns their number. */
-  cleanUp(ctx: Context): number {
+  /** Removes the expired outcomes and the oldest ones beyond `most`, and returns their number. */
+  cleanUp(ctx: Context, most = Number.POSITIVE_INFINITY): number {
     const before = this.#outcomes.size;
     for (const [key, { at }] of this.#outcomes) {
-      if (ctx.now - at < IDEMPOTENCY_TTL_MS) break;
+      if (this.#outcomes.size <= most && ctx.now - at < IDEMPOTENCY_TTL_MS) break;
       this.#forget(key, ctx);
     }
     return before - this.#outcomes.size;
@@ -65,17 +80,11 @@ export class IdempotencyTable {
   }
 }
 
-/** Hashes the request without the fields that differ between retries and redirects. */
+/** The fields that differ between retries and redirects. */
+const DELIVERY = ["idempotencyKey", "assigned", "redirects", "onlyIfSynced", "withoutOwner", "notAfter"];
+
 function fingerprint(write: WriteOptions): string {
-  const {
-    idempotencyKey: _key,
-    assigned: _assigned,
-    redirects: _redirects,
-    onlyIfSynced: _condition,
-    withoutOwner: _owner,
-    notAfter: _deadline,
-    ...body
-  } = write;
-  const text = JSON.stringify(body);
+  const body = Object.entries(write).filter(([name]) => !DELIVERY.includes(name));
+  const text = JSON.stringify(Object.fromEntries(body));
   return `${text.length}-${hash32(text).toString(36)}-${hash32(text, 1).toString(36)}`;
 }

@@ -17,11 +17,8 @@ export function idTaken(id: ClusterId): Refusal {
 }
 
 export function contested(id: ClusterId): Refusal {
-  return refused(
-    503,
-    "owner_unsettled",
-    `Two namespaces have registered ${id} at the same time. Retry at another edge.`,
-  );
+  const detail = `Two namespaces have registered ${id} at the same time. Retry at another edge.`;
+  return refused(503, "owner_unsettled", detail);
 }
 
 export function isOfInstance(write: ClusterWrite): boolean {

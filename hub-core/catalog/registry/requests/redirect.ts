@@ -24,19 +24,19 @@ const MAX_REDIRECTS = 1_000;
 
 export class RecentRedirects {
   /** Redirects in insertion order, oldest first. */
-  readonly #redirects = new Map<ClusterId, { readonly reply: Reply; readonly at: Millis }>();
+  readonly #redirects = new Map<ClusterId, { readonly to: HubId; readonly at: Millis }>();
 
-  note(clusterId: ClusterId, reply: Reply, now: Millis): void {
+  note(clusterId: ClusterId, to: HubId, now: Millis): void {
     this.#redirects.delete(clusterId);
-    this.#redirects.set(clusterId, { reply, at: now });
+    this.#redirects.set(clusterId, { to, at: now });
     for (const [oldest, { at }] of this.#redirects) {
       if (this.#redirects.size <= MAX_REDIRECTS && now - at < REMEMBERED_MS) break;
       this.#redirects.delete(oldest);
     }
   }
 
-  find(clusterId: ClusterId, now: Millis): Reply | undefined {
+  find(clusterId: ClusterId, now: Millis): HubId | undefined {
     const sent = this.#redirects.get(clusterId);
-    return sent && now - sent.at < REMEMBERED_MS ? sent.reply : undefined;
+    return sent && now - sent.at < REMEMBERED_MS ? sent.to : undefined;
   }
 }

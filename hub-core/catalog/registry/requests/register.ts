@@ -1,35 +1,22 @@
 /** Handles a registration, or redirects it to the hub that should own the cluster. */
-import type { HubConfig } from "../../../base/config/hub-config.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
-import type { Metrics } from "../../../base/telemetry/metrics.ts";
-import { DEFAULT_NAMESPACE, type HubIdentity } from "../../../base/types.ts";
+import { DEFAULT_NAMESPACE } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
-import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import { isSamePeriod, type Stamp, stampAfter } from "../model/merge.ts";
 import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
-import type { ClusterTombstones } from "../owned/cluster-tombstones.ts";
 import { definitionOf } from "../owned/declared-clusters.ts";
-import type { OwnedClusters } from "../owned/owned-clusters.ts";
-import { hasRoom, nearestFirst, shortageOf } from "../owned/placement.ts";
+import type { Uses } from "../owned/parts.ts";
+import { hasRoom, nearestIn, shortageOf } from "../owned/placement.ts";
 import { checkSize, inheritedDecisions, recordOf, validateRegistration } from "../owned/registration.ts";
 import type { RegistryAnswers } from "./answers.ts";
 import { contested, MAX_CLOCK_ERROR_MS, replacedIn } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
-export interface Registrar {
-  readonly self: HubIdentity;
-  readonly config: HubConfig;
-  readonly catalog: Catalog;
-  readonly owned: OwnedClusters;
-  readonly tombstones: ClusterTombstones;
-  readonly metrics: Metrics;
-  draining(): boolean;
-}
-
+export type Registrar = Uses<"owned" | "tombstones" | "draining">;
 export type Register = Extract<ClusterWrite, { kind: "cluster-register" }>;
 export type Restored = NonNullable<Register["restored"]>;
 
@@ -54,15 +41,8 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
   const others = inherited.others.filter((other) => other.namespace !== namespace);
   // An unlimited token can move the id to another namespace.
-  if (former && former.namespace !== namespace)
-    others.push({
-      namespace: former.namespace,
-      upTo: at,
-      hasLost: false,
-      keptUntil: 0,
-      drain: inherited.drain,
-      window: inherited.window,
-    });
+  const moved = { upTo: at, hasLost: false, keptUntil: 0, drain: inherited.drain, window: inherited.window };
+  if (former && former.namespace !== namespace) others.push({ namespace: former.namespace, ...moved });
   const decisions = { ...inherited, others, ...(restored && restoredIn(inherited, restored, at)) };
   const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
   const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
@@ -114,16 +94,15 @@ function elsewhere(write: Register, { region, coordinates }: ClusterPlace, regis
   if (write.assigned && room) return null;
   if ((write.redirects ?? 0) >= MAX_REDIRECTS) return room ? null : noRoom(registrar);
   const open = [...catalog.hubs()].filter((hub) => (hub.hubId === self.hubId ? room : hasRoom(hub)));
-  const preferred = open.filter((hub) => hub.region === region);
-  const nearest = nearestFirst(preferred.length > 0 ? preferred : open, coordinates)[0];
+  const nearest = nearestIn(region, open, coordinates);
   if (!nearest) return noRoom(registrar);
   return nearest.hubId === self.hubId ? null : redirect(nearest);
 }
 
 export function noRoom({ self, catalog, owned, metrics, draining }: Registrar): Refusal {
   metrics.count("registry_registrations_refused_total", 1, { code: "capacity_exhausted" });
-  const here = { used: owned.size, capacity: owned.capacity, draining: draining() };
-  const { detail, ...limits } = shortageOf(self.hubId, here, catalog.hubs());
+  const here = { clusters: owned.size, capacity: owned.capacity, draining: draining() };
+  const { detail, ...limits } = shortageOf(self.hubId, here, [...catalog.hubs()]);
   return refused(507, "capacity_exhausted", detail, { limits: { max_clusters: owned.capacity, ...limits } });
 }
 

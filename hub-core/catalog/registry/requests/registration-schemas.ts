@@ -14,7 +14,7 @@ import { anyJson, boundedJson } from "../../../base/json/json-value.ts";
 import { isTunnel, tunnelUrl } from "../../../base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE, type Json } from "../../../base/types.ts";
 import { MAX_ENDPOINTS, MAX_SERVICES, METADATA_BYTES } from "../../../base/wire/catalog.ts";
-import type { HeartbeatReport } from "../owned/owned-cluster.ts";
+import type { HeartbeatReport } from "../health/cluster-load.ts";
 import { type ClusterRegistration, DEFAULT_WEIGHT } from "../owned/registration.ts";
 
 const WEIGHT_MAX = 1_000_000;

@@ -2,7 +2,7 @@
 import type { Namespaces } from "../../../base/namespaces.ts";
 import type { ClusterId, HubId, Millis, RegionId } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState } from "../../../base/wire/catalog.ts";
-import type { HeartbeatReport } from "../owned/owned-cluster.ts";
+import type { HeartbeatReport } from "../health/cluster-load.ts";
 import type { ClusterRegistration } from "../owned/registration.ts";
 
 /** Options common to all writes. */

@@ -14,7 +14,7 @@ export interface EventualOptions {
   readonly replica: number;
   readonly config: HubConfig;
   readonly metrics: Metrics;
-  readonly catalog: CatalogView & { readonly presenceVersion: number };
+  readonly catalog: CatalogView & { readonly changes: { readonly presence: number } };
   readonly confirmer: Confirmer;
   readonly pastDeletions?: PastDeletions | null;
   /** Publishes a record in this hub's origin log. Returns false if the log is full. */

@@ -22,7 +22,7 @@ export class Presence {
   }
 
   get isDue(): boolean {
-    return this.#options.catalog.presenceVersion !== this.#seenVersion;
+    return this.#options.catalog.changes.presence !== this.#seenVersion;
   }
 
   /**
@@ -48,7 +48,7 @@ export class Presence {
   /** Returns the hubs that joined, departed or changed their replica id. */
   review(now: Millis): ReadonlySet<HubId> {
     const { self, catalog } = this.#options;
-    this.#seenVersion = catalog.presenceVersion;
+    this.#seenVersion = catalog.changes.presence;
     const statuses = new Map<HubId, ReplicaStatus>();
     for (const { hubId, state, record } of catalog.hubs()) {
       const known = this.#statuses.get(hubId);

@@ -246,8 +246,8 @@ export class StateWorld {
     const world = this;
     const known = () => [...world.nodes.values()].filter(({ standing }) => standing !== "unknown");
     return {
-      get presenceVersion() {
-        return world.#version;
+      get changes() {
+        return { presence: world.#version };
       },
       hubs: () => known().map(({ id }) => world.#view(id)),
       hub: (id: HubId) => (known().some((node) => node.id === id) ? world.#view(id) : undefined),
