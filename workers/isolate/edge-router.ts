@@ -26,6 +26,8 @@ export interface Decided {
   readonly doubt: "none" | "own-write" | "needs-hub";
 }
 
+const NO_CLUSTER: readonly string[] = ["service_unknown", "no_eligible_cluster"];
+
 export class EdgeRouter {
   readonly writes: OwnWrites;
   readonly #sync: HubSync;
@@ -50,8 +52,10 @@ export class EdgeRouter {
     const decide = (): Decided | null => this.#fromMirror(asked, caller, Date.now());
     if (refreshed || renewed) return Promise.all([refreshed, renewed]).then(decide);
     const decided = decide();
-    // A mirror may be as old as the gossip interval, which is too long to deny a cluster that has just registered.
-    const resynced = decided?.reply.ok === false ? sync.renewed(client) : null;
+    if (decided?.reply.ok !== false) return decided;
+    // A cluster may have registered or recovered since the last sync, and a late route is better than a wrong error.
+    const mayHaveChanged = decided.doubt === "none" && NO_CLUSTER.includes(decided.reply.problem.code);
+    const resynced = sync.renewed(client) ?? (mayHaveChanged ? sync.nextSync(client) : null);
     return resynced ? resynced.then(decide) : decided;
   }
 

@@ -12,6 +12,7 @@ import { sleep } from "../../../lib/waits.ts";
 import { handle, isolateOf } from "../../app.test-helper.ts";
 import { anyone } from "../../pipeline/auth/index.ts";
 import { HeldRevocations } from "./held-revocations.ts";
+import { MAX_AWAITING_SYNC } from "./hub-sync.ts";
 import { ctx, Region, ROUTE, tokenOf, useVirtualTime } from "./region.test-helper.ts";
 
 useVirtualTime();
@@ -38,13 +39,13 @@ class Isolate {
       isolate.#tokens.set(name, token);
       // Verifying a token and loading routes take real time, so the virtual clock must stand still meanwhile.
       for (const path of [ROUTE, DNS, PROXY, "/admin/revocations", "/api/state/k?consistency=stale"])
-        await isolate.#request(name, path);
+        await isolate.request(name, path);
     }
     await vi.advanceTimersByTimeAsync(300);
     return isolate;
   }
 
-  #request(name: string, path: string, init: RequestInit = {}): Promise<Response> {
+  request(name: string, path: string, init: RequestInit = {}): Promise<Response> {
     const headers = { authorization: `Bearer ${this.#tokens.get(name)}`, ...init.headers };
     return Promise.resolve(handle(new Request(`https://edge.example${path}`, { ...init, headers }), this.#env, ctx));
   }
@@ -53,7 +54,7 @@ class Isolate {
   async send(name: string, path = ROUTE, init?: RequestInit): Promise<{ status: number; tookMs: number }> {
     const startedAt = Date.now();
     let answer: { status: number; tookMs: number } | undefined;
-    void this.#request(name, path, init).then(({ status }) => {
+    void this.request(name, path, init).then(({ status }) => {
       answer = { status, tookMs: Date.now() - startedAt };
     });
     for (await setImmediate(); !answer; await setImmediate()) await vi.advanceTimersByTimeAsync(50);
@@ -146,6 +147,31 @@ test("a caller who needs newer data than the mirror has gets a hub's answer, als
   const cluster = { clusterId: "new", endpoints: [{ url: "https://new.example" }], services: [{ name: "new" }] };
   await region.ask("hub-2", { kind: "cluster-register", cluster, assigned: true });
   expect((await edge.send("ada", "/api/route?service=new&max_age_ms=0")).status).toBe(200);
+});
+
+test("ROUTE-82: before it reports that no cluster is eligible, an edge waits for its next sync", async () => {
+  const { region, edge, asked } = await scene();
+  await edge.send("ada");
+  const cluster = { clusterId: "new", endpoints: [{ url: "https://new.example" }], services: [{ name: "new" }] };
+  await vi.advanceTimersByTimeAsync(300);
+  await region.ask("hub-0", { kind: "cluster-register", cluster, assigned: true });
+  asked.length = 0;
+  expect((await edge.send("ada", "/api/route?service=new")).status).toBe(200);
+  expect(asked).toEqual(["edge-sync"]);
+});
+
+test("ROUTE-82: only a bounded number of errors wait for a sync, and they cause no further one", async () => {
+  const { edge, asked } = await scene();
+  await edge.send("ada", "/api/route?service=none");
+  asked.length = 0;
+  const all = Array.from({ length: 100 }, () => edge.request("ada", "/api/route?service=none"));
+  let answered = 0;
+  for (const each of all) void each.then(() => answered++);
+  for (let i = 0; i < 20; i++) await setImmediate();
+  expect(answered).toBe(100 - MAX_AWAITING_SYNC);
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect((await Promise.all(all)).map(({ status }) => status)).toEqual(Array(100).fill(404));
+  expect(asked).toEqual(["edge-sync"]);
 });
 
 const stored = () => ({

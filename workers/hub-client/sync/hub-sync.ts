@@ -47,6 +47,8 @@ const FIRST_PATIENCE_MS: DurationMs = 250;
  */
 const CALL_LOST_MS: DurationMs = 10_000;
 const TIMER_LOST_MS: DurationMs = 1_000;
+/** Bounds the requests that an outage of a busy service keeps open. */
+export const MAX_AWAITING_SYNC = 64;
 const NO_COUNTS = { counters: [], histograms: [] } as const;
 
 interface Heard {
@@ -78,6 +80,8 @@ export class HubSync {
   #timerAt: Millis = Infinity;
   #waitMs: DurationMs = 0;
   #wasAnswered = false;
+  /** The callers of `nextSync` since the last sync began. */
+  #awaiting = 0;
   /** The fingerprint of the revocations in `#revoked`. */
   #revocations: number | undefined;
   /** The latest call of `#confirm`. */
@@ -132,6 +136,24 @@ export class HubSync {
     }
     const patienceMs = this.#renewal.at + PATIENCE_MS - now;
     return patienceMs > 0 ? within(patienceMs, this.#renewal.ended.promise) : null;
+  }
+
+  /**
+   * Call this after `refresh`. It waits at most `PATIENCE_MS` for a sync that begins now or later. That is the one which
+   * `refresh` has planned, so the hub gets no more calls. Returns null if the sync is far off or unlikely to succeed.
+   */
+  nextSync(client: HubClient): Promise<void> | null {
+    if (!this.#wasAnswered || this.isCrowded || ++this.#awaiting > MAX_AWAITING_SYNC) return null;
+    return this.#syncedSince(this.#now(), client);
+  }
+
+  async #syncedSince(at: Millis, client: HubClient): Promise<void> {
+    const left = (until = Infinity): DurationMs => Math.max(0, Math.min(until, at + PATIENCE_MS) - Date.now());
+    const isDue = (): boolean => this.#startedAt < at && !this.#running;
+    if (this.#running && this.#startedAt < at) await within(left(), this.#running);
+    if (isDue()) await sleep(left(this.#slotAt));
+    if (isDue() && left() > 0) this.#start(client, Date.now());
+    if (this.#running) await within(left(), this.#running);
   }
 
   #isRenewalDue(now: Millis): boolean {
@@ -324,6 +346,7 @@ export class HubSync {
     const { hubs, keep } = client;
     this.#startedAt = now;
     this.#timerAt = Infinity;
+    this.#awaiting = 0;
     const running = this.#sync(hubs, this.#wantedAt !== null, now).finally(() => {
       if (this.#running !== running) return;
       this.#running = null;
