@@ -21,7 +21,7 @@ import { OVERLOADED } from "../../hub-core/base/load/priorities.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
-import { pause, sleep } from "../../lib/waits.ts";
+import { pause, sleep, within } from "../../lib/waits.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { awaitedOf, hasChanged, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
@@ -177,7 +177,8 @@ export class Agent implements AgentPart {
     await this.#tunnel?.close(file.drainTimeoutMs);
     const standby = new Standby({ ...this.#o, edges: this.edges }, file.clusterId);
     while (this.#instance.phase === "standing_by" && (await pause(STANDBY_POLL_MS, stop))) {
-      this.#on(await standby.observe());
+      const seen = await within(Infinity, standby.observe(), stop);
+      if (seen) this.#on(seen);
       if (this.#instance.phase === "standing_by") continue;
       if (!(await this.#probe("due")).some(({ healthy }) => healthy)) this.#on({ type: "failed" });
     }

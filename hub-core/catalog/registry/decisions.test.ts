@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Reply } from "../../base/problem.ts";
+import { planet } from "./planet.test-helper.ts";
 import { federation } from "./requests/requests.test-helper.ts";
 
 const HOUR = 3_600_000;
@@ -179,4 +181,59 @@ test("REG-60: a replaced instance does not end its successor's drain at a hub th
   world.heal(R2);
   world.run(20_000);
   expect(shown()).toEqual(["default http://new draining"]);
+});
+
+test("REG-29: at its limit of waiting decisions, a hub refuses a drain and loses none that it has acknowledged", () => {
+  const { world, ask } = federation({ hubs: planet(2, 8), limits: { maxClusters: 2 } });
+  const hubs = [...world.nodes.keys()];
+  for (const hub of hubs) for (const i of [1, 2]) world.register(hub, `${hub}-c${i}`);
+  const cutOff = hubs.filter((hub) => hub.startsWith("r2"));
+  const ids = cutOff.flatMap((hub) => [`${hub}-c1`, `${hub}-c2`]);
+  world.run(3_000);
+  world.cut(cutOff);
+  world.run(30_000);
+  const drainAll = () => ids.map((clusterId) => codeOf(ask("r1", { kind: "cluster-drain", clusterId })));
+  const codes = [...Array(6).fill(200), ...Array(12).fill("capacity_exhausted")];
+  expect([drainAll(), drainAll()]).toEqual([codes, codes]);
+  world.heal(cutOff);
+  world.run(60_000);
+  const states = ids.map((id) => world.registry("r2").catalog.cluster(id)?.record.state);
+  expect(states).toEqual(codes.map((code) => (code === 200 ? "draining" : "passing")));
+  expect(codeOf(ask("r1", { kind: "cluster-drain", clusterId: ids[17] as string, withoutOwner: true }))).toBe(200);
+});
+
+test("REG-140: a restore ends neither the drain nor the window that wait for an absent cluster", () => {
+  const { world, ask, register, start, ownerAt } = scene();
+  const own = start("r1-l1");
+  start("r1-l1", { clusterId: "b" });
+  const maintenance = { startsAt: world.now + HOUR, endsAt: world.now + 2 * HOUR };
+  ask("r1-l1", { kind: "cluster-maintenance", ...A, ...maintenance });
+  ask("r1-l1", { kind: "cluster-drain", ...A });
+  ask("r1-l1", { kind: "cluster-remove", ...A, ...own });
+  register("r1-l1", {}, { restored: { draining: false, maintenance: null } });
+  world.run(1_000);
+  expect(world.registry(ownerAt("g")).catalog.cluster("a")?.record).toMatchObject({ state: "draining", maintenance });
+});
+
+test.each([
+  ["after orphans have found no room", 0],
+  ["after its clock was set back", 600_000],
+])("REG-43: a draining hub hands its clusters over %s", (_, backMs) => {
+  const { world, ask } = federation({ hubs: planet(1, 1), limits: { maxClusters: 1 } });
+  for (const hub of ["g", "r1", "r1-l1"]) world.register(hub, `${hub}-c`);
+  world.run(2_000);
+  world.kill("r1-l1");
+  world.run(30_000);
+  const r1 = world.registry("r1");
+  expect(r1.status().catalog.clusters_waiting_for_room).toBe(1);
+  world.start("r1-l1");
+  world.run(30_000);
+  expect(r1.status().catalog.clusters_waiting_for_room).toBe(0);
+  ask("r1-l1", { kind: "cluster-remove", clusterId: "r1-l1-c" });
+  world.run(5_000);
+  world.now -= backMs;
+  r1.setDraining(true, contextAt(world.now, world.outbox(world.node("r1"))));
+  expect(r1.evacuates).toBe(true);
+  world.run(5_000);
+  expect([r1.evacuates, r1.clustersOwned]).toEqual([false, 0]);
 });

@@ -64,7 +64,7 @@ export function maxTombstones(config: HubConfig): number {
   return 4 * config.limits.maxClusters;
 }
 
-/** Maximum withdrawals in a hub's own log, and maximum decisions that wait there. At the limit the oldest is evicted. */
+/** Maximum withdrawals in a hub's own log, of which the oldest is evicted. At as many waiting decisions, requests are refused. */
 export function maxWithdrawals(config: HubConfig): number {
   return 3 * config.limits.maxClusters;
 }

@@ -26,7 +26,7 @@ export class Adoption {
   #seenOwned = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   #lastBatchAt: Millis = Number.NEGATIVE_INFINITY;
-  /** True if the last attempt found no hub for any cluster. */
+  /** True if the last attempt found no hub for any of this draining hub's clusters. */
   #isStuck = false;
 
   constructor(options: Options) {
@@ -49,6 +49,7 @@ export class Adoption {
     const ownedVersion = this.#o.draining() ? this.#o.owned.changes : -1;
     if (orphans + hubs === this.#seenCatalog && ownedVersion === this.#seenOwned) return;
     [this.#seenCatalog, this.#seenOwned] = [orphans + hubs, ownedVersion];
+    if (ownedVersion < 0) this.#isStuck = false;
     this.#plan(now);
   }
 
@@ -56,20 +57,21 @@ export class Adoption {
     const { now } = ctx;
     if (this.#wakeAt > now) return;
     this.#wakeAt = this.#lastBatchAt + BATCH_INTERVAL_MS;
-    if (this.#wakeAt > now) return;
+    if (this.#wakeAt > now && this.#lastBatchAt <= now) return;
     this.#lastBatchAt = now;
     const { self, owned, assignments, metrics } = this.#o;
     const [due, offers] = [this.#due(now), new Map() as Offers];
     const batch = Math.min(MAX_ASSIGNED, assignments.room);
-    let [tried, placed] = [0, 0];
+    let [tried, placed, kept] = [0, 0, 0];
     this.waiting = 0;
     for (const { owner, record } of due) {
-      if (placed >= batch) break;
+      if (placed >= batch || kept >= batch) break;
       tried += 1;
       const isOwn = owner.hubId === self.hubId;
       const to = this.#newOwnerOf(record, owner, offers, now)?.hubId;
       if (to === undefined) {
-        if (!isOwn) this.waiting += 1;
+        if (isOwn) kept += 1;
+        else this.waiting += 1;
         continue;
       }
       placed += 1;
@@ -82,7 +84,7 @@ export class Adoption {
     }
     for (const [hub, records] of offers) assignments.offer("adoption", hub, records, ctx);
     if (this.waiting > 0) metrics.count("registry_adoptions_without_room_total", this.waiting);
-    this.#isStuck = tried > 0 && placed === 0;
+    this.#isStuck = kept > 0 && placed === 0;
     if (due.length === placed) this.#plan(now);
     else this.#wakeAt = now + (placed > 0 && due.length > tried ? BATCH_INTERVAL_MS : RETRY_MS);
   }
@@ -94,20 +96,19 @@ export class Adoption {
       const open = this.#o.catalog.claims.ownedBy(owner.hubId).some((id) => !this.#o.assignments.isPending(id));
       this.#wakeAt = Math.min(this.#wakeAt, Math.max(dueAt, now + (open ? 0 : RETRY_MS)));
     }
+    if (this.#wakeAt === Number.POSITIVE_INFINITY) this.waiting = 0;
   }
 
-  /** Yields the hubs whose clusters this hub must reassign. Only a hub that has failed gets a grace period. */
+  /** Yields the hubs whose clusters this hub must reassign. A hub that left on purpose gets no grace period. */
   *#formerOwners(): IterableIterator<{ owner: HubView; dueAt: Millis }> {
     const { self, catalog, succession, config, draining } = this.#o;
-    const mustGive = (hub: HubId): boolean => (hub === self.hubId ? draining() : catalog.directory.isGone(hub));
-    for (const hubId of [...catalog.claims.owners()].filter(mustGive).sort()) {
+    for (const hubId of [...catalog.claims.owners()].filter((hub) => catalog.directory.isGone(hub)).sort()) {
       const owner = catalog.hub(hubId);
-      if (!owner || (hubId !== self.hubId && !succession.decidesFor(owner))) continue;
-      yield {
-        owner,
-        dueAt: catalog.silentSince(hubId) + (owner.state === "failed" ? config.registry.adoptAfterMs : 0),
-      };
+      if (!owner || !succession.decidesFor(owner)) continue;
+      yield { owner, dueAt: catalog.silentSince(hubId) + (owner.state === "left" ? 0 : config.registry.adoptAfterMs) };
     }
+    const owner = draining() && catalog.claims.ownedBy(self.hubId).length > 0 && catalog.hub(self.hubId);
+    if (owner) yield { owner, dueAt: 0 };
   }
 
   #due(now: Millis): { readonly owner: HubView; readonly record: ClusterRecord }[] {

@@ -27,7 +27,7 @@ import {
 import { ChangeJournal } from "../../view/change-journal.ts";
 import { measuringPlace } from "../../view/position-of.ts";
 import { ServiceIndex } from "../../view/service-index.ts";
-import type { Published } from "../conversion/records.ts";
+import { type Published, predatesDecisions } from "../conversion/records.ts";
 import { ClusterIndex } from "./cluster-index.ts";
 import { HubDirectory } from "./hub-directory.ts";
 
@@ -81,7 +81,8 @@ export class Catalog implements CatalogView {
   /** The version is derived from the incarnation, so it keeps increasing across restarts. */
   constructor(self: HubIdentity, incarnation: number) {
     this.#self = self.hubId;
-    this.claims = new ClusterIndex(self.hubId, (hub) => this.directory.isGone(hub));
+    const isOlder = (hub: HubId): boolean => predatesDecisions(this.hub(hub));
+    this.claims = new ClusterIndex(self.hubId, (hub) => this.directory.isGone(hub), isOlder);
     this.#views = this.claims.views;
     this.#version = incarnation * VERSIONS_PER_RUN;
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, this.#version);

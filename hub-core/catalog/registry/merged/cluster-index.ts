@@ -30,8 +30,11 @@ export class ClusterIndex {
   readonly #ownedBy = new IdLists();
   readonly #self: HubId;
   readonly #isGone: (hub: HubId) => boolean;
+  readonly #isOlder: (hub: HubId) => boolean;
 
-  constructor(self: HubId, isGone: (hub: HubId) => boolean) {
+  /** An older owner cannot absorb decisions, so showing them would make the hubs disagree until its update. */
+  constructor(self: HubId, isGone: (hub: HubId) => boolean, isOlder: (hub: HubId) => boolean = () => false) {
+    this.#isOlder = isOlder;
     this.#self = self;
     this.#isGone = isGone;
   }
@@ -56,7 +59,8 @@ export class ClusterIndex {
   review(clusterId: ClusterId, claims = this.of(clusterId)): boolean {
     const held = this.#views.get(clusterId);
     const shown = this.#awaitedOwner(held, claims) ?? claims[0];
-    const view = shown?.body.kind === "cluster" ? this.#viewOf(shown.origin, asDecided(shown.body, claims)) : undefined;
+    const others = claims.length > 1 && this.#isOlder(shown?.origin ?? "") ? [] : claims;
+    const view = shown?.body.kind === "cluster" ? this.#viewOf(shown.origin, asDecided(shown.body, others)) : undefined;
     if (view?.record === held?.record && view?.owner === held?.owner && view?.vouched === held?.vouched) return false;
     if (view) this.#views.set(clusterId, view);
     else this.#views.delete(clusterId);

@@ -1,11 +1,13 @@
 /** Publishes decisions about clusters, whichever hub owns them, and does this hub's part in settling a conflict (REG-17). */
 
 import type { Context } from "../../../base/machine/outbox.ts";
+import { type Refusal, refused } from "../../../base/problem.ts";
 import type { ClusterId, DurationMs, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { isEndOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { type Published, predatesDecisions, withDecisions } from "../conversion/records.ts";
+import { maxWithdrawals } from "../limits.ts";
 import { formAt } from "../merged/store-view.ts";
 import type { Uses } from "./parts.ts";
 
@@ -47,6 +49,16 @@ export class DecisionPublisher {
     const registration = entry.get(namespace)?.claim?.registration ?? 0;
     const body = { kind: "decision", clusterId, incarnation, namespace, registration, decisions } as const;
     log.publish({ key: recordKeys.cluster(clusterId), body, priority: "urgent", expiresAt: null, durable: true }, ctx);
+  }
+
+  /** Returns 507 if a decision about this cluster needs one more record, and too many wait for their owners. */
+  refusal(id: ClusterId): Refusal | null {
+    const { config, log } = this.#o;
+    const usage = { used: log.decisions, max: maxWithdrawals(config) };
+    if (usage.used < usage.max || (log.newest(recordKeys.cluster(id))?.body.kind ?? "withdrawn") !== "withdrawn")
+      return null;
+    const detail = `Nothing was changed, because ${usage.used} decisions already wait for the owners of their clusters. Use an edge of another region.`;
+    return refused(507, "capacity_exhausted", detail, { limits: { waiting_decisions: usage } });
   }
 
   nextDeadline(): Millis {

@@ -184,6 +184,10 @@ export class OwnLog {
     return used + wanted > MAX_LATENCIES ? { max_latencies: MAX_LATENCIES, used, wanted } : null;
   }
 
+  get decisions(): number {
+    return this.#limited.get("decision")?.size ?? 0;
+  }
+
   /** Call for every record that the store has dropped from this log. */
   forget(keys: readonly string[], out: Outbox): void {
     for (const key of keys) {
@@ -216,7 +220,8 @@ export class OwnLog {
     if (kind === null || limit === null || limitedKindOf(this.newest(draft.key)) === kind) return true;
     const keys = this.#limited.get(kind);
     if (!keys || keys.size < limit) return true;
-    if (kind === "latency") return false;
+    // Nothing else has an acknowledged decision, so none is evicted. `DecisionPublisher` refuses requests instead.
+    if (kind === "latency" || kind === "decision") return kind === "decision";
     const oldest = this.#firstToExpire(keys, ctx.now);
     this.#o.store.drop(this.#o.self, oldest, ctx.now);
     this.forget([oldest], ctx);

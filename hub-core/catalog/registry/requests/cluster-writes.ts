@@ -99,10 +99,10 @@ export class ClusterWrites {
         else tombstones.remove(clusterId, namespace, ctx);
         return answered(null, 204);
       default: {
-        this.#decide(clusterId, namespace, (at) => decisionOf(write, at, record.registeredAt), ctx);
-        // The decision is published, so the answer must not be a refusal.
+        const refusal = this.#decide(clusterId, namespace, (at) => decisionOf(write, at, record.registeredAt), ctx);
+        // Once the decision is published, the answer must not be a refusal.
         const view = catalog.cluster(clusterId) ?? before;
-        return answered(clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner))));
+        return refusal ?? answered(clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner))));
       }
     }
   }
@@ -114,10 +114,8 @@ export class ClusterWrites {
     const sent = this.whereSent(clusterId, ctx.now);
     if (sent) return sent;
     const namespace = isOfInstance(write) ? undefined : keptFor(catalog, clusterId, ctx.now);
-    if (namespace !== undefined && (kind === "cluster-undrain" || kind === "cluster-maintenance-end")) {
-      this.#decide(clusterId, namespace, (at) => decisionOf(write, at, 0), ctx);
-      return answered(null, 204);
-    }
+    if (namespace !== undefined && (kind === "cluster-undrain" || kind === "cluster-maintenance-end"))
+      return this.#decide(clusterId, namespace, (at) => decisionOf(write, at, 0), ctx) ?? answered(null, 204);
     if (kind !== "cluster-remove") return unknown(write);
     if (namespace !== undefined) {
       const refusal = tombstones.refusal();
@@ -129,10 +127,13 @@ export class ClusterWrites {
     return isRetry ? answered(null, 204) : unknown(write);
   }
 
-  #decide(id: ClusterId, namespace: string, change: (at: Stamp) => Partial<Decisions>, ctx: Context): void {
+  #decide(id: ClusterId, namespace: string, change: (at: Stamp) => Partial<Decisions>, ctx: Context): Refusal | null {
+    const refusal = this.#o.decisions.refusal(id);
+    if (refusal) return refusal;
     const entry = this.#o.catalog.claims.entry(id);
     const decided = entryOf(namespace, { ...NO_DECISIONS, ...change(stampAfter(entry, ctx.now)) });
     this.#o.decisions.publish(id, namespace, decisionsIn(merge(entry, decided), namespace), ctx);
+    return null;
   }
 
   #late({ kind, clusterId, notAfter }: Change, now: Millis): Refusal | null {
@@ -163,8 +164,10 @@ export class ClusterWrites {
     const place = this.#placeFor({ kind: "cluster-drain", clusterId }, view);
     if (typeof place !== "string") return place;
     if (place === "take") owned.take(view.record, ctx);
-    this.#decide(clusterId, view.record.namespace, (at) => restoredIn(decisionsOf(view.record), restored, at), ctx);
-    return answered({ cluster_id: clusterId, hub_id: self.hubId, catalog_version: catalog.version, ttl_ms: null });
+    const { namespace } = view.record;
+    const refusal = this.#decide(clusterId, namespace, (at) => restoredIn(decisionsOf(view.record), restored, at), ctx);
+    const answer = { cluster_id: clusterId, hub_id: self.hubId, catalog_version: catalog.version, ttl_ms: null };
+    return refusal ?? answered(answer);
   }
 
   #unsafe({ clusterId, startsAt, endsAt }: Maintain, now: Millis): Refusal | null {

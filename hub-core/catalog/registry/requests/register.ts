@@ -5,7 +5,7 @@ import { DEFAULT_NAMESPACE } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { formAt } from "../merged/store-view.ts";
-import { isSamePeriod, type Stamp, stampAfter } from "../model/merge.ts";
+import { type Stamp, stampAfter } from "../model/merge.ts";
 import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
 import { definitionOf } from "../owned/declared-clusters.ts";
 import type { Uses } from "../owned/parts.ts";
@@ -106,14 +106,11 @@ export function noRoom({ self, catalog, owned, metrics, draining }: Registrar): 
   return refused(507, "capacity_exhausted", detail, { limits: { max_clusters: owned.capacity, ...limits } });
 }
 
-/** A backup decides only what differs, so that it overrides as little as it can. */
-export function restoredIn(
-  { drain, window }: Decisions,
-  { draining, maintenance }: Restored,
-  at: Stamp,
-): Partial<Decisions> {
+/** A backup only adds a drain or a window, because only a person ends one. */
+export function restoredIn({ drain, window }: Decisions, backup: Restored, at: Stamp): Partial<Decisions> {
+  const addsWindow = backup.maintenance !== null && (window.period?.endsAt ?? 0) <= at;
   return {
-    drain: drain.isOn === draining ? drain : { at, isOn: draining },
-    window: isSamePeriod(window.period, maintenance) ? window : { at, period: maintenance },
+    drain: backup.draining && !drain.isOn ? { at, isOn: true } : drain,
+    window: addsWindow ? { at, period: backup.maintenance } : window,
   };
 }
