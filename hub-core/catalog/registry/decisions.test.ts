@@ -237,3 +237,12 @@ test.each([
   world.run(5_000);
   expect([r1.evacuates, r1.clustersOwned]).toEqual([false, 0]);
 });
+
+test("REG-60: an instance's drain is later than its registration, even at a hub whose clock is behind", () => {
+  const { world, ask, start } = scene();
+  start("r1-l1");
+  const ifRegistration = world.now + 20_000;
+  ask("r1-l1", { kind: "cluster-drain", ...A, ifRegistration });
+  const { instanceDrain } = world.registry("r1-l1").catalog.cluster("a")?.record.decisions ?? {};
+  expect(instanceDrain).toEqual({ registration: ifRegistration, at: ifRegistration + 1, isOn: true });
+});

@@ -82,8 +82,8 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
       return reply;
     },
   },
-  "cluster-remove": { ...change("cluster.remove"), agents: ownCluster },
-  "cluster-drain": { ...change("cluster.drain"), agents: ownCluster },
+  "cluster-remove": { ...change("cluster.remove"), agents: ownCluster, answer: answerLeaving },
+  "cluster-drain": { ...change("cluster.drain"), agents: ownCluster, answer: answerLeaving },
   "cluster-undrain": { ...change("cluster.undrain"), agents: ownCluster },
   "cluster-maintenance": change("cluster.maintenance"),
   "cluster-maintenance-end": change("cluster.maintenance_end"),
@@ -143,6 +143,17 @@ function subject(request: Extract<RegistryRequest, { clusterId: ClusterId }>): S
 
 function answer({ registry }: Pick<Hub, "registry">, request: RegistryRequest, ctx: Context): Reply {
   return registry.request(request, ctx);
+}
+
+/** An agent of 0.3.0 that has lost its socket drains and leaves over HTTP. Only its token shows that it is no operator. */
+function answerLeaving(
+  hub: Pick<Hub, "registry">,
+  request: Extract<OfCluster, { kind: "cluster-drain" | "cluster-remove" }>,
+  ctx: Context,
+  { caller }: { readonly caller?: Caller | undefined },
+): Reply {
+  const isOfScript = hub.registry.catalog.cluster(request.clusterId)?.record.reportsReadiness === null;
+  return answer(hub, caller?.role === "agent" && !isOfScript ? { ...request, byAgent: true } : request, ctx);
 }
 
 function ownCluster({ clusterId }: { readonly clusterId: ClusterId }, { clusters = [] }: Caller): Reply | null {

@@ -59,12 +59,8 @@ export class HubStatePublisher {
     const { catalog, configured, log } = this.#o;
     const census = catalog.directory.census(configured);
     const state = census.get(hubId);
-    if (state === undefined)
-      return refused(
-        404,
-        "hub_unknown",
-        `No hub named ${hubId} is known. Known: ${[...census.keys()].sort().join(", ")}.`,
-      );
+    const known = [...census.keys()].sort().join(", ");
+    if (state === undefined) return refused(404, "hub_unknown", `No hub named ${hubId} is known. Known: ${known}.`);
     if (!isGone(state)) return refused(409, "hub_running", `${hubId} is running. Use "mpreg shutdown" instead.`);
     const incarnation = catalog.directory.incarnationOf(hubId);
     publishHubState(log, { kind: "hub-state", hubId, incarnation, state: "left", since: ctx.now }, ctx);

@@ -117,12 +117,8 @@ export class OrphanRegionProber {
     const orphans = new Map<HubId, HubView>();
     if (self.tier === "local") return orphans;
     for (const regional of [...catalog.hubs()].filter(isOrphaning)) {
-      if (
-        regional.hubId === self.hubId ||
-        catalog.directory.hasActingCoordinator(regional.hubId) ||
-        succession.proberOf(regional) !== self.hubId
-      )
-        continue;
+      if (regional.hubId === self.hubId || catalog.directory.hasActingCoordinator(regional.hubId)) continue;
+      if (succession.proberOf(regional) !== self.hubId) continue;
       for (const child of catalog.directory.childrenOf(regional.hubId)) {
         if (catalog.hub(child)?.state !== "left") orphans.set(child, regional);
       }

@@ -133,3 +133,13 @@ test("REG-2: no hub shows a decision that an older owner cannot absorb", () => {
   };
   expect([stateWith(false), stateWith(true)]).toEqual(["draining", "passing"]);
 });
+
+test("REG-17: a record yields to its removal, although a decision has a higher incarnation than both", () => {
+  const index = new ClusterIndex("self", () => false);
+  const { namespace, decisions } = removal;
+  index.set("a", "x", stamped(2, 10));
+  index.set("b", "x", tombstoneOf("x", 1, removal, ""));
+  const incarnation = endOfLifetime(1) + 1;
+  index.set("c", "x", { kind: "decision", clusterId: "x", incarnation, namespace, registration: 10, decisions });
+  expect(Object.fromEntries(index.duties("x"))).toEqual({ a: "yield", c: "yield" });
+});

@@ -220,14 +220,19 @@ function hasEnded({ namespace, registration }: ClusterDecision, entry: Entry): b
   return claim !== null && claim.kind !== "owned" && (hasLost || claim.registration >= registration);
 }
 
-/** A withdrawal with the highest incarnation announces a record that is on its way, and hides the others until then. */
+/**
+ * A withdrawal with the highest incarnation announces a record that is on its way, and hides the others until then. It
+ * does not hide a removal to which other records must still yield.
+ */
 function winnerFirst(claims: Published[]): Published[] {
   const [highest] = claims.sort((a, b) => byIncarnation(b, a));
-  if (claims.length < 2 || !highest || !isClaim(highest)) return claims;
+  if (claims.length < 2 || !highest) return claims;
   const entry = mergeRecords(claims);
   const owner = entry.get(holderOf(entry) ?? "")?.claim?.hub;
   const winner = claims.find(({ origin }) => origin === owner) ?? claims.find(({ body }) => body.kind === "tombstone");
-  return winner ? [winner, ...claims.filter((claim) => claim !== winner)] : claims;
+  const removal = winner?.body.kind === "tombstone" && winner.body.removal;
+  const isShown = isClaim(highest) || (removal && claims.some(({ body }) => "decisions" in body));
+  return winner && isShown ? [winner, ...claims.filter((claim) => claim !== winner)] : claims;
 }
 
 /** Shows a drain or a window that has begun, before the owner has learned of it. Only the owner can show its end. */

@@ -221,10 +221,8 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 
   #oldestRipeAt(): Millis {
-    return (
-      Math.min(...this.#own().map(({ deletedAt, removal }) => removal?.at ?? deletedAt)) +
-      this.#o.config.registry.tombstoneTtlMs
-    );
+    const times = this.#own().map(({ deletedAt, removal }) => removal?.at ?? deletedAt);
+    return Math.min(...times) + this.#o.config.registry.tombstoneTtlMs;
   }
 
   #own(): ClusterTombstone[] {

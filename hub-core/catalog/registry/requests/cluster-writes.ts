@@ -197,5 +197,7 @@ function decisionOf(write: Change, at: Stamp, present: Stamp): Partial<Decisions
   if (write.kind !== "cluster-drain" && write.kind !== "cluster-undrain") return { window: { at, period: null } };
   const isOn = write.kind === "cluster-drain";
   if (!isOfInstance(write)) return { drain: { at, isOn } };
-  return { instanceDrain: { registration: present && (write.ifRegistration ?? present), at, isOn } };
+  // The request follows the registration that it names, even if this hub has not seen that, and its clock is behind.
+  const registration = present && (write.ifRegistration ?? present);
+  return { instanceDrain: { registration, at: Math.max(at, registration + 1), isOn } };
 }

@@ -81,7 +81,7 @@ export class IdempotentWrites {
 }
 
 /** The fields that differ between retries and redirects. */
-const DELIVERY = ["idempotencyKey", "assigned", "redirects", "onlyIfSynced", "withoutOwner", "notAfter"];
+const DELIVERY = ["idempotencyKey", "assigned", "redirects", "onlyIfSynced", "withoutOwner", "notAfter", "byAgent"];
 
 function fingerprint(write: WriteOptions): string {
   const body = Object.entries(write).filter(([name]) => !DELIVERY.includes(name));
