@@ -12,6 +12,7 @@ export class Standby {
   readonly #id: ClusterId;
   readonly #edges: Edges;
   #owner: { readonly hub: string; readonly socket: HubSocket } | null = null;
+  #edge = 0;
 
   constructor(context: AgentContext, id: ClusterId) {
     this.#context = context;
@@ -41,6 +42,8 @@ export class Standby {
     const cluster = answer?.body as (ClusterView & { has_agent: boolean; is_leaving?: boolean }) | null | undefined;
     if (answer?.status === 200 && cluster && cluster.hub_id === this.#owner?.hub)
       return { cluster, hasAgent: cluster.has_agent, isLeaving: cluster.is_leaving };
+    // The edge may belong to a node that is stopping, which would wait for a socket that it relays.
+    if (this.#owner?.socket.closing) this.#edge += 1;
     this.close();
     const read = await this.#read().catch(() => undefined);
     // An edge may read the cluster from a newer hub than its owner.
@@ -66,7 +69,9 @@ export class Standby {
 
   async #connect(hub: string): Promise<void> {
     const bearer = await this.#context.token().catch(() => null);
-    for (const edge of this.#context.edges) {
+    const { edges } = this.#context;
+    for (let tries = 0; tries < edges.length; tries++, this.#edge++) {
+      const edge = edges[this.#edge % edges.length];
       const socket = await HubSocket.open(`${edge}/hubs/${encodeURIComponent(hub)}/api/agent`, bearer);
       this.#owner = socket && { hub, socket };
       if (socket) return;

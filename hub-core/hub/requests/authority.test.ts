@@ -215,6 +215,24 @@ test("DECIDE-13: an agent's token changes only its own clusters", () => {
     expect(isRefused({ ...own, kind }), kind).toBe(true);
 });
 
+test("REG-60: without an identity, an agent's token drains and removes an agent's cluster as its instance", () => {
+  const id = { clusterId: "web-1" };
+  const { kind, cluster: definition } = cluster("web-1");
+  const start = () =>
+    ask("l-west", { kind, assigned: true, cluster: { ...definition, reportsReadiness: false } }, agent);
+  const drainedBy = () => ask("l-west", { kind: "cluster-get", ...id }).value?.drained_by;
+  start();
+  ask("l-west", { kind: "cluster-drain", ...id }, agent);
+  expect(drainedBy()).toBe("instance");
+  start();
+  expect(drainedBy()).toBe(null);
+  ask("l-west", { kind: "cluster-drain", ...id });
+  const leave = () => ask("l-west", { kind: "cluster-remove", ...id, idempotencyKey: "k" }, agent).status;
+  expect([leave(), leave()]).toEqual([204, 204]);
+  start();
+  expect(drainedBy()).toBe("operator");
+});
+
 test("DECIDE-13: the audit log keeps the role of an agent across a restart", () => {
   ask("l-west", cluster("web-1"), agent);
   world.restart("l-west");
