@@ -246,3 +246,18 @@ test("REG-60: an instance's drain is later than its registration, even at a hub 
   const { instanceDrain } = world.registry("r1-l1").catalog.cluster("a")?.record.decisions ?? {};
   expect(instanceDrain).toEqual({ registration: ifRegistration, at: ifRegistration + 1, isOn: true });
 });
+
+test("REG-15: a drain that follows an operator's removal holds for the next registration", () => {
+  const { world, ask, start, shown, ownerAt } = scene();
+  start("r2-l1");
+  world.cut(R2);
+  world.run(20_000);
+  ask(ownerAt("r1"), { kind: "cluster-remove", ...A });
+  world.run(1_000);
+  ask("r2-l1", { kind: "cluster-drain", ...A });
+  world.heal(R2);
+  world.run(20_000);
+  expect(shown()).toEqual(["absent"]);
+  start("r2-l1", { endpoints: [{ url: "http://new" }] });
+  expect(shown()).toEqual(["default http://new draining"]);
+});

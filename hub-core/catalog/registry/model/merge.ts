@@ -100,12 +100,12 @@ export function isInstanceDraining({ drain, instanceDrain: own }: Decisions, reg
 }
 
 /** Ends the drain and the window as early as it can, so that it overrides no decision that this hub has not seen. */
-export function lapsed(decisions: Decisions): Decisions {
+export function lapsed(decisions: Decisions, upTo: Stamp = Number.POSITIVE_INFINITY): Decisions {
   const { drain, window } = decisions;
   return {
     ...decisions,
-    drain: drain.isOn ? { at: drain.at + 1, isOn: false } : drain,
-    window: window.period ? { at: window.at + 1, period: null } : window,
+    drain: drain.isOn && drain.at <= upTo ? { at: drain.at + 1, isOn: false } : drain,
+    window: window.period && window.at <= upTo ? { at: window.at + 1, period: null } : window,
   };
 }
 
