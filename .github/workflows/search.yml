@@ -22,7 +22,7 @@ jobs:
         step:
           - npm run mutants
           - npm run explore
-          - npm run explore:catalog
+          - npm run explore:catalog -- --seed "$(date +%j)000000" --long 1000000
           - sudo --preserve-env env "HOME=$HOME" "PATH=$PATH" npm run test:cost
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 12 --minutes 3 --faults all
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 11 --regions 2 --minutes 3 --faults all --lean

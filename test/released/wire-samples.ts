@@ -27,6 +27,7 @@ const decisions = {
       hasLost: true,
       keptUntil: 8,
       drain: { at: 9, isOn: false },
+      instanceDrain: { registration: 0, at: 0, isOn: false },
       window: { at: 10, period: null },
     },
   ],

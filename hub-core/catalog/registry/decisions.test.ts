@@ -152,6 +152,20 @@ test.each([
   expect([...world.nodes.values()].filter(({ registry }) => registry.clustersOwned > 0)).toHaveLength(1);
 });
 
+test("REG-16: a hub that was paused does not yield to a namespace whose cluster was removed meanwhile", () => {
+  const { world, ask, start, shown } = scene();
+  world.cut(R2);
+  start("r2-l1", { namespace: "lab" });
+  start("r1-l1", { namespace: "shop" });
+  world.heal(R2);
+  world.run(10_000);
+  expect(shown()).toEqual(["lab http://old passing"]);
+  world.leap(60_000);
+  expect(codeOf(ask("r2-l1", { kind: "cluster-remove", ...A }))).toBe(204);
+  world.run(90_000);
+  expect(shown()).toEqual(["shop http://old passing"]);
+});
+
 test("REG-60: an identity from the far future is refused", () => {
   const { ask, start } = scene();
   start("r1-l1");

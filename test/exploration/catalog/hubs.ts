@@ -19,9 +19,11 @@ const START = 1_000_000;
 const CLOCKS = { skewMs: 0, agreedAt: [] };
 const MAX_ROUNDS = 10;
 
-/** `byInstance` names the first registration of the history. */
-export type Ask = Pick<Request, "kind" | "namespace"> & { readonly byInstance?: true };
-type Step = { readonly hub: number; readonly ask: Ask } | { readonly hub: number; readonly from: number };
+/** `byInstance` names the namespace's first or last registration. */
+export type Ask = Pick<Request, "kind" | "namespace"> & { readonly byInstance?: "first" | "last" | undefined };
+/** Without `origin`, a delivery has all records that the sender holds. */
+type Delivery = { readonly from: number; readonly origin?: number | undefined };
+export type Step = { readonly hub: number } & ({ readonly ask: Ask } | Delivery);
 
 export interface History {
   readonly steps: readonly Step[];
@@ -49,7 +51,7 @@ class Hubs {
 
   /** Returns false if the step has no effect. */
   take(step: Step): boolean {
-    return "ask" in step ? this.#ask(step.hub, step.ask) : this.#deliver(step.from, step.hub);
+    return "ask" in step ? this.#ask(step.hub, step.ask) : this.#deliver(step.from, step.hub, step.origin);
   }
 
   get key(): string {
@@ -85,14 +87,15 @@ class Hubs {
 
   #ask(hub: number, { kind, namespace, byInstance }: Ask): boolean {
     const registry = this.#all[hub] as Registry;
-    const first = this.calls.find((call) => call.namespace === namespace);
+    const registrations = this.calls.filter((call) => call.kind === "register" && call.namespace === namespace);
+    const named = byInstance && registrations.at(byInstance === "first" ? 0 : -1);
     const known = registry.catalog.cluster(ID)?.record;
     // A token of one namespace cannot act on another's cluster.
     const holder = known?.namespace ?? registry.keptFor(ID, this.#now) ?? namespace;
-    if ((byInstance && !first) || (holder !== namespace && (known || kind !== "register"))) return false;
+    if ((byInstance && !named) || (holder !== namespace && (known || kind !== "register"))) return false;
     const now = START + 10 * (this.calls.length + 1);
-    const instance = byInstance ? first?.registration : undefined;
-    const address = (byInstance && first?.address) || `http://${now}`;
+    const instance = named?.registration;
+    const address = named?.address ?? `http://${now}`;
     const window = now + 86_400_000;
     const own = { clusterId: ID, ifRegistration: instance };
     const cluster = { clusterId: ID, namespace, endpoints: [{ url: address }], services: [] };
@@ -115,10 +118,10 @@ class Hubs {
     return true;
   }
 
-  #deliver(from: number, to: number): boolean {
+  #deliver(from: number, to: number, only?: number): boolean {
     const [sender, receiver] = [this.#all[from], this.#all[to]] as [Registry, Registry];
-    const applied = HUBS.filter((origin) => {
-      const rumor = origin === HUBS[to] ? undefined : sender.storeFor(null).newest(origin, KEY);
+    const applied = HUBS.filter((origin, index) => {
+      const rumor = index === to || index !== (only ?? index) ? undefined : sender.storeFor(null).newest(origin, KEY);
       return rumor && receiver.storeFor(null).apply(rumor, HUBS[from] as string, this.#now) === "applied";
     });
     if (applied.length > 0) receiver.rumorsApplied(this.#context());
@@ -191,7 +194,7 @@ export function describeHistory({ steps }: History): string {
 }
 
 const shop = (kind: Ask["kind"]): Ask => ({ kind, namespace: "shop" });
-const instance = (kind: Ask["kind"]): Ask => ({ ...shop(kind), byInstance: true });
+const instance = (kind: Ask["kind"]): Ask => ({ ...shop(kind), byInstance: "first" });
 
 /** Each scenario has the requests that can interfere with each other. */
 export const SCENARIOS: Readonly<Record<string, readonly Ask[]>> = {

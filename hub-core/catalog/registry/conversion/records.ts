@@ -16,7 +16,6 @@ import {
   type Entry,
   entryOf,
   isSame,
-  isSamePeriod,
   merge,
   removalAt,
   stampAfter,
@@ -118,7 +117,8 @@ export function decisionsOf(record: ClusterRecord): Decisions {
 export function hasDecisions(record: ClusterRecord, decided: Decisions): boolean {
   if (record.decisions) return isSame(record.decisions, decided);
   const [own, wanted] = [withDecisions(record, decisionsOf(record)), withDecisions(record, decided)];
-  return own.draining === wanted.draining && isSamePeriod(own.maintenance, wanted.maintenance);
+  const [a, b] = [own.maintenance, wanted.maintenance];
+  return own.draining === wanted.draining && a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
 }
 
 /** Sets the decisions, and the fields that follow from them. */

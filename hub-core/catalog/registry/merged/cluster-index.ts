@@ -6,7 +6,6 @@
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId } from "../../../base/types.ts";
 import type { ClusterDecision, ClusterRecord, ClusterTombstone } from "../../../base/wire/catalog.ts";
-import type { Decisions } from "../../../base/wire/decisions.ts";
 import { endOfLifetime } from "../../../base/wire/lifetime.ts";
 import { IdLists } from "../../view/id-lists.ts";
 import {
@@ -16,12 +15,14 @@ import {
   mergeRecords,
   namespaceOf,
   type Published,
+  type Removal,
   withDecisions,
 } from "../conversion/records.ts";
 import { decisionsIn, EMPTY, type Entry, holderOf, isSame } from "../model/merge.ts";
 
 /** An owner must `absorb` what other records have in addition. Another hub must `yield`, and withdraw its record. */
 export type Duty = "absorb" | "yield";
+type Lacking = Pick<Removal, "namespace" | "decisions"> | Omit<Removal, "at">;
 
 export class ClusterIndex {
   readonly #views = new Map<ClusterId, ClusterView>();
@@ -104,13 +105,18 @@ export class ClusterIndex {
     return holderOf(entry) === record.namespace && kind === "owned" && hub === "";
   }
 
-  /** Returns the merged decisions, if the winning record lacks some. A tombstone keeps them for an unseen registration. */
-  unabsorbed(clusterId: ClusterId): { readonly namespace: string; readonly decisions: Decisions } | undefined {
+  /** Returns what the winning record lacks. It has a `registration` if another namespace's record carries its removal. */
+  unabsorbed(clusterId: ClusterId): Lacking | undefined {
     const best = this.winner(clusterId)?.body;
     const kept = best?.kind === "tombstone" ? best.removal : undefined;
     const namespace = best?.kind === "cluster" ? best.namespace : kept?.namespace;
     if (namespace === undefined) return undefined;
-    const decisions = decisionsIn(this.entry(clusterId), namespace);
+    const entry = this.entry(clusterId);
+    const decisions = decisionsIn(entry, namespace);
+    const { hub, registration, keptUntil = 0 } = entry.get(namespace)?.claim ?? {};
+    // The records of older hubs only seem to end each other.
+    const hasOlder = this.of(clusterId).some(({ body }) => body.kind === "cluster" && !body.decisions);
+    if (hub === "" && registration && !hasOlder) return { namespace, decisions, registration, keptUntil };
     const hasAll = best?.kind === "cluster" ? hasDecisions(best, decisions) : kept && isSame(kept.decisions, decisions);
     return hasAll ? undefined : { namespace, decisions };
   }
@@ -158,11 +164,6 @@ export class ClusterIndex {
       const held = before.get(namespace)?.claim;
       return held?.registration === claim?.registration && held?.kind === claim?.kind;
     });
-  }
-
-  /** Returns the hubs whose records say that they own the cluster. */
-  claimants(clusterId: ClusterId): HubId[] {
-    return this.of(clusterId).flatMap(({ origin, body }) => (body.kind === "cluster" ? [origin] : []));
   }
 
   ownedBy(hub: HubId): readonly ClusterId[] {

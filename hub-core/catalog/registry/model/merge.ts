@@ -113,12 +113,12 @@ export function lapsed(decisions: Decisions, upTo: Stamp = Number.POSITIVE_INFIN
 export function decisionsIn(entry: Entry, namespace: string): Decisions {
   const { drain, instanceDrain, window } = entry.get(namespace) ?? EMPTY;
   const others = [...entry]
-    .flatMap(([other, { claim, hasLost, drain, window }]) => {
+    .flatMap(([other, { claim, hasLost, drain, instanceDrain, window }]) => {
       if (!claim || other === namespace) return [];
       // A rival is not ended here, because this namespace's record may itself turn out to have been removed.
       const isRival = claim.kind === "owned";
       const [upTo, keptUntil] = [isRival ? 0 : claim.registration, claim.keptUntil];
-      return [{ namespace: other, upTo, hasLost: hasLost || isRival, keptUntil, drain, window }];
+      return [{ namespace: other, upTo, hasLost: hasLost || isRival, keptUntil, drain, instanceDrain, window }];
     })
     .sort((a, b) => b.upTo - a.upTo || (a.namespace < b.namespace ? -1 : 1));
   return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES) };
@@ -141,8 +141,4 @@ export function isSame(a: Decisions, b: Decisions): boolean {
   const textOf = ({ drain, instanceDrain, window, others }: Decisions): string =>
     canonical([drain, instanceDrain, window, others] as Json);
   return a === b || textOf(a) === textOf(b);
-}
-
-export function isSamePeriod(a: Decisions["window"]["period"], b: Decisions["window"]["period"]): boolean {
-  return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
 }

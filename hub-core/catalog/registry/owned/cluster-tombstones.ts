@@ -73,7 +73,7 @@ export class ClusterTombstones implements TombstoneHolder {
     const entry = this.#o.catalog.claims.entry(id);
     const at = stampAfter(entry, ctx.now);
     const decisions = { ...decisionsIn(entry, namespace), drain: { at, isOn: false }, window: { at, period: null } };
-    this.#end(id, { namespace, registration: at, keptUntil: 0, decisions }, ctx);
+    this.end(id, { namespace, registration: at, keptUntil: 0, decisions }, ctx);
   }
 
   /** Ends one registration. The operator's drain and window wait for the next one, unless the cluster was declared. */
@@ -85,7 +85,7 @@ export class ClusterTombstones implements TombstoneHolder {
     const known = decisionsIn(entry, namespace);
     const decisions = declaredIn > 0 ? lapsed(known) : known;
     const upTo = registration || stampAfter(entry, ctx.now);
-    this.#end(clusterId, { namespace, registration: upTo, keptUntil, decisions }, ctx);
+    this.end(clusterId, { namespace, registration: upTo, keptUntil, decisions }, ctx);
   }
 
   /** Ends only this hub's claim, so that the removal yields to a concurrent adoption (REG-38). */
@@ -111,7 +111,7 @@ export class ClusterTombstones implements TombstoneHolder {
     this.amend(body, decisions, ctx);
   }
 
-  #end(id: ClusterId, removal: Omit<Removal, "at">, ctx: Context): void {
+  end(id: ClusterId, removal: Omit<Removal, "at">, ctx: Context): void {
     const { catalog, drop } = this.#o;
     const offer = this.#offerOf(catalog.cluster(id)?.record);
     const highest = catalog.claims.highestIncarnation(id);

@@ -67,7 +67,7 @@ export class DecisionPublisher {
 
   /** Call after every change of the catalog. */
   settle(ctx: Context): void {
-    const { self, catalog, owned } = this.#o;
+    const { self, catalog, owned, tombstones } = this.#o;
     const { claims } = catalog;
     const due = catalog.takeDue();
     const waiting = this.#waiting;
@@ -79,7 +79,7 @@ export class DecisionPublisher {
     for (const id of due) {
       const duty = claims.duties(id).get(self.hubId);
       const since = waiting.get(id) ?? ctx.now;
-      if (duty && this.#mustWait(id, since, ctx.now)) {
+      if (duty && this.#mustWait(id, since, ctx)) {
         this.#waiting.set(id, since);
         this.#reviewAt = Math.min(this.#reviewAt, ctx.now + RIVAL_WAIT_MS);
         continue;
@@ -88,10 +88,12 @@ export class DecisionPublisher {
       if (!duty) continue;
       const [best, ...beaten] = claims.of(id);
       const wasOwned = owned.has(id);
-      const keeps =
-        (wasOwned && duty === "absorb") || owned.knowsBetter(id, ctx) || outlivesExpiry(owned.record(id), best?.body);
       const lacking = claims.unabsorbed(id);
-      if (keeps) owned.reclaim(id, ctx);
+      const removal = lacking && "registration" in lacking && lacking;
+      const isBetter = owned.knowsBetter(id, ctx) || outlivesExpiry(owned.record(id), best?.body);
+      const keeps = !removal && ((wasOwned && duty === "absorb") || isBetter);
+      if (removal) tombstones.end(id, removal, ctx);
+      else if (keeps) owned.reclaim(id, ctx);
       else if (lacking) this.publish(id, lacking.namespace, lacking.decisions, ctx);
       else this.#withdraw(id, ctx);
       const rival = (best?.origin === self.hubId ? beaten[0] : best)?.origin ?? null;
@@ -100,7 +102,7 @@ export class DecisionPublisher {
   }
 
   /** A registration is given up for another namespace's only when no hub can still report that one's removal. */
-  #mustWait(id: ClusterId, since: Millis, now: Millis): boolean {
+  #mustWait(id: ClusterId, since: Millis, { now, health }: Context): boolean {
     const { catalog, owned } = this.#o;
     // A withdrawal hides this hub's record, and the one that it announces gets time to arrive.
     const kind = catalog.claims.winner(id)?.body.kind;
@@ -109,7 +111,7 @@ export class DecisionPublisher {
     if (!own || !best?.decisions || own.namespace === best.namespace) return false;
     if (catalog.claims.entry(id).get(own.namespace)?.claim?.kind !== "owned") return false;
     const hubs = [...catalog.hubs()];
-    const calmSince = Math.max(own.registeredAt, ...hubs.map(({ hubId }) => catalog.hubSince(hubId)));
+    const calmSince = Math.max(own.registeredAt, health.deafAt, ...hubs.map(({ hubId }) => catalog.hubSince(hubId)));
     return now < calmSince + RIVAL_WAIT_MS || hubs.some(({ state }) => state === "failed");
   }
 

@@ -72,7 +72,7 @@ export class OwnedClusters {
   }
 
   /** True if this hub's one record of the id belongs to another namespace, which may still get the id (REG-16). */
-  hasRivalOf({ clusterId, namespace }: ClusterRecord): boolean {
+  hasRivalOf({ clusterId, namespace }: Pick<ClusterRecord, "clusterId" | "namespace">): boolean {
     return (this.record(clusterId)?.namespace ?? namespace) !== namespace;
   }
 
@@ -241,7 +241,10 @@ export class OwnedClusters {
     if (directory.isRemoved(region)) return false;
     const isReachable = (): boolean => [...catalog.hubs()].some((hub) => hub.region === region && !isGone(hub.state));
     if (region !== config.hub.region && (homeHub !== config.hub.hubId || !isReachable())) return true;
-    return [homeHub, ...catalog.claims.claimants(clusterId)].some((hub) => directory.stateOf(hub) === "failed");
+    const claimants = catalog.claims
+      .of(clusterId)
+      .flatMap(({ origin, body }) => (body.kind === "cluster" ? origin : []));
+    return [homeHub, ...claimants].some((hub) => directory.stateOf(hub) === "failed");
   }
 
   #hold(record: ClusterRecord, now: Millis, checkWithinMs = 0): OwnedCluster {

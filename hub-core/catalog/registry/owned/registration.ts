@@ -80,8 +80,7 @@ export function inheritedDecisions({ claims }: Catalog, id: ClusterId, namespace
   const last = entry.get(namespace)?.claim;
   if (!last || last.kind === "owned" || now < last.keptUntil) return decisions;
   // A decision after the removal may have replaced one about a registration that this hub has not seen.
-  const isDated = last.kind === "removed" && last.registration > 0;
-  return lapsed(decisions, isDated ? Math.max(last.registration, last.keptUntil) : undefined);
+  return lapsed(decisions, last.kind === "removed" ? Math.max(last.registration, last.keptUntil) : undefined);
 }
 
 /** Fills in defaults so that the timeout never exceeds the interval. */

@@ -36,14 +36,15 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const where = placeOf(cluster, former, hub);
   const refusal = (known ? null : elsewhere(write, where, hub)) ?? (former && replacedIn(write, former, now));
   if (refusal) return refusal;
-  if (former && owned.hasRivalOf(former)) return contested(clusterId);
+  if (owned.hasRivalOf(former ?? { clusterId, namespace })) return contested(clusterId);
   const at = Math.max(stampAfter(catalog.claims.entry(clusterId), now), tombstones.removedAt(clusterId) + 1);
   const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
-  const others = inherited.others.filter((other) => other.namespace !== namespace);
+  const { others: foreign, ...decided } = inherited;
+  const others = foreign.filter((other) => other.namespace !== namespace);
   // An unlimited token can move the id to another namespace.
-  const moved = { upTo: at, hasLost: false, keptUntil: 0, drain: inherited.drain, window: inherited.window };
-  if (former && former.namespace !== namespace) others.push({ namespace: former.namespace, ...moved });
-  const decisions = { ...inherited, others, ...(restored && restoredIn(inherited, restored, at)) };
+  if (former && former.namespace !== namespace)
+    others.push({ namespace: former.namespace, upTo: at, hasLost: false, keptUntil: 0, ...decided });
+  const decisions = { ...decided, others, ...(restored && restoredIn(inherited, restored, at)) };
   const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
   const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
   const started = recordOf(cluster, { ...context, registration: ownStampFrom(at, hub) });

@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { decode, encode } from "./codec.ts";
+import { decisions, NO_DECISIONS } from "./decisions.ts";
+import { DECISIONS_SINCE } from "./versions.ts";
+
+const { others: _, ...undecided } = NO_DECISIONS;
+const lab = { ...undecided, namespace: "lab", upTo: 1, hasLost: false, keptUntil: 2 };
+
+test.each([
+  ["00", []],
+  ["010000000000000001036c616201000200000000", [lab]],
+  [
+    "020000000000000001036c616201000200000000030401",
+    [{ ...lab, instanceDrain: { registration: 3, at: 4, isOn: true } }],
+  ],
+])("WIRE-12: each layout of decisions keeps its bytes, and loses nothing: %s", (hex, others) => {
+  const bytes = encode(decisions, { ...undecided, others }, DECISIONS_SINCE);
+  expect(Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")).toBe(hex);
+  expect(decode(decisions, bytes, DECISIONS_SINCE)).toEqual({ ...undecided, others });
+});
