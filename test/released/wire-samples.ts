@@ -24,6 +24,8 @@ const decisions = {
     {
       namespace: "a",
       upTo: 7,
+      kind: "removed" as const,
+      incarnation: 0,
       hasLost: true,
       keptUntil: 8,
       drain: { at: 9, isOn: false },

@@ -15,22 +15,16 @@ const NO_INSTANCE_DRAIN: Decoded<typeof instanceDrain> = { registration: 0, at: 
 
 /** Another namespace that has used the id. Its registrations up to `upTo` were removed. */
 const other = { namespace: text(NAMESPACE_BYTES), upTo: uint, hasLost: bool, keptUntil: uint, drain, window };
-const omitted: typeof instanceDrain = { write: () => {}, read: () => NO_INSTANCE_DRAIN };
+/** `kind` says how the last of them has ended. Only an expiry has an `incarnation`. */
+const rare = { instanceDrain, kind: oneOf(["removed", "expired", "replaced"]), incarnation: uint };
+
+const omitted = <T>(value: T): Codec<T> => ({ write: () => {}, read: () => value });
+const layoutWith = (more: typeof rare) =>
+  struct({ drain, instanceDrain, window, others: list(struct({ ...other, ...more }), MAX_OTHER_NAMESPACES) });
 
 const LAYOUTS = {
-  usual: struct({
-    drain,
-    instanceDrain,
-    window,
-    others: list(struct({ ...other, instanceDrain: omitted }), MAX_OTHER_NAMESPACES),
-  }),
-  /** For the rare record in which another namespace has an instance's drain. */
-  whole: struct({
-    drain,
-    instanceDrain,
-    window,
-    others: list(struct({ ...other, instanceDrain }), MAX_OTHER_NAMESPACES),
-  }),
+  usual: layoutWith({ instanceDrain: omitted(NO_INSTANCE_DRAIN), kind: omitted("removed"), incarnation: omitted(0) }),
+  whole: layoutWith(rare),
 };
 const layout = oneOf(["none", "usual", "whole"]);
 
@@ -50,7 +44,8 @@ export function isUndecided({ drain, instanceDrain, window, others }: Decisions)
 /** Most clusters have no decisions. They take one byte, and share one object. */
 export const decisions: Codec<Decisions> = {
   write: (w, value) => {
-    const name = isUndecided(value) ? "none" : value.others.some((o) => o.instanceDrain.at > 0) ? "whole" : "usual";
+    const isRare = value.others.some((each) => each.instanceDrain.at > 0 || each.kind !== "removed");
+    const name = isUndecided(value) ? "none" : isRare ? "whole" : "usual";
     layout.write(w, name);
     if (name !== "none") LAYOUTS[name].write(w, value);
   },

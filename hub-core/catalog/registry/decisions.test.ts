@@ -166,6 +166,19 @@ test("REG-16: a hub that was paused does not yield to a namespace whose cluster 
   expect(shown()).toEqual(["shop http://old passing"]);
 });
 
+test("REG-16: a hub that is late again and again still yields to the first namespace", () => {
+  const { world, start } = scene();
+  world.cut(R2);
+  start("r2-l1", { namespace: "lab" });
+  start("r1-l1", { namespace: "shop" });
+  world.heal(R2);
+  for (let round = 0; round < 4; round++) {
+    world.run(20_000);
+    world.leap(5_000);
+  }
+  expect(world.registry("r1-l1").clustersOwned).toBe(0);
+});
+
 test("REG-60: an identity from the far future is refused", () => {
   const { ask, start } = scene();
   start("r1-l1");

@@ -9,17 +9,7 @@ import type { ClusterDecision, ClusterRecord, ClusterTombstone, Withdrawal } fro
 import { type Decisions, isUndecided, NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { endOfLifetime, isEndOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { DECISIONS_SINCE } from "../../../base/wire/versions.ts";
-import {
-  type Claim,
-  drainedBy,
-  EMPTY,
-  type Entry,
-  entryOf,
-  isSame,
-  merge,
-  removalAt,
-  stampAfter,
-} from "../model/merge.ts";
+import { type Claim, drainedBy, EMPTY, type Entry, entryOf, isSame, merge, stampAfter } from "../model/merge.ts";
 
 /** One hub's record about a cluster. */
 export interface Published {
@@ -72,10 +62,9 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
     if (body.decisions) return entryOf(namespace, body.decisions, { claim, heldSince: body.heldSince });
     const decisions = decisionsOf({ ...body, directedAt: body.directedAt || stampAfter(below, 0) });
     // An older hub gives the id to the latest request, whatever its namespace. Two hubs would otherwise reclaim it in turn.
-    const replaced = namespaces.map((other): [string, typeof EMPTY] => [
-      other,
-      { ...EMPTY, claim: removalAt(Math.max(registration, body.directedAt) - 1) },
-    ]);
+    const upTo = Math.max(registration, body.directedAt);
+    const end: Claim = { registration: upTo, kind: "replaced", declaredIn: 0, incarnation: 0, hub: "", keptUntil: 0 };
+    const replaced = namespaces.map((other): [string, typeof EMPTY] => [other, { ...EMPTY, claim: end }]);
     return new Map([...replaced, ...entryOf(namespace, decisions, { claim })]);
   }
   const kind = isEndOfLifetime(incarnation) ? "removed" : "expired";

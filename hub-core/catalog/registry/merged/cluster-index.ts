@@ -65,7 +65,8 @@ export class ClusterIndex {
     if (view?.record === held?.record && view?.owner === held?.owner && view?.vouched === held?.vouched) return false;
     if (view) this.#views.set(clusterId, view);
     else this.#views.delete(clusterId);
-    this.#move(clusterId, held?.owner, view?.owner);
+    if (held && held.owner !== view?.owner) this.#ownedBy.remove(held.owner, clusterId);
+    if (view && view.owner !== held?.owner) this.#ownedBy.add(view.owner, clusterId);
     return true;
   }
 
@@ -113,10 +114,11 @@ export class ClusterIndex {
     if (namespace === undefined) return undefined;
     const entry = this.entry(clusterId);
     const decisions = decisionsIn(entry, namespace);
-    const { hub, registration, keptUntil = 0 } = entry.get(namespace)?.claim ?? {};
-    // The records of older hubs only seem to end each other.
-    const hasOlder = this.of(clusterId).some(({ body }) => body.kind === "cluster" && !body.decisions);
-    if (hub === "" && registration && !hasOlder) return { namespace, decisions, registration, keptUntil };
+    const { kind, hub, registration, keptUntil = 0 } = entry.get(namespace)?.claim ?? {};
+    // Nobody has asked to remove a cluster that an older hub has replaced, so one of the two must stay.
+    const isReplaced = [...entry.values()].some(({ claim }) => claim?.kind === "replaced");
+    if (kind === "removed" && !hub && registration && !isReplaced)
+      return { namespace, decisions, registration, keptUntil };
     const hasAll = best?.kind === "cluster" ? hasDecisions(best, decisions) : kept && isSame(kept.decisions, decisions);
     return hasAll ? undefined : { namespace, decisions };
   }
@@ -187,12 +189,6 @@ export class ClusterIndex {
     const view = { owner, record, vouched };
     sharedViews.set(record, view);
     return view;
-  }
-
-  #move(clusterId: ClusterId, from: HubId | undefined, to: HubId | undefined): void {
-    if (from === to) return;
-    if (from !== undefined) this.#ownedBy.remove(from, clusterId);
-    if (to !== undefined) this.#ownedBy.add(to, clusterId);
   }
 }
 

@@ -10,7 +10,7 @@ const registers = plain({
   claim: fc.option(
     plain({
       registration: stamp,
-      kind: fc.constantFrom("owned", "expired", "removed"),
+      kind: fc.constantFrom("owned", "expired", "removed", "replaced"),
       declaredIn: fc.nat(1),
       incarnation: fc.nat(2),
       keptUntil: fc.nat(1),

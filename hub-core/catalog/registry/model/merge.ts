@@ -10,8 +10,8 @@ export type Stamp = number;
 export interface Claim {
   /** The stamp of the registration, which is also its identity. An operator's removal has a stamp of its own. */
   readonly registration: Stamp;
-  /** A cluster has `expired` if its owner has removed it after `deregister_after`. */
-  readonly kind: "owned" | "expired" | "removed";
+  /** It has `expired` after `deregister_after`, and was `replaced` by an older hub's record of another namespace. */
+  readonly kind: "owned" | "expired" | "removed" | "replaced";
   /** The stamp of the declaration that has defined the cluster, or 0. */
   readonly declaredIn: number;
   readonly incarnation: number;
@@ -36,13 +36,12 @@ const { others: _, ...UNDECIDED } = NO_DECISIONS;
 export const EMPTY: Registers = { ...UNDECIDED, claim: null, heldSince: Number.POSITIVE_INFINITY, hasLost: false };
 
 type Rank = readonly (number | boolean | string)[];
+const KINDS = { replaced: 0, owned: 1, expired: 2, removed: 3 } as const;
 
 /** Each rank contains the whole value, so two values with the same rank are equal. */
 const RANKS = {
   claim: (c: Claim | null): Rank =>
-    c
-      ? [c.registration, c.kind === "removed", c.declaredIn, c.incarnation, c.kind === "expired", c.hub, c.keptUntil]
-      : [-1],
+    c ? [c.registration, c.kind === "removed", c.declaredIn, c.incarnation, KINDS[c.kind], c.hub, c.keptUntil] : [-1],
   drain: ({ at, isOn }: Registers["drain"]): Rank => [at, isOn],
   instanceDrain: ({ registration, at, isOn }: Registers["instanceDrain"]): Rank => [registration, at, isOn],
   window: ({ at, period }: Registers["window"]): Rank => [at, period?.endsAt ?? -1, period?.startsAt ?? -1],
@@ -113,12 +112,12 @@ export function lapsed(decisions: Decisions, upTo: Stamp = Number.POSITIVE_INFIN
 export function decisionsIn(entry: Entry, namespace: string): Decisions {
   const { drain, instanceDrain, window } = entry.get(namespace) ?? EMPTY;
   const others = [...entry]
-    .flatMap(([other, { claim, hasLost, drain, instanceDrain, window }]) => {
+    .flatMap(([other, { claim, hasLost, heldSince: _, ...decided }]) => {
       if (!claim || other === namespace) return [];
       // A rival is not ended here, because this namespace's record may itself turn out to have been removed.
-      const isRival = claim.kind === "owned";
-      const [upTo, keptUntil] = [isRival ? 0 : claim.registration, claim.keptUntil];
-      return [{ namespace: other, upTo, hasLost: hasLost || isRival, keptUntil, drain, instanceDrain, window }];
+      const [kind, upTo] = claim.kind === "owned" ? (["removed", 0] as const) : [claim.kind, claim.registration];
+      const end = { kind, upTo, incarnation: kind === "expired" ? claim.incarnation : 0, keptUntil: claim.keptUntil };
+      return [{ namespace: other, ...end, hasLost: hasLost || claim.kind === "owned", ...decided }];
     })
     .sort((a, b) => b.upTo - a.upTo || (a.namespace < b.namespace ? -1 : 1));
   return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES) };
@@ -127,14 +126,12 @@ export function decisionsIn(entry: Entry, namespace: string): Decisions {
 /** The inverse of `decisionsIn`. */
 export function entryOf(namespace: string, { others, ...decided }: Decisions, own: Partial<Registers> = {}): Entry {
   const entry = new Map<string, Registers>();
-  for (const { namespace: other, upTo, keptUntil, ...theirs } of others)
-    entry.set(other, { ...EMPTY, ...theirs, claim: removalAt(upTo, keptUntil) });
+  for (const { namespace: other, upTo: registration, kind, incarnation, keptUntil, ...theirs } of others) {
+    // No hub stands for this claim.
+    const claim: Claim = { registration, kind, declaredIn: 0, incarnation, hub: "", keptUntil };
+    entry.set(other, { ...EMPTY, ...theirs, claim });
+  }
   return entry.set(namespace, { ...EMPTY, ...decided, ...own });
-}
-
-/** A removal that no hub stands for. */
-export function removalAt(registration: Stamp, keptUntil: Millis = 0): Claim {
-  return { registration, kind: "removed", declaredIn: 0, incarnation: 0, hub: "", keptUntil };
 }
 
 export function isSame(a: Decisions, b: Decisions): boolean {

@@ -15,6 +15,8 @@ type Options = Uses<"log" | "owned" | "tombstones">;
 
 /** Time for a returning hub's log to spread. It may have the removal of the record to which this hub would yield. */
 const RIVAL_WAIT_MS: DurationMs = 30_000;
+/** Time for a hub to receive what it has missed during its own pause. */
+const CATCH_UP_MS: DurationMs = 5_000;
 
 export class DecisionPublisher {
   readonly #o: Options;
@@ -70,7 +72,7 @@ export class DecisionPublisher {
     const { self, catalog, owned, tombstones } = this.#o;
     const { claims } = catalog;
     const due = catalog.takeDue();
-    const waiting = this.#waiting;
+    const [waiting, catchesUp] = [this.#waiting, ctx.now < ctx.health.deafAt + CATCH_UP_MS];
     if (this.#reviewAt <= ctx.now) {
       due.push(...waiting.keys());
       this.#waiting = new Map();
@@ -79,9 +81,9 @@ export class DecisionPublisher {
     for (const id of due) {
       const duty = claims.duties(id).get(self.hubId);
       const since = waiting.get(id) ?? ctx.now;
-      if (duty && this.#mustWait(id, since, ctx)) {
+      if (duty && this.#mustWait(id, since, ctx.now, catchesUp)) {
         this.#waiting.set(id, since);
-        this.#reviewAt = Math.min(this.#reviewAt, ctx.now + RIVAL_WAIT_MS);
+        this.#reviewAt = Math.min(this.#reviewAt, ctx.now + (catchesUp ? CATCH_UP_MS : RIVAL_WAIT_MS));
         continue;
       }
       this.#waiting.delete(id);
@@ -102,7 +104,7 @@ export class DecisionPublisher {
   }
 
   /** A registration is given up for another namespace's only when no hub can still report that one's removal. */
-  #mustWait(id: ClusterId, since: Millis, { now, health }: Context): boolean {
+  #mustWait(id: ClusterId, since: Millis, now: Millis, catchesUp: boolean): boolean {
     const { catalog, owned } = this.#o;
     // A withdrawal hides this hub's record, and the one that it announces gets time to arrive.
     const kind = catalog.claims.winner(id)?.body.kind;
@@ -111,8 +113,8 @@ export class DecisionPublisher {
     if (!own || !best?.decisions || own.namespace === best.namespace) return false;
     if (catalog.claims.entry(id).get(own.namespace)?.claim?.kind !== "owned") return false;
     const hubs = [...catalog.hubs()];
-    const calmSince = Math.max(own.registeredAt, health.deafAt, ...hubs.map(({ hubId }) => catalog.hubSince(hubId)));
-    return now < calmSince + RIVAL_WAIT_MS || hubs.some(({ state }) => state === "failed");
+    const calmSince = Math.max(own.registeredAt, ...hubs.map(({ hubId }) => catalog.hubSince(hubId)));
+    return catchesUp || now < calmSince + RIVAL_WAIT_MS || hubs.some(({ state }) => state === "failed");
   }
 
   #withdraw(id: ClusterId, ctx: Context): void {

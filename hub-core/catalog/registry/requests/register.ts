@@ -42,8 +42,8 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const { others: foreign, ...decided } = inherited;
   const others = foreign.filter((other) => other.namespace !== namespace);
   // An unlimited token can move the id to another namespace.
-  if (former && former.namespace !== namespace)
-    others.push({ namespace: former.namespace, upTo: at, hasLost: false, keptUntil: 0, ...decided });
+  const moved = { kind: "removed", upTo: at, incarnation: 0, hasLost: false, keptUntil: 0, ...decided } as const;
+  if (former && former.namespace !== namespace) others.push({ namespace: former.namespace, ...moved });
   const decisions = { ...decided, others, ...(restored && restoredIn(inherited, restored, at)) };
   const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
   const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
