@@ -10,7 +10,7 @@ export type Stamp = number;
 export interface Claim {
   /** The stamp of the registration, which is also its identity. An operator's removal has a stamp of its own. */
   readonly registration: Stamp;
-  /** It has `expired` after `deregister_after`, and was `replaced` by an older hub's record of another namespace. */
+  /** `deregister_after` makes a claim `expired`. An older hub's record of another namespace makes it `replaced`. */
   readonly kind: "owned" | "expired" | "removed" | "replaced";
   /** The stamp of the declaration that has defined the cluster, or 0. */
   readonly declaredIn: number;
