@@ -1,4 +1,4 @@
-/** Simulated clusters. Every second one is checked, and the others send heartbeats with a drifting load. */
+/** Simulated clusters. Every second one is checked often, and the others send heartbeats with a drifting load. */
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
 import type { ClusterId } from "../../../hub-core/base/types.ts";
@@ -29,10 +29,10 @@ export class Fleet {
   start(home: SimHub): ClusterId {
     const number = this.#started++;
     const plain = clusterOf(number, home.identity.coordinates);
-    const { clusterId, endpoints } = plain;
+    const { clusterId, healthCheck } = plain;
     const isChecked = number % 2 === 0;
     const health = isChecked
-      ? { healthCheck: { url: `${endpoints[0]?.url}/health`, intervalMs: 2 * HEARTBEAT_MS } }
+      ? { healthCheck: { url: healthCheck?.url ?? "", intervalMs: 2 * HEARTBEAT_MS } }
       : { ttlMs: 3 * HEARTBEAT_MS };
     this.homes.set(clusterId, home);
     this.#world.ask(home, { kind: "cluster-register", assigned: true, cluster: { ...plain, ...health } }, mustSucceed);

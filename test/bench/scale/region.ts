@@ -4,13 +4,7 @@
  */
 
 import { MAX_AUDITED } from "../../../hub-core/base/wire/audit-records.ts";
-import {
-  CLUSTER_DEFAULTS,
-  type RecordBody,
-  type Rumor,
-  recordBody,
-  recordKeys,
-} from "../../../hub-core/base/wire/catalog.ts";
+import { type RecordBody, type Rumor, recordBody, recordKeys } from "../../../hub-core/base/wire/catalog.ts";
 import { decode, encode } from "../../../hub-core/base/wire/codec.ts";
 import type { Priority } from "../../../hub-core/base/wire/record-kind.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
@@ -23,7 +17,7 @@ import { federation, withLeanHubs } from "../../simulation/topology.ts";
 import { Trace } from "../../simulation/trace.ts";
 import { World } from "../../simulation/world.ts";
 import { Meter } from "./meter.ts";
-import { clusterOf, type Size } from "./population.ts";
+import { clusterOf, idOf, publishedBy, type Size } from "./population.ts";
 
 const TTL_MS = 3_600_000;
 const SETTLE_MS = 10_000;
@@ -56,6 +50,7 @@ export class Region {
     const topology = withLeanHubs(federation(2 + locals, "responsive", 1));
     const kind = this.meter.timing(hubsWith([...FEATURES, relay as AnyFeature]));
     this.world = new World({ seed: 1, topology, kind, trace: new Trace({ keep: 1 }) });
+    this.world.answerCheck = () => ({ after: 5, outcome: { kind: "answered", status: 200, latencyMs: 5 } });
     this.#global = this.world.hubs[0] as SimHub;
   }
 
@@ -78,19 +73,8 @@ export class Region {
       const origin = `local-${hub}`;
       this.#put(origin, recordKeys.hub, { ...model, region, parent: `regional-${region}` });
       for (let i = 0; i < abroad; i++) {
-        const { endpoints, services = [], ...rest } = clusterOf(this.clusters++, model.coordinates);
-        const offered = { weight: 1, load: 0.3, healthy: true, demand: 0 };
-        this.#put(origin, recordKeys.cluster(rest.clusterId), {
-          ...CLUSTER_DEFAULTS,
-          ...{ clusterId: rest.clusterId, coordinates: model.coordinates, metadata: rest.metadata ?? null },
-          ...{ homeHub: origin, region, ttlMs: TTL_MS, load: 0.3 },
-          ...{ stateSince: now, directedAt: now, registeredAt: now, updatedAt: now },
-          endpoints: endpoints.map(({ url }) => ({ url, weight: 1 })),
-          services: services.map(({ name, version = null, tags = [], capacity = null }) => ({
-            ...{ name, version, tags, capacity },
-            ...offered,
-          })),
-        });
+        const cluster = { ...clusterOf(this.clusters++, model.coordinates), ttlMs: TTL_MS };
+        this.#put(origin, recordKeys.cluster(cluster.clusterId), publishedBy(origin, region, cluster, now));
       }
     }
     this.#foreign = this.clusters;
@@ -110,10 +94,11 @@ export class Region {
 
   addForeignAudits(): void {
     const { now: at } = this.#global.machine as Hub;
+    let target = 0;
     for (const origin of this.#seqs.keys())
       for (let number = 1; number <= MAX_AUDITED; number++)
         this.#put(origin, recordKeys.audit(number), {
-          ...{ kind: "audit", number, action: "cluster.register", target: `cluster-${origin}-${number}` },
+          ...{ kind: "audit", number, action: "cluster.register", target: idOf(target++) },
           ...{ subject: "agent", role: "operator", tokenId: "agent-token", requestId: crypto.randomUUID() },
           ...{ at, until: at, count: 1, unsettled: 0 },
         });
@@ -125,7 +110,7 @@ export class Region {
     const random = this.world.random(`loads ${this.world.elapsed}`);
     const { registry, now } = this.#global.machine as Hub;
     for (let i = 0; i < (this.#foreign * 1_000) / LOAD_EVERY_MS; i++) {
-      const view = registry.catalog.cluster(`cluster-${Math.floor(random.float() * this.#foreign)}`);
+      const view = registry.catalog.cluster(idOf(random.below(this.#foreign)));
       if (!view) continue;
       const { owner, record } = view;
       const changed = { ...record, load: Math.round(20 + 20 * random.float()) / 100, updatedAt: now };

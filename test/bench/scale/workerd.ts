@@ -2,7 +2,11 @@
  * One full region on workerd. Two hubs of a second region own the rest of the planet's clusters, whose records arrive
  * by gossip.
  */
+
+import { once } from "node:events";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,7 +17,7 @@ import { LocalPlanet, until } from "../../planet/local-planet.ts";
 import { processUse } from "../process-use.ts";
 import { heapsIn, TRACE_GC } from "../soak/live-memory.ts";
 import { type Report, span } from "../table.ts";
-import { clusterOf, HEARTBEAT_MS, type Size } from "./population.ts";
+import { bodyOf, clusterOf, HEARTBEAT_MS, idOf, type Size } from "./population.ts";
 
 const [FULL, REST] = ["eu-west", "us-east"];
 const PATIENCE_MS = 300_000;
@@ -21,6 +25,8 @@ const PATIENCE_MS = 300_000;
 const TTL_MS = 3_600_000;
 const ROUNDS = 3;
 const limit = pLimit(16);
+/** Answers the checks of all clusters. */
+const checked = createServer((_, response) => response.end());
 
 const inFull = (hub: number): Coordinates => ({ latitude: 50 + hub / 10, longitude: -6 });
 const inRest = (hub: number): Coordinates => ({ latitude: 39 + hub, longitude: -77 });
@@ -33,6 +39,7 @@ export async function runRegion(size: Size): Promise<Omit<Report, "machine">[]> 
   process.env.MPREG_V8_FLAGS = TRACE_GC;
   const planet = await LocalPlanet.at(file);
   try {
+    await once(checked.listen(0, "127.0.0.1"), "listening");
     // The emulation of the limits would add to the CPU time.
     await planet.start("--platform-limits", "off");
     const title = `A region of ${size.locals + 1} hubs on workerd, with ${size.regions * size.locals * size.each} clusters`;
@@ -45,6 +52,7 @@ export async function runRegion(size: Size): Promise<Omit<Report, "machine">[]> 
     return [{ title, columns: ["", "result"], rows, notes }];
   } finally {
     await planet.remove();
+    checked.close();
     await rm(directory, { recursive: true, force: true });
   }
 }
@@ -109,14 +117,14 @@ function topologyOf({ locals }: Size): object {
 }
 
 async function register(planet: LocalPlanet, region: string, number: number, at: Coordinates): Promise<void> {
-  const { clusterId, ...cluster } = clusterOf(number, at);
-  await ask(planet, region, "/api/clusters", { ...cluster, cluster_id: clusterId, region, ttl_ms: TTL_MS });
+  const cluster = clusterOf(number, at, `http://127.0.0.1:${(checked.address() as AddressInfo).port}`);
+  await ask(planet, region, "/api/clusters", { ...bodyOf(cluster), region, ttl_ms: TTL_MS });
 }
 
 async function sendHeartbeats(planet: LocalPlanet, clusters: number): Promise<void> {
   const send = async (number: number): Promise<void> => {
     await sleep((HEARTBEAT_MS * number) / clusters);
-    await limit(() => ask(planet, FULL, `/api/clusters/cluster-${number}/heartbeat`, { load: 0.3 }));
+    await limit(() => ask(planet, FULL, `/api/clusters/${idOf(number)}/heartbeat`, { load: 0.3 }));
   };
   await Promise.all(numbers(0, clusters).map(send));
 }
