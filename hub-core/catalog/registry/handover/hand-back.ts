@@ -7,6 +7,7 @@ import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import type { Belonging } from "../owned/guests.ts";
 import type { Uses } from "../owned/parts.ts";
 import { hasRoom, nearestFirst } from "../owned/placement.ts";
 
@@ -20,9 +21,6 @@ const STABLE_MS: DurationMs = 5_000;
  */
 const HOME_FIRST_MS: DurationMs = 30_000;
 const BATCH_INTERVAL_MS = 1_000;
-
-/** The facts that decide where a cluster belongs. */
-type Belonging = Pick<ClusterRecord, "homeHub" | "region">;
 
 export class HandBack {
   readonly #o: Options;
@@ -61,7 +59,7 @@ export class HandBack {
     const batch = Math.min(Math.max(1, config.registry.handBackPerSecond), assignments.room);
     const offers = new Map<HubId, ClusterRecord[]>();
     let offered = 0;
-    for (const record of this.#clusters()) {
+    for (const record of this.#movable(now)) {
       if (offered === batch) break;
       const promised = (hub: HubId): number => offers.get(hub)?.length ?? 0;
       const target = assignments.isPending(record.clusterId) ? undefined : this.#target(record, promised, now);
@@ -79,12 +77,9 @@ export class HandBack {
   #plan(now: Millis): void {
     const earliest = Math.max(now, this.#lastBatchAt + BATCH_INTERVAL_MS);
     let next = Number.POSITIVE_INFINITY;
-    const belongings = new Map(
-      [...this.#o.owned.records()].map((record) => [`${record.homeHub} ${record.region}`, record]),
-    );
     this.#hasGuests = false;
-    for (const record of belongings.values()) {
-      for (const [hub, stableMs] of this.#candidates(record)) {
+    for (const group of this.#o.owned.guests.groups()) {
+      for (const [hub, stableMs] of this.#candidates(group)) {
         this.#hasGuests = true;
         next = Math.min(next, Math.max(earliest, this.#readyAt(hub, stableMs, 0)));
       }
@@ -92,8 +87,14 @@ export class HandBack {
     this.#wakeAt = next;
   }
 
-  #clusters(): ClusterRecord[] {
-    return [...this.#o.owned.records()].sort((a, b) => (a.clusterId < b.clusterId ? -1 : 1));
+  /** Returns the clusters for which some hub is ready, sorted by id. */
+  #movable(now: Millis): ClusterRecord[] {
+    const { owned } = this.#o;
+    return [...owned.guests.groups()]
+      .filter((group) => this.#candidates(group).some(([hub, stableMs]) => this.#readyAt(hub, stableMs, 0) <= now))
+      .flatMap(({ ids }) => [...ids])
+      .sort()
+      .flatMap((id) => owned.record(id) ?? []);
   }
 
   /** Returns the home hub if it is ready, otherwise the nearest ready hub. */

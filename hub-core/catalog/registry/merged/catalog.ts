@@ -27,6 +27,7 @@ import {
 import { ChangeJournal } from "../../view/change-journal.ts";
 import { measuringPlace } from "../../view/position-of.ts";
 import { ServiceIndex } from "../../view/service-index.ts";
+import { SortedList } from "../../view/sorted-list.ts";
 import { type Published, predatesDecisions } from "../conversion/records.ts";
 import { ClusterIndex } from "./cluster-index.ts";
 import { HubDirectory } from "./hub-directory.ts";
@@ -76,7 +77,8 @@ export class Catalog implements CatalogView {
   #version: number;
   #networkVersion = 0;
   #changedAt: Millis = 0;
-  #sortedIds: readonly ClusterId[] | null = null;
+  /** Null until the first listing, which most hubs never get. */
+  #sortedIds: SortedList<ClusterId> | null = null;
 
   /** The version is derived from the incarnation, so it keeps increasing across restarts. */
   constructor(self: HubIdentity, incarnation: number) {
@@ -176,8 +178,8 @@ export class Catalog implements CatalogView {
   }
 
   sortedClusterIds(): readonly ClusterId[] {
-    this.#sortedIds ??= [...this.#views.keys()].sort();
-    return this.#sortedIds;
+    this.#sortedIds ??= new SortedList((a, b) => a < b, [...this.#views.keys()].sort());
+    return this.#sortedIds.values;
   }
 
   /** Returns and clears the list of clusters for which this hub has a duty. */
@@ -266,7 +268,8 @@ export class Catalog implements CatalogView {
   #viewChanged(clusterId: ClusterId, held: ClusterView | undefined): void {
     const view = this.#views.get(clusterId);
     this.#services.replace(clusterId, held?.record, view?.record);
-    if (!held !== !view) this.#sortedIds = null;
+    if (view && !held) this.#sortedIds?.add(clusterId);
+    if (held && !view) this.#sortedIds?.delete(clusterId);
     if (view && this.directory.isGone(view.owner)) this.changes.orphans += 1;
     this.#journal.add(this.#version, clusterId);
   }

@@ -12,6 +12,7 @@ import { Overflow } from "../health/overflow.ts";
 import { hasSameEnds, type Trip } from "../health/round-trip.ts";
 import { MAX_OPINIONS_ASKED } from "../limits.ts";
 import { decisionsIn } from "../model/merge.ts";
+import { Guests } from "./guests.ts";
 import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
 import { type Announcement, carries, isLoaded, OwnedCluster, type Surroundings, withoutLoad } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
@@ -34,6 +35,7 @@ export class OwnedClusters {
   /** Our round-trip times to clusters that moved to other hubs, kept for their return. */
   readonly #measured = new Map<ClusterId, Trip>();
   readonly overflow: Overflow;
+  readonly guests: Guests;
   readonly #schedule = new Schedule();
   readonly #pacer = new LoadPacer(() => this.size);
   #workedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -43,6 +45,7 @@ export class OwnedClusters {
   constructor(options: Options) {
     this.#o = options;
     this.overflow = new Overflow(options.catalog, options.spilling);
+    this.guests = new Guests(options.config.hub);
   }
 
   get size(): number {
@@ -103,14 +106,18 @@ export class OwnedClusters {
   }
 
   /**
-   * Registers or updates a cluster. One of many is first checked in the next tick, because that sorts all due checks. It
-   * is not urgent, because thousands of them would displace failures and drains from the queues.
+   * Registers or updates a cluster. One of many is first checked in the next tick. It is not urgent, because
+   * thousands of them would displace failures and drains from the queues.
    */
   register(given: ClusterRecord, ctx: Context, isOneOfMany = false): void {
     const { now } = ctx;
     const record = this.#withAllDecisions(given);
     const known = this.#clusters.get(record.clusterId);
-    if (known) known.replace(record, now);
+    if (known) {
+      this.guests.delete(known.record);
+      known.replace(record, now);
+      this.guests.add(known.record);
+    }
     invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
     const settled = cluster.settle(now, this.#surroundings(ctx));
@@ -251,6 +258,7 @@ export class OwnedClusters {
     const { config, random } = this.#o;
     const cluster = new OwnedCluster(record, config, random, now, checkWithinMs);
     this.#clusters.set(record.clusterId, cluster);
+    this.guests.add(record);
     this.#schedule.touch(cluster);
     this.#counted(now);
     return cluster;
@@ -274,6 +282,7 @@ export class OwnedClusters {
       this.#measured.delete(oldest);
     }
     this.#clusters.delete(id);
+    this.guests.delete(cluster.record);
     this.#schedule.delete(cluster);
     this.#counted(now);
   }
@@ -331,7 +340,7 @@ export class OwnedClusters {
     const slots = this.#slots().free;
     if (slots === 0) return;
     const due = [];
-    for (const { record, checkers } of this.#schedule.due("checkAt", ctx.now))
+    for (const { record, checkers } of this.#schedule.due("checkAt", ctx.now, slots))
       for (const checker of checkers) if (checker.dueAt <= ctx.now) due.push({ clusterId: record.clusterId, checker });
     due.sort((a, b) => a.checker.dueAt - b.checker.dueAt || (a.clusterId < b.clusterId ? -1 : 1));
     for (const { clusterId, checker } of due.slice(0, slots)) {

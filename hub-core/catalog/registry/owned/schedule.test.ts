@@ -7,7 +7,8 @@ test("a schedule agrees with a scan of all clusters after any changes", () => {
   const random = new Random(1);
   const time = () => Math.floor(random.float() * 20);
   const schedule = new Schedule();
-  const all = Array.from({ length: 6 }, () => ({
+  const all = Array.from({ length: 6 }, (_, n) => ({
+    record: { clusterId: `c${n}` },
     at: 0,
     checkers: [{ dueAt: 0, running: false }],
     wakeAt(): number {
@@ -21,7 +22,7 @@ test("a schedule agrees with a scan of all clusters after any changes", () => {
       held.delete(cluster);
       schedule.delete(cluster as unknown as OwnedCluster);
     } else {
-      cluster.at = time();
+      cluster.at = random.float() < 0.2 ? Number.POSITIVE_INFINITY : time();
       cluster.checkers = [{ dueAt: time(), running: random.float() < 0.5 }];
       held.add(cluster);
       schedule.touch(cluster as unknown as OwnedCluster);
@@ -33,6 +34,8 @@ test("a schedule agrees with a scan of all clusters after any changes", () => {
     expect(schedule.earliest).toEqual({ wakeAt: Math.min(...[...held].map(({ at }) => at)), checkAt });
     const indexes = (some: Iterable<unknown>) => [...some].map((each) => all.indexOf(each as never)).sort();
     expect(indexes(schedule.due("wakeAt", now))).toEqual(indexes([...held].filter(({ at }) => at <= now)));
+    const overdue = all.filter((each) => held.has(each) && each.at <= now).sort((a, b) => a.at - b.at);
+    expect(schedule.due("wakeAt", now, 2)).toEqual(overdue.slice(0, 2));
     expect(indexes(schedule.busy)).toEqual(indexes([...held].filter(({ checkers }) => checkers[0]?.running)));
   }
 });

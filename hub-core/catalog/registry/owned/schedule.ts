@@ -1,5 +1,6 @@
 /** Remembers when each owned cluster needs attention, so that a heartbeat or a check recomputes only its own cluster. */
 import type { Millis } from "../../../base/types.ts";
+import { countLeading, SortedList } from "../../view/sorted-list.ts";
 import type { OwnedCluster } from "./owned-cluster.ts";
 
 interface Times {
@@ -9,12 +10,12 @@ interface Times {
   readonly checkAt: Millis;
 }
 
+const NEVER: Millis = Number.POSITIVE_INFINITY;
+
 export class Schedule {
-  readonly #times = new Map<OwnedCluster, Times>();
+  readonly #queues = { wakeAt: new Queue(), checkAt: new Queue() };
   readonly #changed = new Set<OwnedCluster>();
   readonly #busy = new Set<OwnedCluster>();
-  /** Null if it must be searched for again. */
-  #earliest: Times | null = null;
 
   /** Call after adding the cluster, and after every change to it. */
   touch(cluster: OwnedCluster): void {
@@ -22,10 +23,10 @@ export class Schedule {
   }
 
   delete(cluster: OwnedCluster): void {
-    this.#times.delete(cluster);
+    this.#queues.wakeAt.set(cluster, NEVER);
+    this.#queues.checkAt.set(cluster, NEVER);
     this.#changed.delete(cluster);
     this.#busy.delete(cluster);
-    this.#earliest = null;
   }
 
   /** The clusters that have a running check, or that want a second opinion or have asked for one. */
@@ -36,32 +37,21 @@ export class Schedule {
 
   get earliest(): Times {
     this.#refresh();
-    if (this.#earliest) return this.#earliest;
-    let [wakeAt, checkAt] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
-    for (const times of this.#times.values()) {
-      if (times.wakeAt < wakeAt) wakeAt = times.wakeAt;
-      if (times.checkAt < checkAt) checkAt = times.checkAt;
-    }
-    this.#earliest = { wakeAt, checkAt };
-    return this.#earliest;
+    return { wakeAt: this.#queues.wakeAt.earliest, checkAt: this.#queues.checkAt.earliest };
   }
 
-  due(which: keyof Times, now: Millis): OwnedCluster[] {
-    const due: OwnedCluster[] = [];
-    if (this.earliest[which] > now) return due;
-    this.#times.forEach((times, cluster) => {
-      if (times[which] <= now) due.push(cluster);
-    });
-    return due;
+  /** Returns at most `limit` clusters, the most overdue first. */
+  due(which: keyof Times, now: Millis, limit = Number.POSITIVE_INFINITY): OwnedCluster[] {
+    this.#refresh();
+    return this.#queues[which].due(now, limit);
   }
 
   #refresh(): void {
     if (this.#changed.size === 0) return;
     for (const cluster of this.#changed) {
       const { checkers } = cluster;
-      const times = { wakeAt: cluster.wakeAt(), checkAt: Math.min(...checkers.map(({ dueAt }) => dueAt)) };
-      this.#earliest = this.#earliest && moved(this.#earliest, this.#times.get(cluster), times);
-      this.#times.set(cluster, times);
+      this.#queues.wakeAt.set(cluster, cluster.wakeAt());
+      this.#queues.checkAt.set(cluster, Math.min(...checkers.map(({ dueAt }) => dueAt)));
       const isBusy = checkers.some(
         ({ running, secondOpinion: opinion }) =>
           running || (opinion && (opinion.isAsking || opinion.wantedSince !== null)),
@@ -73,10 +63,36 @@ export class Schedule {
   }
 }
 
-/** Returns null if the cluster was the earliest, and has become later. */
-function moved(earliest: Times, before: Times | undefined, after: Times): Times | null {
-  const wasFirst = (which: keyof Times): boolean =>
-    before?.[which] === earliest[which] && after[which] > earliest[which];
-  if (wasFirst("wakeAt") || wasFirst("checkAt")) return null;
-  return { wakeAt: Math.min(earliest.wakeAt, after.wakeAt), checkAt: Math.min(earliest.checkAt, after.checkAt) };
+interface Entry {
+  readonly at: Millis;
+  readonly cluster: OwnedCluster;
+}
+
+class Queue {
+  readonly #entries = new Map<OwnedCluster, Entry>();
+  readonly #sorted = new SortedList<Entry>((a, b) =>
+    a.at === b.at ? a.cluster.record.clusterId < b.cluster.record.clusterId : a.at < b.at,
+  );
+
+  get earliest(): Millis {
+    return this.#sorted.values[0]?.at ?? NEVER;
+  }
+
+  set(cluster: OwnedCluster, at: Millis): void {
+    const before = this.#entries.get(cluster);
+    if (at === (before?.at ?? NEVER)) return;
+    if (before) this.#sorted.delete(before);
+    if (at === NEVER) this.#entries.delete(cluster);
+    else {
+      const entry = { at, cluster };
+      this.#entries.set(cluster, entry);
+      this.#sorted.add(entry);
+    }
+  }
+
+  due(now: Millis, limit: number): OwnedCluster[] {
+    const { values } = this.#sorted;
+    const count = countLeading(values, ({ at }) => at <= now);
+    return values.slice(0, Math.min(count, limit)).map(({ cluster }) => cluster);
+  }
 }

@@ -4,6 +4,7 @@ import { MAX_PAGE, pageSize } from "../../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../../base/problem.ts";
 import type { HubIdentity, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import { countLeading } from "../../view/sorted-list.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import {
@@ -63,8 +64,9 @@ function page(
 ): { ids: string[]; next: string | null } {
   const size = pageSize(limit);
   const ids: string[] = [];
-  for (const id of sorted) {
-    if ((cursor !== undefined && id <= cursor) || !wanted(id)) continue;
+  for (let at = cursor === undefined ? 0 : countLeading(sorted, (id) => id <= cursor); at < sorted.length; at++) {
+    const id = sorted[at] as string;
+    if (!wanted(id)) continue;
     if (ids.length === size) return { ids, next: ids.at(-1) ?? null };
     ids.push(id);
   }
