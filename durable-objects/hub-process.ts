@@ -43,8 +43,8 @@ import { UsedTickets, withoutTickets } from "./used-tickets.ts";
 import { SOFTWARE_VERSION } from "./version.ts";
 import { type Arrival, type CallTimes, SenderClocks, timesOf, type Wait } from "./waits.ts";
 
-/** Agent sockets allowed per cluster, so that an agent and its replacement can be connected at the same time. */
-const AGENTS_PER_CLUSTER = 2;
+/** Agent sockets allowed per cluster slot, for an agent, its replacement and the clusters in the hub's reserves. */
+const AGENTS_PER_CLUSTER = 3;
 /** Sockets allowed per configured connection. The extra ones may be in the handshake, being replaced or closing. */
 const SOCKETS_PER_CONNECTION = 4;
 /** The machine is measured when a timer fires anyway, at most this often. */

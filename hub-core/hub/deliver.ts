@@ -175,12 +175,13 @@ export function handleLinkEvent(hub: DeliverParts, event: LinkEvent, ctx: StepCo
 }
 
 function linkUp(
-  hub: Pick<Hub, "agreement" | "groupLookup" | "directory" | "tests">,
+  hub: Pick<Hub, "agreement" | "groupLookup" | "directory" | "registry" | "tests">,
   event: Extract<LinkEvent, { kind: "up" }>,
   ctx: StepContext,
 ): void {
   const { hubId, region } = event.hub;
   hub.directory.remember(event.hub);
+  hub.registry.absences.met(hubId, ctx);
   const group = hub.groupLookup.groupFor(event.hub, event.standsIn ?? undefined);
   group?.membership.linkOpened(event, ctx);
   group?.gossip.peerUp({ hubId, region, rttMs: null, protocol: ctx.versionOf(hubId) }, ctx);

@@ -59,7 +59,13 @@ test("GOSSIP-35: a region that has missed a change requests the whole record", (
 test("GOSSIP-35: a hub with an older protocol version gets whole records", () => {
   const { recordAt, changeLoad } = withCluster(LOAD_UPDATES_SINCE - 1);
   expect(changeLoad().largest).toBeGreaterThan(800);
-  expect(recordAt("r-west")).toEqual({ ...recordAt(OWNER), registeredAt: 0, decisions: null, heldSince: 0 });
+  expect(recordAt("r-west")).toEqual({
+    ...recordAt(OWNER),
+    registeredAt: 0,
+    decisions: null,
+    heldSince: 0,
+    usedSince: 0,
+  });
 });
 
 test("GOSSIP-34: a hundred load changes a second cost a hub in another region fewer than four gossip frames a second", () => {

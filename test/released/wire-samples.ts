@@ -112,6 +112,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       cause: "heartbeat",
       checkFailure: "degraded",
       agent: "awaited",
+      usedSince: 30,
     },
     bytes: {
       1: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01010168090a010b016901016a01035b315d04016b0c010dd4160f01ca0201111214",
@@ -121,6 +122,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       8: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca02011112001314001501161701016c01016d01016e035b315d011801016f01010170017101017219",
       11: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca02011112001314001501161701016c01016d01016e035b315d011801016f010101700171010172190100011a1b011c0173",
       14: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca02011112001314001501161701016c01016d01016e035b315d011801016f010101700171010172190100011a1b011c0173060131010101010203000401050601016107010809000a001d0100010102",
+      15: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01a40d010168090a010b016901016a01035b315d04016b0c010dd4160f01ca02011112001314001501161701016c01016d01016e035b315d011801016f010101700171010172190100011a1b011c0173060131010101010203000401050601016107010809000a001d01000101021e",
     },
   },
   tombstone: {
@@ -130,11 +132,13 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       deletedAt: 2,
       offer: "b",
       removal: { namespace: "c", registration: 3, at: 4, keptUntil: 5, decisions },
+      usedSince: 6,
     },
     bytes: {
       1: "0301610102",
       11: "03016101020162",
       14: "030161010201620101630304050101010203000401050601016107010809000a00",
+      15: "030161010201620101630304050101010203000401050601016107010809000a0006",
     },
   },
   decision: {
@@ -185,8 +189,8 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     bytes: { 1: "09", 2: "0a010101610101010002010003040162035b315d010001630405060708" },
   },
   "state-graves": {
-    sample: { graves: [1], census: 2, echoed: [3] },
-    bytes: { 1: "09", 2: "0b010102", 12: "0b0101020103" },
+    sample: { graves: [1], census: 2, echoed: [3], lastContact: { failed: 4, left: 5 } },
+    bytes: { 1: "09", 2: "0b010102", 12: "0b0101020103", 15: "0b01010201030405" },
   },
   audit: {
     sample: {
@@ -211,6 +215,14 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
   },
   compaction: { sample: { from: 1, upTo: 2, at: 3 }, bytes: { 1: "09", 2: "0900", 7: "0d010203" } },
   regions: { sample: { regions: ["a"] }, bytes: { 1: "09", 2: "0900", 11: "28010161" } },
+  occupancy: {
+    sample: {
+      shares: [{ namespace: "a", clusters: 1, expired: 2, bytes: 3, removals: 4 }],
+      adopted: 5,
+      lacksRecords: true,
+    },
+    bytes: { 1: "09", 2: "0900", 15: "2a010161010203040501" },
+  },
   incident: {
     sample: {
       slot: 1,
@@ -488,7 +500,15 @@ export const MESSAGES: Samples<Message> = {
             key: "b",
             priority: "bulk",
             expiresAt: 5,
-            body: { kind: "tombstone", clusterId: "c", incarnation: 6, deletedAt: 7, offer: "d", removal: null },
+            body: {
+              kind: "tombstone",
+              clusterId: "c",
+              incarnation: 6,
+              deletedAt: 7,
+              offer: "d",
+              removal: null,
+              usedSince: 0,
+            },
           },
           hops: 8,
           gap: 9,
@@ -501,6 +521,7 @@ export const MESSAGES: Samples<Message> = {
       11: "1e010203010161040162020105030163060701640809",
       12: "1e01020301016104016202010503016306070164080901",
       14: "1e0102030101610401620201050301630607016400080901",
+      15: "1e010203010161040162020105030163060701640000080901",
     },
   },
   "gossip-have": {
@@ -534,7 +555,15 @@ export const MESSAGES: Samples<Message> = {
             key: "c",
             priority: "bulk",
             expiresAt: 7,
-            body: { kind: "tombstone", clusterId: "d", incarnation: 8, deletedAt: 9, offer: "e", removal: null },
+            body: {
+              kind: "tombstone",
+              clusterId: "d",
+              incarnation: 8,
+              deletedAt: 9,
+              offer: "e",
+              removal: null,
+              usedSince: 0,
+            },
           },
           hops: 10,
         },
@@ -546,6 +575,7 @@ export const MESSAGES: Samples<Message> = {
       11: "2901020301610405010162060163020107030164080901650a",
       12: "2901020301610405010162060163020107030164080901650a01",
       14: "290102030161040501016206016302010703016408090165000a01",
+      15: "29010203016104050101620601630201070301640809016500000a01",
     },
   },
   "test-receipts": {
@@ -560,12 +590,15 @@ export const MESSAGES: Samples<Message> = {
       to: "b",
       hops: 2,
       purpose: "hand-back",
-      clusters: [{ kind: "tombstone", clusterId: "c", incarnation: 3, deletedAt: 4, offer: "d", removal: null }],
+      clusters: [
+        { kind: "tombstone", clusterId: "c", incarnation: 3, deletedAt: 4, offer: "d", removal: null, usedSince: 0 },
+      ],
     },
     bytes: {
       1: "3201016101620201010301630304",
       11: "32010161016202010103016303040164",
       14: "3201016101620201010301630304016400",
+      15: "320101610162020101030163030401640000",
     },
   },
   assigned: {

@@ -4,10 +4,17 @@ import type { HubId, Millis } from "../types.ts";
 import type { Contribution } from "../wire/state-records.ts";
 import type { Context } from "./outbox.ts";
 
-/** A tombstone that suppresses no record on this hub. */
-export interface Settled {
+export interface Deletion {
   /** A hash that is the same on every hub. */
   readonly fingerprint: number;
+  /** The hub that has a cluster's tombstone in its log. The lean hubs of other regions do not get that tombstone. */
+  readonly origin?: HubId;
+  /** If set, a hub that has been away since before this time is not waited for. */
+  readonly usedSince?: Millis;
+}
+
+/** A tombstone that suppresses no record on this hub. */
+export interface Settled extends Deletion {
   /** True if this hub wants to remove the tombstone now. */
   readonly isRipe: boolean;
 }
@@ -30,8 +37,7 @@ export interface Awaited {
 export interface Confirmer {
   /** Schedules a round, because the holder's tombstones have changed. */
   changed(now: Millis): void;
-  /** `isDetail` marks a tombstone that the lean hubs of other regions do not get. */
-  isConfirmed(fingerprint: number, isDetail?: boolean): boolean;
+  isConfirmed(deletion: Deletion, isCrowded?: boolean): boolean;
   /** True once this hub has every record that its region's lean hubs had when they were asked about the tombstone. */
   speaksForRegion(fingerprint: number): boolean;
   awaited(): Awaited;

@@ -45,6 +45,7 @@ import {
   EVIDENCE_SINCE,
   LEAN_SINCE,
   LEAVING_SINCE,
+  OCCUPANCY_SINCE,
   READINESS_SINCE,
   REGIONS_SINCE,
 } from "./versions.ts";
@@ -172,6 +173,7 @@ export const recordKeys = {
   summary: "summary",
   compaction: "compaction",
   regions: "regions",
+  occupancy: "occupancy",
   cluster: (clusterId: ClusterId): string => `cluster/${clusterId}`,
   hubState: (hubId: HubId): string => `hub-state/${hubId}`,
   latency: (from: string, to: string): string => `latency/${from}/${to}`,
@@ -306,6 +308,8 @@ export const clusterRecord = coreKind({
     checkFailure: since(DECISIONS_SINCE, nullable(oneOf(CHECK_FAILURES)), null),
     /** Whether an agent's socket has made this registration. After a failure, the agent is `awaited` until it reports. */
     agent: since(DECISIONS_SINCE, oneOf(["none", "known", "awaited"]), "none"),
+    /** The time of the id's earliest known record, even if that was removed or in another namespace. 0 means unknown. */
+    usedSince: since(OCCUPANCY_SINCE, uint, 0),
   },
 });
 
@@ -343,6 +347,8 @@ const tombstone = coreKind({
       ),
       null,
     ),
+    /** See the cluster's field. A hub that has been away since before this time does not need the tombstone. */
+    usedSince: since(OCCUPANCY_SINCE, uint, 0),
   },
 });
 
@@ -532,6 +538,8 @@ const stateGraves = coreKind({
     census: uint,
     /** The fingerprints that a lean hub was asked about and cannot confirm (LEAN-7). */
     echoed: since(LEAN_SINCE, list(uint, MAX_TOMBSTONES_PUBLISHED), []),
+    /** The latest times at which the origin may have sent a record to a hub that is now failed, or has left. 0 means none. */
+    lastContact: since(OCCUPANCY_SINCE, struct({ failed: uint, left: uint }), { failed: 0, left: 0 }),
   },
 });
 
@@ -565,6 +573,32 @@ const regionsRecord = coreKind({
   fields: { regions: list(id, MAX_REMEMBERED_REGIONS) },
 });
 
+export const MAX_NAMED_SHARES = 16;
+
+/** How much of the catalog the origin's own records take (REG-105). Most local hubs could not count that themselves. */
+const occupancyRecord = coreKind({
+  tag: 42,
+  since: OCCUPANCY_SINCE,
+  key: recordKeys.occupancy,
+  lifetime: "withdrawable",
+  isCompacted: false,
+  storage: "none",
+  quota: "catalog",
+  reach: "everywhere",
+  recovery: "withdraw",
+  fields: {
+    /** The largest namespaces, and under the empty name the sum of the others. `removals` are the unconfirmed ones. */
+    shares: list(
+      struct({ namespace: id, clusters: uint, expired: uint, bytes: uint, removals: uint }),
+      MAX_NAMED_SHARES + 1,
+    ),
+    /** The clusters whose home hub is gone. They are not among the `clusters` of any share. */
+    adopted: uint,
+    /** True while the origin's store is too full for records that it was sent. */
+    lacksRecords: bool,
+  },
+});
+
 /** The kinds that every hub has. Features add theirs as `RecordKind`. */
 export const CORE_KINDS = {
   hub: hubRecord,
@@ -582,6 +616,7 @@ export const CORE_KINDS = {
   audit: auditRecord,
   compaction: compactionRecord,
   regions: regionsRecord,
+  occupancy: occupancyRecord,
 } as const;
 
 const coreBody = /* @__PURE__ */ union(CORE_KINDS);
@@ -621,6 +656,7 @@ export type HubStateRecord = Extract<RecordBody, { kind: "hub-state" }>;
 export type LinksRecord = Extract<RecordBody, { kind: "links" }>;
 export type LatencyRecord = Extract<RecordBody, { kind: "latency" }>;
 export type SummaryRecord = Extract<RecordBody, { kind: "summary" }>;
+export type OccupancyRecord = Extract<RecordBody, { kind: "occupancy" }>;
 export type TestRecord = Extract<RecordBody, { kind: "test" }>;
 export type CompactionRecord = Extract<RecordBody, { kind: "compaction" }>;
 export type StateRecord = Extract<RecordBody, { kind: "state" }>;
@@ -760,4 +796,5 @@ export const CLUSTER_DEFAULTS = {
   cause: null,
   checkFailure: null,
   agent: "none",
+  usedSince: 0,
 } as const satisfies Partial<ClusterRecord>;

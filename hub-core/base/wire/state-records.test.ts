@@ -24,7 +24,10 @@ test("STATE-22: state records round-trip, and become withdrawals in version 1", 
   for (const record of [
     said({ kind: "state", contribution: WORD, saidIn: 2 ** 48 - 1 }),
     said({ kind: "state", contribution: null, saidIn: 1 }),
-    said({ kind: "state-graves", graves: [1, 2 ** 52], census: 7, echoed: [] }, recordKeys.stateGraves),
+    said(
+      { kind: "state-graves", graves: [1, 2 ** 52], census: 7, echoed: [], lastContact: { failed: 0, left: 0 } },
+      recordKeys.stateGraves,
+    ),
   ]) {
     expect(decode(rumor, encode(rumor, record, NEWEST_VERSION), NEWEST_VERSION)).toEqual(record);
     const free = { ...record, body: { kind: "withdrawn", incarnation: 0 } };

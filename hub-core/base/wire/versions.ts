@@ -24,12 +24,13 @@
  *    Adds a hub's `dataCentre`, the `areBounds` of its links, and a latency's `callers`.
  * 14: Adds the record `decision`, a cluster's `decisions` and `heldSince`, and a tombstone's `removal`.
  *    Adds a cluster's `cause`, `checkFailure` and `agent`, and the `cause` and `ejected` of its failing endpoints.
+ * 15: Adds the record `occupancy`, the `usedSince` of clusters and tombstones, and the `lastContact` of confirmations.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.
  */
 export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 14;
+export const NEWEST_VERSION = 15;
 export const AGENT_TOKENS_SINCE = 11;
 export const COMPRESSION_SINCE = 2;
 export const ADVANCE_SINCE = 3;
@@ -49,6 +50,7 @@ export const LEAN_SINCE = 12;
 export const REVOCATION_LEASES_SINCE = 13;
 export const EVIDENCE_SINCE = 13;
 export const DECISIONS_SINCE = 14;
+export const OCCUPANCY_SINCE = 15;
 /** The newest version of the previous release, which must read the stored records and slices after a rollback. */
 export const RELEASED_VERSION = 12;
 

@@ -132,6 +132,7 @@ export function clusterItem({ owner, vouched, record }: ClusterView): Extract<It
     expiringToken: null,
     decisions: null,
     heldSince: 0,
+    usedSince: 0,
     agent: "none",
   };
   return { kind: "cluster", owner, vouched, record: slim };

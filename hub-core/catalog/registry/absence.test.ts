@@ -3,8 +3,6 @@ import { contextAt } from "../../base/machine/context.test-helper.ts";
 import { rumor as rumorCodec } from "../../base/wire/catalog.ts";
 import { encode } from "../../base/wire/codec.ts";
 import type { World } from "./federation.test-helper.ts";
-import { MAX_OWN_UNCONFIRMED } from "./limits.ts";
-import { planet } from "./planet.test-helper.ts";
 import { federation } from "./requests/requests.test-helper.ts";
 
 const DAY = 86_400_000;
@@ -121,6 +119,7 @@ test("REG-100: a tombstone that an older build stored with an expiry still suppr
     deletedAt: world.now + world.nodes.size,
     offer: "",
     removal: null,
+    usedSince: 0,
   } as const;
   const about = { origin: "r1-l1", seq: node.seqCeiling - 1, key: "cluster/a", priority: "urgent" } as const;
   const bytes = Uint8Array.of(3, ...encode(rumorCodec, { ...about, expiresAt: world.now + DAY, body }, 3));
@@ -197,30 +196,6 @@ test("REG-60: a hub that applies a declaration late does not remove a cluster th
   world.heal([late]);
   world.run(10_000);
   expect(catalogs(world)).toEqual(["a"]);
-});
-
-test("REG-102: at the limit removals are refused with advice, and removing the failed hub frees the space", () => {
-  const { world, ask, register } = federation({ hubs: planet(1, 1) });
-  world.kill("r1-l1");
-  world.run(1_000);
-  const useId = (clusterId: string) =>
-    [register("r1", clusterId, {}, HERE), ask("r1", { kind: "cluster-remove", clusterId })][1];
-  for (let i = 0; i < MAX_OWN_UNCONFIRMED; i++) useId(`c${i}`);
-  world.run(30_000);
-  const advice = expect.stringContaining("until r1-l1 can confirm");
-  expect(useId("last")).toMatchObject({ problem: { status: 507, detail: advice } });
-  expect(world.registry("g").backlog).toEqual(advice);
-  expect(ask("g", { kind: "hub-remove", hubId: "r1" })).toMatchObject({ problem: { code: "hub_running" } });
-  expect(ask("g", { kind: "hub-remove", hubId: "r9" })).toMatchObject({ problem: { code: "hub_unknown" } });
-  expect(ask("g", { kind: "hub-remove", hubId: "r1-l1" })).toMatchObject({ ok: true });
-  world.run(40_000);
-  expect([useId("last")?.ok, world.registry("g").backlog]).toEqual([true, null]);
-  expect(world.registry("r1").catalog.hub("r1-l1")?.state).toBe("left");
-  world.start("r1-l1");
-  world.run(2_000);
-  world.kill("r1-l1");
-  world.run(2_000);
-  expect(world.registry("g").catalog.hub("r1-l1")?.state).toBe("failed");
 });
 
 test("REG-101: a hub that missed a withdrawal drops the outdated record", () => {

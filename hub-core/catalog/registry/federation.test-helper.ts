@@ -36,6 +36,8 @@ export interface WorldOptions {
   readonly registry?: Partial<RegistryConfig>;
   readonly limits?: Partial<LimitsConfig>;
   readonly restMs?: number;
+  /** By default the hubs are nodes, which also store spares and past deletions. */
+  readonly onCloudflare?: boolean;
   readonly seed?: number;
   readonly records?: readonly RecordKind[];
 }
@@ -184,6 +186,11 @@ export class World {
     this.#tellAcross(ids, "alive", (_, mate) => was.has(mate));
   }
 
+  /** Lets two hubs find each other, after they have come to the same side of a partition. */
+  meet(a: HubId, b: HubId): void {
+    this.#tellAcross([a], "alive", (_, mate) => mate === this.node(b));
+  }
+
   start(id: HubId): void {
     const node = this.node(id);
     node.incarnation += 1;
@@ -261,7 +268,10 @@ export class World {
       firstStartedAt: node.firstStartedAt ?? this.now,
       storedRecords: new Map(node.stored),
       storedOutcomes: new Map(node.outcomes),
-      config: testConfig(identity, this.#options.registry, this.#options.limits, this.#options.restMs),
+      config: {
+        ...testConfig(identity, this.#options.registry, this.#options.limits, this.#options.restMs),
+        ...(this.#options.onCloudflare && { named: this.#options.hubs.map(({ hubId }) => hubId) }),
+      },
       configured: [],
       softwareVersion: "1.0.0",
       random: new Random((this.#options.seed ?? 1) + node.incarnation),

@@ -3,19 +3,25 @@
 import { type HubConfig, LEAST_MESSAGE_BYTES, MAX_HUBS } from "../../base/config/hub-config.ts";
 import type { DurationMs } from "../../base/types.ts";
 import { MAX_AUDITED } from "../../base/wire/audit-records.ts";
-import type { RecordKind } from "../../base/wire/record-kind.ts";
 
 /** Maximum origin logs. At the limit an empty log of a departed hub is evicted. If there is none, the rumor is rejected. */
 export const MAX_ORIGINS = MAX_HUBS;
+/** The space for the definitions of all clusters. Beyond it, only the smaller namespaces can register (REG-105). */
+export const CATALOG_BYTES = 32 * 1_048_576;
+/** The space that the sides of a partition divide among themselves. */
+export const PARTITIONED_CATALOG_BYTES = 56 * 1_048_576;
+/** The space of hubs before protocol version 15. No side of a partition gets less. */
+export const LEAST_CATALOG_BYTES = 16 * 1_048_576;
+/** A smaller definition counts as this much, which bounds the number of clusters too. */
+export const LEAST_CLUSTER_BYTES = 384;
+/** The reserve for other namespaces, as a fraction of the limit on top of which it comes. */
+export const RESERVE = 1 / 4;
 /**
- * Maximum catalog records from all origins. At the limit new keys are rejected, and anti-entropy delivers them again
- * later.
+ * Maximum number and encoded size of the catalog records from all origins. Registrations are refused long before. At
+ * either limit new clusters are rejected, and anti-entropy delivers them again later (REG-6).
  */
-export const MAX_RECORDS = 60_000;
-/**
- * Maximum encoded size of all catalog records, which take several times as much memory. Records beyond it are rejected.
- */
-export const MAX_RECORD_BYTES_KEPT = 16_777_216;
+export const MAX_RECORDS = 240_000;
+export const MAX_RECORD_BYTES_KEPT = 80 * 1_048_576;
 /**
  * Maximum number and size of eventual-key records from all origins. At either limit local writes are refused, and
  * remote records are rejected until there is space.
@@ -53,13 +59,18 @@ export const MAX_TESTS = 100;
 /** Maximum outcomes stored for retries. At the limit the oldest is evicted. */
 export const MAX_IDEMPOTENCY_KEYS = 1_000;
 export const IDEMPOTENCY_TTL_MS = 24 * 3_600_000;
-/** Maximum unconfirmed tombstones in a hub's own log, and from all origins. At either limit removals are refused. */
-export const MAX_OWN_UNCONFIRMED = 2_000;
-export const MAX_UNCONFIRMED = MAX_RECORDS / 3;
+/** From this many unconfirmed tombstones on, an absent hub is awaited only for the ids that it may have received. */
+export const MANY_UNCONFIRMED = 2_000;
+/** Maximum unconfirmed tombstones of all hubs. Half of it holds one for each cluster of the largest federation. */
+export const MAX_UNCONFIRMED = 50_000;
+/** The hubs together keep this many confirmed tombstones for the tombstone TTL, and further ones only briefly. */
+export const MAX_CONFIRMED = 4_000;
+/** Time for a confirmation to reach every hub, including 10 s of clock skew. */
+export const BRIEFLY_MS: DurationMs = 30_000;
 /** Interval at which a hub publishes its whole log again (REG-101). */
 export const COMPACT_EVERY_MS: DurationMs = 24 * 3_600_000;
 
-/** Maximum confirmed tombstones in a hub's own log. At the limit the oldest is evicted. */
+/** Maximum confirmed tombstones that a hub keeps for longer than `BRIEFLY_MS`. At the limit the oldest is evicted. */
 export function maxTombstones(config: HubConfig): number {
   return 4 * config.limits.maxClusters;
 }
@@ -67,17 +78,4 @@ export function maxTombstones(config: HubConfig): number {
 /** Maximum withdrawals in a hub's own log, of which the oldest is evicted. At as many waiting decisions, requests are refused. */
 export function maxWithdrawals(config: HubConfig): number {
   return 3 * config.limits.maxClusters;
-}
-
-/**
- * Maximum records accepted from one origin. It is twice what this hub could write itself, because peers may have higher
- * limits.
- */
-export function maxRecordsPerOrigin(config: HubConfig, kinds: readonly RecordKind[]): number {
-  const carried = kinds
-    .filter(({ lifetime }) => lifetime === "withdrawable")
-    .reduce((sum, { key }) => sum + (typeof key === "string" ? 1 : key.slots), 0);
-  const clusters = config.limits.maxClusters + maxTombstones(config) + maxWithdrawals(config);
-  const hubStates = config.limits.maxRegionalHubs + 2 * config.limits.maxChildHubs;
-  return 2 * (clusters + MAX_OWN_UNCONFIRMED + hubStates + MAX_LATENCIES + MAX_TESTS + carried + 3);
 }

@@ -20,6 +20,7 @@ import {
 } from "../../base/types.ts";
 import {
   isClusterKey,
+  isGone,
   isStateKey,
   type Leadership,
   type MemberState,
@@ -34,7 +35,7 @@ import { acceptAssignment } from "./handover/assignment-receiver.ts";
 import { HandBack } from "./handover/hand-back.ts";
 import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
 import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
-import { MAX_IDEMPOTENCY_KEYS, MAX_ORIGINS, maxRecordsPerOrigin } from "./limits.ts";
+import { MAX_IDEMPOTENCY_KEYS, MAX_ORIGINS } from "./limits.ts";
 import { Catalog } from "./merged/catalog.ts";
 import { claimsAbroad, type Defeat, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
 import { RegionOutlines } from "./merged/outlines.ts";
@@ -43,12 +44,14 @@ import { formAt, isSource, storeFor } from "./merged/store-view.ts";
 import { Upkeep } from "./merged/upkeep.ts";
 import { stampAfter } from "./model/merge.ts";
 import { type Assign, type Assigned, Assignments } from "./owned/assignments.ts";
+import { sharedLimits } from "./owned/capacity.ts";
 import { ClusterTombstones } from "./owned/cluster-tombstones.ts";
 import { Compaction } from "./owned/compaction.ts";
 import { DecisionPublisher } from "./owned/decision-publisher.ts";
 import { DeclaredClusters } from "./owned/declared-clusters.ts";
 import { expiringTokenOf, type UsedToken } from "./owned/expiring-token.ts";
 import { LogRecovery } from "./owned/log-recovery.ts";
+import { Occupancy } from "./owned/occupancy.ts";
 import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
 import { type Readiness, withoutLoad } from "./owned/owned-cluster.ts";
 import { OwnedClusters } from "./owned/owned-clusters.ts";
@@ -58,6 +61,7 @@ import { RememberedRegions } from "./owned/remembered-regions.ts";
 import { SelfRecords } from "./owned/self-records.ts";
 import { SpareRecords } from "./owned/spare-records.ts";
 import { Succession } from "./owned/succession.ts";
+import { Absences } from "./records/absences.ts";
 import { AuditRecords } from "./records/audit-records.ts";
 import { Confirmations } from "./records/confirmations.ts";
 import { type LatencyShortage, OwnLog, readStoredLog } from "./records/own-log.ts";
@@ -71,7 +75,8 @@ import { getService, listClusters, listServices } from "./requests/listing.ts";
 import type { RegistryRequest, WriteOptions } from "./requests/registry-requests.ts";
 
 export class Registry {
-  readonly #o: Uses<"store" | "log" | "owned" | "assignments" | "draining"> & RegistryOptions;
+  readonly #o: Uses<"store" | "log" | "owned" | "assignments" | "draining" | "occupancy" | "confirmer"> &
+    RegistryOptions;
   readonly #catalog: Catalog;
   readonly #store: RecordStore;
   readonly outlines: RegionOutlines;
@@ -81,6 +86,7 @@ export class Registry {
   readonly selfRecords: SelfRecords;
   readonly regions: RememberedRegions;
   readonly audits: AuditRecords;
+  readonly absences: Absences;
   readonly confirmations: Confirmations;
   readonly pastDeletions: StoredDeletions | null;
   readonly declared: DeclaredClusters;
@@ -105,7 +111,6 @@ export class Registry {
     const store = new RecordStore({
       ...options,
       self: self.hubId,
-      maxRecordsPerOrigin: maxRecordsPerOrigin(config, options.records),
       skipsDetailsOf: (origin) => this.outlines.skipsDetailsOf(origin),
       listener: {
         changed: (...change) => this.#changed(...change),
@@ -123,6 +128,7 @@ export class Registry {
       store,
       outlines,
       log,
+      occupancy: new Occupancy({ ...options, catalog, store, log }),
       succession: new Succession({ ...options, catalog }),
       assignments: new Assignments(self, catalog.directory, metrics, options.relay),
       draining: () => this.draining,
@@ -131,8 +137,10 @@ export class Registry {
     this.regions = new RememberedRegions(shared);
     this.audits = new AuditRecords(store, log);
     this.pastDeletions = isNode(config) ? new StoredDeletions(self.hubId, options.storedRecords) : null;
+    this.absences = new Absences(self.hubId, options.storedRecords);
     this.confirmations = new Confirmations({
       self: self.hubId,
+      absences: this.absences,
       census: () => this.census(),
       holders: () => [this.#tombstones, options.states.tombstones],
       leanness: (hub) => (!isLean(catalog.hub(hub)) ? "full" : outlines.isAbroad(hub) ? "lean-abroad" : "lean-here"),
@@ -154,7 +162,7 @@ export class Registry {
       counted: (now) => this.selfRecords.counted(now),
       spilling: () => this.#summarized()?.spilling,
     });
-    const parts = { ...shared, tombstones: this.#tombstones, owned: this.#owned };
+    const parts = { ...shared, confirmer: this.confirmations, tombstones: this.#tombstones, owned: this.#owned };
     this.#o = parts;
     this.selfRecords = new SelfRecords(parts);
     this.#compaction = new Compaction(parts);
@@ -305,6 +313,7 @@ export class Registry {
   memberChanged(notice: Extract<Notice, { kind: "member-changed" }>, ctx: Context): void {
     const { self } = this.#o;
     if (notice.hub.hubId === self.hubId) return;
+    if (!isGone(notice.to)) this.absences.met(notice.hub.hubId, ctx);
     const { directory } = this.#catalog;
     if (belongsTo(notice.group, self) && belongsTo(notice.group, notice.hub)) {
       directory.setMember(notice.hub, notice.incarnation, notice.to, ctx.now);
@@ -469,6 +478,13 @@ export class Registry {
     return awaited.failed.length > 0 ? adviceOn(awaited) : null;
   }
 
+  /** True while records are missing because a store is full. A local hub gets other regions' records only from its parent. */
+  get lacksRecords(): boolean {
+    const { self, occupancy } = this.#o;
+    const parent = self.tier === "local" ? this.#catalog.hub(self.parent ?? "") : undefined;
+    return this.#store.lacksRecords || (parent?.state === "alive" && occupancy.of(parent)?.lacksRecords === true);
+  }
+
   /** Runs `act` at most once per idempotency key. */
   once(write: WriteOptions, act: () => Reply, ctx: Context): Reply {
     return this.idempotentWrites.once(write, act, ctx);
@@ -508,12 +524,13 @@ export class Registry {
       this.#upkeep.nextDeadline(),
       this.#compaction.nextDeadline(),
       this.#tombstones.nextDeadline(),
+      this.#o.occupancy.nextDeadline(),
       this.#spares.isUndecided ? Number.POSITIVE_INFINITY : this.confirmations.nextDeadline(),
     );
   }
 
   tick(ctx: Context): void {
-    if (this.#recovery.tick(ctx)) this.selfRecords.republish(ctx);
+    if (this.#recovery.tick(ctx)) this.#republish(ctx);
     this.#owned.tick(ctx);
     this.#o.assignments.tick(ctx);
     this.#adoption.tick(ctx);
@@ -525,9 +542,14 @@ export class Registry {
     if (!this.#spares.isUndecided) this.confirmations.tick(ctx);
     this.#store.dropVoid(ctx.now);
     this.#upkeep.tick(ctx);
-    if (this.#compaction.tick(ctx)) this.selfRecords.republish(ctx);
+    if (this.#compaction.tick(ctx)) this.#republish(ctx);
     this.selfRecords.tick(ctx);
     this.#settle(ctx);
+  }
+
+  #republish(ctx: Context): void {
+    this.selfRecords.republish(ctx);
+    this.#o.occupancy.repeat(ctx.now);
   }
 
   /** Returns the registry's part of `/api/status`. */
@@ -548,7 +570,7 @@ export class Registry {
         clusters: { used: this.#owned.size, max: this.#owned.capacity },
         records: catalogQuota.usage.records,
         record_bytes: catalogQuota.usage.bytes,
-        unconfirmed_removals: this.#tombstones.usage,
+        ...sharedLimits(this.#o),
         state_records: stateQuota.usage.records,
         state_bytes: stateQuota.usage.bytes,
         audit_records: auditQuota.usage.records,
@@ -579,7 +601,11 @@ export class Registry {
     if (body?.kind === "compaction" && body.upTo === 0 && origin === parent && tier === "local")
       this.#recovery.parentRecovers(body.from, now);
     if (isClusterKey(key) || isStateKey(key)) this.#spares.changed(origin, key);
-    if (isClusterKey(key)) this.#tombstones.changed(origin, key, this.#store.newest(origin, key), now);
+    if (!isClusterKey(key)) return;
+    const rumor = this.#store.newest(origin, key);
+    this.#tombstones.changed(origin, key, rumor, now);
+    if (origin === this.#o.self.hubId) this.#o.occupancy.changed(key, rumor);
+    if (body?.kind === "cluster") this.absences.holds(body.usedSince);
   }
 
   /** Lets all components react after a change. Each skips its work if its inputs are unchanged. */
@@ -603,5 +629,6 @@ export class Registry {
     this.declared.review(now);
     this.#handBack.review(now);
     this.selfRecords.review(ctx);
+    this.#o.occupancy.review(ctx);
   }
 }

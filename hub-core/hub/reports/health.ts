@@ -86,7 +86,7 @@ const GONE: Health["checks"] = { gossip_protocol: LEFT, membership_protocol: LEF
 function checksOf(hub: HealthParts, now: Millis): Health["checks"] {
   return {
     gossip_protocol: verdict(
-      [...unreadableFaults(hub, now), ...backlogFaults(hub), ...gossipFaults(hub)],
+      [...unreadableFaults(hub, now), ...storeFaults(hub), ...gossipFaults(hub)],
       hub.groups.map(gossipNote),
     ),
     membership_protocol: verdict(membershipFaults(hub, now), hub.groups.map(membershipNote)),
@@ -114,8 +114,13 @@ function unreadableFaults({ links: { unreadable } }: Pick<Hub, "links">, now: Mi
   return [{ status: "degraded", message }];
 }
 
-function backlogFaults({ registry: { backlog } }: Pick<Hub, "registry">): Fault[] {
-  return backlog === null ? [] : [{ status: "degraded", message: `tombstones fill half of their space. ${backlog}` }];
+function storeFaults({ registry: { backlog, lacksRecords } }: Pick<Hub, "registry">): Fault[] {
+  const messages = [
+    lacksRecords &&
+      "this hub lacks records, because its store or its parent's is full. Remove clusters or eventual keys",
+    backlog && `tombstones fill half of their space. ${backlog}`,
+  ];
+  return messages.flatMap((message) => (message ? { status: "degraded", message } : []));
 }
 
 function gossipFaults(hub: HealthParts): Fault[] {

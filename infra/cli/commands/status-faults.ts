@@ -52,10 +52,9 @@ const REQUESTS_OF: Readonly<Record<Shedding[number]["priority"], string>> = {
   listing: "listings",
 };
 
-/** Adds the hubs behind the target's edge to the `known` ones. Hubs of earlier releases report nothing. */
-export async function sheddingOf(target: Target, known: readonly HubStatus[]): Promise<Shedding> {
-  const here = await call(target, ({ api }) => api.status.$get()).catch(() => null);
-  const all = [...known, ...(here?.ok ? [here.body] : [])].flatMap(({ shedding }) => shedding ?? []);
+/** Hubs of earlier releases report nothing. */
+export function sheddingOf(statuses: readonly HubStatus[]): Shedding {
+  const all = statuses.flatMap(({ shedding }) => shedding ?? []);
   return [...new Map(all.map((shed) => [`${shed.hub_id} ${shed.refused_by} ${shed.priority}`, shed])).values()];
 }
 
@@ -65,6 +64,40 @@ export function sheddingLines(shedding: Shedding): string[] {
       `${hub_id}: the ${refused_by} has refused ${REQUESTS_OF[priority] ?? priority} since ${since_at}, ${requests} in all`,
   );
   return section("shedding load", lines);
+}
+
+interface NearlyFull {
+  readonly limit: string;
+  readonly used: number;
+  readonly max: number;
+  readonly remedy: string;
+}
+
+const NEARLY_FULL = 0.8;
+/** The limits at which the federation refuses registrations. */
+const REMEDIES = {
+  catalog_space: "Remove clusters, or shorten their metadata and endpoints.",
+  cluster_slots: "Remove clusters, raise limits.max_clusters or add hubs.",
+  unconfirmed_removals: 'Start the failed hubs, or run "mpreg hubs remove" for one that is gone for good.',
+};
+
+/** Takes each limit from the hub that is nearest to it, because the sides of a partition have different figures. */
+export function nearlyFull(statuses: readonly Pick<HubStatus, "limits">[]): NearlyFull[] {
+  return Object.entries(REMEDIES).flatMap(([limit, remedy]) => {
+    const [fullest] = statuses
+      .flatMap(({ limits }) => limits[limit] ?? [])
+      .sort((a, b) => b.used / b.max - a.used / a.max);
+    return fullest && fullest.used / fullest.max >= NEARLY_FULL ? [{ limit, ...fullest, remedy }] : [];
+  });
+}
+
+export function nearlyFullLines(limits: readonly NearlyFull[]): string[] {
+  const lines = limits.map(({ limit, used, max, remedy }) => {
+    const inMiB = (bytes: number): string => (bytes / 1_048_576).toFixed(1);
+    const use = limit === "catalog_space" ? `${inMiB(used)} of ${inMiB(max)} MiB` : `${used} of ${max}`;
+    return `${limit}: ${Math.round((100 * used) / max)} % used (${use}). ${remedy}`;
+  });
+  return section("warning: the catalog is nearly full, and refuses registrations at its limit", lines);
 }
 
 interface ExpiringToken {

@@ -24,6 +24,8 @@ import {
   faultLines,
   faultsOf,
   hubFaultLines,
+  nearlyFull,
+  nearlyFullLines,
   otherNodes,
   placementLines,
   type ReportedHealth,
@@ -76,7 +78,9 @@ export function statusCommand(command: Command): Command {
       const regions = state ? await regionLines(state, target) : [];
       const statuses = await regionalStatuses(target, registry.hubs);
       const consensus = agreementOf(statuses);
-      const shedding = await sheddingOf(target, statuses);
+      const here = await call(target, ({ api }) => api.status.$get()).catch(() => null);
+      const answered = here?.ok ? [...statuses, here.body] : statuses;
+      const [shedding, full] = [sheddingOf(answered), nearlyFull(answered)];
       const critical = await criticalClusters(registry, target);
       const tokens = await expiringTokens(target);
       const damaged = state ? await keptDamaged(options.stateDir) : [];
@@ -91,6 +95,7 @@ export function statusCommand(command: Command): Command {
         regions,
         consensus,
         shedding,
+        nearly_full: full,
         critical,
         damaged,
         health,
@@ -103,6 +108,7 @@ export function statusCommand(command: Command): Command {
           ...faultLines(regions),
           ...hubFaultLines(health ? [health, ...others] : others),
           ...sheddingLines(shedding),
+          ...nearlyFullLines(full),
           ...placementLines(registry.hubs),
           ...damagedLines(damaged),
           ...reasons(critical),

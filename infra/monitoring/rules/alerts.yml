@@ -159,6 +159,18 @@ groups:
           summary: "{{ $labels.hub }} has {{ $value | humanizePercentage }} of the {{ $labels.limit }} that it may have"
           runbook_url: docs/operation/RUNBOOKS.md#hubfull
 
+      # Every hub reports these limits for the whole federation.
+      - alert: CatalogNearlyFull
+        expr: |
+          max by (limit) (
+            federation_limit_used{limit=~"catalog_space|cluster_slots|unconfirmed_removals"} / federation_limit_max
+          ) >= 0.8
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The federation uses {{ $value | humanizePercentage }} of its {{ $labels.limit }}"
+          runbook_url: docs/operation/RUNBOOKS.md#catalognearlyfull
+
       - alert: HubLeftDrained
         expr: max by (region, hub) (federation_draining) == 1
         for: 2h

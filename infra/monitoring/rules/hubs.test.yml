@@ -187,6 +187,23 @@ tests:
               summary: local-lon has 95% of the clusters that it may have
               runbook_url: docs/operation/RUNBOOKS.md#hubfull
 
+  - name: a catalog at 80 % raises one alert, however many hubs report it
+    interval: 1m
+    input_series:
+      - { series: 'federation_limit_used{region="eu-west", hub="local-lon", limit="catalog_space"}', values: 79+0x14 80+0x20 }
+      - { series: 'federation_limit_max{region="eu-west", hub="local-lon", limit="catalog_space"}', values: 100+0x35 }
+      - { series: 'federation_limit_used{region="us-east", hub="local-nyc", limit="catalog_space"}', values: 79+0x14 80+0x20 }
+      - { series: 'federation_limit_max{region="us-east", hub="local-nyc", limit="catalog_space"}', values: 100+0x35 }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: CatalogNearlyFull, exp_alerts: [] }
+      - eval_time: 30m
+        alertname: CatalogNearlyFull
+        exp_alerts:
+          - exp_labels: { severity: ticket, limit: catalog_space }
+            exp_annotations:
+              summary: The federation uses 80% of its catalog_space
+              runbook_url: docs/operation/RUNBOOKS.md#catalognearlyfull
+
   - name: a drain that nobody ended, and one that an update ends
     interval: 1m
     input_series:

@@ -12,7 +12,7 @@ groups:
         labels: { resource: memory }
         expr: |
           max by (region, hub, limit) (
-              federation_limit_used{limit=~"memory_bytes|records|record_bytes|unconfirmed_removals|origins|state_(records|bytes|keys)|consensus_(keys|bytes|leases)|max_gossip_messages|metric_series"}
+              federation_limit_used{limit=~"memory_bytes|records|record_bytes|origins|state_(records|bytes|keys)|consensus_(keys|bytes|leases)|max_gossip_messages|metric_series"}
             / federation_limit_max
           )
       - record: hub:saturation:ratio

@@ -50,6 +50,7 @@ test.each([
       incarnation: 1,
       deletedAt: 10,
       offer: "",
+      usedSince: 0,
       removal,
     } as const;
     const decisions = decisionsIn(mergeRecords([{ origin: "a", body: expiry }]), "lab");

@@ -125,9 +125,15 @@ export function withDecisions(record: ClusterRecord, decided: Decisions): Cluste
 }
 
 /** Builds the tombstone of a request. An older hub lets it yield to each registration after `deletedAt`. */
-export function tombstoneOf(clusterId: ClusterId, highest: number, removal: Removal, offer: string): ClusterTombstone {
+export function tombstoneOf(
+  clusterId: ClusterId,
+  highest: number,
+  removal: Removal,
+  offer: string,
+  usedSince: Millis = 0,
+): ClusterTombstone {
   const incarnation = endOfLifetime(highest);
-  return { kind: "tombstone", clusterId, incarnation, deletedAt: removal.registration, offer, removal };
+  return { kind: "tombstone", clusterId, incarnation, deletedAt: removal.registration, offer, removal, usedSince };
 }
 
 /** Returns until when the tombstone keeps a drain or a window for the next registration, or 0. */

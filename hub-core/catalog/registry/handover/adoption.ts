@@ -7,10 +7,11 @@ import type { Context } from "../../../base/machine/outbox.ts";
 import type { HubId, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import { MAX_ASSIGNED } from "../../../base/wire/registry-messages.ts";
+import { adopterOf, type Slot } from "../owned/capacity.ts";
 import type { Uses } from "../owned/parts.ts";
-import { hasRoom, nearestIn } from "../owned/placement.ts";
+import { nearestIn, slotAt, withBestSlot } from "../owned/placement.ts";
 
-type Options = Uses<"owned" | "assignments" | "succession" | "draining">;
+type Options = Uses<"owned" | "assignments" | "succession" | "draining" | "occupancy">;
 /** The clusters that the current batch offers to each hub. */
 type Offers = Map<HubId, ClusterRecord[]>;
 
@@ -123,13 +124,14 @@ export class Adoption {
 
   /** Returns the nearest reachable hub with free capacity, preferably in the former owner's region. */
   #newOwnerOf(record: ClusterRecord, { region }: HubView, offers: Offers, now: Millis): HubView | undefined {
-    const { self, catalog, owned, assignments, draining } = this.#o;
-    const isOpen = (hub: HubView): boolean => {
+    const { self, catalog, owned, assignments, occupancy, draining } = this.#o;
+    const applicant = adopterOf(record);
+    const slotOf = (hub: HubView): Slot | null => {
       const { hubId } = hub;
-      if (hubId === self.hubId) return owned.hasRoom && !draining() && !owned.hasRivalOf(record);
-      const promised = assignments.promisedTo(hubId) + (offers.get(hubId)?.length ?? 0);
-      return catalog.directory.isMember(hubId) && hasRoom(hub, promised) && !assignments.avoids(hubId, now);
+      if (hubId === self.hubId) return draining() || owned.hasRivalOf(record) ? null : owned.slotFor(applicant);
+      if (!catalog.directory.isMember(hubId) || assignments.avoids(hubId, now)) return null;
+      return slotAt(hub, occupancy, applicant, assignments.promisedTo(hubId) + (offers.get(hubId)?.length ?? 0));
     };
-    return nearestIn(region, [...catalog.hubs()].filter(isOpen), record.coordinates);
+    return nearestIn(region, withBestSlot(catalog.hubs(), slotOf), record.coordinates);
   }
 }

@@ -186,7 +186,7 @@ test("REG-143: the previous build can read a stored cluster in its own version, 
     return [stored?.bytes[0], stored?.newest?.[0]];
   };
   expect([versions("plain"), versions("a")]).toEqual([
-    [7, 14],
-    [8, 14],
+    [7, 15],
+    [8, 15],
   ]);
 });

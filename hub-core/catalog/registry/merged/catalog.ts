@@ -228,6 +228,7 @@ export class Catalog implements CatalogView {
       case "state":
       case "state-graves":
       case "regions":
+      case "occupancy":
       case "audit":
       case "compaction":
         return;

@@ -12,7 +12,10 @@ const record = (origin: string, incarnation: number): Claim => {
   return { origin, body: clusterRecord({ clusterId: "x", incarnation }) };
 };
 const tombstone = (origin: string, incarnation: number): Claim => {
-  return { origin, body: { kind: "tombstone", clusterId: "x", incarnation, deletedAt: 0, offer: "", removal: null } };
+  return {
+    origin,
+    body: { kind: "tombstone", clusterId: "x", incarnation, deletedAt: 0, offer: "", removal: null, usedSince: 0 },
+  };
 };
 const withdrawal = (origin: string, incarnation: number): Claim => {
   return { origin, body: { kind: "withdrawn", incarnation } };

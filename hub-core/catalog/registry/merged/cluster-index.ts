@@ -4,7 +4,7 @@
  */
 
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
-import type { ClusterId, HubId } from "../../../base/types.ts";
+import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import type { ClusterDecision, ClusterRecord, ClusterTombstone } from "../../../base/wire/catalog.ts";
 import { endOfLifetime } from "../../../base/wire/lifetime.ts";
 import { IdLists } from "../../view/id-lists.ts";
@@ -92,6 +92,11 @@ export class ClusterIndex {
   /** Returns 0 for an unknown cluster. */
   highestIncarnation(clusterId: ClusterId): number {
     return Math.max(0, ...this.of(clusterId).map(({ body }) => body.incarnation));
+  }
+
+  /** Returns the earliest `usedSince` among the id's records and `own`. */
+  usedSince(clusterId: ClusterId, own: Millis): Millis {
+    return Math.min(own, ...this.of(clusterId).map(({ body }) => ("usedSince" in body ? body.usedSince : own)));
   }
 
   /** Merges the cluster's records, together with one that is not published. */

@@ -4,26 +4,31 @@
  */
 
 import type { Context } from "../../../base/machine/outbox.ts";
-import { adviceOn, type Confirmer, type Settled, type TombstoneHolder } from "../../../base/machine/tombstones.ts";
-import { type Refusal, refused } from "../../../base/problem.ts";
+import type { Deletion, Settled, TombstoneHolder } from "../../../base/machine/tombstones.ts";
 import { hash32 } from "../../../base/random.ts";
 import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { isEndOfLifetime } from "../../../base/wire/lifetime.ts";
 import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
-import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
+import { BRIEFLY_MS, MANY_UNCONFIRMED, MAX_CONFIRMED, MAX_UNCONFIRMED, maxTombstones } from "../limits.ts";
 import { ends } from "../merged/cluster-index.ts";
 import { decisionsIn, lapsed, type Stamp, stampAfter } from "../model/merge.ts";
 import type { StoredDeletions } from "../records/stored-deletions.ts";
 import type { Uses } from "./parts.ts";
 
-interface Options extends Uses<"log" | "succession" | "outlines"> {
-  readonly confirmer: Confirmer;
+interface Options extends Uses<"log" | "succession" | "outlines" | "occupancy" | "confirmer"> {
   /** Null unless the hub is a node. */
   readonly past: StoredDeletions | null;
   drop(id: ClusterId, now: Millis): void;
   offerOf(record: ClusterRecord): string;
+}
+
+interface Unconfirmed {
+  readonly body: ClusterTombstone;
+  readonly fingerprint: number;
+  /** True once this hub has repeated it for an origin that is gone. */
+  isAdopted: boolean;
 }
 
 /** Every hub answers a request for confirmation. A hub therefore waits for this many tombstones, or for their TTL. */
@@ -34,7 +39,7 @@ const WAS_DECLARED = "declared";
 export class ClusterTombstones implements TombstoneHolder {
   readonly #o: Options;
   /** The unconfirmed tombstones of all hubs, by origin and record key. */
-  readonly #unconfirmed = new Map<HubId, Map<string, ClusterTombstone>>();
+  readonly #unconfirmed = new Map<HubId, Map<string, Unconfirmed>>();
   #size = 0;
   /** The clusters whose records have changed in this step. */
   readonly #unreviewed = new Set<ClusterId>();
@@ -50,22 +55,7 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 
   get isCrowded(): boolean {
-    return this.#size >= MAX_OWN_UNCONFIRMED / 2;
-  }
-
-  get usage(): { readonly used: number; readonly max: number } {
-    return { used: this.#unconfirmed.get(this.#o.self.hubId)?.size ?? 0, max: MAX_OWN_UNCONFIRMED };
-  }
-
-  get hasRoom(): boolean {
-    return this.usage.used < MAX_OWN_UNCONFIRMED && this.#size < MAX_UNCONFIRMED;
-  }
-
-  /** Returns 507 if one more removal could not be remembered, otherwise null. */
-  refusal(): Refusal | null {
-    if (this.hasRoom) return null;
-    const detail = `The cluster was not removed, because too many removals are unconfirmed. ${adviceOn(this.#o.confirmer.awaited())}`;
-    return refused(507, "capacity_exhausted", detail, { limits: { unconfirmed_removals: this.usage } });
+    return this.#o.occupancy.total().removals >= MAX_UNCONFIRMED / 2;
   }
 
   /** An operator's removal ends every registration so far, with the drain and the window. */
@@ -90,10 +80,10 @@ export class ClusterTombstones implements TombstoneHolder {
 
   /** Ends only this hub's claim, so that the removal yields to a concurrent adoption (REG-38). */
   expire(record: ClusterRecord, ctx: Context): void {
-    const { clusterId, namespace, incarnation, registeredAt, directedAt: deletedAt } = record;
+    const { clusterId, namespace, incarnation, registeredAt, usedSince, directedAt: deletedAt } = record;
     const [decisions, offer] = [decisionsOf(record), this.#offerOf(record)];
     const removal = { namespace, registration: registeredAt, at: Math.floor(ctx.now), keptUntil: 0, decisions };
-    this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer, removal }, null, ctx);
+    this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer, removal, usedSince }, null, ctx);
   }
 
   /** Replaces the decisions that this hub's tombstone keeps. */
@@ -116,7 +106,8 @@ export class ClusterTombstones implements TombstoneHolder {
     const offer = this.#offerOf(catalog.cluster(id)?.record);
     const highest = catalog.claims.highestIncarnation(id);
     drop(id, ctx.now);
-    this.#publish(tombstoneOf(id, highest, { ...removal, at: Math.floor(ctx.now) }, offer), null, ctx);
+    const at = Math.floor(ctx.now);
+    this.#publish(tombstoneOf(id, highest, { ...removal, at }, offer, at), null, ctx);
   }
 
   #offerOf(record: ClusterRecord | undefined): string {
@@ -135,9 +126,10 @@ export class ClusterTombstones implements TombstoneHolder {
     const body = rumor?.body;
     if (body && "clusterId" in body && (this.#o.past || this.#o.log.newest(key)?.body.kind === "tombstone"))
       this.#unreviewed.add(body.clusterId);
-    const held = this.#unconfirmed.get(origin) ?? new Map<string, ClusterTombstone>();
+    const held = this.#unconfirmed.get(origin) ?? new Map<string, Unconfirmed>();
     const before = held.size;
-    if (rumor?.body.kind === "tombstone" && rumor.expiresAt === null) held.set(key, rumor.body);
+    if (body?.kind === "tombstone" && rumor?.expiresAt === null)
+      held.set(key, { body, fingerprint: fingerprintOf(body), isAdopted: false });
     else held.delete(key);
     if (held.size > 0) this.#unconfirmed.set(origin, held);
     else this.#unconfirmed.delete(origin);
@@ -157,7 +149,7 @@ export class ClusterTombstones implements TombstoneHolder {
       const own = log.newest(recordKeys.cluster(id));
       if (own?.body.kind === "tombstone" && own.expiresAt === heldUntil(own.body) && body !== own.body)
         this.#publish(own.body, this.#expiryOf(own.body, ctx.now), ctx);
-      const stored = body?.kind === "cluster" && this.hasRoom && past?.removalOf(id);
+      const stored = body?.kind === "cluster" && past?.removalOf(id);
       if (stored && undoes(body, stored, ctx.now)) this.repeat(stored, ctx);
     }
     this.#unreviewed.clear();
@@ -169,24 +161,29 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 
   *settled(now: Millis): Iterable<Settled> {
-    const isRipe = this.#oldestRipeAt() <= now || this.usage.used >= BATCH || this.isCrowded;
+    const isRipe = this.#size >= MANY_UNCONFIRMED / 2 || this.#own().length >= BATCH || this.#oldestRipeAt() <= now;
     for (const [origin, held] of this.#unconfirmed) {
-      for (const body of held.values()) {
-        if (this.#o.catalog.claims.suppresses(body)) continue;
-        const fingerprint = fingerprintOf(body);
-        if (this.#o.outlines.isAbroad(origin) && !this.#o.confirmer.speaksForRegion(fingerprint)) continue;
-        yield { fingerprint, isRipe: isRipe && origin === this.#o.self.hubId };
+      const [isOwn, isAbroad] = [origin === this.#o.self.hubId, this.#o.outlines.isAbroad(origin)];
+      for (const one of held.values()) {
+        if (this.#o.catalog.claims.suppresses(one.body)) continue;
+        if (isAbroad && !this.#o.confirmer.speaksForRegion(one.fingerprint)) continue;
+        yield { ...this.#deletionOf(one, origin), isRipe: isRipe && isOwn };
       }
     }
   }
 
+  /** While there are few, all wait for an absent hub, because it may have registered the same id on its own. */
+  #deletionOf({ body: { usedSince }, fingerprint }: Unconfirmed, origin: HubId): Deletion {
+    return this.#size < MANY_UNCONFIRMED ? { fingerprint, origin } : { fingerprint, origin, usedSince };
+  }
+
   collect(ctx: Context): void {
     const { now } = ctx;
-    const { catalog, confirmer } = this.#o;
-    for (const body of this.#own()) {
-      if (confirmer.isConfirmed(fingerprintOf(body), true) && !catalog.claims.suppresses(body))
-        this.#publish(body, this.#expiryOf(body, now), ctx);
-    }
+    const { self, catalog, confirmer } = this.#o;
+    const { isCrowded } = this;
+    const confirmed = this.#own().filter((one) => confirmer.isConfirmed(this.#deletionOf(one, self.hubId), isCrowded));
+    for (const { body } of confirmed)
+      if (!catalog.claims.suppresses(body)) this.#publish(body, this.#expiryOf(body, now), ctx);
     this.#adoptOrphans(ctx);
     const ripeAt = this.#oldestRipeAt();
     this.#ripeAt = ripeAt > now ? ripeAt : Number.POSITIVE_INFINITY;
@@ -209,27 +206,36 @@ export class ClusterTombstones implements TombstoneHolder {
     for (const [origin, held] of [...this.#unconfirmed]) {
       const hub = catalog.hub(origin);
       if (isHere(origin) || !hub || !succession.decidesFor(hub)) continue;
-      for (const body of held.values()) {
-        if (this.hasRoom && !catalog.claims.isCovered(body, isHere)) this.repeat(body, ctx);
+      for (const one of held.values()) {
+        if (one.isAdopted || catalog.claims.isCovered(one.body, isHere)) continue;
+        this.repeat(one.body, ctx);
+        one.isAdopted = catalog.claims.isCovered(one.body, isHere);
       }
     }
   }
 
   #expiryOf(body: ClusterTombstone, now: Millis): Millis {
-    const isLast = this.#o.catalog.claims.winner(body.clusterId)?.origin === this.#o.self.hubId;
-    return Math.max(now + this.#o.config.registry.tombstoneTtlMs, isLast ? heldUntil(body) : 0);
+    const { self, config, catalog, log } = this.#o;
+    const isLast = catalog.claims.winner(body.clusterId)?.origin === self.hubId;
+    const share = Math.min(maxTombstones(config), MAX_CONFIRMED / [...catalog.hubs()].length);
+    // `DeclaredClusters.isReturning` needs the offer.
+    const isBrief = log.count("tombstone") >= share && body.offer === "";
+    const keptMs = Math.min(config.registry.tombstoneTtlMs, isBrief ? BRIEFLY_MS : Number.POSITIVE_INFINITY);
+    return Math.max(now + keptMs, isLast ? heldUntil(body) : 0);
   }
 
   #oldestRipeAt(): Millis {
-    const times = this.#own().map(({ deletedAt, removal }) => removal?.at ?? deletedAt);
-    return Math.min(...times) + this.#o.config.registry.tombstoneTtlMs;
+    let oldest = Number.POSITIVE_INFINITY;
+    for (const { body } of this.#own()) oldest = Math.min(oldest, body.removal?.at ?? body.deletedAt);
+    return oldest + this.#o.config.registry.tombstoneTtlMs;
   }
 
-  #own(): ClusterTombstone[] {
+  #own(): Unconfirmed[] {
     return [...(this.#unconfirmed.get(this.#o.self.hubId)?.values() ?? [])];
   }
 
-  #publish(body: ClusterTombstone, expiresAt: Millis | null, ctx: Context): void {
+  #publish(given: ClusterTombstone, expiresAt: Millis | null, ctx: Context): void {
+    const body = { ...given, usedSince: this.#o.catalog.claims.usedSince(given.clusterId, given.usedSince) };
     const priority = expiresAt === null ? "urgent" : "normal";
     this.#o.log.publish({ key: recordKeys.cluster(body.clusterId), body, priority, expiresAt, durable: true }, ctx);
   }

@@ -56,7 +56,7 @@ export class DecisionPublisher {
   /** Returns 507 if a decision about this cluster needs one more record, and too many wait for their owners. */
   refusal(id: ClusterId): Refusal | null {
     const { config, log } = this.#o;
-    const usage = { used: log.decisions, max: maxWithdrawals(config) };
+    const usage = { used: log.count("decision"), max: maxWithdrawals(config) };
     if (usage.used < usage.max || (log.newest(recordKeys.cluster(id))?.body.kind ?? "withdrawn") !== "withdrawn")
       return null;
     const detail = `Nothing was changed, because ${usage.used} decisions already wait for the owners of their clusters. Use an edge of another region.`;

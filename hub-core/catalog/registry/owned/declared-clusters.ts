@@ -339,7 +339,7 @@ export class DeclaredClusters {
     const isOrphan = catalog.directory.isGone(owner) || this.#isLeftBehind(owner, ctx.now);
     const full = (): HubView[] => this.#informedHubs(ctx.now).filter((hub) => !isLean(hub));
     const remover = isOrphan ? nearestFirst(full(), record.coordinates)[0]?.hubId : owner;
-    if (remover === undefined || (remover !== self.hubId && !this.#actsFor(remover)) || !tombstones.hasRoom) return;
+    if (remover === undefined || (remover !== self.hubId && !this.#actsFor(remover))) return;
     tombstones.leave(record, record.registeredAt, ctx);
     ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });
   }

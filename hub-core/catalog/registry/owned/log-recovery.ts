@@ -156,7 +156,7 @@ export class LogRecovery {
 
   #restore({ key, body, expiresAt }: Rumor, ctx: Context): void {
     const { log, owned, replica } = this.#o;
-    if (body.kind === "cluster" && owned.hasRoom) return owned.register(body, ctx);
+    if (body.kind === "cluster" && owned.canHoldMore) return owned.register(body, ctx);
     const rules = rulesOf(body);
     if (rules.recovery === "ignore") return;
     if (rules.recovery === "withdraw") return log.withdraw(key, ctx);

@@ -1,4 +1,4 @@
-/** Manages the clusters that this hub owns (at most `maxClusters`): checks, heartbeats, publication and removal. */
+/** Manages the clusters that this hub owns: checks, heartbeats, publication and removal. */
 
 import type { Ejection } from "../../../base/checks/endpoints.ts";
 import { type CheckOutcome, type Context, MAX_CHECKS_AT_ONCE, MAX_HUNG_CHECKS } from "../../../base/machine/outbox.ts";
@@ -12,13 +12,14 @@ import { Overflow } from "../health/overflow.ts";
 import { hasSameEnds, type Trip } from "../health/round-trip.ts";
 import { MAX_OPINIONS_ASKED } from "../limits.ts";
 import { decisionsIn } from "../model/merge.ts";
+import { type Applicant, adopterOf, mostOwned, type Slot, spareSlot } from "./capacity.ts";
 import { Guests } from "./guests.ts";
 import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
 import { type Announcement, carries, isLoaded, OwnedCluster, type Surroundings, withoutLoad } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
 import { Schedule } from "./schedule.ts";
 
-interface Options extends Uses<"log" | "tombstones" | "random"> {
+interface Options extends Uses<"log" | "tombstones" | "random" | "occupancy"> {
   readonly opinions: OpinionExchange;
   /** Called when the number of clusters changes. */
   counted(now: Millis): void;
@@ -63,6 +64,22 @@ export class OwnedClusters {
 
   get hasRoom(): boolean {
     return this.size < this.capacity;
+  }
+
+  /** True if the hub can hold one more cluster that was accepted earlier, perhaps in a reserve. */
+  get canHoldMore(): boolean {
+    return this.size < mostOwned(this.capacity);
+  }
+
+  slotFor(applicant: Applicant): Slot | null {
+    return this.hasRoom ? "free" : spareSlot(this.#o.occupancy.own, this.capacity, applicant);
+  }
+
+  /** Deregisters an expired instance if the applicant needs its slot. Call once `slotFor` has found one. */
+  makeRoom(applicant: Applicant, ctx: Context): void {
+    if (this.slotFor(applicant) !== "expired") return;
+    const record = this.record(this.#o.occupancy.firstExpired(applicant.namespace) ?? "");
+    if (record) this.#deregister(record, ctx);
   }
 
   has(id: ClusterId): boolean {
@@ -118,7 +135,7 @@ export class OwnedClusters {
       known.replace(record, now);
       this.guests.add(known.record);
     }
-    invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
+    invariant(known !== undefined || this.canHoldMore, "a hub takes no more clusters than it may");
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
     const settled = cluster.settle(now, this.#surroundings(ctx));
     const announcement = settled?.priority === "urgent" ? settled : cluster.current(now);
@@ -128,8 +145,9 @@ export class OwnedClusters {
 
   /** Takes over a cluster from another hub by publishing it with a higher incarnation. */
   take(offered: ClusterRecord, ctx: Context, isVouched = this.#o.catalog.cluster(offered.clusterId)?.vouched): void {
+    if (!this.has(offered.clusterId)) this.makeRoom(adopterOf(offered), ctx);
     this.drop(offered.clusterId, ctx.now);
-    invariant(this.hasRoom, "a cluster is taken only with room");
+    invariant(this.canHoldMore, "a cluster is taken only with room");
     const record = this.#withAllDecisions(offered);
     const incarnation = Math.max(record.incarnation, this.#o.catalog.claims.highestIncarnation(record.clusterId)) + 1;
     // An orphan's last known state stays unverified until its first check or heartbeat.
@@ -237,7 +255,7 @@ export class OwnedClusters {
       health,
       pacer: this.#pacer,
       hasOverflow: (service) => this.overflow.of(service, now),
-      mayDeregister: (record) => this.#o.tombstones.hasRoom && !this.#mayBeHidden(record),
+      mayDeregister: (record) => !this.#mayBeHidden(record),
     };
   }
 
@@ -302,7 +320,8 @@ export class OwnedClusters {
   #withAllDecisions(record: ClusterRecord): ClusterRecord {
     const entry = this.#o.catalog.claims.entry(record.clusterId, record);
     const heldSince = Math.min(entry.get(record.namespace)?.heldSince ?? 0, record.registeredAt);
-    return withDecisions({ ...record, heldSince }, decisionsIn(entry, record.namespace));
+    const usedSince = this.#o.catalog.claims.usedSince(record.clusterId, record.usedSince);
+    return withDecisions({ ...record, heldSince, usedSince }, decisionsIn(entry, record.namespace));
   }
 
   #change(id: ClusterId, ctx: Context, change: (cluster: OwnedCluster) => void): void {

@@ -1,6 +1,7 @@
 /** The registry's options, and the components that its other components share. Each of those names the ones that it uses. */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
 import type { StoredOutcome, StoredRecord } from "../../../base/machine/outbox.ts";
+import type { Confirmer } from "../../../base/machine/tombstones.ts";
 import type { Random } from "../../../base/random.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
@@ -15,6 +16,7 @@ import type { ClusterTombstones } from "./cluster-tombstones.ts";
 import type { DecisionPublisher } from "./decision-publisher.ts";
 import type { DeclaredClusters } from "./declared-clusters.ts";
 import type { Withheld } from "./maintenance-safety.ts";
+import type { Occupancy } from "./occupancy.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 import type { Succession } from "./succession.ts";
 
@@ -59,6 +61,8 @@ interface Parts extends RegistryOptions {
   readonly outlines: RegionOutlines;
   readonly succession: Succession;
   readonly assignments: Assignments;
+  readonly confirmer: Confirmer;
+  readonly occupancy: Occupancy;
   readonly tombstones: ClusterTombstones;
   readonly owned: OwnedClusters;
   readonly decisions: DecisionPublisher;

@@ -6,6 +6,8 @@ import type { HubView } from "../../../base/machine/catalog-view.ts";
 import { fibreRttMs } from "../../../base/network/great-circle.ts";
 import { type Coordinates, type HubId, type RegionId, TIERS } from "../../../base/types.ts";
 import { asCarried, type HubRecord } from "../../../base/wire/catalog.ts";
+import { type Applicant, type Slot, spareSlot } from "./capacity.ts";
+import { amountsIn, type Occupancy } from "./occupancy.ts";
 
 /** Latency penalty per tier above local. Regional and global hubs have other duties, so local hubs are preferred. */
 export const TIER_PENALTY_MS = 25;
@@ -21,6 +23,23 @@ export function placementCost(hub: Pick<HubView, "coordinates" | "tier">, at: Co
  */
 export function hasRoom({ state, record }: HubView, claimed = 0): boolean {
   return state === "alive" && record !== null && !record.draining && record.clusters + claimed < record.capacity;
+}
+
+/** Returns the slot that another hub has for the applicant, according to its records. */
+export function slotAt(hub: HubView, occupancy: Occupancy, applicant: Applicant, claimed = 0): Slot | null {
+  if (hasRoom(hub, claimed)) return "free";
+  const { state, record } = hub;
+  const counts = state === "alive" && record && !record.draining && occupancy.of(hub);
+  if (!counts) return null;
+  // The counts are published later than the hub's record, and what they lack may belong to the applicant.
+  const uncounted = Math.max(0, record.clusters - counts.adopted - amountsIn(counts).clusters);
+  return spareSlot(counts, record.capacity, applicant, claimed + uncounted);
+}
+
+/** Returns the hubs with the best kind of slot that any of them has. */
+export function withBestSlot(hubs: Iterable<HubView>, slotOf: (hub: HubView) => Slot | null): HubView[] {
+  const bySlot = Map.groupBy(hubs, slotOf);
+  return bySlot.get("free") ?? bySlot.get("expired") ?? bySlot.get("reserve") ?? [];
 }
 
 /** Sorts by placement cost and then by id, so that all hubs compute the same order. */
@@ -69,6 +88,6 @@ export function shortageOf(self: HubId, here: Slots, hubs: readonly HubView[]): 
   // Published counts lag, so they can show free slots on hubs that have just refused the cluster.
   const detail = others.some((hub) => hasRoom(hub))
     ? `The nearest hubs are full. According to the latest reports, ${full}${closed}. Try again in a second.`
-    : `No live hub has room: ${full}${closed}.`;
+    : `No live hub has room: ${full}${closed}. Remove clusters, raise limits.max_clusters or add hubs.`;
   return { hubs: all.length, used, capacity, draining, detail };
 }

@@ -133,6 +133,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     metadata: cluster.metadata ?? null,
     updatedAt: now,
     registeredAt: context.registration,
+    usedSince: Math.floor(now),
     deregisterAfterMs: cluster.deregisterAfterMs ?? null,
     checkOptions: cluster.checkOptions ?? null,
     reportsReadiness: cluster.reportsReadiness ?? former?.reportsReadiness ?? null,

@@ -235,7 +235,7 @@ export class SelfRecords {
       incarnation,
       clusters: owned.size,
       capacity: owned.capacity,
-      load: owned.capacity > 0 ? Math.round((100 * owned.size) / owned.capacity) / 100 : 1,
+      load: owned.hasRoom ? Math.round((100 * owned.size) / owned.capacity) / 100 : 1,
       draining: this.draining,
       softwareVersion,
       startedAt: this.#startedAt,

@@ -195,7 +195,7 @@ export class SpareRecords {
     }
     if (best?.kind === "withdrawn" && best.incarnation >= spare.incarnation) return;
     if (declaredIn > 0 && declaredIn < declared.stamp && !declared.refusal(clusterId)) return;
-    if (!owned.has(clusterId) && !owned.hasRoom) return;
+    if (!owned.has(clusterId) && !owned.canHoldMore) return;
     // Without a rival, the incarnation stays, so that a later owner's record still wins.
     const incarnation = Math.max(spare.incarnation, claims.highestIncarnation(clusterId) + 1);
     const verified = spare.healthCheck === null && spare.ttlMs === null;

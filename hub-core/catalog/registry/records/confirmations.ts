@@ -1,22 +1,28 @@
 /**
  * Finds out when every hub has confirmed a deletion, so that its tombstone can go (REG-100). A hub asks by listing the
  * tombstone's fingerprint in its report. Every other hub lists it too, once it holds no record that the tombstone
- * suppresses. Time plays no part, so a hub can be away for as long as it likes.
+ * suppresses.
+ *
+ * A hub can be away for as long as it likes, and the tombstones of all that it may hold wait for it. It can hold only what
+ * some hub has sent it, so each report says when that was last possible. Ids that came later need not wait (REG-102).
  *
  * A lean hub never sees a removal in another region, so it only echoes the fingerprint. The full hubs of its region
  * confirm for it when they have its log up to that echo (LEAN-7).
  */
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { Awaited, Confirmer, TombstoneHolder } from "../../../base/machine/tombstones.ts";
+import type { Awaited, Confirmer, Deletion, TombstoneHolder } from "../../../base/machine/tombstones.ts";
 import { hash32 } from "../../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import { isGone, type MemberState, type RecordBody } from "../../../base/wire/catalog.ts";
 import { MAX_TOMBSTONES_PUBLISHED } from "../../../base/wire/state-records.ts";
+import type { Absences } from "./absences.ts";
 
 type ReportRecord = Extract<RecordBody, { kind: "state-graves" }>;
+type LastContact = ReportRecord["lastContact"];
 
 export interface ConfirmationsOptions {
   readonly self: HubId;
+  readonly absences: Pick<Absences, "lastContact">;
   /** Returns the state of every hub that is known to have existed. */
   census(): ReadonlyMap<HubId, MemberState>;
   holders(): readonly TombstoneHolder[];
@@ -29,20 +35,26 @@ export interface ConfirmationsOptions {
 
 /** Minimum interval between two rounds. Deletions in between are batched. */
 const ROUND_MS: DurationMs = 10_000;
+/** While reports are long, rounds follow faster. Every hub gets every report, so a large federation keeps its pace. */
+const BUSY_ROUND_MS_PER_HUB: DurationMs = 100;
 
 interface Report {
   readonly fingerprints: ReadonlySet<number>;
   readonly echoed: ReadonlySet<number>;
   /** Hash of the hubs that the reporter waits for. It reveals a hub that only some others know yet. */
   readonly census: number;
+  readonly lastContact: LastContact;
 }
 
 export class Confirmations implements Confirmer {
   readonly #o: ConfirmationsOptions;
-  /** The reports that list something, including this hub's. */
+  /** The reports that say something, including this hub's. */
   readonly #reports = new Map<HubId, Report>();
-  /** The hubs that had to confirm in the last round, and their hash. Null while a failed hub cannot. */
+  /** The hubs that had to confirm in the last round, and their hash. */
   #asked: { readonly hubs: readonly HubId[]; readonly census: number } | null = null;
+  /** The latest contact that any of them had with an absent hub. */
+  #lastContact: LastContact = { failed: 0, left: 0 };
+  #busyUntil: Millis = 0;
   /** The lean hubs of this region, in the last round. */
   #lean: readonly HubId[] = [];
   #roundAt: Millis = Number.POSITIVE_INFINITY;
@@ -53,30 +65,45 @@ export class Confirmations implements Confirmer {
   }
 
   changed(now: Millis): void {
-    this.#roundAt = Math.min(this.#roundAt, Math.max(now, this.#lastRoundAt + ROUND_MS));
+    const hubs = now < this.#busyUntil ? this.#asked?.hubs.length : undefined;
+    const roundMs = hubs ? Math.min(ROUND_MS, hubs * BUSY_ROUND_MS_PER_HUB) : ROUND_MS;
+    this.#roundAt = Math.min(this.#roundAt, Math.max(now, this.#lastRoundAt + roundMs));
   }
 
   /** Call when a hub may have failed, left or returned. An idle hub without tombstones stays asleep. */
   censusChanged(now: Millis): void {
-    const mayEcho = this.#reports.size > 0 && this.#o.leanness(this.#o.self) !== "full";
-    if (mayEcho || this.#o.holders().some(({ hasTombstones }) => hasTombstones)) this.changed(now);
+    const { self, leanness } = this.#o;
+    const mayReport = this.#reports.has(self) || (this.#reports.size > 0 && leanness(self) !== "full");
+    if (mayReport || this.#o.holders().some(({ hasTombstones }) => hasTombstones)) this.changed(now);
   }
 
   receive(origin: HubId, body: RecordBody | null, now: Millis): void {
-    if (body?.kind === "state-graves" && body.graves.length + body.echoed.length > 0)
-      this.#reports.set(origin, { fingerprints: setOf(body.graves), echoed: setOf(body.echoed), census: body.census });
-    else this.#reports.delete(origin);
+    if (body?.kind === "state-graves" && !isEmpty(body)) {
+      const { graves, echoed, census, lastContact } = body;
+      this.#reports.set(origin, { fingerprints: setOf(graves), echoed: setOf(echoed), census, lastContact });
+      if (graves.length === MAX_TOMBSTONES_PUBLISHED) this.#busyUntil = now + ROUND_MS;
+      // Eventual keys ask between the rounds too.
+      this.#lastContact = latestOf([this.#lastContact, lastContact]);
+    } else this.#reports.delete(origin);
     if (origin !== this.#o.self) this.censusChanged(now);
   }
 
-  isConfirmed(fingerprint: number, isDetail = false): boolean {
+  isConfirmed(deletion: Deletion, isCrowded = true): boolean {
+    const { fingerprint, origin } = deletion;
     const asked = this.#asked;
-    if (asked === null) return false;
+    if (asked === null || this.#mustWait(deletion, isCrowded)) return false;
     return asked.hubs.every((hub) => {
       const report = this.#reports.get(hub);
       if (report?.census === asked.census && report.fingerprints.has(fingerprint)) return true;
-      return isDetail && this.#o.leanness(hub) === "lean-abroad";
+      return origin !== undefined && this.#o.leanness(hub) === "lean-abroad";
     });
+  }
+
+  /** True if an absent hub may hold what was deleted. One that has left may be gone for good, so it yields to a crowd. */
+  #mustWait({ usedSince = 0 }: Deletion, isCrowded: boolean): boolean {
+    const { failed, left } = this.#lastContact;
+    const until = Math.max(failed, isCrowded ? 0 : left);
+    return until > 0 && usedSince <= until;
   }
 
   speaksForRegion(fingerprint: number): boolean {
@@ -100,54 +127,80 @@ export class Confirmations implements Confirmer {
     if (this.#roundAt > ctx.now) return;
     this.#roundAt = Number.POSITIVE_INFINITY;
     this.#lastRoundAt = ctx.now;
-    const awaited = this.awaited();
     const hubs = [...this.#o.census()].flatMap(([hub, state]) => (isGone(state) ? [] : [hub])).sort();
-    this.#asked = awaited.failed.length > 0 ? null : { hubs, census: hashOf(hubs) };
+    this.#asked = { hubs, census: hashOf(hubs) };
     this.#lean = hubs.filter((hub) => this.#o.leanness(hub) === "lean-here");
     // The rest of a log arrives without a new report, which would start the next round.
     if (this.#lean.some((hub) => this.#reports.has(hub) && !this.#o.hasLogToReport(hub))) this.censusChanged(ctx.now);
-    this.#report(this.#asked === null ? [] : this.#toList(hubs, awaited.left, ctx), hashOf(hubs), ctx);
+    this.#report(hubs, ctx);
     for (const holder of this.#o.holders()) holder.collect(ctx);
   }
 
-  /** Returns the settled tombstones that this hub or another one wants to remove. */
-  #toList(hubs: readonly HubId[], left: readonly HubId[], ctx: Context): number[] {
-    const others = hubs.flatMap((hub) => (hub === this.#o.self ? [] : (this.#reports.get(hub) ?? [])));
-    const listed: number[] = [];
+  #report(hubs: readonly HubId[], ctx: Context): void {
+    const { self, absences, holders } = this.#o;
+    const { failed, left } = this.awaited();
+    const others = hubs.flatMap((hub) => (hub === self ? [] : (this.#reports.get(hub) ?? [])));
+    const settled = holders().map((holder) => ({ isCrowded: holder.isCrowded, all: [...holder.settled(ctx.now)] }));
+    // Noting an absence costs a write, so it is left out until some hub needs the times.
+    const isTimed =
+      others.some(({ lastContact }) => lastContact.failed + lastContact.left > 0) ||
+      settled.some(({ all }) => all.some(({ usedSince }) => usedSince !== undefined));
+    const contactWith = (absent: readonly HubId[]): Millis =>
+      absent.length === 0 ? 0 : isTimed ? absences.lastContact(absent, ctx) : Number.POSITIVE_INFINITY;
+    const own = { failed: contactWith(failed), left: contactWith(left) };
+    this.#lastContact = latestOf([own, ...others.map(({ lastContact }) => lastContact)]);
+    const listed = new Set<number>();
     let isForced = false;
-    for (const holder of this.#o.holders()) {
-      // A hub that has left may be started again, but it may also be gone for good.
-      const mayAsk = left.length === 0 || holder.isCrowded;
-      for (const { fingerprint, isRipe } of holder.settled(ctx.now)) {
-        const isAsked = others.some(({ fingerprints }) => fingerprints.has(fingerprint));
-        if (!isAsked && !(mayAsk && isRipe)) continue;
-        listed.push(fingerprint);
-        isForced ||= !isAsked && left.length > 0;
+    for (const { isCrowded, all } of settled) {
+      for (const one of all) {
+        const isAsked = this.#isAsked(one, others);
+        if (!isAsked && (!one.isRipe || this.#mustWait(one, isCrowded))) continue;
+        listed.add(one.fingerprint);
+        isForced ||= !isAsked && this.#mustWait(one, false);
       }
     }
     if (isForced) ctx.log("warn", "tombstones_released", { without: left.join(" ") });
-    // Every hub keeps the same end of the list, so that a backlog shrinks.
-    return listed.sort((a, b) => a - b).slice(0, MAX_TOMBSTONES_PUBLISHED);
+    const graves = firstOf(listed);
+    const echoed = this.#lean.includes(self) && Number.isFinite(own.failed) ? toEcho(others, graves) : [];
+    const lastContact = isTimed ? own : { failed: 0, left: 0 };
+    const report = { kind: "state-graves", graves, census: hashOf(hubs), echoed, lastContact } as const;
+    if (!isSame(this.#reports.get(self), report)) this.#o.publish(report, ctx);
   }
 
-  #toEcho(listed: readonly number[]): number[] {
-    const { self } = this.#o;
-    if (this.#asked === null || !this.#lean.includes(self)) return [];
-    const asked = new Set<number>();
-    for (const [hub, { fingerprints }] of this.#reports)
-      if (hub !== self) for (const one of fingerprints) asked.add(one);
-    for (const one of listed) asked.delete(one);
-    return [...asked].sort((a, b) => a - b).slice(0, MAX_TOMBSTONES_PUBLISHED);
+  /** Only its origin asks about a cluster's tombstone. The hubs would otherwise keep each other listing one that must wait. */
+  #isAsked({ fingerprint, origin }: Deletion, others: readonly Report[]): boolean {
+    const { failed } = this.#lastContact;
+    if (origin === undefined) return failed === 0 && others.some(({ fingerprints }) => fingerprints.has(fingerprint));
+    const report = this.#reports.get(origin);
+    return Number.isFinite(failed) && report?.fingerprints.has(fingerprint) === true && others.includes(report);
   }
+}
 
-  #report(graves: readonly number[], census: number, ctx: Context): void {
-    const own = this.#reports.get(this.#o.self);
-    const echoed = this.#toEcho(graves);
-    const isSame = own
-      ? own.census === census && hasExactly(own.fingerprints, graves) && hasExactly(own.echoed, echoed)
-      : graves.length + echoed.length === 0;
-    if (!isSame) this.#o.publish({ kind: "state-graves", graves, census, echoed }, ctx);
-  }
+function toEcho(others: readonly Report[], listed: readonly number[]): number[] {
+  const asked = new Set<number>();
+  for (const { fingerprints } of others) for (const one of fingerprints) asked.add(one);
+  for (const one of listed) asked.delete(one);
+  return firstOf(asked);
+}
+
+/** Every hub keeps the same end of the list, so that a backlog shrinks. */
+function firstOf(fingerprints: ReadonlySet<number>): number[] {
+  return [...fingerprints].sort((a, b) => a - b).slice(0, MAX_TOMBSTONES_PUBLISHED);
+}
+
+function latestOf(all: readonly LastContact[]): LastContact {
+  return { failed: Math.max(...all.map(({ failed }) => failed)), left: Math.max(...all.map(({ left }) => left)) };
+}
+
+function isEmpty({ graves, echoed, lastContact }: ReportRecord): boolean {
+  return graves.length + echoed.length + lastContact.failed + lastContact.left === 0;
+}
+
+function isSame(held: Report | undefined, report: ReportRecord): boolean {
+  if (!held) return isEmpty(report);
+  const { graves, echoed, census, lastContact } = report;
+  if (held.lastContact.failed !== lastContact.failed || held.lastContact.left !== lastContact.left) return false;
+  return held.census === census && hasExactly(held.fingerprints, graves) && hasExactly(held.echoed, echoed);
 }
 
 function hasExactly(set: ReadonlySet<number>, list: readonly number[]): boolean {

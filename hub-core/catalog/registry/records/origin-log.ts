@@ -15,7 +15,6 @@ export class OriginLog {
   /** Sequence numbers received beyond a gap. */
   #ahead: Set<number> | null = null;
   #completeUpTo = 0;
-  #lasting = 0;
   #historic = 0;
   /** Null after a change to the outline. */
   #lastOfOutline: number | null = null;
@@ -28,11 +27,6 @@ export class OriginLog {
   /** Sequence number up to which all records that are not superseded have been received. */
   get completeUpTo(): number {
     return this.#completeUpTo;
-  }
-
-  /** Number of withdrawable records. */
-  get catalogSize(): number {
-    return this.#byKey.length - this.#lasting;
   }
 
   /** True if only history remains. */
@@ -141,9 +135,7 @@ export class OriginLog {
   }
 
   #count(key: string, by: 1 | -1): void {
-    const { lifetime } = this.#kinds.at(key);
-    if (lifetime !== "withdrawable") this.#lasting += by;
-    if (lifetime === "history") this.#historic += by;
+    if (this.#kinds.at(key).lifetime === "history") this.#historic += by;
   }
 
   #closeGap(): void {

@@ -15,7 +15,7 @@ import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import type { Priority, RecordKind } from "../../../base/wire/record-kind.ts";
 import { DECISIONS_SINCE, NEWEST_VERSION, RELEASED_VERSION } from "../../../base/wire/versions.ts";
 import { heldUntil } from "../conversion/records.ts";
-import { MAX_LATENCIES, MAX_TESTS, maxTombstones, maxWithdrawals } from "../limits.ts";
+import { BRIEFLY_MS, MAX_LATENCIES, MAX_TESTS, maxTombstones, maxWithdrawals } from "../limits.ts";
 import { contentOf, type Kinds } from "./kinds.ts";
 import type { RecordStore } from "./record-store.ts";
 
@@ -34,6 +34,8 @@ const SPARE_VERSION = 11;
 export const SPARE_PREFIX = "spare/";
 /** Begins those that hold past deletions of eventual keys. */
 export const DELETION_PREFIX = "deleted/";
+/** Begins those that say since when a hub has been away. */
+export const ABSENCE_PREFIX = "absent/";
 
 export interface OwnLogOptions {
   readonly self: HubId;
@@ -184,8 +186,9 @@ export class OwnLog {
     return used + wanted > MAX_LATENCIES ? { max_latencies: MAX_LATENCIES, used, wanted } : null;
   }
 
-  get decisions(): number {
-    return this.#limited.get("decision")?.size ?? 0;
+  /** Returns how many records count towards the limit of this kind. */
+  count(kind: "decision" | "tombstone"): number {
+    return this.#limited.get(kind)?.size ?? 0;
   }
 
   /** Call for every record that the store has dropped from this log. */
@@ -197,7 +200,7 @@ export class OwnLog {
   }
 
   #put(rumor: Rumor, now: Millis): void {
-    const kind = limitedKindOf(rumor);
+    const kind = limitedKindOf(rumor, now);
     for (const limited of this.#limited.values()) limited.delete(rumor.key);
     if (kind !== null && this.#limitOf(kind) !== null)
       this.#limited.set(kind, (this.#limited.get(kind) ?? new Set<string>()).add(rumor.key));
@@ -215,11 +218,11 @@ export class OwnLog {
   }
 
   #makeRoom(draft: Rumor, ctx: Context): boolean {
-    const kind = limitedKindOf(draft);
+    const kind = limitedKindOf(draft, ctx.now);
     const limit = kind && this.#limitOf(kind);
-    if (kind === null || limit === null || limitedKindOf(this.newest(draft.key)) === kind) return true;
+    if (kind === null || limit === null) return true;
     const keys = this.#limited.get(kind);
-    if (!keys || keys.size < limit) return true;
+    if (!keys || keys.size < limit || keys.has(draft.key)) return true;
     // Nothing else has an acknowledged decision, so none is evicted. `DecisionPublisher` refuses requests instead.
     if (kind === "latency" || kind === "decision") return kind === "decision";
     const oldest = this.#firstToExpire(keys, ctx.now);
@@ -262,10 +265,10 @@ export function numberAt(now: Millis): number {
   return Math.floor(now);
 }
 
-/** Returns null for an unconfirmed tombstone, which is never evicted, and for callers' times, which have their own limit. */
-function limitedKindOf(rumor: Rumor | undefined): RecordBody["kind"] | null {
-  if (!rumor || (rumor.body.kind === "latency" && rumor.body.callers > 0)) return null;
-  return rumor.body.kind === "tombstone" && rumor.expiresAt === null ? null : rumor.body.kind;
+/** Returns null for a tombstone that is unconfirmed or about to expire, and for callers' times, which have their own limit. */
+function limitedKindOf({ body, expiresAt }: Rumor, now: Millis): RecordBody["kind"] | null {
+  if (body.kind === "latency" && body.callers > 0) return null;
+  return body.kind === "tombstone" && (expiresAt ?? 0) <= now + BRIEFLY_MS ? null : body.kind;
 }
 
 /**
@@ -344,7 +347,7 @@ export function readStoredLog(
   const rumors: Rumor[] = [];
   const unreadable: string[] = [];
   for (const [key, record] of stored) {
-    if (key.startsWith(SPARE_PREFIX) || key.startsWith(DELETION_PREFIX)) continue;
+    if ([SPARE_PREFIX, DELETION_PREFIX, ABSENCE_PREFIX].some((prefix) => key.startsWith(prefix))) continue;
     const rumor = readEither(record, kinds.features);
     if (rumor instanceof DecodeError || rumor.origin !== self || rumor.key !== key || kinds.isUncarried(rumor))
       unreadable.push(key);

@@ -33,7 +33,7 @@ const audited = (number: number, target = "k"): RecordBody => ({
   unsettled: 0,
 });
 
-function replica(maxRecordsPerOrigin = 2) {
+function replica() {
   const metrics = new Metrics();
   const listener = {
     changed: () => {},
@@ -42,7 +42,7 @@ function replica(maxRecordsPerOrigin = 2) {
     numbered: () => {},
     remembered: () => {},
   };
-  const store = new RecordStore({ records: [], self: "self", maxRecordsPerOrigin, metrics, listener });
+  const store = new RecordStore({ records: [], self: "self", metrics, listener });
   let seq = 0;
   const apply = (key: string, body: RecordBody, origin = "a"): string => {
     seq += 1;
@@ -57,7 +57,6 @@ test("STATE-23: eventual keys and the catalog have separate quotas", () => {
   for (let i = 0; i < 10; i++) expect(apply(recordKeys.state("1", `k${i}`), word("x"))).toBe("applied");
   for (const id of ["c1", "c2"])
     expect(apply(recordKeys.cluster(id), clusterRecord({ clusterId: id }))).toBe("applied");
-  expect(apply(recordKeys.cluster("c3"), clusterRecord({ clusterId: "c3" }))).toBe("rejected");
   expect(apply(recordKeys.state("1", "another"), word("x"))).toBe("applied");
   expect([store.catalogQuota.records, store.stateQuota.records]).toEqual([2, 11]);
 });
@@ -87,15 +86,35 @@ test("STATE-22: an older hub's placeholder for an eventual-key record is rejecte
   expect(store.completeTo("a")).toBe(1);
 });
 
-test("REG-6: at the catalog's size limit a larger record is rejected and a smaller one accepted", () => {
-  const { apply, store } = replica(Number.MAX_SAFE_INTEGER);
-  const heavy = (id: string, length: number) =>
-    clusterRecord({ clusterId: id, metadata: { text: "x".repeat(length) } });
+test("REG-6: a full store rejects new clusters and says so, but takes everything about the others", () => {
+  const { apply, store, metrics } = replica();
+  const endpoints = Array.from({ length: 32 }, () => ({ url: "x".repeat(2_000), weight: 1 }));
+  const put = (clusterId: string, more = {}) =>
+    apply(recordKeys.cluster(clusterId), clusterRecord({ clusterId, endpoints, ...more }));
   let taken = 0;
-  while (apply(recordKeys.cluster(`c${taken}`), heavy(`c${taken}`, 8_000)) === "applied") taken += 1;
+  while (put(`c${taken}`) === "applied") taken += 1;
   expect(taken).toBe(Math.floor(MAX_RECORD_BYTES_KEPT / (store.catalogQuota.bytes / taken)));
-  for (const id of ["c0", "c1"]) expect(apply(recordKeys.cluster(id), heavy(id, 0))).toBe("applied");
-  expect(apply(recordKeys.cluster("late"), heavy("late", 8_000))).toBe("applied");
+  expect(store.covers("a", taken + 1, `cluster/c${taken}`)).toBe(false);
+  expect(metrics.value("registry_rumors_rejected_total", { limit: "records" })).toBe(1);
+  for (let i = 0; i < 400; i++) expect(put(`c${i}`, { state: "critical", reason: "r".repeat(250) })).toBe("applied");
+  expect(store.catalogQuota.fullness).toBeGreaterThan(1);
+  expect(apply(recordKeys.state("1", "k"), word("x"))).toBe("applied");
+  const remove = (clusterId: string) =>
+    apply(recordKeys.cluster(clusterId), {
+      kind: "tombstone",
+      clusterId,
+      incarnation: 2,
+      deletedAt: 1,
+      offer: "",
+      removal: null,
+      usedSince: 0,
+    });
+  for (const id of ["of-another-hub", "c0", "c1", "c2"]) expect(remove(id)).toBe("applied");
+  store.giveUpGaps("a");
+  expect(store.lacksRecords).toBe(true);
+  expect(put(`c${taken}`)).toBe("applied");
+  store.completeUpTo("a", taken + 1);
+  expect(store.lacksRecords).toBe(false);
 });
 
 test("AUDIT-4: audit records have their own quota, and each must use its slot's key", () => {

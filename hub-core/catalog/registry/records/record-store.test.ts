@@ -14,14 +14,13 @@ import { sharedRumor } from "./shared-rumors.ts";
 const SELF: HubIdentity = hub("self", "local", "r", "p");
 const NOW = 1_000_000;
 
-function replica(maxRecordsPerOrigin = 1_000) {
+function replica() {
   const catalog = new Catalog(SELF, 1);
   const metrics = new Metrics();
   const echoes: Rumor[] = [];
   const store = new RecordStore({
     records: [],
     self: SELF.hubId,
-    maxRecordsPerOrigin,
     metrics,
     listener: {
       changed: (origin, key, body, now) => catalog.changed(origin, key, body, now),
@@ -41,7 +40,7 @@ function rumor(origin: string, seq: number, body: RecordBody, more: Partial<Rumo
 const cluster = (clusterId: string, incarnation = 1, more: Partial<ClusterRecord> = {}) =>
   clusterRecord({ clusterId, incarnation, ...more });
 const tombstone = (clusterId: string, incarnation: number) =>
-  ({ kind: "tombstone", clusterId, incarnation, deletedAt: NOW, offer: "", removal: null }) as const;
+  ({ kind: "tombstone", clusterId, incarnation, deletedAt: NOW, offer: "", removal: null, usedSince: 0 }) as const;
 
 /** Logs as hubs write them: contiguous numbers, any key at any of them. */
 const logs = fc
@@ -194,17 +193,6 @@ test("REG-3: a page of changes ends at the requested number of records", () => {
   const page = (after: number) => store.changesSince("a", after, 1_000_000, 2);
   expect(page(0)).toMatchObject({ rumors: [{ seq: 1 }, { seq: 2 }], upTo: 2, more: true });
   expect(page(3)).toMatchObject({ rumors: [{ seq: 4 }, { seq: 5 }], upTo: 5, more: false });
-});
-
-test("REG-6: a new key past the limit is rejected, counted and not seen; a known one is still updated", () => {
-  const { store, metrics } = replica(2);
-  store.apply(rumor("a", 1, cluster("x")), "p", NOW);
-  store.apply(rumor("a", 2, cluster("y")), "p", NOW);
-  expect(store.apply(rumor("a", 3, cluster("z")), "p", NOW)).toBe("rejected");
-  expect(store.covers("a", 3, "cluster/z")).toBe(false);
-  expect(store.apply(rumor("a", 4, cluster("y", 2)), "p", NOW)).toBe("applied");
-  expect(metrics.value("registry_rumors_rejected_total", { limit: "records" })).toBe(1);
-  expect(store.catalogQuota.records).toBe(2);
 });
 
 test("REG-6: more origins than the limit are rejected, unless one is empty", () => {

@@ -25,6 +25,7 @@ import {
   MAX_RECORDS,
   MAX_STATE_BYTES,
   MAX_STATE_RECORDS,
+  RESERVE,
 } from "../limits.ts";
 import { Kinds } from "./kinds.ts";
 import { OriginLog } from "./origin-log.ts";
@@ -47,7 +48,6 @@ interface StoreListener {
 export interface StoreOptions {
   readonly self: HubId;
   readonly records: readonly RecordKind[];
-  readonly maxRecordsPerOrigin: number;
   readonly metrics: Metrics;
   readonly listener: StoreListener;
   /** True if a new log of this origin begins as an outline. */
@@ -69,6 +69,8 @@ export class RecordStore implements RumorStore {
   readonly kinds: Kinds;
   /** For each log whose gaps were abandoned, the sequence number up to which it is really complete. */
   readonly #givenUp = new Map<HubId, number>();
+  /** For each log, the highest sequence number that found no room. */
+  readonly #rejected = new Map<HubId, number>();
   readonly #journal = new ChangeJournal<HubId>(JOURNAL_ENTRIES, 0);
   /** Origins whose latest compaction has not been applied to our copy of their log. */
   readonly #compacted = new Set<HubId>();
@@ -87,6 +89,16 @@ export class RecordStore implements RumorStore {
 
   get origins(): number {
     return this.#logs.size;
+  }
+
+  /** True until every record that found no room has arrived again, or was superseded. */
+  get lacksRecords(): boolean {
+    for (const origin of this.#rejected.keys()) if (this.#lacksRecordsOf(origin)) return true;
+    return false;
+  }
+
+  #lacksRecordsOf(origin: HubId): boolean {
+    return this.completeTo(origin) < (this.#rejected.get(origin) ?? 0);
   }
 
   /** Earliest time at which a record may expire. */
@@ -200,10 +212,13 @@ export class RecordStore implements RumorStore {
     }
     const rules = this.kinds.at(key);
     const quota = this.quotaOf(rules);
-    const isLogFull = quota === this.catalogQuota && !known && log.catalogSize >= this.#o.maxRecordsPerOrigin;
-    if (isLogFull || !quota.hasRoom(rumor, known)) {
+    if (!this.#hasRoom(quota, rumor, known)) {
       this.#reject(quota.name);
-      if (rules.lifetime !== "history") return "rejected";
+      if (rules.lifetime !== "history") {
+        this.#logs.set(origin, log);
+        this.#rejected.set(origin, Math.max(seq, this.#rejected.get(origin) ?? 0));
+        return "rejected";
+      }
       // Skip the record instead of leaving a gap. The history of dead hubs is kept, so space may never become free.
       this.#see(origin, log, seq);
       return "stale";
@@ -212,6 +227,13 @@ export class RecordStore implements RumorStore {
     this.#put(origin, log, rumor, now);
     this.#see(origin, log, seq);
     return "applied";
+  }
+
+  /** A full catalog takes no further cluster. It still takes the health, the drains and the removals of the others. */
+  #hasRoom(quota: Quota, rumor: Rumor, known: Rumor | undefined): boolean {
+    if (quota.hasRoom(rumor, known)) return true;
+    if (quota !== this.catalogQuota) return false;
+    return known?.body.kind === "cluster" || (rumor.body.kind !== "cluster" && quota.fullness < 1 + RESERVE);
   }
 
   completeUpTo(origin: HubId, upTo: number): void {
@@ -344,7 +366,7 @@ export class RecordStore implements RumorStore {
   /** Treats a dead origin's log as complete, because no live hub can fill its gaps. */
   giveUpGaps(origin: HubId): void {
     const log = this.#logs.get(origin);
-    if (!log?.hasGap) return;
+    if (!log?.hasGap || this.#lacksRecordsOf(origin)) return;
     if (!this.#givenUp.has(origin)) this.#givenUp.set(origin, log.completeUpTo);
     this.#complete(origin, log, log.highest);
   }
@@ -369,6 +391,7 @@ export class RecordStore implements RumorStore {
     const log = this.#logs.get(origin);
     if (!log) return;
     this.#compacted.delete(origin);
+    this.#rejected.delete(origin);
     // If the hub returns, it publishes everything again, so its old gaps no longer matter.
     this.#givenUp.delete(origin);
     for (const { key } of log.rumors()) if (this.kinds.at(key).lifetime !== "history") this.drop(origin, key, now);
@@ -405,6 +428,7 @@ export class RecordStore implements RumorStore {
       for (const { key } of log.rumors()) this.drop(origin, key, 0);
       this.#digest.moved(origin, log.completeUpTo, 0);
       this.#logs.delete(origin);
+      this.#rejected.delete(origin);
       return true;
     }
     return false;

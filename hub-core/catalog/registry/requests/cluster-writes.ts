@@ -9,6 +9,7 @@ import { decisionsOf, heldUntil, predatesDecisions } from "../conversion/records
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import { decisionsIn, entryOf, merge, type Stamp, stampAfter } from "../model/merge.ts";
+import { adopterOf } from "../owned/capacity.ts";
 import { shortfalls } from "../owned/maintenance-safety.ts";
 import type { Uses } from "../owned/parts.ts";
 import { clusterAnswer } from "./answers.ts";
@@ -47,7 +48,9 @@ export class ClusterWrites {
     const place = this.#placeFor(write, view);
     if (typeof place !== "string") return place;
     const mistake =
-      replacedIn(write, view.record, ctx.now) ?? this.#late(write, ctx.now) ?? this.#unfit(write, ctx.now);
+      replacedIn(write, view.record, ctx.now) ??
+      this.#late(write, ctx.now) ??
+      (write.kind === "cluster-maintenance" ? this.#unsafe(write, ctx.now) : null);
     if (mistake) return mistake;
     if (this.#o.owned.hasRivalOf(view.record)) return contested(write.clusterId);
     if (place === "take") {
@@ -65,7 +68,7 @@ export class ClusterWrites {
   }
 
   /** Says whether this hub applies the write as it is, or takes the cluster first. Otherwise it returns the reply. */
-  #placeFor(write: Change, { owner: ownerId }: ClusterView): "here" | "take" | Reply {
+  #placeFor(write: Change, { owner: ownerId, record }: ClusterView): "here" | "take" | Reply {
     const { catalog, owned, self } = this.#o;
     if (owned.isOwner(write.clusterId)) return "here";
     const owner = catalog.hub(ownerId);
@@ -76,7 +79,7 @@ export class ClusterWrites {
     if (write.kind === "cluster-remove") return "here";
     // A local hub lacks the metadata of other regions' clusters, and must not publish them without it (REG-10).
     const isWhole = formAt(self, owner) === "whole";
-    if (isWhole && owned.hasRoom) return "take";
+    if (isWhole && owned.slotFor(adopterOf(record))) return "take";
     if (this.#mayDecide(write.kind)) return "here";
     if (isWhole) return noRoom(this.#o);
     const parent = catalog.hub(self.parent ?? "");
@@ -118,9 +121,8 @@ export class ClusterWrites {
       return this.#decide(clusterId, namespace, (at) => decisionOf(write, at, 0), ctx) ?? answered(null, 204);
     if (kind !== "cluster-remove") return unknown(write);
     if (namespace !== undefined) {
-      const refusal = tombstones.refusal();
-      if (!refusal) tombstones.remove(clusterId, namespace, ctx);
-      return refusal ?? answered(null, 204);
+      tombstones.remove(clusterId, namespace, ctx);
+      return answered(null, 204);
     }
     // Another hub, or this hub before a restart, may have performed the first attempt.
     const isRetry = write.idempotencyKey !== undefined && catalog.claims.winner(clusterId)?.body.kind === "tombstone";
@@ -148,11 +150,6 @@ export class ClusterWrites {
     return (
       kind !== "cluster-heartbeat" && kind !== "cluster-check" && ![...this.#o.catalog.hubs()].some(predatesDecisions)
     );
-  }
-
-  #unfit(write: Change, now: Millis): Refusal | null {
-    if (write.kind === "cluster-remove") return this.#o.tombstones.refusal();
-    return write.kind === "cluster-maintenance" ? this.#unsafe(write, now) : null;
   }
 
   /** The declaration defines the cluster, so a backup adds only its drain and window. */

@@ -6,17 +6,19 @@ import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { formAt } from "../merged/store-view.ts";
 import { type Stamp, stampAfter } from "../model/merge.ts";
+import { type Applicant, noSpace } from "../owned/capacity.ts";
 import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
 import { definitionOf } from "../owned/declared-clusters.ts";
+import { spaceOf } from "../owned/occupancy.ts";
 import type { Uses } from "../owned/parts.ts";
-import { hasRoom, nearestIn, shortageOf } from "../owned/placement.ts";
+import { nearestIn, shortageOf, slotAt, withBestSlot } from "../owned/placement.ts";
 import { checkSize, inheritedDecisions, recordOf, validateRegistration } from "../owned/registration.ts";
 import type { RegistryAnswers } from "./answers.ts";
 import { contested, MAX_CLOCK_ERROR_MS, replacedIn } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
-export type Registrar = Uses<"owned" | "tombstones" | "draining">;
+export type Registrar = Uses<"owned" | "tombstones" | "draining" | "occupancy" | "configured" | "confirmer">;
 export type Register = Extract<ClusterWrite, { kind: "cluster-register" }>;
 export type Restored = NonNullable<Register["restored"]>;
 
@@ -34,7 +36,9 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const known = owned.isOwner(clusterId) ? owned.record(clusterId) : undefined;
   const former = known ?? catalog.cluster(clusterId)?.record;
   const where = placeOf(cluster, former, hub);
-  const refusal = (known ? null : elsewhere(write, where, hub)) ?? (former && replacedIn(write, former, now));
+  const applicant = { namespace, by: restored ? "restore" : "registration" } as const;
+  const refusal =
+    (known ? null : elsewhere(write, where, applicant, hub)) ?? (former && replacedIn(write, former, now));
   if (refusal) return refusal;
   if (owned.hasRivalOf(former ?? { clusterId, namespace })) return contested(clusterId);
   const at = Math.max(stampAfter(catalog.claims.entry(clusterId), now), tombstones.removedAt(clusterId) + 1);
@@ -52,7 +56,16 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   const record = own === null ? started : recordOf(cluster, { ...context, registration: own });
   const oversize = checkSize(record);
   if (oversize) return oversize;
-  owned.register(record, ctx);
+  // This hub may lack the metadata of a registration that is only repeated.
+  const replaced = former?.namespace !== namespace ? undefined : former.registeredAt === own ? record : former;
+  const full = noSpace(hub, applicant, spaceOf(record) - (replaced ? spaceOf(replaced) : 0));
+  if (full) return full;
+  if (!owned.has(clusterId)) owned.makeRoom(applicant, ctx);
+  // A hub that is away may hold the registration that a reconnection continues, even if no other hub does.
+  owned.register(
+    { ...record, usedSince: Math.min(record.usedSince, write.ifRegistration ?? Number.POSITIVE_INFINITY) },
+    ctx,
+  );
   metrics.count("registry_registrations_total");
   const answer = { cluster_id: clusterId, hub_id: self.hubId, catalog_version: catalog.version, ttl_ms: record.ttlMs };
   return answered({ ...answer, registration: record.registeredAt }, former ? 200 : 201);
@@ -86,15 +99,23 @@ function continuedBy(write: Register, started: ClusterRecord, { self, catalog, t
 }
 
 /** Returns a redirect or a capacity error, or null if this hub should take the cluster. */
-function elsewhere(write: Register, { region, coordinates }: ClusterPlace, registrar: Registrar): Refusal | null {
-  const { catalog, self, owned, draining } = registrar;
+function elsewhere(
+  write: Register,
+  { region, coordinates }: ClusterPlace,
+  applicant: Applicant,
+  registrar: Registrar,
+): Refusal | null {
+  const { catalog, self, owned, occupancy, draining } = registrar;
   const view = catalog.cluster(write.cluster.clusterId);
   const owner = view && catalog.hub(view.owner);
   if (owner && !catalog.directory.isGone(view.owner) && view.owner !== self.hubId) return redirect(owner);
-  const room = owned.hasRoom && !draining();
-  if (write.assigned && room) return null;
-  if ((write.redirects ?? 0) >= MAX_REDIRECTS) return room ? null : noRoom(registrar);
-  const open = [...catalog.hubs()].filter((hub) => (hub.hubId === self.hubId ? room : hasRoom(hub)));
+  const slot = draining() ? null : owned.slotFor(applicant);
+  if (write.assigned && slot === "free") return null;
+  if ((write.redirects ?? 0) >= MAX_REDIRECTS) return slot ? null : noRoom(registrar);
+  const open = withBestSlot(catalog.hubs(), (hub) =>
+    hub.hubId === self.hubId ? slot : slotAt(hub, occupancy, applicant),
+  );
+  if (write.assigned && open.some(({ hubId }) => hubId === self.hubId)) return null;
   const nearest = nearestIn(region, open, coordinates);
   if (!nearest) return noRoom(registrar);
   return nearest.hubId === self.hubId ? null : redirect(nearest);

@@ -53,7 +53,7 @@ export class DeletedKeys implements TombstoneHolder {
   }
 
   isConfirmed(key: EventualKey): boolean {
-    return key.isDead && this.#options.confirmer.isConfirmed(key.fingerprint) && isSettled(key);
+    return key.isDead && this.#options.confirmer.isConfirmed({ fingerprint: key.fingerprint }) && isSettled(key);
   }
 
   #all(): EventualKey[] {

@@ -194,6 +194,7 @@ export class StateWorld {
       state: { ...settings.state, ...this.#config },
     } satisfies HubConfig & { profile: unknown };
     const confirmations = new Confirmations({
+      absences: { lastContact: (_, { now }) => now },
       self: id,
       census: () =>
         new Map(

@@ -1,0 +1,133 @@
+/**
+ * Decides whether the catalog has space for a registration (REG-105), and whether a hub has a slot for it (REG-106). Only
+ * registrations are ever refused, so that everything about an accepted cluster reaches every hub.
+ */
+import type { HubView } from "../../../base/machine/catalog-view.ts";
+import { adviceOn } from "../../../base/machine/tombstones.ts";
+import { type Refusal, refused } from "../../../base/problem.ts";
+import type { ClusterRecord, OccupancyRecord } from "../../../base/wire/catalog.ts";
+import { CATALOG_BYTES, LEAST_CATALOG_BYTES, MAX_UNCONFIRMED, PARTITIONED_CATALOG_BYTES, RESERVE } from "../limits.ts";
+import { amountsIn } from "./occupancy.ts";
+import type { Uses } from "./parts.ts";
+
+type Counts = Uses<"occupancy" | "configured" | "confirmer">;
+type Limit = { readonly used: number; readonly max: number };
+
+/** A restore may fill the reserves, because its namespaces arrive in another order than they once did. */
+export interface Applicant {
+  readonly namespace: string;
+  readonly by: "registration" | "restore" | "adoption";
+}
+
+export function adopterOf({ namespace }: ClusterRecord): Applicant {
+  return { namespace, by: "adoption" };
+}
+
+export type Slot = "free" | "expired" | "reserve";
+
+function reserveOf(limit: number): number {
+  return Math.ceil(limit * RESERVE);
+}
+
+/**
+ * A namespace may grow while it has less than four times of what is still free, counting the reserve. So all can grow
+ * below the limit, one alone stops exactly there, and each leaves some room for the smaller ones.
+ */
+function mayGrow(own: number, all: number, limit: number): boolean {
+  const reserve = reserveOf(limit);
+  return own * reserve < limit * (limit + reserve - all);
+}
+
+/** The most clusters that a hub owns: its limit with the reserve, and as many again for hubs that are gone. */
+export function mostOwned(capacity: number): number {
+  return 2 * (capacity + reserveOf(capacity));
+}
+
+/** Returns the slot that a hub without a free one can give. `promised` clusters are on their way to it. */
+export function spareSlot(
+  occupancy: OccupancyRecord,
+  capacity: number,
+  { namespace, by }: Applicant,
+  promised = 0,
+): Slot | null {
+  const [own, all] = [amountsIn(occupancy, namespace), amountsIn(occupancy)];
+  if (all.clusters + occupancy.adopted > mostOwned(capacity)) return null;
+  // The clusters of a region that is down must not keep deployments out of the other regions.
+  const more = promised + (by === "adoption" ? occupancy.adopted : 0);
+  const fitsWithout = (evicted: number): boolean =>
+    all.clusters + occupancy.adopted - evicted < mostOwned(capacity) &&
+    mayGrow(by === "restore" ? 0 : own.clusters + more, all.clusters + more - evicted, capacity);
+  // A restored instance may have expired only because its agent has not found the hub yet.
+  if (by !== "restore" && (own.expired > promised || (all.expired > promised && fitsWithout(all.expired))))
+    return "expired";
+  return fitsWithout(0) ? "reserve" : null;
+}
+
+/** Returns the limits that the whole federation shares. */
+export function sharedLimits(
+  counts: Counts,
+): Record<"catalog_space" | "cluster_slots" | "unconfirmed_removals", Limit> {
+  const { bytes, removals } = counts.occupancy.total();
+  const slots = { used: 0, max: 0 };
+  for (const { state, record } of counts.catalog.hubs()) {
+    if (state === "failed" || state === "left" || !record) continue;
+    slots.used += record.clusters;
+    slots.max += record.capacity;
+  }
+  return {
+    catalog_space: { used: bytes, max: spaceLimit(counts) },
+    cluster_slots: slots,
+    unconfirmed_removals: { used: removals, max: MAX_UNCONFIRMED },
+  };
+}
+
+/** Failed hubs may be accepting registrations beyond a partition, so this side keeps to its regions' share of the space. */
+function spaceLimit({ catalog, configured, occupancy }: Counts): number {
+  const unseen = configured.filter(({ hubId, region }) => !catalog.hub(hubId) && !catalog.directory.isRemoved(region));
+  const stateOf = ({ hubId }: Pick<HubView, "hubId">): string => catalog.directory.stateOf(hubId);
+  const hubs = [...catalog.hubs(), ...unseen].filter((hub) => stateOf(hub) !== "left");
+  const regions = [...Map.groupBy(hubs, ({ region }) => region).values()];
+  const reached = regions.reduce(
+    (sum, all) => sum + all.filter((hub) => stateOf(hub) !== "failed").length / all.length,
+    0,
+  );
+  const beyond = occupancy.total(
+    undefined,
+    [...catalog.hubs()].filter(({ state }) => state === "failed"),
+  ).bytes;
+  const share = Math.floor((PARTITIONED_CATALOG_BYTES * reached) / regions.length);
+  return Math.min(CATALOG_BYTES, Math.max(LEAST_CATALOG_BYTES, beyond + share));
+}
+
+/** Returns 507 if the namespace may not take `growth` more bytes. */
+export function noSpace(counts: Counts, { namespace, by }: Applicant, growth: number): Refusal | null {
+  const { occupancy } = counts;
+  const all = occupancy.total();
+  if (growth <= 0 || (all.bytes + growth <= LEAST_CATALOG_BYTES && all.removals < MAX_UNCONFIRMED)) return null;
+  const own = occupancy.total(namespace);
+  if (!mayGrow(own.removals, all.removals - occupancy.excess("removals", MAX_UNCONFIRMED), MAX_UNCONFIRMED)) {
+    const detail = `${all.removals} removals are unconfirmed, and the limit is ${MAX_UNCONFIRMED}. ${adviceOn(counts.confirmer.awaited())}`;
+    return exhausted(counts, detail, { unconfirmed_removals: { used: all.removals, max: MAX_UNCONFIRMED } });
+  }
+  const max = spaceLimit(counts);
+  // A namespace that has passed the limit, as in a partition, must not have used up the reserve by that.
+  const counted = all.bytes - occupancy.excess("bytes", max);
+  const isWithinAll = all.bytes + growth <= PARTITIONED_CATALOG_BYTES * (1 + RESERVE);
+  if (isWithinAll && (by === "restore" || mayGrow(own.bytes + growth - 1, counted + growth - 1, max))) return null;
+  const use = `The catalog is full: its clusters take ${inMiB(all.bytes)} of ${inMiB(max)}, and those of the namespace ${namespace} take ${inMiB(own.bytes)}.`;
+  const lowered =
+    max < CATALOG_BYTES
+      ? ` The limit is ${inMiB(CATALOG_BYTES)} again once the failed hubs are back, or were removed with "mpreg hubs remove".`
+      : "";
+  const detail = `${use} Remove clusters, or shorten their metadata and endpoints.${lowered}`;
+  return exhausted(counts, detail, { catalog_space: { used: all.bytes, max } });
+}
+
+function exhausted({ metrics }: Counts, detail: string, limits: Record<string, Limit>): Refusal {
+  metrics.count("registry_registrations_refused_total", 1, { code: "capacity_exhausted" });
+  return refused(507, "capacity_exhausted", detail, { limits });
+}
+
+function inMiB(bytes: number): string {
+  return `${(bytes / 1_048_576).toFixed(1)} MiB`;
+}

@@ -1,0 +1,229 @@
+/** Counts what this hub's own records take of the catalog, publishes that, and adds up the counts of all hubs (REG-105). */
+import type { HubView } from "../../../base/machine/catalog-view.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
+import { Beat } from "../../../base/time/beat.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type DurationMs, type HubId, type Millis } from "../../../base/types.ts";
+import {
+  CLUSTER_DEFAULTS,
+  type ClusterRecord,
+  MAX_NAMED_SHARES,
+  type OccupancyRecord,
+  type Rumor,
+  recordKeys,
+} from "../../../base/wire/catalog.ts";
+import { OCCUPANCY_SINCE } from "../../../base/wire/versions.ts";
+import { CATALOG_BYTES, LEAST_CLUSTER_BYTES, MAX_UNCONFIRMED } from "../limits.ts";
+import { recordSize } from "../records/own-log.ts";
+import { withoutLoad } from "./owned-cluster.ts";
+import type { Uses } from "./parts.ts";
+
+type Options = Uses<"store" | "log" | "seqCeiling">;
+export type Amounts = Record<"clusters" | "expired" | "bytes" | "removals", number>;
+
+/** The amounts of one record, or of all records with this namespace and home hub. */
+interface Counted extends Amounts {
+  readonly namespace: string;
+  readonly homeHub: HubId;
+}
+
+const NOTHING: Readonly<Amounts> = { clusters: 0, expired: 0, bytes: 0, removals: 0 };
+const UNUSED: OccupancyRecord = { kind: "occupancy", shares: [], adopted: 0, lacksRecords: false };
+/** All hubs together may have accepted this many bytes that they have not published. */
+const UNPUBLISHED_BYTES = CATALOG_BYTES / 16;
+/** Every hub gets each record, so smaller changes wait longer in a larger federation. */
+const SPACING_MS_PER_HUB: DurationMs = 250;
+/** A full hub's counts decide where registrations go. */
+const FULL_SPACING_MS: DurationMs = 500;
+
+export class Occupancy {
+  readonly #o: Options;
+  readonly #byKey = new Map<string, Counted & { readonly definition: string }>();
+  readonly #sums = new Map<string, Counted>();
+  /** The records of expired instances by key, in the order of their expiry. */
+  readonly #expired = new Map<string, ClusterRecord>();
+  #own: OccupancyRecord | null = null;
+  #seenPresence = -1;
+  #reviewed: OccupancyRecord = UNUSED;
+  /** Null after a restart, when peers may hold any counts. */
+  #published: OccupancyRecord | null;
+  #dueAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor(options: Options) {
+    this.#o = options;
+    this.#published = options.seqCeiling === 0 ? UNUSED : null;
+  }
+
+  /** Call for each change of a cluster's key in this hub's own log. */
+  changed(key: string, rumor: Rumor | undefined): void {
+    const before = this.#byKey.get(key);
+    const body = rumor?.body;
+    let after: typeof before;
+    if (body?.kind === "cluster") {
+      const { namespace, homeHub } = body;
+      const definition = `${body.registeredAt} ${body.declaredIn}`;
+      const bytes = before?.definition === definition ? before.bytes : spaceOf(body);
+      const expired = Number(hasExpired(body, this.#o.config.registry.deregisterAfterMs));
+      after = { namespace, homeHub, definition, clusters: 1, expired, bytes, removals: 0 };
+      if (expired) this.#expired.set(key, body);
+    } else if (body?.kind === "tombstone" && rumor?.expiresAt === null) {
+      const namespace = body.removal?.namespace ?? DEFAULT_NAMESPACE;
+      after = { namespace, homeHub: this.#o.self.hubId, definition: "", ...NOTHING, removals: 1 };
+    }
+    if (!after?.expired) this.#expired.delete(key);
+    if (JSON.stringify(before) === JSON.stringify(after)) return;
+    if (after) this.#byKey.set(key, after);
+    else this.#byKey.delete(key);
+    this.#count(after, 1);
+    this.#count(before, -1);
+  }
+
+  #count(one: Counted | undefined, sign: 1 | -1): void {
+    if (!one) return;
+    const { namespace, homeHub } = one;
+    const name = `${homeHub} ${namespace}`;
+    const sum = add(this.#sums.get(name) ?? { namespace, homeHub, ...NOTHING }, one, sign);
+    if (sum.clusters + sum.removals > 0) this.#sums.set(name, sum);
+    else this.#sums.delete(name);
+    this.#own = null;
+  }
+
+  /** This hub's present counts, with every namespace. */
+  get own(): OccupancyRecord {
+    const { catalog, store } = this.#o;
+    const { lacksRecords } = store;
+    if (this.#own?.lacksRecords === lacksRecords && this.#seenPresence === catalog.changes.presence) return this.#own;
+    this.#seenPresence = catalog.changes.presence;
+    const shares = new Map<string, Amounts & { readonly namespace: string }>();
+    let adopted = 0;
+    for (const { namespace, homeHub, ...amounts } of this.#sums.values()) {
+      const share = shares.get(namespace) ?? { namespace, ...NOTHING };
+      shares.set(namespace, share);
+      const home = catalog.hub(homeHub);
+      if (!catalog.directory.isGone(homeHub)) add(share, amounts);
+      else {
+        adopted += amounts.clusters;
+        // The last counts of a failed hub still include these bytes.
+        if (home?.state !== "failed" || !this.of(home)) share.bytes += amounts.bytes;
+      }
+    }
+    this.#own = { kind: "occupancy", shares: [...shares.values()], adopted, lacksRecords };
+    return this.#own;
+  }
+
+  /** Undefined if the hub has published no counts. */
+  of({ hubId, record }: HubView): OccupancyRecord | undefined {
+    if (hubId === this.#o.self.hubId) return this.own;
+    const body = this.#o.store.newest(hubId, recordKeys.occupancy)?.body;
+    // After a rollback, a hub no longer corrects its counts.
+    return body?.kind === "occupancy" && (record?.protocol ?? 0) >= OCCUPANCY_SINCE ? body : undefined;
+  }
+
+  /** Adds up the counts of these hubs, for one namespace or for all. */
+  total(namespace?: string, hubs: Iterable<HubView> = this.#o.catalog.hubs()): Amounts {
+    const total = { ...NOTHING };
+    for (const hub of hubs) if (hub.state !== "left") add(total, amountsIn(this.of(hub) ?? UNUSED, namespace));
+    return total;
+  }
+
+  /** Returns by how much the largest namespace exceeds the limit. */
+  excess(of: keyof Amounts, limit: number): number {
+    const sums = new Map<string, number>();
+    for (const hub of this.#o.catalog.hubs())
+      for (const share of (hub.state !== "left" && this.of(hub)?.shares) || [])
+        if (share.namespace !== "") sums.set(share.namespace, (sums.get(share.namespace) ?? 0) + share[of]);
+    return [...sums.values()].reduce((most, sum) => Math.max(most, sum - limit), 0);
+  }
+
+  /** Returns the instance that has been expired for the longest time, preferably one of this namespace. */
+  firstExpired(namespace: string): ClusterId | undefined {
+    let foreign: ClusterId | undefined;
+    for (const record of this.#expired.values()) {
+      // An adopted instance may be sending its heartbeats to the other side of a partition.
+      if (this.#o.catalog.directory.isGone(record.homeHub)) continue;
+      if (record.namespace === namespace) return record.clusterId;
+      foreign ??= record.clusterId;
+    }
+    return foreign;
+  }
+
+  /** Publishes the counts again, because a hub that is too old for them may have forwarded the last ones. */
+  repeat(now: Millis): void {
+    if (this.#published === UNUSED) return;
+    this.#published = null;
+    this.#dueAt = now;
+  }
+
+  nextDeadline(): Millis {
+    return this.#dueAt;
+  }
+
+  /** Call after every change of the catalog, and at the deadline. */
+  review(ctx: Context): void {
+    const { now } = ctx;
+    const { own } = this;
+    if (own === this.#reviewed && now < this.#dueAt) return;
+    this.#reviewed = own;
+    const { config, catalog, log } = this.#o;
+    const { clusters, bytes } = amountsIn(own);
+    const isFull = clusters + own.adopted >= config.limits.maxClusters;
+    const body = reduced(own, isFull);
+    const last = this.#published;
+    if (JSON.stringify(body) !== JSON.stringify(last)) {
+      const hubs = [...catalog.hubs()].length;
+      const isLarge = !last || Math.abs(bytes - amountsIn(last).bytes) * hubs >= UNPUBLISHED_BYTES;
+      const dueAt = isFull
+        ? now + FULL_SPACING_MS
+        : new Beat(config.network.restMs).from(now + hubs * SPACING_MS_PER_HUB);
+      this.#dueAt = Math.min(this.#dueAt, dueAt);
+      if (!isLarge && now < this.#dueAt) return;
+      this.#published = body;
+      // Large changes must not wait behind the records that cause them.
+      const priority = isLarge ? "urgent" : "normal";
+      log.publish({ key: recordKeys.occupancy, body, priority, expiresAt: null, durable: false }, ctx);
+    }
+    this.#dueAt = Number.POSITIVE_INFINITY;
+  }
+}
+
+export function amountsIn({ shares }: OccupancyRecord, namespace?: string): Amounts {
+  const sum = { ...NOTHING };
+  for (const share of shares) if (namespace === undefined || share.namespace === namespace) add(sum, share);
+  return sum;
+}
+
+/** Returns the encoded size of the cluster's definition, so that neither its health nor its owner changes the count. */
+export function spaceOf(record: ClusterRecord): number {
+  const { clusterId, namespace, region, coordinates, endpoints, services, jurisdiction } = withoutLoad(record);
+  const { healthCheck, checkOptions, metadata } = record;
+  const size = recordSize(recordKeys.cluster(clusterId), {
+    ...{ ...CLUSTER_DEFAULTS, homeHub: "", clusterId, namespace, region, coordinates, jurisdiction },
+    ...{ endpoints, services, healthCheck, checkOptions, metadata },
+  });
+  return Math.max(LEAST_CLUSTER_BYTES, Number(size));
+}
+
+/** True for a silent instance, which would register again if it were alive (REG-106). An operator's decision protects it. */
+function hasExpired(record: ClusterRecord, deregisterAfterMs: DurationMs): boolean {
+  if ((record.deregisterAfterMs ?? deregisterAfterMs) === 0 || record.declaredIn > 0) return false;
+  if ((record.decisions?.drain.isOn ?? record.draining) || record.state === "maintenance") return false;
+  return record.cause === "heartbeat" || (record.agent === "awaited" && record.downMs > 0);
+}
+
+/** Names only the largest namespaces. Expiries matter only at a full hub, and would otherwise cause needless records. */
+function reduced(occupancy: OccupancyRecord, isFull: boolean): OccupancyRecord {
+  const weightOf = ({ bytes, removals }: Amounts): number => bytes / CATALOG_BYTES + removals / MAX_UNCONFIRMED;
+  const shares = occupancy.shares
+    .map((share) => (isFull ? share : { ...share, expired: 0 }))
+    .sort((a, b) => weightOf(b) - weightOf(a));
+  const others = shares.splice(MAX_NAMED_SHARES);
+  if (others.length > 0) shares.push({ namespace: "", ...amountsIn({ ...occupancy, shares: others }) });
+  return { ...occupancy, shares };
+}
+
+function add<Sum extends Amounts>(sum: Sum, amounts: Readonly<Amounts>, sign: 1 | -1 = 1): Sum {
+  sum.clusters += sign * amounts.clusters;
+  sum.expired += sign * amounts.expired;
+  sum.bytes += sign * amounts.bytes;
+  sum.removals += sign * amounts.removals;
+  return sum;
+}
