@@ -24,7 +24,9 @@ export type ServicePage = AnswerOf<EdgeApi["api"]["services"]["$get"]>;
 export type ServiceDetail = AnswerOf<EdgeApi["api"]["services"][":name"]["$get"]>;
 export type Slice = AnswerOf<EdgeApi["api"]["catalog"]["slice"]["$post"]>;
 type SliceInput = InferRequestType<EdgeApi["api"]["catalog"]["slice"]["$post"]>["json"];
-export type SliceRequest = { [Field in keyof SliceInput]-?: NonNullable<SliceInput[Field]> };
+export type SliceRequest = {
+  [Field in Exclude<keyof SliceInput, "digests" | "sketch">]-?: NonNullable<SliceInput[Field]>;
+};
 export type ProbeRules = AnswerOf<EdgeApi["api"]["latency"]["paths"]["$post"]>;
 export type Topology = AnswerOf<EdgeApi["api"]["topology"]["$get"]>;
 export type Consequences = AnswerOf<EdgeApi["api"]["simulate"]["$post"]>;

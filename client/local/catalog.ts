@@ -6,7 +6,7 @@ import type { Problem } from "../../hub-core/base/problem.ts";
 import { Random } from "../../hub-core/base/random.ts";
 import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../hub-core/base/types.ts";
-import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
+import { SliceCopy, type SliceUpdate } from "../../hub-core/catalog/mirror/index.ts";
 import { ownPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import { onItsSide, type Position, partOf, type RouteAnswer, Router } from "../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
@@ -50,8 +50,8 @@ export class LocalCatalog {
         : new Router({ self, catalog, config: ROUTER_CONFIG, metrics: new Metrics(), random: new Random(0) });
   }
 
-  get digests(): string[] {
-    return this.#copy.digests;
+  get held(): SliceUpdate | null {
+    return this.#copy.held;
   }
 
   endpointsOf(cluster: string, service?: string): readonly { readonly url: string; readonly weight: number }[] {

@@ -2,7 +2,7 @@
 
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
-import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
+import { holdingOf, MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
 import type { OwnPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
@@ -153,12 +153,15 @@ export class LocalRouter {
       protocol_version: NEWEST_VERSION,
       services: this.#services.all,
       places: this.#places.all,
-      digests: this.#catalog?.digests ?? [],
     };
-    // The call only reads. The key lets `Edges` repeat it at another edge.
-    const headers = { "content-type": "application/json", "idempotency-key": randomUuid() };
-    const init = { method: "POST", headers, body: JSON.stringify(request), signal: this.#signal };
-    const slice = await bodyOf<Slice>(await this.#quickEdges.send("/api/catalog/slice", init));
+    let slice: Slice | undefined;
+    do {
+      const body = JSON.stringify({ ...request, ...holdingOf(this.#catalog?.held ?? null, slice) });
+      // The call only reads. The key lets `Edges` repeat it at another edge.
+      const headers = { "content-type": "application/json", "idempotency-key": randomUuid() };
+      const init = { method: "POST", headers, body, signal: this.#signal };
+      slice = await bodyOf<Slice>(await this.#quickEdges.send("/api/catalog/slice", init));
+    } while (slice.sketch_too_small);
     this.#catalog = new LocalCatalog(request, slice, askedAt, this.#catalog);
     this.#proxy = slice.proxy;
     this.#isCutOff = slice.cut_off === true;

@@ -148,7 +148,7 @@ export class Asked {
 
   localShares(): Parts {
     const copy = new SliceCopy();
-    const sections = new SliceSource(this.#catalog).update(["api"], null, NEWEST_VERSION, []);
+    const sections = new SliceSource(this.#catalog).sections(["api"], null, NEWEST_VERSION);
     copy.apply({ sections, protocol_version: NEWEST_VERSION, changed_at: 0 });
     return this.shares({}, routerOver(copy.mirror));
   }

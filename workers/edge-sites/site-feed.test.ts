@@ -75,7 +75,7 @@ test("SITE-12: the feed has the rules and clusters of 150 services, then only wh
   expect([...copy.mirror.clusters()]).toHaveLength(150);
   expect(first.rules?.[0]?.services[149]).toMatchObject(secret);
 
-  const known = { rules_digest: first.rules_digest, digests: copy.digests };
+  const known = { rules_digest: first.rules_digest, digests: first.sections.map(({ digest }) => digest) };
   const unreachable = [{ cluster_id: "c7", hub_id: copy.mirror.cluster("c7")?.owner as string }];
   asked = [];
   const answers = await Promise.all(Array.from({ length: 20 }, () => feed({ ...known, unreachable })));

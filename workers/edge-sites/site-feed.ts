@@ -24,7 +24,7 @@ import { ACTIVE_SINCE, OWN_ANSWERS_SINCE } from "../../hub-core/sites/versions.t
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../lib/single-active/lease-call.ts";
 import { sleep } from "../../lib/waits.ts";
-import { slicesOf } from "../api/routing/local-routing.ts";
+import { sketchSchema, slicesOf } from "../api/routing/local-routing.ts";
 import type { Held } from "../hub-client/sync/index.ts";
 import { meet } from "../peers/links.ts";
 import { forPeers } from "../pipeline/auth/index.ts";
@@ -69,6 +69,7 @@ const requestSchema = z.object({
   protocol_version: z.int().min(DECLARATIONS_SINCE),
   rules_digest: z.string().max(64).nullable(),
   digests: z.array(z.string().max(32)).max(2 * LIMITS.services),
+  sketch: sketchSchema,
   unreachable: z.array(z.object({ cluster_id: idSchema, hub_id: idSchema })).max(1_024),
   traffic: z
     .object({
@@ -189,7 +190,7 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
     protocol_version: protocol,
     catalog_version: mirror.version,
     changed_at: mirror.changedAt,
-    sections: slicesOf(mirror).update(sites.services, null, protocol, asked.digests),
+    ...slicesOf(mirror).update(sites.services, null, protocol, asked),
     rules_digest: digest,
     ...(asked.rules_digest !== digest && { rules: isTooOld ? withoutSingleActive(rules) : rules }),
     splits,

@@ -12,6 +12,7 @@ import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/back
 import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import { RELEASED_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { holdingOf } from "../../hub-core/catalog/mirror/index.ts";
 import { maxCatalogAgeMs } from "../../hub-core/sites/edges/feed-pace.ts";
 import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
@@ -267,7 +268,8 @@ export class Follower {
         const held = this.#catalog?.snapshot ?? null;
         const askedAt = Date.now();
         // Two regions would both count the traffic.
-        const answer = await this.#ask(region, held, env, ++running === 1);
+        let answer = await this.#ask(region, held, env, ++running === 1);
+        while (answer.sketch_too_small) answer = await this.#ask(region, held, env, false, answer);
         taken ??= this.#take({ ...completed(answer, held), asked_at: askedAt }, env);
         answered.resolve();
       } catch (error) {
@@ -290,12 +292,18 @@ export class Follower {
     return taken;
   }
 
-  async #ask({ url }: SiteRegion, held: Snapshot | null, env: SiteEnv, withTraffic: boolean): Promise<FeedAnswer> {
+  async #ask(
+    { url }: SiteRegion,
+    held: Snapshot | null,
+    env: SiteEnv,
+    withTraffic: boolean,
+    refusal?: FeedAnswer,
+  ): Promise<FeedAnswer> {
     const unreachable = Array.from(this.#unreachable, ([cluster_id, hub_id]) => ({ cluster_id, hub_id }));
     const request: FeedRequest = {
       protocol_version: RELEASED_VERSION,
       rules_digest: held?.rules_digest ?? null,
-      digests: held?.sections.map(({ digest }) => digest) ?? [],
+      ...holdingOf(held, refusal),
       unreachable,
       traffic: withTraffic ? this.traffic.next() : undefined,
     };

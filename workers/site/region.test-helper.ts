@@ -80,20 +80,18 @@ export class TestRegion {
     return { leases: services.map((service) => ({ ...lease, service })), renew_ms: this.leaseMs / 8 };
   }
 
-  answer({ protocol_version, rules_digest, digests, unreachable, traffic }: FeedRequest): FeedAnswer {
+  answer({ protocol_version, rules_digest, unreachable, traffic, ...holding }: FeedRequest): FeedAnswer {
     for (const row of this.#inbox.accept(traffic)) this.traffic.add(row, 0);
     this.troubled.push(...(traffic?.requests ?? []));
     this.judge?.report(traffic?.samples ?? [], Date.now());
     this.reported.push(...unreachable.map(({ cluster_id }) => cluster_id));
     const services = this.rules.flatMap((rules) => rules.services.map(({ name }) => name));
-    const known = new Set(digests);
-    const sections = this.#source.sections(services, null, protocol_version);
     return {
       protocol_version,
       hub_id: "hub",
       catalog_version: this.catalog.version,
       changed_at: 0,
-      sections: sections.map((section) => (known.has(section.digest) ? { digest: section.digest } : section)),
+      ...this.#source.update(services, null, protocol_version, holding),
       rules_digest: this.#digest,
       rules: rules_digest === this.#digest ? undefined : this.rules,
       splits: this.splits,

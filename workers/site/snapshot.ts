@@ -1,5 +1,6 @@
 /** Everything that a site Worker has received, in a form that needs no earlier update. */
 import type { Millis } from "../../hub-core/base/types.ts";
+import { completeSlice } from "../../hub-core/catalog/mirror/index.ts";
 import type { FeedAnswer, SiteRules } from "../../hub-core/sites/store/feed.ts";
 
 export interface Snapshot extends FeedAnswer {
@@ -12,10 +13,7 @@ export interface Snapshot extends FeedAnswer {
 export function completed(answer: FeedAnswer, held: Snapshot | null): Snapshot {
   const rules = answer.rules ?? held?.rules;
   if (!rules) throw new Error("the first update has no rules");
-  // Only the first of several equal sections comes with its items.
-  const whole = held?.sections.filter(({ items }) => items !== undefined);
-  const known = new Map(whole?.map((section) => [section.digest, section]));
-  return { ...answer, rules, sections: answer.sections.map((section) => known.get(section.digest) ?? section) };
+  return { ...completeSlice(answer, held), rules };
 }
 
 /**

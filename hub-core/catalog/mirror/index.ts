@@ -8,5 +8,7 @@ export { Mirror } from "./mirror.ts";
 export { type MirrorAnswer, type MirrorPosition, type MirrorRequest, MirrorSource } from "./mirror-source.ts";
 export { MirrorWaits } from "./mirror-waits.ts";
 export { Pacer } from "./pacer.ts";
-export { MAX_SLICE_NAMES, SliceCopy, type SliceUpdate } from "./slice-copy.ts";
+export { CELL_BYTES, MAX_CELLS } from "./sketch.ts";
+export { MAX_SLICE_NAMES, SliceCopy } from "./slice-copy.ts";
 export { SliceSource } from "./slice-source.ts";
+export { completeSlice, type Holding, holdingOf, type SliceContent, type SliceUpdate } from "./slice-updates.ts";

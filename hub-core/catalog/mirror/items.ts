@@ -89,6 +89,13 @@ export function* decodeItems(bytes: Uint8Array, protocolVersion: number): Genera
   while (reader.remaining > 0) yield item.read(reader);
 }
 
+/** Like `decodeItems`, with the bytes of each item. */
+export function* splitItems(bytes: Uint8Array, protocolVersion: number): Generator<[Item, Uint8Array]> {
+  const reader = new Reader(bytes, protocolVersion);
+  for (let start = 0; reader.remaining > 0; start = reader.position)
+    yield [item.read(reader), bytes.subarray(start, reader.position)];
+}
+
 export function hubItem(hub: HubView, since: number): Item {
   const { hubId, tier, region, coordinates, parent, address, state, incarnation, record } = hub;
   return {

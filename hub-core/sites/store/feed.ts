@@ -1,7 +1,7 @@
 /** The call with which a site Worker follows a region. Only peers may make it, because its answer contains secrets. */
 import type { Splits } from "../../base/config/index.ts";
 import type { DurationMs } from "../../base/types.ts";
-import type { SliceUpdate } from "../../catalog/mirror/index.ts";
+import type { Holding, SliceUpdate } from "../../catalog/mirror/index.ts";
 import type { ServiceRules } from "../declaration/declaration.ts";
 import type { AtEdges } from "../declaration/key.ts";
 import type { SITE, TOP_LEVEL } from "../declaration/keys.ts";
@@ -12,11 +12,10 @@ export const FEED_PATH = "/peer/sites";
 /** The query parameter and the cookie with which the team reaches a site in maintenance. */
 export const PASS_NAME = "mpreg-pass";
 
-export interface FeedRequest {
+export interface FeedRequest extends Holding {
   readonly protocol_version: number;
-  /** The rules and the sections that the caller already has. */
+  /** The rules that the caller already has. */
   readonly rules_digest: string | null;
-  readonly digests: readonly string[];
   /** Clusters that failed a visitor's request, which their hubs should check now. */
   readonly unreachable: readonly { readonly cluster_id: string; readonly hub_id: string }[];
   /** The edge takes it only if it answers with 200. */

@@ -4,7 +4,13 @@ import type { Settings, Splits } from "../../../hub-core/base/config/index.ts";
 import { covers, type Namespaces } from "../../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
-import { MAX_SLICE_NAMES, type Mirror, SliceSource } from "../../../hub-core/catalog/mirror/index.ts";
+import {
+  CELL_BYTES,
+  MAX_CELLS,
+  MAX_SLICE_NAMES,
+  type Mirror,
+  SliceSource,
+} from "../../../hub-core/catalog/mirror/index.ts";
 import { POSITION_SOURCES } from "../../../hub-core/catalog/routing/index.ts";
 import type { PlaceFinder } from "../../base/position/index.ts";
 import { mirrorUnlessRevoked, requires } from "../../pipeline/auth/index.ts";
@@ -18,6 +24,11 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../pipeline/http/index.ts";
+
+export const sketchSchema = z
+  .object({ digest: z.string().max(32), table: z.base64().max(4 * Math.ceil((MAX_CELLS * CELL_BYTES) / 3)) })
+  .optional()
+  .openapi({ description: "Describes the records that the caller has, so that it gets only the difference" });
 
 export const sliceRequestSchema = z
   .object({
@@ -33,6 +44,7 @@ export const sliceRequestSchema = z
       .max(2 * MAX_SLICE_NAMES)
       .default([])
       .openapi({ description: "The sections that the caller already has" }),
+    sketch: sketchSchema,
   })
   .openapi("CatalogSliceRequest");
 
@@ -47,15 +59,28 @@ export const sliceSchema = z
     answered_at: z.iso.datetime().openapi({ description: "Callers route by the edge's clock instead of their own" }),
     data_age_ms: z.number(),
     cut_off: z.boolean().optional().openapi({ description: "True if this region does not reach most other regions" }),
-    sections: z.array(
-      z.object({
-        digest: z.string(),
-        items: z
-          .string()
-          .optional()
-          .openapi({ description: "Catalog records in base64. Absent if the caller has them" }),
+    sections: z
+      .array(
+        z.object({
+          digest: z.string(),
+          items: z
+            .string()
+            .optional()
+            .openapi({ description: "Catalog records in base64. Absent if the caller has them" }),
+        }),
+      )
+      .readonly(),
+    difference: z
+      .object({ added: z.string(), removed: z.array(z.number()).readonly() })
+      .optional()
+      .openapi({
+        description: "Replaces `sections`: the records to add in base64, and the fingerprints of those to remove",
       }),
-    ),
+    sketch_too_small: z
+      .boolean()
+      .optional()
+      .openapi({ description: "True if the answer has no records, and the caller must ask again" }),
+    sketch_cells: z.int().optional().openapi({ description: "The size of the caller's next sketch" }),
     splits: z.record(z.string(), z.array(arm).readonly()),
     single_active: z
       .array(z.object({ namespace: z.string(), service: z.string() }))
@@ -142,7 +167,7 @@ export function slicesOf(mirror: Mirror): SliceSource {
 
 export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postSlice, async (c) => {
   const { caller, deployment, findPlace, network } = c.env;
-  const { services, places, digests, protocol_version } = c.req.valid("json");
+  const { services, places, protocol_version, ...holding } = c.req.valid("json");
   // Every local router polls, so a call for each would overload the hubs during an update.
   const mirrored = await mirrorUnlessRevoked(c, "accept");
   if (!mirrored.ok) return sendProblem(c, mirrored.problem);
@@ -176,7 +201,7 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     answered_at: new Date(now).toISOString(),
     data_age_ms: now - heardAt,
     ...(c.env.catalogFeeds.of(null).cutOffSince !== null && { cut_off: true }),
-    sections: slicesOf(mirror).update(services, namespaces, protocol, digests),
+    ...slicesOf(mirror).update(services, namespaces, protocol, holding),
     splits: splitsFor(splits, services, namespaces),
     ...(singleActive.length > 0 && { single_active: singleActive }),
     places: resolve(places, findPlace),
