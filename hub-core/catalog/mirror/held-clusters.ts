@@ -6,8 +6,8 @@ import { ServiceIndex } from "../view/service-index.ts";
 export interface ClusterStore {
   get(id: ClusterId): ClusterView | undefined;
   values(): Iterable<ClusterView>;
-  /** The clusters as they are now, however late the result is iterated. */
-  snapshot(): Iterable<ClusterView>;
+  /** All clusters or those of `service` as they are now, however late the result is iterated. */
+  snapshot(service?: string): Iterable<ClusterView>;
   services(): Iterable<string>;
   offering(service: string): Iterable<ClusterView>;
   put(view: ClusterView): void;
@@ -26,8 +26,8 @@ export class HeldClusters implements ClusterStore {
     return this.#clusters.values();
   }
 
-  snapshot(): Iterable<ClusterView> {
-    return [...this.values()];
+  snapshot(service?: string): Iterable<ClusterView> {
+    return [...(service === undefined ? this.values() : this.offering(service))];
   }
 
   services(): Iterable<string> {

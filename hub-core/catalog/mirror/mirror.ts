@@ -111,7 +111,7 @@ export class Mirror implements CatalogView {
 
   /** All clusters, or those of `service`. Later changes do not affect the result, so it can be iterated in steps. */
   snapshot(service?: string): Iterable<ClusterView> {
-    return service === undefined ? this.#clusters.snapshot() : [...this.#clusters.offering(service)];
+    return this.#clusters.snapshot(service);
   }
 
   cluster(id: ClusterId): ClusterView | undefined {

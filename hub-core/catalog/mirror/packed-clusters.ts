@@ -78,9 +78,13 @@ export class PackedClusters implements ClusterStore {
   }
 
   /** Copies only the rows' offsets. */
-  snapshot(): Iterable<ClusterView> {
+  snapshot(service?: string): Iterable<ClusterView> {
     const starts = new RowList();
-    for (let row = 0; row < this.#starts.size; row++) if (this.#lengths.at(row) > 0) starts.add(this.#starts.at(row));
+    const rows = service === undefined ? null : (this.#offering.get(service) ?? new RowList());
+    for (let i = 0; i < (rows ?? this.#starts).size; i++) {
+      const row = rows?.at(i) ?? i;
+      if (this.#lengths.at(row) > 0) starts.add(this.#starts.at(row));
+    }
     this.#frozen = this.#end;
     return this.#decodeEach(this.#bytes, starts);
   }

@@ -57,7 +57,7 @@ function clustersOf(mirror: Mirror, service: string | undefined): Iterable<Clust
   if (service === undefined) return mirror.snapshot();
   const views = [...mirror.services()]
     .filter((name) => isNamed(name, service))
-    .flatMap((name) => [...mirror.snapshot(name)]);
+    .flatMap((name) => [...mirror.clustersOffering(name)]);
   // A cluster may offer two spellings.
   return new Map(views.map((view) => [view.record.clusterId, view])).values();
 }
