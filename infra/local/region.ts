@@ -167,7 +167,9 @@ export class Region {
     this.#deferred = null;
     const environment = { ...keys, ...enforced.secrets };
     await writeWhole(configFile, await this.#config(enforced.modules, vars, Object.keys(environment)));
-    const workerd = await startWorkerd(configFile, environment, join(stateDir, "logs", `${region}.log`));
+    const [, inspected, inspector] = /^(.+):(\d+)$/.exec(process.env.MPREG_INSPECT ?? "") ?? [];
+    const flags = inspected === region ? [`--inspector-addr=127.0.0.1:${inspector}`] : [];
+    const workerd = await startWorkerd(configFile, environment, join(stateDir, "logs", `${region}.log`), {}, flags);
     void workerd.exited
       .then(() => takeInventory(storage))
       .catch((error: unknown) => log(`${region}: ${String(error)}`));

@@ -1,11 +1,13 @@
 /**
  * Runs the largest federation in the simulator, and one of its regions on workerd. Needs Linux and 4 GB of memory.
- *   npm run bench -- scale [--only=heap,simulated,workerd,growth] [--regions=10] [--locals=20] [--each=100] [--seed=1] [--quick] [--json]
- * `--locals` is the number of local hubs in a region, and `--each` the number of clusters at one of them.
+ *   npm run bench -- scale [--only=heap,simulated,workerd,growth] [--regions=10] [--locals=20] [--clusters=20000] [--seed=1]
+ *     [--shape=ordinary|small|metadata|endpoints] [--snapshot=FILE] [--quick] [--json]
+ * `--locals` is the number of local hubs in a region. `--each` gives the clusters at one of them, instead of `--clusters`.
  */
 import { parseArgs } from "node:util";
 import { measureGrowth } from "./scale/growth.ts";
 import { measureHeap } from "./scale/heap.ts";
+import { SHAPES } from "./scale/population.ts";
 import { simulatePlanet } from "./scale/simulated.ts";
 import { runRegion } from "./scale/workerd.ts";
 import { printReport, thisMachine } from "./table.ts";
@@ -18,12 +20,19 @@ const { values } = parseArgs({
     regions: { type: "string", default: quick ? "2" : "10" },
     locals: { type: "string", default: quick ? "9" : "20" },
     each: { type: "string", default: quick ? "10" : "100" },
+    clusters: { type: "string" },
+    shape: { type: "string", default: "ordinary" },
+    snapshot: { type: "string" },
     seed: { type: "string", default: "1" },
     quick: { type: "boolean" },
     json: { type: "boolean", default: false },
   },
 });
-const size = { regions: Number(values.regions), locals: Number(values.locals), each: Number(values.each) };
+const [regions, locals] = [Number(values.regions), Number(values.locals)];
+const each = values.clusters ? Math.ceil(Number(values.clusters) / regions / locals) : Number(values.each);
+if (!Object.hasOwn(SHAPES, values.shape))
+  throw new Error(`There is no shape "${values.shape}". Choose from ${Object.keys(SHAPES)}.`);
+const size = { regions, locals, each, shape: values.shape as keyof typeof SHAPES, snapshot: values.snapshot };
 
 for (const name of values.only.split(",")) {
   if (!Object.hasOwn(PARTS, name)) throw new Error(`There is no part "${name}". Choose from ${Object.keys(PARTS)}.`);

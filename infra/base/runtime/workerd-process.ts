@@ -50,9 +50,10 @@ export function startWorkerd(
   secrets: Readonly<Record<string, string>>,
   output: string | ((line: string) => void),
   sockets: Readonly<Record<string, number>> = {},
+  flags: readonly string[] = [],
 ): Promise<WorkerdProcess> {
   const inherited = Object.keys(sockets).map((name, i) => `--socket-fd=${name}=${CONTROL_FD + 1 + i}`);
-  const args = ["serve", "--experimental", `--control-fd=${CONTROL_FD}`, ...inherited, configFile, "config"];
+  const args = ["serve", "--experimental", `--control-fd=${CONTROL_FD}`, ...inherited, ...flags, configFile, "config"];
   return startRuntime({ file: workerdBinary(), args, cwd: dirname(configFile) }, secrets, output, sockets);
 }
 

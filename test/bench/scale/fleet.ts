@@ -1,4 +1,4 @@
-/** Simulated clusters. Every second one is checked often, and the others send heartbeats with a drifting load. */
+/** Simulated clusters. Every second one is checked, and the others send heartbeats with a drifting load. */
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
 import type { ClusterId } from "../../../hub-core/base/types.ts";
@@ -28,12 +28,13 @@ export class Fleet {
 
   start(home: SimHub): ClusterId {
     const number = this.#started++;
-    const plain = clusterOf(number, home.identity.coordinates);
-    const { clusterId, healthCheck } = plain;
+    const { healthCheck: { url = "" } = {}, ...plain } = clusterOf(number, home.identity.coordinates);
+    const { clusterId } = plain;
     const isChecked = number % 2 === 0;
+    // Both kinds of record have the same size.
     const health = isChecked
-      ? { healthCheck: { url: healthCheck?.url ?? "", intervalMs: 2 * HEARTBEAT_MS } }
-      : { ttlMs: 3 * HEARTBEAT_MS };
+      ? { healthCheck: { url, intervalMs: 2 * HEARTBEAT_MS } }
+      : { ttlMs: 3 * HEARTBEAT_MS, metadata: { ...(plain.metadata as object), url } };
     this.homes.set(clusterId, home);
     this.#world.ask(home, { kind: "cluster-register", assigned: true, cluster: { ...plain, ...health } }, mustSucceed);
     if (!isChecked) this.#beat(clusterId, 0.2 + 0.3 * this.#random.float(), HEARTBEAT_MS * this.#random.float());

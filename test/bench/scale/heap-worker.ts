@@ -17,13 +17,10 @@ let region: Region | undefined;
 
 export default {
   async fetch(request: Request): Promise<Response> {
+    if (request.method === "GET") return new Response();
     const { step, size } = (await request.json()) as { step: Step; size: Size };
     region ??= new Region(size);
     region[step]();
-    const { gc } = globalThis as unknown as { gc(): void };
-    // The second collection frees what weak maps held during the first.
-    gc();
-    gc();
     const estimates = region.running.map(memoryOf);
     const shared = Math.max(0, ...estimates.map((each) => each.shared));
     const estimate = estimates.reduce((sum, { own }) => sum + own, shared);

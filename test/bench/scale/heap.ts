@@ -6,13 +6,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { build } from "esbuild";
-import { WebSocket } from "ws";
 import { loadPlatformSettings } from "../../../infra/base/runtime/platform-settings.ts";
 import { listening, startRuntime, workerdBinary } from "../../../infra/base/runtime/workerd-process.ts";
 import { reservePorts } from "../../ports.ts";
 import { cpuMsOf } from "../edge/runtime.ts";
 import { type Report, span } from "../table.ts";
 import type { Reading, Step } from "./heap-worker.ts";
+import { liveBytesAt } from "./inspector.ts";
 import type { Size } from "./population.ts";
 
 const STEPS: Readonly<Record<Step, string>> = {
@@ -40,7 +40,7 @@ export async function measureHeap(size: Size): Promise<Omit<Report, "machine">[]
         name,
         hubs,
         clusters,
-        inMiB(await heapAt(inspector)),
+        inMiB(await liveBytesAt(`ws://127.0.0.1:${inspector}/region`, () => fetch(`http://127.0.0.1:${port}`))),
         inMiB(estimate),
         span(cpuMsOf(runtime.pid) - before),
       ];
@@ -66,7 +66,6 @@ async function configure(directory: string, port: number): Promise<string> {
     file,
     `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (
-  v8Flags = ["--expose-gc"],
   services = [(name = "region", worker = (modules = [(name = "main", esModule = embed "heap.mjs")], compatibilityDate = "${compatibilityDate}"))],
   sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "region")],
 );`,
@@ -81,21 +80,6 @@ async function take(port: number, step: string, size: Size): Promise<Reading> {
   const body = await text(response);
   if (response.statusCode !== 200) throw new Error(`${step}: ${body}`);
   return JSON.parse(body) as Reading;
-}
-
-async function heapAt(inspector: number): Promise<number> {
-  const socket = new WebSocket(`ws://127.0.0.1:${inspector}/region`);
-  await once(socket, "open");
-  const usage = new Promise<{ usedSize: number; backingStorageSize: number }>((resolve) =>
-    socket.on("message", (data) => {
-      const { id, result } = JSON.parse(String(data));
-      if (id === 1) resolve(result);
-    }),
-  );
-  socket.send(JSON.stringify({ id: 1, method: "Runtime.getHeapUsage" }));
-  const { usedSize, backingStorageSize } = await usage;
-  socket.close();
-  return usedSize + backingStorageSize;
 }
 
 function inMiB(bytes: number): string {

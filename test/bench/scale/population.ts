@@ -13,10 +13,13 @@ export interface Size {
   readonly each: number;
   /** Clusters at each local hub of the other regions, if that differs. */
   readonly abroad?: number;
+  /** Only the part `workerd` uses these two. `snapshot` is a file for its heap. */
+  readonly shape?: keyof typeof SHAPES;
+  readonly snapshot?: string | undefined;
 }
 
 export const HEARTBEAT_MS = 5_000;
-const SERVICES = 50;
+export const SERVICES = 50;
 const CHECK_TIMES = { intervalMs: 3_600_000, timeoutMs: 30_000 };
 const TEAMS = ["checkout", "payments", "search", "identity", "inventory", "shipping", "pricing", "reviews"];
 const ZONES = ["eu-west-1a", "eu-west-1b", "us-east-1a", "us-east-1c", "ap-south-1a", "sa-east-1b", "us-west-2a"];
@@ -33,7 +36,7 @@ export function idOf(number: number): ClusterId {
   return `${TEAMS[number % TEAMS.length]}-production-${ZONES[number % ZONES.length]}-${hex(number, "id", 10)}-${number}`;
 }
 
-function serviceOf(number: number): string {
+export function serviceOf(number: number): string {
   return `service-${number % SERVICES}`;
 }
 
@@ -76,6 +79,23 @@ export function clusterOf(
     },
   };
 }
+
+/** Records of other shapes, for which the estimates of memory must hold too. */
+export const SHAPES = {
+  ordinary: (cluster) => cluster,
+  small: ({ clusterId, coordinates, services }) => ({
+    ...{ clusterId, coordinates, endpoints: [{ url: "http://127.0.0.1:9" }] },
+    services: services.slice(0, 1).map(({ name }) => ({ name })),
+  }),
+  metadata: (cluster) => ({
+    ...cluster,
+    metadata: Object.fromEntries(Array.from({ length: 150 }, (_, i) => [`label-${i}`, hex(i, cluster.clusterId, 24)])),
+  }),
+  endpoints: (cluster) => ({
+    ...cluster,
+    endpoints: cluster.endpoints.flatMap(({ url }) => Array.from({ length: 8 }, (_, i) => ({ url: `${url}/${i}` }))),
+  }),
+} satisfies Record<string, (cluster: ClusterRegistration) => ClusterRegistration>;
 
 /** The body of `POST /api/clusters`. */
 export function bodyOf({

@@ -4,7 +4,7 @@
  */
 
 import { once } from "node:events";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -12,12 +12,15 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import pLimit from "p-limit";
 import { stringify } from "yaml";
+import { hash32 } from "../../../hub-core/base/random.ts";
 import type { Coordinates } from "../../../hub-core/base/types.ts";
+import { inMiB } from "../../../infra/deploy/expected-memory.ts";
 import { LocalPlanet, until } from "../../planet/local-planet.ts";
+import { reservePorts } from "../../ports.ts";
 import { processUse } from "../process-use.ts";
-import { heapsIn, TRACE_GC } from "../soak/live-memory.ts";
 import { type Report, span } from "../table.ts";
-import { bodyOf, clusterOf, HEARTBEAT_MS, idOf, type Size } from "./population.ts";
+import { liveBytesAt } from "./inspector.ts";
+import { bodyOf, clusterOf, HEARTBEAT_MS, idOf, SERVICES, SHAPES, type Size, serviceOf } from "./population.ts";
 
 const [FULL, REST] = ["eu-west", "us-east"];
 const PATIENCE_MS = 300_000;
@@ -36,16 +39,19 @@ export async function runRegion(size: Size): Promise<Omit<Report, "machine">[]> 
   const directory = await mkdtemp(join(tmpdir(), "mpreg-scale-"));
   const file = join(directory, "federation.yaml");
   await writeFile(file, stringify(topologyOf(size)));
-  process.env.MPREG_V8_FLAGS = TRACE_GC;
+  const inspector = await reservePorts();
+  process.env.MPREG_INSPECT = `${FULL}:${inspector.first}`;
   const planet = await LocalPlanet.at(file);
   try {
     await once(checked.listen(0, "127.0.0.1"), "listening");
     // The emulation of the limits would add to the CPU time.
     await planet.start("--platform-limits", "off");
     const title = `A region of ${size.locals + 1} hubs on workerd, with ${size.regions * size.locals * size.each} clusters`;
-    const notes = ["The heap is measured after full garbage collections, and includes the code and the edge."];
+    const notes = [
+      "The heap is measured after full garbage collections, and includes all buffers, the code and the edge.",
+    ];
     const rows: string[][] = [];
-    for await (const row of measure(planet, size)) {
+    for await (const row of measure(planet, size, inspector.first)) {
       console.error(row.join(" | "));
       rows.push(row);
     }
@@ -53,20 +59,31 @@ export async function runRegion(size: Size): Promise<Omit<Report, "machine">[]> 
   } finally {
     await planet.remove();
     checked.close();
+    inspector.release();
     await rm(directory, { recursive: true, force: true });
   }
 }
 
-async function* measure(planet: LocalPlanet, { regions, locals, each }: Size): AsyncIterable<string[]> {
+async function* measure(planet: LocalPlanet, size: Size, inspector: number): AsyncIterable<string[]> {
+  const { regions, locals, each, shape = "ordinary", snapshot } = size;
   const [own, all] = [locals * each, regions * locals * each];
   const cpuMs = (): number => processUse([planet.region(FULL).pid]).cpuMs;
+  const heap = async (file?: string): Promise<string> =>
+    inMiB(
+      await liveBytesAt(`ws://127.0.0.1:${inspector}/edge`, () => ask(planet, FULL, "/api/services?limit=1"), file),
+    );
+  const register = (region: string, number: number): Promise<unknown> => {
+    const at = region === FULL ? inFull(number % locals) : inRest(number % 2);
+    const cluster = SHAPES[shape](clusterOf(number, at, `http://127.0.0.1:${(checked.address() as AddressInfo).port}`));
+    return ask(planet, region, "/api/clusters", "POST", { ...bodyOf(cluster), region, ttl_ms: TTL_MS });
+  };
   await planet.kill(FULL);
-  await limit.map(numbers(own, all), (number) => register(planet, REST, number, inRest(number % 2)));
+  await limit.map(numbers(own, all), (number) => register(REST, number));
   await planet.revive(FULL);
   await synced(planet, all - own);
 
   let before = cpuMs();
-  await limit.map(numbers(0, own), (number) => register(planet, FULL, number, inFull(number % locals)));
+  await limit.map(numbers(0, own), (number) => register(FULL, number));
   await synced(planet, all);
   yield ["CPU time of a registration, in the whole region", span((cpuMs() - before) / own)];
 
@@ -76,10 +93,21 @@ async function* measure(planet: LocalPlanet, { regions, locals, each }: Size): A
   before = cpuMs();
   for (let round = 0; round < ROUNDS; round++) await sendHeartbeats(planet, own);
   yield ["CPU time of a heartbeat over HTTP, with the idle work", span((cpuMs() - before) / own / ROUNDS)];
-  await ask(planet, FULL, "/api/route?service=service-1");
+  yield ["heap before the first route", await heap()];
+
+  await routeToAll(planet);
+  const redeployed = numbers(0, all).filter((number) => hash32(`${number}`) % 10 === 0);
+  await limit.map(redeployed, async (number) => {
+    const region = number < own ? FULL : REST;
+    await register(region, all + number);
+    await ask(planet, region, `/api/clusters/${idOf(number)}`, "DELETE");
+  });
+  await synced(planet, all);
+  await listAll(planet, all);
+  await routeToAll(planet);
+  yield ["heap after new ids for a tenth, a listing, and routes to all services", await heap(snapshot)];
   const status = (await ask(planet, FULL, "/api/status")) as { region_memory: { used: number } };
-  yield ["estimate of /api/status", `${Math.round(status.region_memory.used / 2 ** 20)} MiB`];
-  yield ["heap, last and largest", await heapOf(planet)];
+  yield ["estimate of /api/status", inMiB(status.region_memory.used)];
 
   await planet.kill(FULL);
   const killedAt = performance.now();
@@ -87,7 +115,24 @@ async function* measure(planet: LocalPlanet, { regions, locals, each }: Size): A
   await synced(planet, all);
   yield ["after a kill, every hub has all clusters", span(performance.now() - killedAt)];
   yield ["CPU time until then", span(cpuMs())];
-  yield ["heap until then, last and largest", await heapOf(planet)];
+  yield ["heap then", await heap()];
+}
+
+/** Consul's list of services makes the edge mirror the whole catalog. */
+async function routeToAll(planet: LocalPlanet): Promise<void> {
+  await ask(planet, FULL, "/v1/catalog/services");
+  for (const number of numbers(0, SERVICES)) await ask(planet, FULL, `/api/route?service=${serviceOf(number)}`);
+}
+
+async function listAll(planet: LocalPlanet, expected: number): Promise<void> {
+  let listed = 0;
+  for (let cursor: string | null = ""; cursor !== null; ) {
+    const path: string = `/api/clusters?limit=500${cursor && `&cursor=${cursor}`}`;
+    const page = (await ask(planet, FULL, path)) as { clusters: unknown[]; next_cursor: string | null };
+    listed += page.clusters.length;
+    cursor = page.next_cursor;
+  }
+  if (listed !== expected) throw new Error(`The listing has ${listed} of ${expected} clusters.`);
 }
 
 function topologyOf({ locals }: Size): object {
@@ -116,15 +161,10 @@ function topologyOf({ locals }: Size): object {
   };
 }
 
-async function register(planet: LocalPlanet, region: string, number: number, at: Coordinates): Promise<void> {
-  const cluster = clusterOf(number, at, `http://127.0.0.1:${(checked.address() as AddressInfo).port}`);
-  await ask(planet, region, "/api/clusters", { ...bodyOf(cluster), region, ttl_ms: TTL_MS });
-}
-
 async function sendHeartbeats(planet: LocalPlanet, clusters: number): Promise<void> {
   const send = async (number: number): Promise<void> => {
     await sleep((HEARTBEAT_MS * number) / clusters);
-    await limit(() => ask(planet, FULL, `/api/clusters/${idOf(number)}/heartbeat`, { load: 0.3 }));
+    await limit(() => ask(planet, FULL, `/api/clusters/${idOf(number)}/heartbeat`, "PUT", { load: 0.3 }));
   };
   await Promise.all(numbers(0, clusters).map(send));
 }
@@ -138,17 +178,11 @@ async function synced(planet: LocalPlanet, clusters: number): Promise<void> {
 }
 
 /** Repeats the request while the region is too busy for it. */
-async function ask(planet: LocalPlanet, region: string, path: string, body?: object): Promise<unknown> {
-  const method = path.endsWith("/heartbeat") ? "PUT" : "POST";
+async function ask(planet: LocalPlanet, region: string, path: string, method = "GET", body?: object): Promise<unknown> {
   const answer = await until(path, PATIENCE_MS, async () => {
-    const got = await planet.call(region, path, { role: "operator", ...(body && { method, body }) });
+    const got = await planet.call(region, path, { role: "operator", method, body, timeoutMs: PATIENCE_MS });
     return got.status !== 503 && got.status !== 429 && got;
   });
   if (answer.status >= 300) throw new Error(`${path}: ${answer.status} ${JSON.stringify(answer.body)}`);
   return answer.body;
-}
-
-async function heapOf(planet: LocalPlanet): Promise<string> {
-  const heaps = heapsIn(await readFile(join(planet.stateDir, "logs", `${FULL}.log`), "utf8"), planet.region(FULL).pid);
-  return heaps.length === 0 ? "no collection" : `${heaps.at(-1)} and ${Math.max(...heaps)} MiB`;
 }
