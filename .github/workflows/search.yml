@@ -33,6 +33,7 @@ jobs:
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 20 --jobs 4 --hubs 3 --regions 2 --minutes 10 --faults none --outages
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 4 --regions 3 --faults all --dns
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 500 --jobs 4 --histories --lean
+          - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 100 --jobs 4 --turnover --lean
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with: { persist-credentials: false }

@@ -5,6 +5,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   "bill-dns": "the bill, the free quotas and the failover of a site with delivery: dns, on a simulated platform",
   "call-chains": "the deepest chain of calls between hubs in ten regions",
   canary: "how soon a canary stops a worse version, and how rarely an equal one, simulated",
+  "changing-ids": "memory and storage over a million registrations and removals while a region is down, simulated",
   comparison: "keys, look-ups and the proxy next to etcd, Consul, nginx, HAProxy and Traefik",
   consensus: "latency, throughput and failover of strong keys",
   console: "the time until the console has drawn its map",

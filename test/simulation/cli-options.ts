@@ -31,6 +31,7 @@ export interface CliOptions {
   readonly snapshots: boolean;
   readonly programs: boolean;
   readonly histories: HistoryOptions | null;
+  readonly turnover: boolean;
   readonly profile: Profile;
   readonly jobs: number;
   readonly trace: boolean;
@@ -65,6 +66,7 @@ export const USAGE = `npm run simulate -- [options]
   --programs      programs use locks and watches through the real client and edges, instead of all other workloads
   --histories     judge the requests about 300 cluster ids (or --clusters) during one minute of faults, on 7 hubs or 11 with --lean
   --no-instances  with --histories, send no request with If-Match
+  --turnover      like --histories, but 40 new ids a second replace each other for six minutes, while a region is away
   --jobs N        threads for many seeds (default 1)
   --trace         print every event and effect
   --json          the outcome as JSON`;
@@ -111,6 +113,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       nodes: { type: "boolean", default: false },
       snapshots: { type: "boolean", default: false },
       programs: { type: "boolean", default: false },
+      turnover: { type: "boolean", default: false },
       histories: { type: "boolean", default: false },
       "no-instances": { type: "boolean", default: false },
       jobs: { type: "string", default: "1" },
@@ -134,14 +137,16 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   const actions = values.actions?.split(",").map((name) => name.trim()) ?? ALL_ACTIONS;
   if (actions.some((name) => !ALL_ACTIONS.includes(name)))
     return `--actions ${values.actions}: some of ${ALL_ACTIONS.join(", ")}`;
-  const { histories } = values;
+  const { turnover } = values;
+  const histories = values.histories || turnover;
+  const mode = turnover ? "--turnover" : "--histories";
   const other = OTHER_MODES.find((name) => values[name]);
-  if (histories && other) return `--histories has its own workload, so leave out --${other}`;
+  if (histories && other) return `${mode} has its own workload, so leave out --${other}`;
   const faults = parseFaults(histories && values.faults === "all" ? HISTORY_FAULTS.join() : values.faults);
   if ("unknown" in faults) return `--faults ${faults.unknown}: no fault of that name`;
   const unfit = histories && [...faults.names].find((name) => !HISTORY_FAULTS.includes(name));
-  if (unfit) return `--faults ${unfit}: with --histories, some of ${HISTORY_FAULTS.join(", ")}`;
-  const defaults = histories ? { hubs: values.lean ? 11 : 7, minutes: 1 } : { hubs: 21, minutes: 5 };
+  if (unfit) return `--faults ${unfit}: with ${mode}, some of ${HISTORY_FAULTS.join(", ")}`;
+  const defaults = histories ? { hubs: values.lean ? 11 : 7, minutes: turnover ? 6 : 1 } : { hubs: 21, minutes: 5 };
   const numbers = {
     seed: Number(values.seed),
     seeds: Number(values.seeds),
@@ -184,7 +189,8 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     nodes: values.nodes || values.operator || values.snapshots,
     snapshots: values.snapshots,
     programs: values.programs,
-    histories: histories ? { ids: clusters ?? 300, instances: !values["no-instances"] } : null,
+    turnover,
+    histories: histories && !turnover ? { ids: clusters ?? 300, instances: !values["no-instances"] } : null,
     profile,
     jobs,
     trace,

@@ -255,7 +255,7 @@ export class Histories {
 }
 
 /** Returns the function that ends the fault. An `abrupt` fault closes or resets sockets, and the others are silent. */
-function strike(
+export function strike(
   world: World,
   kind: Separation["kind"],
   away: readonly SimHub[],

@@ -86,7 +86,7 @@ function concludeMany(interrupted: boolean): void {
   const outcomes = results.map(({ outcome }) => outcome);
   const failed = outcomes.filter(({ failure }) => failure);
   const expected = options.operator ? OPERATOR_MARKS : EXPECTED_MARKS;
-  const hasOwnMarks = options.snapshots || options.programs || options.histories;
+  const hasOwnMarks = options.snapshots || options.programs || options.histories || options.turnover;
   say(describeMarks(outcomes, interrupted || hasOwnMarks ? [] : expected));
   const rest = interrupted ? `, interrupted before ${options.seeds - results.length} more` : "";
   say(`${results.length - failed.length} of ${results.length} seeds clean${rest}`);

@@ -38,6 +38,7 @@ export async function runSeed(
     nodes: options.nodes,
     snapshots: options.snapshots,
     histories: options.histories,
+    turnover: options.turnover,
     dns: options.dns,
     outages: options.outages,
     canaries: options.canaries,

@@ -25,6 +25,7 @@ import { SingleActive } from "./single-active/single-active.ts";
 import { Snapshots } from "./snapshots.ts";
 import type { Topology } from "./topology.ts";
 import { Trace } from "./trace.ts";
+import { Turnover } from "./turnover.ts";
 import { countBallots, restless } from "./unanimity.ts";
 import type { Waits } from "./workload/agreement/answer-times.ts";
 import { type Consultation, consult } from "./workload/agreement/consultation.ts";
@@ -74,6 +75,8 @@ export interface SimulationOptions {
   readonly snapshots?: boolean;
   /** Runs `Histories` instead of all other workloads and invariants. */
   readonly histories?: HistoryOptions | null;
+  /** Runs `Turnover` in the same way. */
+  readonly turnover?: boolean;
   readonly print?: (line: string) => void;
   /** Called with the run's progress at intervals of virtual time. */
   readonly progress?: (progress: Progress) => void;
@@ -113,11 +116,12 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
   let convergedAfterMs: DurationMs | null = null;
   const stage: Stage = { demand: null, consultation: null, operator: null };
   const histories = options.histories ? new Histories(world, options.histories, settlingTime(world)) : null;
+  const alone = options.turnover ? new Turnover(world, settlingTime(world)) : histories;
   const failure = guard(world, () => {
-    if (histories) {
+    if (alone) {
       startHubs(world);
       awaitAgreement(world, "formation", settlingTime(world), () => undefined);
-      return histories.run(plan, options.minutes * 60_000);
+      return alone.run(plan, options.minutes * 60_000);
     }
     if (options.snapshots) return new Snapshots(world).run(options.minutes * 60_000);
     convergedAfterMs = play(world, options, plan, stage);
