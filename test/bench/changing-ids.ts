@@ -22,7 +22,7 @@ const collect = runInNewContext("gc") as () => void;
 const { values } = parseArgs({
   options: { ids: { type: "string" }, quick: { type: "boolean" }, json: { type: "boolean", default: false } },
 });
-const IDS = Number(values.ids ?? (values.quick ? 50_000 : 1_000_000));
+const IDS = Number(values.ids ?? (values.quick ? 20_000 : 1_000_000));
 const PARTS = 5;
 /** Lets the last confirmations end, so that all readings are taken at the same point of their cycle. */
 const REST_MS = 120_000;
@@ -42,7 +42,7 @@ for (let part = 1; part <= PARTS; part++) {
   collect();
   collect();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
-  const records = (world.hubs[0]?.machine as Hub).registry.status().limits.records.used;
+  const records = (world.hubs[0]?.machine as Hub | undefined)?.registry.status().limits.records.used ?? Number.NaN;
   const stored = world.hubs.reduce((sum, { storage }) => sum + storage.load().records.size, 0);
   rows.push([turnover.removed, Math.round((heapUsed + arrayBuffers) / 2 ** 20), records, stored]);
   console.error(rows.at(-1)?.join(" | "));

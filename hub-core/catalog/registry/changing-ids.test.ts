@@ -6,7 +6,7 @@ import { federation } from "./requests/requests.test-helper.ts";
 
 vi.mock("./limits.ts", async (original) => ({
   ...(await original<object>()),
-  ...{ MANY_UNCONFIRMED: 10, MAX_UNCONFIRMED: 200, MAX_CONFIRMED: 10 },
+  ...{ MANY_UNCONFIRMED: 10, MAX_UNCONFIRMED: 200, MAX_CONFIRMED: 3 },
 }));
 
 const WEEK = 7 * 86_400_000;
@@ -59,15 +59,16 @@ test.each(["failed", "left"] as const)(
     for (const hub of EAST) world.kill(hub, "kept", how);
     world.run(30_000);
     expect(remove("r1", "removed")).toBe(true);
+    deploy(["r1-l1"], 1);
     const day = (number: number): number[] => {
       add("r1-l1", `web-${number}`);
       restart(WEST);
       deploy(["r1-l1"], 4);
-      remove("r1-l1", `web-${number}`);
+      remove("g", `web-${number}`);
       return sizes();
     };
-    const [, second, , , fifth] = [1, 2, 3, 4, 5].map(day);
-    expect(fifth).toEqual(second);
+    const [, , third, , fifth] = [1, 2, 3, 4, 5].map(day);
+    expect(fifth).toEqual(third);
     world.leap(WEEK);
     deploy(["r1-l1"], 2);
     for (const hub of EAST) world.start(hub);

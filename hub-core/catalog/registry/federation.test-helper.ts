@@ -36,7 +36,7 @@ export interface WorldOptions {
   readonly registry?: Partial<RegistryConfig>;
   readonly limits?: Partial<LimitsConfig>;
   readonly restMs?: number;
-  /** By default the hubs are nodes, which also store spares and past deletions. */
+  /** By default the hubs are nodes, which store spares and past deletions, and whose files name no other hub. */
   readonly onCloudflare?: boolean;
   readonly seed?: number;
   readonly records?: readonly RecordKind[];
@@ -272,7 +272,7 @@ export class World {
         ...testConfig(identity, this.#options.registry, this.#options.limits, this.#options.restMs),
         ...(this.#options.onCloudflare && { named: this.#options.hubs.map(({ hubId }) => hubId) }),
       },
-      configured: [],
+      configured: this.#options.onCloudflare ? this.#options.hubs : [],
       softwareVersion: "1.0.0",
       random: new Random((this.#options.seed ?? 1) + node.incarnation),
       metrics: node.metrics,

@@ -62,11 +62,8 @@ export class Upkeep {
     const { now } = ctx;
     if (this.nextDeadline() > now) return;
     this.#scannedAt = now;
-    const { store, catalog, log } = this.#o;
-    log.forget(
-      store.expire(now, (rumor) => this.#isNeeded(rumor)),
-      ctx,
-    );
+    const { store, catalog } = this.#o;
+    this.#expire(ctx);
     const gapped = new Set(store.gapped());
     for (const [hubId, since] of this.#goneSince) {
       if (gapped.has(hubId) && now - since >= GAP_PATIENCE_MS) store.giveUpGaps(hubId);
@@ -78,6 +75,16 @@ export class Upkeep {
       if (!catalog.hub(hubId)) this.#goneSince.delete(hubId);
     }
     this.#plan(now);
+  }
+
+  /** A confirmed tombstone takes its id's withdrawals with it, because no hub holds the records that those replace. */
+  #expire(ctx: Context): void {
+    const { self, store, catalog, log } = this.#o;
+    for (const { origin, key, body } of store.expire(ctx.now, (rumor) => this.#isNeeded(rumor))) {
+      const isOver = body.kind === "tombstone" && !catalog.claims.winner(body.clusterId);
+      const withdrawn = isOver ? [...store.hubs()].filter((hub) => store.drop(hub, key, ctx.now)) : [];
+      if ([origin, ...withdrawn].includes(self.hubId)) log.forget([key], ctx);
+    }
   }
 
   /** Schedules the next scan for when a dead hub reaches an age threshold. */

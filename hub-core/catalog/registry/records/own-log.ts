@@ -13,7 +13,7 @@ import {
 } from "../../../base/wire/catalog.ts";
 import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import type { Priority, RecordKind } from "../../../base/wire/record-kind.ts";
-import { DECISIONS_SINCE, NEWEST_VERSION, RELEASED_VERSION } from "../../../base/wire/versions.ts";
+import { DECISIONS_SINCE, NEWEST_VERSION, OCCUPANCY_SINCE, RELEASED_VERSION } from "../../../base/wire/versions.ts";
 import { heldUntil } from "../conversion/records.ts";
 import { BRIEFLY_MS, MAX_LATENCIES, MAX_TESTS, maxTombstones, maxWithdrawals } from "../limits.ts";
 import { contentOf, type Kinds } from "./kinds.ts";
@@ -278,7 +278,8 @@ function limitedKindOf({ body, expiresAt }: Rumor, now: Millis): RecordBody["kin
 function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Uint8Array<ArrayBuffer> } {
   const { body } = rumor;
   const { storage, since } = rulesOf(body);
-  const oldest = Math.max(SECOND_VERSION, since);
+  // Nearly every cluster and tombstone has this field, and each version that is tried costs two encodings.
+  const oldest = "usedSince" in body && body.usedSince > 0 ? OCCUPANCY_SINCE : Math.max(SECOND_VERSION, since);
   const version = storage === "whole" ? versionFor(body, oldest, NEWEST_VERSION) : oldest;
   if (version > SECOND_VERSION) {
     const older = version > RELEASED_VERSION ? versionFor(body, SECOND_VERSION, RELEASED_VERSION) : version - 1;
@@ -303,6 +304,7 @@ export function spareForm(self: HubId, key: string, rumor: Rumor): ReturnType<ty
 
 /** Returns the oldest version that has all that a restart needs of version `newest`. The next check renews `checkViews`. */
 function versionFor(record: RecordBody, oldest: number, newest: number): number {
+  if (oldest === newest) return newest;
   const kinds = record.kind === "carried" ? [record.of] : [];
   const lasting = record.kind === "cluster" ? { ...record, checkViews: null } : record;
   const whole = encode(recordBody, lasting, newest);

@@ -162,7 +162,7 @@ test("REG-4: records beyond a gap apply immediately, but completeness is reporte
 });
 
 test("REG-4: a limited number of sequence numbers is tracked beyond a gap", () => {
-  const { store } = replica(10_000);
+  const { store } = replica();
   for (let seq = 2; seq < MAX_AHEAD + 100; seq++) store.apply(rumor("a", seq, cluster(`x${seq}`)), "p", NOW);
   store.apply(rumor("a", 1, cluster("x1")), "p", NOW);
   expect(store.vector().get("a")).toBe(MAX_AHEAD + 1);

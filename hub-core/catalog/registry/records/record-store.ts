@@ -315,25 +315,23 @@ export class RecordStore implements RumorStore {
     return true;
   }
 
-  /** Drops expired records unless `keep` returns true. Returns the keys dropped from this hub's own log. */
-  expire(now: Millis, keep: (rumor: Rumor) => boolean): string[] {
-    const own: string[] = [];
+  /** Drops expired records unless `keep` returns true. Returns the dropped ones. */
+  expire(now: Millis, keep: (rumor: Rumor) => boolean): Rumor[] {
+    const expired: Rumor[] = [];
     let next = Number.POSITIVE_INFINITY;
-    for (const [origin, log] of this.#logs) {
-      const expired: string[] = [];
+    for (const log of this.#logs.values()) {
       for (const rumor of log.rumors()) {
         if (rumor.expiresAt === null) continue;
         // The gap may hold the contribution that this one has replaced.
         const coversGap = rumor.seq > log.completeUpTo && isStateKey(rumor.key);
         if (rumor.expiresAt > now) next = Math.min(next, rumor.expiresAt);
-        else if (!coversGap && !keep(rumor)) expired.push(rumor.key);
+        else if (!coversGap && !keep(rumor)) expired.push(rumor);
         else next = Math.min(next, now + KEPT_RECHECK_MS);
       }
-      for (const key of expired) this.drop(origin, key, now);
-      if (origin === this.#o.self) own.push(...expired);
     }
+    for (const { origin, key } of expired) this.drop(origin, key, now);
     this.#nextExpiry = next;
-    return own;
+    return expired;
   }
 
   /** True if `dropVoid` has work to do. */
