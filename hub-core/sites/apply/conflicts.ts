@@ -123,7 +123,13 @@ export function excess(
   return refused(413, "declaration_too_large", detail, { limits: { used, max } });
 }
 
-export function shortage(wanted: Declaration, present: Declaration, catalog: CatalogView): Refusal | null {
+/** `slots` returns how many more clusters the namespace can have, even if other namespaces have filled the hubs. */
+export function shortage(
+  wanted: Declaration,
+  present: Declaration,
+  catalog: CatalogView,
+  slots: () => number,
+): Refusal | null {
   const ids = new Set(idsOf(wanted));
   const added = [...ids].filter((id) => !catalog.cluster(id)).length;
   const removed = idsOf(present).filter((id) => !ids.has(id) && catalog.cluster(id)).length;
@@ -133,7 +139,7 @@ export function shortage(wanted: Declaration, present: Declaration, catalog: Cat
     0,
   );
   const used = [...catalog.clusters()].length + added - removed;
-  if (used <= capacity) return null;
+  if (used <= capacity || added - removed <= slots()) return null;
   const detail = `The federation would have ${used} clusters, and its live hubs have room for ${capacity}. Raise limits.max_clusters, or add hubs. Nothing was changed.`;
   return refused(507, "capacity_exhausted", detail, { limits: { used, capacity } });
 }

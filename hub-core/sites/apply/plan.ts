@@ -317,7 +317,7 @@ function refusalOf(
     tooNew(wanted, catalog, hub.links) ??
     hostConflict(wanted, others, edges, visible) ??
     idConflict(wanted, others, catalog, visible) ??
-    (isRestored ? null : shortage(wanted, present, catalog));
+    (isRestored ? null : shortage(wanted, present, catalog, () => registry.declared.slotsFor(asked.namespace)));
   if (refusal) return refusal;
   for (const cluster of clustersOf(wanted)) {
     const mistake = registry.declared.mistakeIn(isRestored ? { ...cluster, region: undefined } : cluster, now);

@@ -4,7 +4,6 @@ import type { Context } from "../../../base/machine/outbox.ts";
 import type { ClusterId } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Assign } from "../owned/assignments.ts";
-import { adopterOf } from "../owned/capacity.ts";
 import type { Uses } from "../owned/parts.ts";
 
 type Receiver = Uses<"owned" | "assignments" | "draining">;
@@ -23,8 +22,10 @@ function take(record: ClusterRecord, purpose: Assign["purpose"], hub: Receiver, 
   const { self, owned, catalog, draining } = hub;
   if (owned.isOwner(record.clusterId)) return true;
   if (!catalog.claims.wouldWin({ ...record, incarnation: record.incarnation + 1 })) return false;
-  const hasSlot = purpose === "adoption" ? owned.slotFor(adopterOf(record)) : owned.hasRoom;
+  const applicant = { namespace: record.namespace, by: purpose === "adoption" ? "adoption" : "registration" } as const;
+  const hasSlot = purpose === "hand-back" ? owned.hasRoom : owned.slotFor(applicant);
   if (!hasSlot || draining() || owned.hasRivalOf(record)) return false;
+  if (purpose === "declaration" && !owned.has(record.clusterId)) owned.makeRoom(applicant, ctx);
   if (purpose === "declaration") owned.register(record, ctx, true);
   // A lean hub does not have the sender's record.
   else if (purpose === "hand-back" && isLean(catalog.hub(self.hubId))) owned.take(record, ctx, record.verified);

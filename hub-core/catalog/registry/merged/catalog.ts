@@ -223,12 +223,14 @@ export class Catalog implements CatalogView {
       case "summary":
         this.#summaries.set(origin, body);
         return this.#touched(body.updatedAt, now);
+      case "occupancy":
+        this.changes.room += 1;
+        return;
       case "carried":
       case "test":
       case "state":
       case "state-graves":
       case "regions":
-      case "occupancy":
       case "audit":
       case "compaction":
         return;

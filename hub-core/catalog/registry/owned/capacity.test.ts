@@ -142,3 +142,17 @@ test("REG-106: an orphan is adopted although another namespace has all slots", (
   world.run(20_000);
   expect(world.owners("g", ["shop"])).toEqual({ shop: "r1" });
 });
+
+test("REG-106: declared clusters get the reserve that was counted for their namespace", () => {
+  const { world, fill, counts } = fleet({ hubs: planet(1, 0), limits: { maxClusters: 20 } });
+  fill("r1", "big");
+  expect(["big", "shop"].map((namespace) => world.registry("g").declared.slotsFor(namespace))).toEqual([0, 8]);
+  const offer = { namespace: "shop", endpoints: [{ url: "http://shop" }], services: [{ name: "shop" }] };
+  const clusters = Array.from({ length: 8 }, (_, i) => ({ clusterId: `shop-${i}`, ...offer }));
+  for (const { registry } of world.nodes.values()) {
+    registry.declared.synced(world.now);
+    registry.declared.set([{ namespace: "shop", stamp: 1, clusters, headers: new Map() }], world.now);
+  }
+  world.run(4_000);
+  expect(counts()).toEqual([48]);
+});

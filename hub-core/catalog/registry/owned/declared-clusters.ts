@@ -19,9 +19,10 @@ import {
 } from "../../../base/types.ts";
 import { asCarried, type ClusterRecord, isGone, OFFER_CHARS } from "../../../base/wire/catalog.ts";
 import { stampAfter } from "../model/merge.ts";
+import type { Applicant } from "./capacity.ts";
 import { type ClusterPlace, placeOf } from "./cluster-place.ts";
 import type { Uses } from "./parts.ts";
-import { nearestFirst } from "./placement.ts";
+import { nearestFirst, nearestIn, slotAt, withBestSlot } from "./placement.ts";
 import { PlacementRound, placeKey } from "./placement-round.ts";
 import {
   type ClusterRegistration,
@@ -40,7 +41,7 @@ export interface DeclaredSet {
   readonly headers: ReadonlyMap<string, number>;
 }
 
-type Options = Uses<"owned" | "tombstones" | "assignments" | "outlines" | "draining" | "hasLogOf">;
+type Options = Uses<"owned" | "tombstones" | "assignments" | "outlines" | "draining" | "hasLogOf" | "occupancy">;
 
 interface Wanted {
   readonly cluster: ClusterRegistration;
@@ -52,6 +53,8 @@ interface Pass {
   readonly placement: PlacementRound;
   /** Has an entry for each lean hub that lacks a cluster, even if none can be offered now. */
   readonly offers: Map<HubId, ClusterRecord[]>;
+  /** The namespaces for which no hub has a slot. */
+  readonly withoutSlot: Set<string>;
   /** How many more clusters may be offered. */
   room: number;
   /** True if a missing cluster may be in a log that is still on its way. */
@@ -159,6 +162,17 @@ export class DeclaredClusters {
     return refused(409, "cluster_declared", detail, { cluster_id: id });
   }
 
+  /** Returns how many more clusters the namespace can have at the live hubs, with the slots of REG-106. */
+  slotsFor(namespace: string): number {
+    let all = 0;
+    for (const hub of this.#o.catalog.hubs()) {
+      let slots = 0;
+      while (slotAt(hub, this.#o.occupancy, { namespace, by: "registration" }, slots)) slots += 1;
+      all += slots;
+    }
+    return all;
+  }
+
   /** The clusters of the namespace that still have to be registered, updated or removed. */
   pending(namespace: string): ClusterId[] {
     return [...this.#open.keys()].filter(
@@ -216,7 +230,8 @@ export class DeclaredClusters {
       this.#received = new Set();
       return this.#startOver(now);
     }
-    if (this.#stamp === 0 || catalog.version === this.#seenVersion) return;
+    const mayHaveRoom = this.#open.size > 0 && catalog.changes.room !== this.#seenHubs;
+    if (this.#stamp === 0 || (catalog.version === this.#seenVersion && !mayHaveRoom)) return;
     const changed = this.#seenVersion === null ? null : catalog.changedSince(this.#seenVersion);
     let hasNews = catalog.changes.room !== this.#seenHubs;
     this.#seenVersion = catalog.version;
@@ -314,7 +329,8 @@ export class DeclaredClusters {
     }
     // Every pass meets the thousands of clusters that other hubs have yet to register, so those get no record.
     const place = present ?? this.#placeOfMissing(cluster);
-    const owner = isOwn ? self.hubId : placement.take(place);
+    const applicant = { namespace: cluster.namespace ?? DEFAULT_NAMESPACE, by: "registration" } as const;
+    const owner = isOwn ? self.hubId : (placement.take(place) ?? this.#spareOwner(place, applicant, pass, now));
     if (owner === undefined || (owner !== self.hubId && !this.#actsFor(owner))) return;
     const offered = owner === self.hubId ? null : (offers.get(owner) ?? []);
     if (offered) {
@@ -324,8 +340,23 @@ export class DeclaredClusters {
     }
     const record = present ?? this.recordFor(cluster, stamp, now, place);
     if (offered) return void offered.push({ ...record, homeHub: owner });
+    if (!owned.has(clusterId)) owned.makeRoom(applicant, ctx);
     owned.register(record, ctx, this.#open.size > CHANGES_AT_ONCE);
     ctx.log("info", "declared_cluster_registered", { cluster_id: clusterId });
+  }
+
+  /** Returns the nearest full hub that has a slot all the same (REG-106). */
+  #spareOwner({ region, coordinates }: ClusterPlace, applicant: Applicant, pass: Pass, now: Millis): HubId | undefined {
+    if (!pass.placement.hasOverflowed || pass.withoutSlot.has(applicant.namespace)) return undefined;
+    const { self, owned, occupancy, draining } = this.#o;
+    const hubs = withBestSlot(this.#owners(now), (hub) => {
+      const slot =
+        hub.hubId !== self.hubId ? slotAt(hub, occupancy, applicant) : draining() ? null : owned.slotFor(applicant);
+      // The placement has given the free slots to other clusters.
+      return slot === "free" ? null : slot;
+    });
+    if (hubs.length === 0) pass.withoutSlot.add(applicant.namespace);
+    return nearestIn(region, hubs, coordinates)?.hubId;
   }
 
   #actsFor(hubId: HubId): boolean {
@@ -365,7 +396,13 @@ export class DeclaredClusters {
     if (this.#placesVersion !== catalog.changes.presence) this.#places.clear();
     this.#placesVersion = catalog.changes.presence;
     const placement = new PlacementRound(this.#owners(now), this.#o.self.region, (hub) => this.#roomAt(hub));
-    return { placement, offers: new Map(), room: assignments.room, awaitsLogs: this.#awaitsLogs(now) };
+    return {
+      placement,
+      offers: new Map(),
+      withoutSlot: new Set(),
+      room: assignments.room,
+      awaitsLogs: this.#awaitsLogs(now),
+    };
   }
 
   /** A published count would not do. It includes clusters that are still missing here, or lacks some that have arrived. */

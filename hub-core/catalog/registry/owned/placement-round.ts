@@ -25,6 +25,11 @@ export class PlacementRound {
       this.#roomIn.set(region, (this.#roomIn.get(region) ?? 0) + (this.#room.get(hubId) ?? 0));
   }
 
+  /** True if `take` leaves out no hub any more, because a region has overflowed. */
+  get hasOverflowed(): boolean {
+    return this.#deferred === null;
+  }
+
   /** Returns the nearest hub with room, preferably in the cluster's region. It may leave out a hub outside `home`. */
   take(place: ClusterPlace): HubId | undefined {
     const room = this.#roomIn.get(place.region) ?? 0;
