@@ -181,3 +181,17 @@ test("a limited token can read federation-wide state but not change it", async (
     detail: expect.stringContaining("whole federation"),
   });
 });
+
+test("REG-105: a namespace that has filled the catalog gets 507, and another one still registers", async () => {
+  edge = await startEdge(undefined, undefined, "{ max_clusters: 2000 }");
+  const endpoints = Array.from({ length: 12 }, (_, i) => ({ url: `https://c.example/${i}/${"p".repeat(1_980)}` }));
+  const add = (id: string, namespace: string) =>
+    call("POST", "/api/clusters", { ...cluster(id, namespace), endpoints }, "operator");
+  let accepted = 0;
+  while ((await add(`c${accepted}`, "payments")).status === 201) accepted += 1;
+  const refusal = { status: 507, code: "capacity_exhausted", detail: expect.stringContaining("32.0 MiB of 32.0 MiB") };
+  expect(await add("one-more", "payments")).toMatchObject(refusal);
+  expect((await call("POST", "/api/clusters/c0/drain")).status).toBe(200);
+  expect((await call("DELETE", "/api/clusters/c0")).status).toBe(204);
+  expect([(await add("c0", "payments")).status, (await add("shop-1", "shop")).status]).toEqual([201, 201]);
+});

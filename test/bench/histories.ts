@@ -1,7 +1,8 @@
 /**
  * Judges the requests about clusters on workerd, while one region after another is cut off, paused or killed. It exits
  * with 1 if a history is wrong. test/histories/README.md explains the checker.
- *   npm run bench -- histories [--histories N] [--seed N] [--no-instances] [--quick] [--json]
+ *   npm run bench -- histories [--histories N] [--seed N] [--no-instances] [--full] [--quick] [--json]
+ * With `--full`, another namespace fills the catalog meanwhile. One more round follows, and then a backup and a restore.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -26,6 +27,7 @@ import {
 import { LocalPlanet, until } from "../planet/local-planet.ts";
 import { freePort } from "../ports.ts";
 import { Callers } from "./histories/callers.ts";
+import { backUpAndRestore, fill } from "./histories/full-catalog.ts";
 import { printReport, thisMachine } from "./table.ts";
 
 const { values } = parseArgs({
@@ -33,6 +35,7 @@ const { values } = parseArgs({
     histories: { type: "string", default: "2000" },
     seed: { type: "string", default: "1" },
     "no-instances": { type: "boolean", default: false },
+    full: { type: "boolean", default: false },
     quick: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
   },
@@ -60,13 +63,16 @@ const SKEW_MS = 20;
 const random = new Random(Number(values.seed));
 const application = createServer((_, response) => response.end());
 await once(application.listen(await freePort(), "127.0.0.1"), "listening");
+const origin = `http://127.0.0.1:${(application.address() as AddressInfo).port}`;
 const planet = await LocalPlanet.at(join(import.meta.dirname, "histories/regions.yaml"));
 try {
   await planet.start();
   const callers = await Callers.of(planet);
   const since = performance.now();
   const tallies: Tally[] = [];
-  while (tallies.reduce((sum, { histories }) => sum + histories, 0) < WANTED) {
+  let leastRounds = values.full ? Number.POSITIVE_INFINITY : 0;
+  const filling = values.full && fill(planet, origin).finally(() => (leastRounds = tallies.length + 2));
+  while (tallies.length < leastRounds || tallies.reduce((sum, { histories }) => sum + histories, 0) < WANTED) {
     const tally = await playRound(callers, tallies.length);
     tallies.push(tally);
     console.error(`round ${tallies.length}: ${describeTallies([tally])}`);
@@ -74,6 +80,11 @@ try {
     if (tally.histories === 0) throw new Error(`a round had no history: ${describeTallies([tally])}`);
   }
   report(tallies, performance.now() - since);
+  if (filling) {
+    const { ids, refusal } = await filling;
+    console.error(`${ids.length} ordinary records were accepted. ${refusal}`);
+    console.error(`A backup has restored all ${await backUpAndRestore(planet, ids)} clusters.`);
+  }
 } finally {
   await planet.remove();
   application.close().closeAllConnections();
@@ -84,7 +95,7 @@ async function playRound(callers: Callers, round: number): Promise<Tally> {
   const workload = new Workload(random, {
     ids: IDS_PER_ROUND,
     prefix: `round-${round + 1}`,
-    origin: `http://127.0.0.1:${(application.address() as AddressInfo).port}`,
+    origin,
     regions,
     instances: !values["no-instances"],
     now: Date.now(),

@@ -54,7 +54,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   traffic: "what counting adds to a request to a site",
 };
 
-const SWITCHES = ["--quick", "--json", "--keep", "--list", "--no-instances"];
+const SWITCHES = ["--quick", "--json", "--keep", "--list", "--no-instances", "--full"];
 
 /** Separates the names of benchmarks from their options. Every option except the switches takes a value. */
 export function splitArguments(all: readonly string[]): { names: string[]; options: string[] } {

@@ -1,7 +1,8 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { HubConfig } from "../../base/config/hub-config.ts";
 import { encodeFrames } from "../../base/wire/frame.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import type { RecordStore } from "../../catalog/registry/records/record-store.ts";
 import type { Link } from "../../protocols/links/link.ts";
 import type { Crash, HubOptions } from "../contract.ts";
 import type { Hub } from "../hub.ts";
@@ -200,4 +201,21 @@ test("HUB-14: a global hub is degraded for five minutes after another global hub
     details: expect.stringContaining("--hub-tier regional --parent-hub first"),
   });
   expect(healthOf(hub, world.now + 300_000).checks.membership_protocol.status).toBe("healthy");
+});
+
+test("REG-6: a hub whose store is full says that it lacks records, and so do its local hubs", () => {
+  const world = settled();
+  const { catalogQuota } = (world.hubs.get("r-west") as Hub).registry.storeFor(null) as RecordStore;
+  const full = vi.spyOn(catalogQuota, "hasRoom").mockReturnValue(false);
+  const cluster = { clusterId: "a", endpoints: [{ url: "http://a" }], services: [{ name: "web" }] };
+  world.ask("g", "register", { kind: "cluster-register", cluster, assigned: true });
+  const lacking = (): string[] => {
+    world.run(2 * SETTLED_MS);
+    const lacks = (hub: Hub) => healthOf(hub, world.now).checks.gossip_protocol.details.includes("lacks records");
+    return [...world.hubs].flatMap(([id, hub]) => (lacks(hub) ? id : []));
+  };
+  expect(lacking()).toEqual(["r-west", "l-west-1"]);
+  full.mockRestore();
+  expect(lacking()).toEqual([]);
+  expect(world.hubs.get("l-west-1")?.registry.catalog.cluster("a")).toBeDefined();
 });

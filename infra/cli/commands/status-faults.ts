@@ -85,7 +85,7 @@ const REMEDIES = {
 export function nearlyFull(statuses: readonly Pick<HubStatus, "limits">[]): NearlyFull[] {
   return Object.entries(REMEDIES).flatMap(([limit, remedy]) => {
     const [fullest] = statuses
-      .flatMap(({ limits }) => limits[limit] ?? [])
+      .flatMap(({ limits }) => limits?.[limit] ?? [])
       .sort((a, b) => b.used / b.max - a.used / a.max);
     return fullest && fullest.used / fullest.max >= NEARLY_FULL ? [{ limit, ...fullest, remedy }] : [];
   });

@@ -230,3 +230,12 @@ test.each([
   expect((await edge.run("status")).error).toBeNull();
   expect(process.exitCode).toBe(exitCode);
 });
+
+test("status warns from 80 % of a limit at which registrations are refused", async () => {
+  const limits = { catalog_space: { used: 26 * 2 ** 20, max: 32 * 2 ** 20 }, cluster_slots: { used: 79, max: 100 } };
+  edge.says = ({ url }) =>
+    IS_LIST.test(url) ? NOTHING_LISTED : [200, url === "/api/registry/status" ? REGISTRY : { consensus: {}, limits }];
+  const { out } = await edge.run("status");
+  expect(out).toContain("catalog_space: 81 % used (26.0 of 32.0 MiB). Remove clusters");
+  expect(out).not.toContain("cluster_slots");
+});

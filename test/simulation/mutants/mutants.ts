@@ -197,6 +197,14 @@ export const MUTANTS: readonly Mutant[] = [
     withinSeeds: 2,
   },
   {
+    name: "forgets the removal of a cluster that an absent hub holds",
+    file: "hub-core/catalog/registry/records/confirmations.ts",
+    find: "return until > 0 && usedSince <= until;",
+    replace: "return until > 0 && usedSince === 0;",
+    scenario: ["--turnover"],
+    withinSeeds: 3,
+  },
+  {
     name: "numbers its records from the beginning after a restart",
     file: "hub-core/catalog/registry/records/own-log.ts",
     find: "this.#seq = Math.max(0, options.seqCeiling - 1);",
