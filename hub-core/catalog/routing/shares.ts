@@ -85,8 +85,8 @@ export interface Shares {
 
 /** Strategies that spill traffic. `nearest` ignores load, and `least_loaded` already ranks by it. */
 const SPILLING: ReadonlySet<Strategy> = new Set(["best", "weighted"]);
-/** Spilled clients look for room among this many of the nearest clusters. */
-const FARTHEST = 256;
+/** Spilled clients first look for room among this many of the nearest clusters. Those also take what fits nowhere. */
+const NEARBY = 256;
 /** The loss of one of more equals than this adds little to each of the others, so a failover ignores their room. */
 const FEW_EQUALS = 8;
 /** Initial traffic share of a recovered cluster. It grows linearly to 1. */
@@ -172,9 +172,11 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
   ranking.shares = shares;
   if (spilling.size > 0) shares.room = fill(table, shares, peersOf(table, levels), null);
   if (spilling.size === 0 || shares.room.rest === 0) return shares;
-  const far = peersOf(table, furtherLevels(inputs, isSticky, FARTHEST, at));
+  const far = peersOf(table, furtherLevels(inputs, isSticky, NEARBY, at));
   const all = far.flatMap(({ rows }) => rows);
   shares.room = fill(table, shares, far, null);
+  if (shares.room.rest > 0 && all.length >= NEARBY && all.length < table.size)
+    shares.room = fill(table, shares, peersOf(table, furtherLevels(inputs, isSticky, table.size, at)), null);
   shares.overflow = poolOf(table, table.share, all, at);
   // If all clusters are ramping up, sending their clients around the world would spare none of them.
   const isAllRamping = all.every((row) => rampAt(table, row, at) < 1);

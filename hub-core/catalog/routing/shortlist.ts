@@ -38,7 +38,8 @@ export function shortlistOf(
   for (let row = nextWithin(scan, fixed, 0, threshold); row < table.size; ) {
     const score = (scan.terms[slotOf[row] as number] as number) + (fixed[row] as number);
     found.push({ row, score });
-    insertSorted(least, score, size);
+    // A list of all rows needs no threshold, and sorting it this way would take quadratic time.
+    if (size < table.size) insertSorted(least, score, size);
     if (least.length === size) threshold = tieCutoff(least[size - 1] as number, strategy);
     row = nextWithin(scan, fixed, row + 1, threshold);
   }

@@ -112,3 +112,10 @@ test("ROUTE-62: an answer reports the cluster that spilled the client, and why",
   expect(spilled({ ...demand(0.5), record: { rampUntil: 10_000 } })).toEqual({ from: "near", because: "returning" });
   expect(spilled(demand(0.5))).toBeUndefined();
 });
+
+test("ROUTE-33: spilled clients find room beyond hundreds of full clusters", () => {
+  const full = Array.from({ length: 300 }, (_, i) => [`near-${i}`, { ...demand(1.84), at: HERE }]);
+  const far = { at: { latitude: 10, longitude: 60 }, service: { capacity: 100_000 } };
+  const shares = routeShares(routerTo({ ...Object.fromEntries(full), far }), plainQuestion("api", HERE), 0);
+  expect(shares.find(({ to }) => to === "far")?.part).toBeCloseTo(0.5);
+});
