@@ -155,3 +155,10 @@ test.each([
     expect(traffic.alarms).toBe(Number(second < seconds));
   }
 });
+
+test("INC-3: clusters that have left with a failed request do not keep new ones from raising an alarm", () => {
+  const traffic = new Traffic();
+  for (let i = 0; i < MAX_SERIES; i++) traffic.report(1, 1, `gone-${i}`);
+  for (let i = 0; i < 3; i++) traffic.report(4, 4);
+  expect([traffic.rates.size, traffic.alarms]).toEqual([MAX_SERIES, 1]);
+});

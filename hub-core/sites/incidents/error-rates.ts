@@ -75,7 +75,7 @@ const RELIEF = { chance: 0.001, leastSuccesses: 5, afterMs: 30_000 };
 const IDLE = { afterMs: IDLE_MS, leastServed: 10 };
 /** Edges learn of a recovery late, and report their last failures later still. */
 const MUTE_MS: DurationMs = 10_000;
-/** At the limit, a series without recent errors makes room. */
+/** At the limit, a series without recent errors makes room, or else the oldest one without an alarm. */
 export const MAX_SERIES = 2_048;
 const NO_REQUESTS: Run = { since: 0, requests: 0, failed: 0 };
 
@@ -234,6 +234,8 @@ export class ErrorRates {
 
   #evict(): boolean {
     for (const [key, { score, alarm }] of this.#series) if (score === 0 && !alarm) return this.#series.delete(key);
+    // The score of a cluster that has left never falls again.
+    for (const [key, { alarm }] of this.#series) if (!alarm) return this.#series.delete(key);
     return false;
   }
 }

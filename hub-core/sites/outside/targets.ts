@@ -1,5 +1,6 @@
 /** Decides which URLs are checked from outside, and by which hubs. */
 
+import { inTurns } from "../../base/in-turns.ts";
 import type { HubView } from "../../base/machine/catalog-view.ts";
 import { bySeniority, byTier } from "../../catalog/view/seniority.ts";
 import type { Declaration } from "../declaration/declaration.ts";
@@ -55,9 +56,4 @@ function endpointsOf({ sites, services }: Declaration): Omit<Target, "namespace"
       return { url: origin, service, certificateOf: sentHost(host_header, url, host ?? null).servername ?? hostname };
     });
   });
-}
-
-function inTurns<T>(lists: readonly (readonly T[])[]): T[] {
-  const ranked = lists.flatMap((list) => list.map((item, rank) => ({ item, rank })));
-  return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
 }

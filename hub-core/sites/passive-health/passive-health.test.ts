@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { hash32 } from "../../base/random.ts";
+import { clusterView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { Judge } from "./judge.test-helper.ts";
 
 function site(everyMs: number, patienceMs = 12_000) {
@@ -55,4 +56,25 @@ test("PASSIVE-6: an ejection ends after 30 minutes without a trial", () => {
   expect(judge.health.sick).toMatchObject([{ isEjected: true }]);
   play(20, { b: "served" });
   expect(judge.health.sick).toEqual([]);
+});
+
+test("a failing endpoint is ejected although more endpoints have visitors than a hub can watch", () => {
+  const catalog = new MemoryCatalog();
+  const ids = Array.from({ length: 700 }, (_, i) => `c${i}`);
+  const url = "https://web.example";
+  for (const id of ids)
+    catalog.putCluster(clusterView(id, { service: { name: "web" }, record: { endpoints: [{ url, weight: 1 }] } }));
+  const judge = new Judge(catalog);
+  for (let id = 1; id <= 15; id++) {
+    const request = { id, at: id * 1_000, visitor: id, page: id, kind: 1, isDocument: true, isRepeat: false, ms: 5 };
+    const sample = { ...request, namespace: "default", service: "web", endpoint: hash32(url) };
+    for (let from = 0; from < ids.length; from += 100)
+      judge.report(
+        ids
+          .slice(from, from + 100)
+          .map((cluster) => ({ ...sample, cluster, result: cluster === "c0" ? "failed" : "served" })),
+        request.at,
+      );
+  }
+  expect(judge.health.sick).toMatchObject([{ clusterId: "c0", isEjected: true }]);
 });

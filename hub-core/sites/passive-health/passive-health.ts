@@ -1,7 +1,7 @@
 /** Judges endpoints by the samples that reach this hub, and merges its verdicts with those of the other hubs. */
 
-import { BoundedMap } from "../../base/bounded-map.ts";
 import { usableEndpoints } from "../../base/checks/endpoints.ts";
+import { inTurns } from "../../base/in-turns.ts";
 import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
@@ -64,12 +64,12 @@ const REMEMBER_MS: DurationMs = 1_800_000;
 /** Further failures renew a verdict, because its hub may restart or get no samples, and would then end it. */
 const RENEW_MS: DurationMs = IDLE_MS / 3;
 const REVIEW_EVERY_MS: DurationMs = 1_000;
-/** The endpoint that has had no sample for the longest time makes room. */
 const MAX_WATCHED = 512;
 
 export class PassiveHealth {
   readonly #o: PassiveHealthOptions;
-  readonly #watched = new BoundedMap<string, Watched>(MAX_WATCHED);
+  /** The endpoint that has had no sample for the longest time comes first. */
+  readonly #watched = new Map<string, Watched>();
   /** Suspicions are neither stored nor gossiped. */
   readonly #suspects = new Map<string, Caution>();
   readonly #published = new Map<HubId, readonly Verdict[]>();
@@ -137,6 +137,27 @@ export class PassiveHealth {
         if (watched && (touched.has(watched) || watched.doubtedSince !== null)) this.#judge(watched, endpoints, now);
       }
     }
+    if (this.#watched.size > MAX_WATCHED) this.#evict(now);
+  }
+
+  /**
+   * A verdict needs the samples of several seconds, in which healthy endpoints can displace all others. Half of the room
+   * therefore belongs to the endpoints with the most failures, and then to their peers.
+   */
+  #evict(now: Millis): void {
+    const all = Array.from(this.#watched, ([key, { name, history, writes }]) => {
+      const recent = [history, writes].flatMap((each) => (each.hasBad ? each.recent(now) : []));
+      const failures = recent.filter(({ isBad }) => isBad).length + Number(this.#isSick(key));
+      return { key, service: `${name.namespace} ${name.service}`, failures };
+    });
+    const worstFirst = Map.groupBy(
+      all.toSorted((a, b) => b.failures - a.failures),
+      ({ service }) => service,
+    );
+    const troubled = [...worstFirst.values()].filter(([worst]) => worst?.failures);
+    const spared = new Set(inTurns(troubled).slice(0, MAX_WATCHED / 2));
+    const evicted = all.filter((each) => !spared.has(each)).slice(0, all.length - MAX_WATCHED);
+    for (const { key } of evicted) this.#watched.delete(key);
   }
 
   /** Runs in every step, and sets no timer. */
@@ -366,7 +387,8 @@ export class PassiveHealth {
       writes: new History(),
       doubtedSince: null,
     };
-    this.#watched.renew(key, watched);
+    this.#watched.delete(key);
+    this.#watched.set(key, watched);
     return watched;
   }
 }
