@@ -217,11 +217,11 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
   regions: { sample: { regions: ["a"] }, bytes: { 1: "09", 2: "0900", 11: "28010161" } },
   occupancy: {
     sample: {
-      shares: [{ namespace: "a", clusters: 1, expired: 2, bytes: 3, removals: 4 }],
-      adopted: 5,
+      shares: [{ namespace: "a", clusters: 1, adopted: 6, expired: 2, bytes: 3, removals: 4 }],
+      adoptedBytes: 5,
       lacksRecords: true,
     },
-    bytes: { 1: "09", 2: "0900", 15: "2a010161010203040501" },
+    bytes: { 1: "09", 2: "0900", 15: "2a01016101060203040501" },
   },
   incident: {
     sample: {

@@ -534,7 +534,7 @@ const stateGraves = coreKind({
   recovery: "ignore",
   fields: {
     graves: list(uint, MAX_TOMBSTONES_PUBLISHED),
-    /** Hash of the ids of all hubs that the origin knows, except those that have left. */
+    /** Hash of the ids of all hubs that the origin knows, except those that have failed or left. */
     census: uint,
     /** The fingerprints that a lean hub was asked about and cannot confirm (LEAN-7). */
     echoed: since(LEAN_SINCE, list(uint, MAX_TOMBSTONES_PUBLISHED), []),
@@ -587,13 +587,15 @@ const occupancyRecord = coreKind({
   reach: "everywhere",
   recovery: "withdraw",
   fields: {
-    /** The largest namespaces, and under the empty name the sum of the others. `removals` are the unconfirmed ones. */
+    /**
+     * The largest namespaces, and under the empty name the sum of the others. Clusters whose home hub is gone count as
+     * `adopted` instead of `clusters`. `removals` are the unconfirmed ones.
+     */
     shares: list(
-      struct({ namespace: id, clusters: uint, expired: uint, bytes: uint, removals: uint }),
+      struct({ namespace: id, clusters: uint, adopted: uint, expired: uint, bytes: uint, removals: uint }),
       MAX_NAMED_SHARES + 1,
     ),
-    /** The clusters whose home hub is gone. They are not among the `clusters` of any share. */
-    adopted: uint,
+    adoptedBytes: uint,
     /** True while the origin's store is too full for records that it was sent. */
     lacksRecords: bool,
   },

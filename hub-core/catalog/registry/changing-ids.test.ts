@@ -47,7 +47,8 @@ function fleet(options: Partial<WorldOptions> = {}) {
     world.run(90_000);
     return running().flatMap(({ registry, stored }) => [registry.status().limits.records.used, stored.size]);
   };
-  return { world, ask, add, decide, remove, deploy, catalogs, restart, sizes };
+  const waiting = (): number => world.registry("g").status().limits.unconfirmed_removals.used;
+  return { world, waiting, ask, add, decide, remove, deploy, catalogs, restart, sizes };
 }
 
 test.each(["failed", "left"] as const)(
@@ -163,4 +164,64 @@ test("REG-102: at the limit only that namespace's registrations are refused, and
   world.kill("r1-l1");
   world.run(2_000);
   expect(world.registry("g").catalog.hub("r1-l1")?.state).toBe("failed");
+});
+
+test.each([0, 30_000])(
+  "REG-102: a hub that registers an id before it has synced does not make it new (removed after %i ms)",
+  (ms) => {
+    const { world, add, decide, remove, deploy, catalogs } = fleet({ hubs: planet(3, 0) });
+    add("r1", "a");
+    world.run(1_000);
+    world.cut(["r3"]);
+    world.run(30_000);
+    decide("r3", "cluster-drain", "a");
+    deploy(["r1", "r2"], 3);
+    for (const hub of ["r2", "r3"]) world.kill(hub);
+    world.start("r2");
+    add("r2", "a");
+    if (ms > 0) world.run(ms);
+    expect(remove("r2", "a")).toBe(true);
+    deploy(["r1"], 4);
+    world.heal(["r3"]);
+    world.start("r3");
+    world.run(60_000);
+    expect(catalogs()).toEqual([""]);
+  },
+);
+
+test("REG-102: neither a new disk nor a restart keeps more tombstones waiting", () => {
+  const { world, add, remove, deploy, waiting } = fleet();
+  for (const hub of EAST) world.kill(hub);
+  world.run(30_000);
+  deploy(["r1"], 2);
+  world.run(60_000);
+  const before = waiting();
+  add("r1", "a");
+  world.kill("r1-l1", "lost");
+  world.start("r1-l1");
+  world.run(60_000);
+  remove("r1", "a");
+  world.run(60_000);
+  expect(waiting()).toBe(before);
+  world.kill("r1-l1");
+  for (const hub of EAST) world.start(hub);
+  world.run(20_000);
+  world.start("r1-l1");
+  world.run(120_000);
+  expect(waiting()).toBe(0);
+});
+
+test("REG-102: a removed hub's last contact counts while another hub is failed, however many tombstones wait", () => {
+  const { world, ask, add, remove, deploy, waiting } = fleet({ hubs: planet(3, 0), limits: { maxClusters: 500 } });
+  world.kill("r3");
+  world.run(30_000);
+  deploy(["r1"], 3);
+  const ids = Array.from({ length: MAX_UNCONFIRMED / 2 }, (_, i) => `c${i}`);
+  for (const id of ids) add("r1", id);
+  world.kill("r2");
+  world.run(30_000);
+  ask("g", { kind: "hub-remove", hubId: "r2" });
+  for (const id of ids) remove("r1", id);
+  world.run(120_000);
+  expect(waiting()).toBeGreaterThan(ids.length);
 });

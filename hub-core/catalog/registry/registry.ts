@@ -137,9 +137,13 @@ export class Registry {
     this.regions = new RememberedRegions(shared);
     this.audits = new AuditRecords(store, log);
     this.pastDeletions = isNode(config) ? new StoredDeletions(self.hubId, options.storedRecords) : null;
-    this.absences = new Absences(self.hubId, options.storedRecords);
+    const run = { self: self.hubId, hasRunBefore: options.seqCeiling > 0 };
+    this.absences = new Absences(
+      { ...run, goneSince: (hub) => catalog.directory.goneSince(hub) },
+      options.storedRecords,
+    );
     this.confirmations = new Confirmations({
-      self: self.hubId,
+      ...run,
       absences: this.absences,
       census: () => this.census(),
       holders: () => [this.#tombstones, options.states.tombstones],

@@ -140,11 +140,13 @@ export class ClusterIndex {
     const duties = new Map<HubId, Duty>();
     const lacksDecisions = this.unabsorbed(clusterId) !== undefined;
     // Decisions only ever pass to a higher incarnation. Two hubs could otherwise each yield to the other's outdated record.
+    // The winner must also take over an earlier `usedSince`, or its removal could be forgotten too soon.
     const isAbove = (other: Published): boolean =>
       best.body.kind === "cluster" &&
       (other.body.kind === "decision"
         ? other.body.incarnation >= best.body.incarnation
-        : byIncarnation(other, best) > 0);
+        : byIncarnation(other, best) > 0 ||
+          (other.body.kind === "cluster" && other.body.usedSince < best.body.usedSince));
     if (lacksDecisions || beaten.some(isAbove)) duties.set(best.origin, "absorb");
     for (const other of beaten) {
       const { body } = other;

@@ -92,6 +92,13 @@ export class HubDirectory {
     return Math.max(0, ...reports.map(({ state, since }) => (state === "left" ? since : 0)));
   }
 
+  /** Returns the time of the latest report about the hub if that says that it is gone, and otherwise Infinity. */
+  goneSince(id: HubId): Millis {
+    const latest = [...(this.#known.get(id)?.reports ?? [])].sort(latestFirst)[0]?.[1];
+    const isCurrent = latest !== undefined && latest.incarnation >= this.incarnationOf(id);
+    return isCurrent && isGone(latest.state) ? latest.since : Number.POSITIVE_INFINITY;
+  }
+
   /** Returns the highest incarnation of the hub that any view or report names. */
   incarnationOf(id: HubId): number {
     const known = this.#known.get(id);

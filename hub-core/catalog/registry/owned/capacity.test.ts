@@ -112,16 +112,23 @@ test("REG-106: one namespace gets exactly the hubs' slots, and others keep their
   expect(counts()).toEqual([50]);
 });
 
-test("REG-106: expired instances give up their slots, unless they are drained or never deregistered", () => {
+test("REG-106: expired instances give up their slots, unless an operator has decided otherwise", () => {
   const limits = { maxClusters: 4 };
   const { world, ask, add, fill } = fleet({ hubs: planet(1, 0), limits, registry: { deregisterAfterMs: 3_600_000 } });
   world.outcome = () => ({ kind: "timeout" });
   add("r1", "never", { ttlMs: 5_000, deregisterAfterMs: 0 });
   add("r1", "drained", { ttlMs: 5_000 });
   ask("r1", { kind: "cluster-drain", clusterId: "drained" });
-  expect(fill("r1", "default", { ttlMs: 5_000 })).toBe(6);
+  add("r1", "planned", { ttlMs: 5_000 });
+  ask("r1", {
+    kind: "cluster-maintenance",
+    clusterId: "planned",
+    startsAt: world.now + 60_000,
+    endsAt: world.now + 90_000,
+  });
+  expect(fill("r1", "default", { ttlMs: 5_000 })).toBe(5);
   world.run(10_000);
-  expect(fill("g", "default")).toBe(6);
+  expect(fill("g", "default")).toBe(5);
   expect(Object.values(world.owners("g", ["never", "drained", "default-r1-0"]))).toEqual(["r1", "r1", undefined]);
 });
 
@@ -155,4 +162,45 @@ test("REG-106: declared clusters get the reserve that was counted for their name
   }
   world.run(4_000);
   expect(counts()).toEqual([48]);
+});
+
+test("REG-105: the clusters of a region that is down can be replaced elsewhere", () => {
+  const { world, ask, add } = fleet();
+  const numbers = [...Array(26).keys()];
+  for (const i of numbers) for (const hub of ["r1-l1", "r2-l1"]) add(hub, `${hub}-${i}`, LARGE);
+  world.run(5_000);
+  for (const hub of ["r2", "r2-l1"]) world.kill(hub);
+  world.run(60_000);
+  for (const i of numbers) ask("r1", { kind: "cluster-remove", clusterId: `r2-l1-${i}`, withoutOwner: true });
+  world.run(5_000);
+  expect(numbers.map((i) => add("r1-l1", `new-${i}`, LARGE).ok)).not.toContain(false);
+});
+
+test("REG-105: expired instances give up their space to their own namespace", () => {
+  const { world, fill, counts } = fleet({ registry: { deregisterAfterMs: 3_600_000 } });
+  world.outcome = () => ({ kind: "timeout" });
+  const accepted = fill("r1-l1", "big", { ...LARGE, ttlMs: 5_000 });
+  world.run(10_000);
+  expect([fill("r1-l1", "new", { ...LARGE, namespace: "big" }), ...counts()]).toEqual([accepted, accepted]);
+});
+
+test("REG-105: a small namespace can register after two others have each filled one side of a partition", () => {
+  const { world, add, fill } = fleet();
+  world.cut(["r2", "r2-l1"]);
+  world.run(30_000);
+  fill("r1-l1", "a", LARGE);
+  fill("r2-l1", "b", LARGE);
+  world.heal(["r2", "r2-l1"]);
+  world.run(20_000);
+  expect(["a", "small"].map((namespace) => add("r1", "x", { namespace }).ok)).toEqual([false, true]);
+});
+
+test("REG-106: the orphans of one namespace leave a slot for another's", () => {
+  const { world, add } = fleet({ hubs: planet(2, 2), limits: { maxClusters: 8 } });
+  for (const hub of ["r2", "r2-l1"]) for (let i = 0; i < 8; i++) add(hub, `${hub}-${i}`, { namespace: "big" });
+  add("r2-l2", "shop", { namespace: "shop" });
+  world.run(2_000);
+  for (const hub of ["r2", "r2-l1", "r2-l2", "r1-l1", "r1-l2"]) world.kill(hub);
+  world.run(60_000);
+  expect(world.registry("g").catalog.cluster("shop")?.vouched).toBe(true);
 });

@@ -1,6 +1,6 @@
 /**
- * Decides whether the catalog has space for a registration (REG-105), and whether a hub has a slot for it (REG-106). Only
- * registrations are ever refused, so that everything about an accepted cluster reaches every hub.
+ * Decides whether the catalog has space for a registration (REG-105), and whether a hub has a slot for it (REG-106).
+ * Refusing early keeps the stores from filling up, so that everything about an accepted cluster reaches every hub.
  */
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import { adviceOn } from "../../../base/machine/tombstones.ts";
@@ -12,6 +12,9 @@ import type { Uses } from "./parts.ts";
 
 type Counts = Uses<"occupancy" | "configured" | "confirmer">;
 type Limit = { readonly used: number; readonly max: number };
+
+/** A namespace is small while it has at most this fraction of what all reserves have left. */
+const SMALL_SHARE = 1 / 256;
 
 /** A restore may fill the reserves, because its namespaces arrive in another order than they once did. */
 export interface Applicant {
@@ -30,7 +33,7 @@ function reserveOf(limit: number): number {
 }
 
 /**
- * A namespace may grow while it has less than four times of what is still free, counting the reserve. So all can grow
+ * A namespace may grow while it has less than four times what is still free, counting the reserve. So all can grow
  * below the limit, one alone stops exactly there, and each leaves some room for the smaller ones.
  */
 function mayGrow(own: number, all: number, limit: number): boolean {
@@ -51,11 +54,12 @@ export function spareSlot(
   promised = 0,
 ): Slot | null {
   const [own, all] = [amountsIn(occupancy, namespace), amountsIn(occupancy)];
-  if (all.clusters + occupancy.adopted > mostOwned(capacity)) return null;
+  const most = mostOwned(capacity);
+  if (all.clusters + all.adopted > most || (by === "adoption" && all.adopted + promised >= most / 2)) return null;
   // The clusters of a region that is down must not keep deployments out of the other regions.
-  const more = promised + (by === "adoption" ? occupancy.adopted : 0);
+  const more = promised + (by === "adoption" ? own.adopted : 0);
   const fitsWithout = (evicted: number): boolean =>
-    all.clusters + occupancy.adopted - evicted < mostOwned(capacity) &&
+    all.clusters + all.adopted - evicted < most &&
     mayGrow(by === "restore" ? 0 : own.clusters + more, all.clusters + more - evicted, capacity);
   // A restored instance may have expired only because its agent has not found the hub yet.
   if (by !== "restore" && (own.expired > promised || (all.expired > promised && fitsWithout(all.expired))))
@@ -91,41 +95,41 @@ function spaceLimit({ catalog, configured, occupancy }: Counts): number {
     (sum, all) => sum + all.filter((hub) => stateOf(hub) !== "failed").length / all.length,
     0,
   );
-  const beyond = occupancy.total(
-    undefined,
-    [...catalog.hubs()].filter(({ state }) => state === "failed"),
-  ).bytes;
+  const { bytes, adoptedBytes } = occupancy.ofFailed();
+  const least = LEAST_CATALOG_BYTES - Math.max(0, bytes - adoptedBytes);
   const share = Math.floor((PARTITIONED_CATALOG_BYTES * reached) / regions.length);
-  return Math.min(CATALOG_BYTES, Math.max(LEAST_CATALOG_BYTES, beyond + share));
+  return Math.min(CATALOG_BYTES, Math.max(least, share + adoptedBytes));
+}
+
+/** Returns 507 if the namespace may not use another id, because too many of its removals are unconfirmed. */
+export function tooManyRemovals({ occupancy, confirmer }: Counts, namespace: string): Refusal | null {
+  const [used, max] = [occupancy.total().removals, MAX_UNCONFIRMED];
+  if (used < max || mayGrow(occupancy.total(namespace).removals, used - occupancy.excess("removals", max), max))
+    return null;
+  const detail = `${used} removals are unconfirmed, and the limit is ${max}. ${adviceOn(confirmer.awaited())}`;
+  return refused(507, "capacity_exhausted", detail, { limits: { unconfirmed_removals: { used, max } } });
 }
 
 /** Returns 507 if the namespace may not take `growth` more bytes. */
 export function noSpace(counts: Counts, { namespace, by }: Applicant, growth: number): Refusal | null {
+  if (growth <= 0) return null;
   const { occupancy } = counts;
-  const all = occupancy.total();
-  if (growth <= 0 || (all.bytes + growth <= LEAST_CATALOG_BYTES && all.removals < MAX_UNCONFIRMED)) return null;
+  const [all, max] = [occupancy.total(), spaceLimit(counts)];
+  if (all.bytes + growth <= max) return null;
   const own = occupancy.total(namespace);
-  if (!mayGrow(own.removals, all.removals - occupancy.excess("removals", MAX_UNCONFIRMED), MAX_UNCONFIRMED)) {
-    const detail = `${all.removals} removals are unconfirmed, and the limit is ${MAX_UNCONFIRMED}. ${adviceOn(counts.confirmer.awaited())}`;
-    return exhausted(counts, detail, { unconfirmed_removals: { used: all.removals, max: MAX_UNCONFIRMED } });
-  }
-  const max = spaceLimit(counts);
-  // A namespace that has passed the limit, as in a partition, must not have used up the reserve by that.
+  // In a partition, large namespaces can pass the limit. That must not use up the reserve of the small ones.
   const counted = all.bytes - occupancy.excess("bytes", max);
-  const isWithinAll = all.bytes + growth <= PARTITIONED_CATALOG_BYTES * (1 + RESERVE);
-  if (isWithinAll && (by === "restore" || mayGrow(own.bytes + growth - 1, counted + growth - 1, max))) return null;
+  const left = PARTITIONED_CATALOG_BYTES * (1 + RESERVE) - all.bytes - growth;
+  const isSmall = own.bytes <= left * SMALL_SHARE;
+  if (left >= 0 && (by === "restore" || isSmall || mayGrow(own.bytes + growth - 1, counted + growth - 1, max)))
+    return null;
   const use = `The catalog is full: its clusters take ${inMiB(all.bytes)} of ${inMiB(max)}, and those of the namespace ${namespace} take ${inMiB(own.bytes)}.`;
   const lowered =
     max < CATALOG_BYTES
       ? ` The limit is ${inMiB(CATALOG_BYTES)} again once the failed hubs are back, or were removed with "mpreg hubs remove".`
       : "";
   const detail = `${use} Remove clusters, or shorten their metadata and endpoints.${lowered}`;
-  return exhausted(counts, detail, { catalog_space: { used: all.bytes, max } });
-}
-
-function exhausted({ metrics }: Counts, detail: string, limits: Record<string, Limit>): Refusal {
-  metrics.count("registry_registrations_refused_total", 1, { code: "capacity_exhausted" });
-  return refused(507, "capacity_exhausted", detail, { limits });
+  return refused(507, "capacity_exhausted", detail, { limits: { catalog_space: { used: all.bytes, max } } });
 }
 
 function inMiB(bytes: number): string {

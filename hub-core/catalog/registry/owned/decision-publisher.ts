@@ -8,6 +8,7 @@ import type { Decisions } from "../../../base/wire/decisions.ts";
 import { isEndOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { type Published, predatesDecisions, withDecisions } from "../conversion/records.ts";
 import { maxWithdrawals } from "../limits.ts";
+import { ends } from "../merged/cluster-index.ts";
 import { formAt } from "../merged/store-view.ts";
 import type { Uses } from "./parts.ts";
 
@@ -118,9 +119,18 @@ export class DecisionPublisher {
   }
 
   #withdraw(id: ClusterId, ctx: Context): void {
-    const { catalog, log, owned } = this.#o;
+    const { self, catalog, log, owned, tombstones } = this.#o;
+    const [own, best] = [owned.record(id), catalog.claims.winner(id)?.body];
+    // The remover did not know how old the id is, and could forget the removal while an absent hub holds this record.
+    if (
+      own &&
+      best?.kind === "tombstone" &&
+      own.usedSince < best.usedSince &&
+      ends(best, { origin: self.hubId, body: own })
+    )
+      return tombstones.repeat(best, ctx);
     owned.drop(id, ctx.now);
-    log.withdraw(recordKeys.cluster(id), ctx, startOfLifetime(catalog.claims.winner(id)?.body.incarnation ?? 0));
+    log.withdraw(recordKeys.cluster(id), ctx, startOfLifetime(best?.incarnation ?? 0));
   }
 }
 

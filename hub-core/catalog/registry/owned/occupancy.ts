@@ -2,10 +2,11 @@
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { Beat } from "../../../base/time/beat.ts";
-import { type ClusterId, DEFAULT_NAMESPACE, type DurationMs, type HubId, type Millis } from "../../../base/types.ts";
+import { DEFAULT_NAMESPACE, type DurationMs, type HubId, type Millis } from "../../../base/types.ts";
 import {
   CLUSTER_DEFAULTS,
   type ClusterRecord,
+  isGone,
   MAX_NAMED_SHARES,
   type OccupancyRecord,
   type Rumor,
@@ -18,7 +19,7 @@ import { withoutLoad } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
 
 type Options = Uses<"store" | "log" | "seqCeiling">;
-export type Amounts = Record<"clusters" | "expired" | "bytes" | "removals", number>;
+export type Amounts = Record<"clusters" | "adopted" | "expired" | "bytes" | "removals", number>;
 
 /** The amounts of one record, or of all records with this namespace and home hub. */
 interface Counted extends Amounts {
@@ -26,8 +27,8 @@ interface Counted extends Amounts {
   readonly homeHub: HubId;
 }
 
-const NOTHING: Readonly<Amounts> = { clusters: 0, expired: 0, bytes: 0, removals: 0 };
-const UNUSED: OccupancyRecord = { kind: "occupancy", shares: [], adopted: 0, lacksRecords: false };
+const NOTHING: Readonly<Amounts> = { clusters: 0, adopted: 0, expired: 0, bytes: 0, removals: 0 };
+const UNUSED: OccupancyRecord = { kind: "occupancy", shares: [], adoptedBytes: 0, lacksRecords: false };
 /** All hubs together may have accepted this many bytes that they have not published. */
 const UNPUBLISHED_BYTES = CATALOG_BYTES / 16;
 /** Every hub gets each record, so smaller changes wait longer in a larger federation. */
@@ -63,7 +64,7 @@ export class Occupancy {
       const definition = `${body.registeredAt} ${body.declaredIn}`;
       const bytes = before?.definition === definition ? before.bytes : spaceOf(body);
       const expired = Number(hasExpired(body, this.#o.config.registry.deregisterAfterMs));
-      after = { namespace, homeHub, definition, clusters: 1, expired, bytes, removals: 0 };
+      after = { namespace, homeHub, definition, ...NOTHING, clusters: 1, expired, bytes };
       if (expired) this.#expired.set(key, body);
     } else if (body?.kind === "tombstone" && rumor?.expiresAt === null) {
       const namespace = body.removal?.namespace ?? DEFAULT_NAMESPACE;
@@ -94,19 +95,15 @@ export class Occupancy {
     if (this.#own?.lacksRecords === lacksRecords && this.#seenPresence === catalog.changes.presence) return this.#own;
     this.#seenPresence = catalog.changes.presence;
     const shares = new Map<string, Amounts & { readonly namespace: string }>();
-    let adopted = 0;
+    let adoptedBytes = 0;
     for (const { namespace, homeHub, ...amounts } of this.#sums.values()) {
       const share = shares.get(namespace) ?? { namespace, ...NOTHING };
       shares.set(namespace, share);
-      const home = catalog.hub(homeHub);
-      if (!catalog.directory.isGone(homeHub)) add(share, amounts);
-      else {
-        adopted += amounts.clusters;
-        // The last counts of a failed hub still include these bytes.
-        if (home?.state !== "failed" || !this.of(home)) share.bytes += amounts.bytes;
-      }
+      const isAdopted = catalog.directory.isGone(homeHub);
+      add(share, isAdopted ? { ...NOTHING, adopted: amounts.clusters, bytes: amounts.bytes } : amounts);
+      if (isAdopted) adoptedBytes += amounts.bytes;
     }
-    this.#own = { kind: "occupancy", shares: [...shares.values()], adopted, lacksRecords };
+    this.#own = { kind: "occupancy", shares: [...shares.values()], adoptedBytes, lacksRecords };
     return this.#own;
   }
 
@@ -118,32 +115,41 @@ export class Occupancy {
     return body?.kind === "occupancy" && (record?.protocol ?? 0) >= OCCUPANCY_SINCE ? body : undefined;
   }
 
-  /** Adds up the counts of these hubs, for one namespace or for all. */
-  total(namespace?: string, hubs: Iterable<HubView> = this.#o.catalog.hubs()): Amounts {
-    const total = { ...NOTHING };
-    for (const hub of hubs) if (hub.state !== "left") add(total, amountsIn(this.of(hub) ?? UNUSED, namespace));
-    return total;
+  /** The counts of the hubs that run. The clusters of the others count once they are adopted. */
+  #ofPresent(): OccupancyRecord[] {
+    return [...this.#o.catalog.hubs()].flatMap((hub) => (!isGone(hub.state) && this.of(hub)) || []);
+  }
+
+  /** Adds up the hubs' counts, for one namespace or for all. */
+  total(namespace?: string): Amounts {
+    return this.#ofPresent().reduce((total, counts) => add(total, amountsIn(counts, namespace)), { ...NOTHING });
+  }
+
+  /** Returns the bytes that the failed hubs had at last, and how many the others have adopted. */
+  ofFailed(): { readonly bytes: number; readonly adoptedBytes: number } {
+    const failed = [...this.#o.catalog.hubs()].filter(({ state }) => state === "failed");
+    return {
+      bytes: failed.reduce((sum, hub) => sum + amountsIn(this.of(hub) ?? UNUSED).bytes, 0),
+      adoptedBytes: this.#ofPresent().reduce((sum, { adoptedBytes }) => sum + adoptedBytes, 0),
+    };
   }
 
   /** Returns by how much the largest namespace exceeds the limit. */
   excess(of: keyof Amounts, limit: number): number {
     const sums = new Map<string, number>();
-    for (const hub of this.#o.catalog.hubs())
-      for (const share of (hub.state !== "left" && this.of(hub)?.shares) || [])
+    for (const { shares } of this.#ofPresent())
+      for (const share of shares)
         if (share.namespace !== "") sums.set(share.namespace, (sums.get(share.namespace) ?? 0) + share[of]);
     return [...sums.values()].reduce((most, sum) => Math.max(most, sum - limit), 0);
   }
 
-  /** Returns the instance that has been expired for the longest time, preferably one of this namespace. */
-  firstExpired(namespace: string): ClusterId | undefined {
-    let foreign: ClusterId | undefined;
+  /** Yields this hub's expired instances, of one namespace or of all, in the order of their expiry. */
+  *expired(namespace?: string): IterableIterator<ClusterRecord> {
     for (const record of this.#expired.values()) {
       // An adopted instance may be sending its heartbeats to the other side of a partition.
-      if (this.#o.catalog.directory.isGone(record.homeHub)) continue;
-      if (record.namespace === namespace) return record.clusterId;
-      foreign ??= record.clusterId;
+      if (record.namespace === (namespace ?? record.namespace) && !this.#o.catalog.directory.isGone(record.homeHub))
+        yield record;
     }
-    return foreign;
   }
 
   /** Publishes the counts again, because a hub that is too old for them may have forwarded the last ones. */
@@ -164,8 +170,8 @@ export class Occupancy {
     if (own === this.#reviewed && now < this.#dueAt) return;
     this.#reviewed = own;
     const { config, catalog, log } = this.#o;
-    const { clusters, bytes } = amountsIn(own);
-    const isFull = clusters + own.adopted >= config.limits.maxClusters;
+    const { clusters, adopted, bytes } = amountsIn(own);
+    const isFull = clusters + adopted >= config.limits.maxClusters;
     const body = reduced(own, isFull);
     const last = this.#published;
     if (JSON.stringify(body) !== JSON.stringify(last)) {
@@ -205,7 +211,8 @@ export function spaceOf(record: ClusterRecord): number {
 /** True for a silent instance, which would register again if it were alive (REG-106). An operator's decision protects it. */
 function hasExpired(record: ClusterRecord, deregisterAfterMs: DurationMs): boolean {
   if ((record.deregisterAfterMs ?? deregisterAfterMs) === 0 || record.declaredIn > 0) return false;
-  if ((record.decisions?.drain.isOn ?? record.draining) || record.state === "maintenance") return false;
+  if ((record.decisions?.drain.isOn ?? record.draining) || (record.maintenance?.endsAt ?? 0) > record.updatedAt)
+    return false;
   return record.cause === "heartbeat" || (record.agent === "awaited" && record.downMs > 0);
 }
 
@@ -222,6 +229,7 @@ function reduced(occupancy: OccupancyRecord, isFull: boolean): OccupancyRecord {
 
 function add<Sum extends Amounts>(sum: Sum, amounts: Readonly<Amounts>, sign: 1 | -1 = 1): Sum {
   sum.clusters += sign * amounts.clusters;
+  sum.adopted += sign * amounts.adopted;
   sum.expired += sign * amounts.expired;
   sum.bytes += sign * amounts.bytes;
   sum.removals += sign * amounts.removals;

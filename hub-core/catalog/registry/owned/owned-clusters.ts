@@ -14,6 +14,7 @@ import { MAX_OPINIONS_ASKED } from "../limits.ts";
 import { decisionsIn } from "../model/merge.ts";
 import { type Applicant, adopterOf, mostOwned, type Slot, spareSlot } from "./capacity.ts";
 import { Guests } from "./guests.ts";
+import { spaceOf } from "./occupancy.ts";
 import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
 import { type Announcement, carries, isLoaded, OwnedCluster, type Surroundings, withoutLoad } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
@@ -78,8 +79,23 @@ export class OwnedClusters {
   /** Deregisters an expired instance if the applicant needs its slot. Call once `slotFor` has found one. */
   makeRoom(applicant: Applicant, ctx: Context): void {
     if (this.slotFor(applicant) !== "expired") return;
-    const record = this.record(this.#o.occupancy.firstExpired(applicant.namespace) ?? "");
+    const [own] = this.#o.occupancy.expired(applicant.namespace);
+    const [record] = own ? [own] : this.#o.occupancy.expired();
     if (record) this.#deregister(record, ctx);
+  }
+
+  /** Deregisters other expired instances of the cluster's namespace, if that frees this many bytes. */
+  makeSpace({ clusterId, namespace }: ClusterRecord, bytes: number, ctx: Context): boolean {
+    const victims: ClusterRecord[] = [];
+    let freed = 0;
+    for (const record of this.#o.occupancy.expired(namespace)) {
+      if (freed >= bytes) break;
+      if (record.clusterId === clusterId) continue;
+      victims.push(record);
+      freed += spaceOf(record);
+    }
+    if (freed >= bytes) for (const record of victims) this.#deregister(record, ctx);
+    return freed >= bytes;
   }
 
   has(id: ClusterId): boolean {

@@ -32,7 +32,8 @@ export function slotAt(hub: HubView, occupancy: Occupancy, applicant: Applicant,
   const counts = state === "alive" && record && !record.draining && occupancy.of(hub);
   if (!counts) return null;
   // The counts are published later than the hub's record, and what they lack may belong to the applicant.
-  const uncounted = Math.max(0, record.clusters - counts.adopted - amountsIn(counts).clusters);
+  const { clusters, adopted } = amountsIn(counts);
+  const uncounted = Math.max(0, record.clusters - clusters - adopted);
   return spareSlot(counts, record.capacity, applicant, claimed + uncounted);
 }
 

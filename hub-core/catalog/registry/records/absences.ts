@@ -3,19 +3,30 @@
  * otherwise make the tombstones of another generation of clusters wait.
  */
 import type { Context, Outbox, StoredRecord } from "../../../base/machine/outbox.ts";
-import type { HubId, Millis } from "../../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../../base/types.ts";
 import { DecodeError } from "../../../base/wire/codec.ts";
 import { MAX_ORIGINS } from "../limits.ts";
 import { ABSENCE_PREFIX, readStored, spareForm } from "./own-log.ts";
 
+interface Options {
+  readonly self: HubId;
+  readonly hasRunBefore: boolean;
+  /** Returns since when the hub is gone according to the latest report about it, or Infinity. */
+  goneSince(hub: HubId): Millis;
+}
+
+/** Reports are dated by other hubs' clocks. */
+const SKEW_MS: DurationMs = 30_000;
+
 export class Absences {
-  readonly #self: HubId;
+  readonly #o: Options;
+  readonly #met = new Set<HubId>();
   readonly #since = new Map<HubId, Millis>();
   /** The latest `usedSince` of any record, which is in the future if its writer's clock was ahead. */
   #latest: Millis = 0;
 
-  constructor(self: HubId, stored: ReadonlyMap<string, StoredRecord>) {
-    this.#self = self;
+  constructor(options: Options, stored: ReadonlyMap<string, StoredRecord>) {
+    this.#o = options;
     for (const [row, { newest }] of stored) {
       const rumor = row.startsWith(ABSENCE_PREFIX) && newest && readStored(newest, []);
       if (rumor && !(rumor instanceof DecodeError) && rumor.body.kind === "hub-state")
@@ -30,25 +41,35 @@ export class Absences {
 
   /** Call before anything is sent to a hub that may have been absent. */
   met(hub: HubId, out: Outbox): void {
+    if (this.#met.size < MAX_ORIGINS) this.#met.add(hub);
+    this.#forget(hub, out);
+  }
+
+  #forget(hub: HubId, out: Outbox): void {
     if (this.#since.delete(hub)) out.persist({ table: "record", key: ABSENCE_PREFIX + hub, bytes: null });
   }
 
   /** This hub has sent these hubs no record with a later `usedSince`. */
   lastContact(absent: readonly HubId[], ctx: Context): Millis {
-    return Math.max(...absent.map((hub) => this.#since.get(hub) ?? this.#note(hub, ctx)));
+    return Math.max(...absent.map((hub) => this.#note(hub, ctx)));
   }
 
   #note(hubId: HubId, ctx: Context): Millis {
-    const since = Math.max(Math.ceil(ctx.now), this.#latest);
+    const { self, hasRunBefore, goneSince } = this.#o;
+    const known = this.#since.get(hubId);
+    // A hub that joins during an outage has sent nothing, unless it did so with an earlier disk.
+    const isStranger = !hasRunBefore && !this.#met.has(hubId) && this.#met.size < MAX_ORIGINS;
+    const reported = isStranger ? goneSince(hubId) + SKEW_MS : Number.POSITIVE_INFINITY;
+    const since = Math.min(reported, known ?? Math.max(Math.ceil(ctx.now), this.#latest));
     // A link can outlast the verdict that its peer has failed.
-    if (ctx.connected(hubId)) return since;
+    if (since === known || ctx.connected(hubId)) return since;
     const [oldest] = this.#since.keys();
-    if (oldest !== undefined && this.#since.size >= MAX_ORIGINS) this.met(oldest, ctx);
+    if (oldest !== undefined && this.#since.size >= MAX_ORIGINS) this.#forget(oldest, ctx);
     this.#since.set(hubId, since);
     const key = ABSENCE_PREFIX + hubId;
     const body = { kind: "hub-state", hubId, incarnation: 0, state: "failed", since } as const;
-    const rumor = { origin: this.#self, seq: 1, key, priority: "bulk", expiresAt: null, body } as const;
-    ctx.persist({ table: "record", key, ...spareForm(this.#self, key, rumor) });
+    const rumor = { origin: self, seq: 1, key, priority: "bulk", expiresAt: null, body } as const;
+    ctx.persist({ table: "record", key, ...spareForm(self, key, rumor) });
     return since;
   }
 }

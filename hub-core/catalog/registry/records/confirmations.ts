@@ -22,6 +22,7 @@ type LastContact = ReportRecord["lastContact"];
 
 export interface ConfirmationsOptions {
   readonly self: HubId;
+  readonly hasRunBefore?: boolean;
   readonly absences: Pick<Absences, "lastContact">;
   /** Returns the state of every hub that is known to have existed. */
   census(): ReadonlyMap<HubId, MemberState>;
@@ -55,6 +56,8 @@ export class Confirmations implements Confirmer {
   /** The latest contact that any of them had with an absent hub. */
   #lastContact: LastContact = { failed: 0, left: 0 };
   #busyUntil: Millis = 0;
+  /** Until the first report after a restart, peers may hold an outdated one. */
+  #isKnown: boolean;
   /** The lean hubs of this region, in the last round. */
   #lean: readonly HubId[] = [];
   #roundAt: Millis = Number.POSITIVE_INFINITY;
@@ -62,6 +65,7 @@ export class Confirmations implements Confirmer {
 
   constructor(options: ConfirmationsOptions) {
     this.#o = options;
+    this.#isKnown = !options.hasRunBefore;
   }
 
   changed(now: Millis): void {
@@ -83,7 +87,7 @@ export class Confirmations implements Confirmer {
       this.#reports.set(origin, { fingerprints: setOf(graves), echoed: setOf(echoed), census, lastContact });
       if (graves.length === MAX_TOMBSTONES_PUBLISHED) this.#busyUntil = now + ROUND_MS;
       // Eventual keys ask between the rounds too.
-      this.#lastContact = latestOf([this.#lastContact, lastContact]);
+      if (census === this.#asked?.census) this.#lastContact = latestOf([this.#lastContact, lastContact]);
     } else this.#reports.delete(origin);
     if (origin !== this.#o.self) this.censusChanged(now);
   }
@@ -99,10 +103,13 @@ export class Confirmations implements Confirmer {
     });
   }
 
-  /** True if an absent hub may hold what was deleted. One that has left may be gone for good, so it yields to a crowd. */
+  /**
+   * True if an absent hub may hold what was deleted. Hubs that have left may be gone for good, so they are ignored when
+   * space is short. That is safe only without failed hubs, to which they may have passed their records.
+   */
   #mustWait({ usedSince = 0 }: Deletion, isCrowded: boolean): boolean {
     const { failed, left } = this.#lastContact;
-    const until = Math.max(failed, isCrowded ? 0 : left);
+    const until = isCrowded && failed === 0 ? 0 : Math.max(failed, left);
     return until > 0 && usedSince <= until;
   }
 
@@ -148,7 +155,12 @@ export class Confirmations implements Confirmer {
     const contactWith = (absent: readonly HubId[]): Millis =>
       absent.length === 0 ? 0 : isTimed ? absences.lastContact(absent, ctx) : Number.POSITIVE_INFINITY;
     const own = { failed: contactWith(failed), left: contactWith(left) };
-    this.#lastContact = latestOf([own, ...others.map(({ lastContact }) => lastContact)]);
+    // A report about other hubs confirms nothing, and its times may be those of an outage that has ended.
+    const census = hashOf(hubs);
+    this.#lastContact = latestOf([
+      own,
+      ...others.filter((other) => other.census === census).map(({ lastContact }) => lastContact),
+    ]);
     const listed = new Set<number>();
     let isForced = false;
     for (const { isCrowded, all } of settled) {
@@ -163,8 +175,9 @@ export class Confirmations implements Confirmer {
     const graves = firstOf(listed);
     const echoed = this.#lean.includes(self) && Number.isFinite(own.failed) ? toEcho(others, graves) : [];
     const lastContact = isTimed ? own : { failed: 0, left: 0 };
-    const report = { kind: "state-graves", graves, census: hashOf(hubs), echoed, lastContact } as const;
-    if (!isSame(this.#reports.get(self), report)) this.#o.publish(report, ctx);
+    const report = { kind: "state-graves", graves, census, echoed, lastContact } as const;
+    if (!this.#isKnown || !isSame(this.#reports.get(self), report)) this.#o.publish(report, ctx);
+    this.#isKnown = true;
   }
 
   /** Only its origin asks about a cluster's tombstone. The hubs would otherwise keep each other listing one that must wait. */

@@ -6,7 +6,7 @@ import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { formAt } from "../merged/store-view.ts";
 import { type Stamp, stampAfter } from "../model/merge.ts";
-import { type Applicant, noSpace } from "../owned/capacity.ts";
+import { type Applicant, noSpace, tooManyRemovals } from "../owned/capacity.ts";
 import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
 import { definitionOf } from "../owned/declared-clusters.ts";
 import { spaceOf } from "../owned/occupancy.ts";
@@ -58,8 +58,13 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   if (oversize) return oversize;
   // This hub may lack the metadata of a registration that is only repeated.
   const replaced = former?.namespace !== namespace ? undefined : former.registeredAt === own ? record : former;
-  const full = noSpace(hub, applicant, spaceOf(record) - (replaced ? spaceOf(replaced) : 0));
-  if (full) return full;
+  const growth = spaceOf(record) - (replaced ? spaceOf(replaced) : 0);
+  const backlog = former ? null : tooManyRemovals(hub, namespace);
+  const full = backlog ?? noSpace(hub, applicant, growth);
+  if (full && (backlog || !owned.makeSpace(record, growth, ctx))) {
+    metrics.count("registry_registrations_refused_total", 1, { code: full.problem.code });
+    return full;
+  }
   if (!owned.has(clusterId)) owned.makeRoom(applicant, ctx);
   // A hub that is away may hold the registration that a reconnection continues, even if no other hub does.
   owned.register(
