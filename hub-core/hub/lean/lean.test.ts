@@ -581,3 +581,16 @@ test("REG-24: a hub's new number of clusters makes no other hub review all hubs"
   expect(catalog.hub("east")?.record?.clusters).toBe(1);
   expect([catalog.changes.hubs, catalog.changes.presence]).toEqual(before);
 });
+
+test("LEAN-5: a window finds the spare capacity of services whose clusters do not fit into one message", () => {
+  const { world, api, register } = planet();
+  register("w4", "near", { services: ["web", "mail"].map((name) => ({ name, capacity: 1_000 })) });
+  answerOf(api.ask("w4", { kind: "cluster-heartbeat", clusterId: "near", load: 0.5 }));
+  const endpoints = Array.from({ length: 11 }, (_, i) => ({ url: `https://far.example/${i}${"x".repeat(2_000)}` }));
+  for (let i = 0; i < 30; i++)
+    answerOf(register("east", `a${i}`, { endpoints, services: [{ name: "web", capacity: 1 }] }));
+  for (const name of ["web", "mail"]) register("east", name, { services: [{ name, capacity: 1_000 }] });
+  world.run(3_000);
+  const window = { kind: "cluster-maintenance", clusterId: "near", startsAt: 0, endsAt: world.now + 1e6 } as const;
+  expect(api.ask("w4", window)).toMatchObject({ value: { state: "maintenance" } });
+});

@@ -1,4 +1,6 @@
 /** Selects the claims that a full hub lends to a lean hub of its region, which has none from other regions. */
+
+import { inTurns } from "../../../base/in-turns.ts";
 import type { ClusterId, HubId } from "../../../base/types.ts";
 import { recordKeys } from "../../../base/wire/catalog.ts";
 import type { MessageOf } from "../../../base/wire/messages.ts";
@@ -35,10 +37,32 @@ export function claimsAbroad(
   return lent;
 }
 
-/** Returns the cluster, followed by the others that offer one of its services. */
+/**
+ * Returns the cluster, followed by the others that offer one of its services. A message holds only a few hundred, so
+ * those that decide a request come first. Each service and each kind of cluster in it takes a turn, with the cluster
+ * that has the most spare capacity.
+ */
 export function withSameServices(catalog: Catalog, id: ClusterId): Set<ClusterId> {
-  const ids = new Set([id]);
-  for (const { name } of catalog.cluster(id)?.record.services ?? [])
-    for (const { record } of catalog.clustersOffering(name)) ids.add(record.clusterId);
-  return ids;
+  const services = (catalog.cluster(id)?.record.services ?? []).map(({ name }) => {
+    const offers = [...catalog.clustersOffering(name)].flatMap(({ record, vouched }) =>
+      record.services
+        .filter((service) => service.name === name)
+        .map(({ version, healthy, capacity, load }) => ({
+          id: record.clusterId,
+          kind: [
+            record.namespace,
+            record.state,
+            record.draining,
+            !record.maintenance,
+            vouched,
+            healthy,
+            version,
+          ].join(),
+          spare: capacity === null ? Number.MAX_VALUE : capacity * (1 - Math.max(load, record.load)),
+        })),
+    );
+    offers.sort((a, b) => b.spare - a.spare);
+    return inTurns([...Map.groupBy(offers, ({ kind }) => kind).values()]);
+  });
+  return new Set([id, ...inTurns(services).map((offer) => offer.id)]);
 }
