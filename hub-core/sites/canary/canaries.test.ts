@@ -9,6 +9,7 @@ import { Applier, answerOf, cluster, declaration, service } from "../apply/sites
 import type { Canary } from "../canary/answers.ts";
 import { TrafficOutbox } from "../traffic/batches.ts";
 import { noFigures } from "../traffic/figures.ts";
+import { CANARY_SLOTS } from "./records.ts";
 
 const TWO: readonly WorldHub[] = [
   { id: "east", region: "east", tier: "global", parent: null },
@@ -395,4 +396,25 @@ test("a start is audited, may be repeated, and is refused without a comparison, 
   expect(answerOf(lab.api.ask("west", { kind: "canary-list" }, stranger)).canaries).toEqual([]);
   const audited = answerOf(lab.api.ask("west", { kind: "audit-list", action: "canary" }));
   expect(JSON.stringify(audited)).toMatch(/"canary\.start".*"default\/web"/);
+});
+
+test("a cleared canary does not return with a hub that was away while all slots were reused", () => {
+  const lab = new Lab();
+  const names = Array.from({ length: CANARY_SLOTS }, (_, i) => `s${i}`);
+  for (const version of ["1", "2"]) {
+    const services = names.map((name) => ({ name, version }));
+    const many = { clusterId: `many-${version}`, endpoints: [{ url: "https://many.example" }], services };
+    answerOf(lab.api.ask("west", { kind: "cluster-register", cluster: many, assigned: true }));
+  }
+  answerOf(lab.start());
+  lab.world.kill("east");
+  for (const service of ["web", ...names]) {
+    const name = { ...WEB, service, id: service };
+    if (service !== "web") answerOf(lab.api.ask("west", { kind: "canary-start", version: "2", ...name, ...PLAN }, ADA));
+    answerOf(lab.api.ask("west", { kind: "canary-stop", ...name }, ADA));
+    answerOf(lab.api.ask("west", { kind: "canary-clear", ...name }, ADA));
+  }
+  for (const { id } of TWO) lab.world.restart(id);
+  lab.world.run(5_000);
+  expect([lab.status("east"), lab.status("west")]).toEqual([undefined, undefined]);
 });

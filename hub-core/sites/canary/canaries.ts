@@ -312,7 +312,10 @@ export class Canaries {
     const own = [...this.#entries.values()].flatMap(({ copies }) => copies.get(this.#o.self) ?? []);
     const used = new Set(own.map(({ slot }) => slot));
     for (let slot = 0; slot < CANARY_SLOTS; slot++) if (!used.has(slot)) return slot;
-    return own.filter(({ run }) => run.state === "cleared").sort((a, b) => a.run.changedAt - b.run.changedAt)[0]?.slot;
+    const cleared = own.filter(({ run }) => run.state === "cleared").sort((a, b) => a.run.changedAt - b.run.changedAt);
+    const isClearedEverywhere = ({ run }: CanaryRecord): boolean =>
+      [...(this.#entries.get(splitKey(run))?.copies.values() ?? [])].every((copy) => copy.run.state === "cleared");
+    return (cleared.find(isClearedEverywhere) ?? cleared[0])?.slot;
   }
 
   #entryFor(run: Run): Entry {
