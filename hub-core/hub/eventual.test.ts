@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Reply } from "../base/problem.ts";
+import { MAX_IDEMPOTENCY_KEYS } from "../catalog/registry/limits.ts";
 import type { EventualValue } from "../protocols/state/index.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
@@ -80,4 +81,16 @@ test("STATE-20: a removed key leaves nothing behind at any hub, once all have he
   expect(hub("g").eventual.status(world.now).removed_keys).toBe(1);
   world.run(120_000);
   expect(PLANET.map(({ id }) => hub(id).eventual.status(world.now).removed_keys)).toEqual(PLANET.map(() => 0));
+});
+
+test("STATE-24: a retry is not counted again after a burst of writes has evicted its outcome", () => {
+  count("g", "first", "k");
+  const asked = Array.from({ length: MAX_IDEMPOTENCY_KEYS }, (_, i) => ({
+    id: `${i}`,
+    request: { kind: "state-eventual-delete", key: "none", idempotencyKey: `${i}` } as const,
+  }));
+  world.tell("g", { kind: "requests", asked });
+  const retry = count("g", "retry", "k");
+  expect(everywhere("hits")).toEqual(PLANET.map(() => 1));
+  expect(retry).toMatchObject({ problem: { status: 409, code: "already_applied" } });
 });

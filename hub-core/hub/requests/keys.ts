@@ -155,7 +155,8 @@ function eventualWrite(action: string): Rules<Hub, RequestOf<"state-eventual-put
     audit: ({ key }) => ({ action, target: key }),
     access: "at-edge",
     answer: ({ decisions, eventual, registry }, request, ctx) =>
-      decisions.exclusion() ?? registry.once(request, () => eventual.request(request, ctx), ctx),
+      decisions.exclusion() ??
+      registry.idempotentWrites.strictlyOnce(request, () => eventual.request(request, ctx), ctx),
   };
 }
 

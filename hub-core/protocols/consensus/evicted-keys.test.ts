@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
+import { EvictedKeys, KEYS_PER_TABLE, MAX_TABLES, RETRY_WINDOW_MS } from "../../base/evicted-keys.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { HubId } from "../../base/types.ts";
 import { briefly } from "../state/strong/operations.test-helper.ts";
 import { GROUP } from "./consensus.test-helper.ts";
-import { EvictedKeys, KEYS_PER_TABLE, MAX_TABLES, RETRY_WINDOW_MS } from "./evicted-keys.ts";
 import { settledGroup } from "./group.test-helper.ts";
 import { MAX_IDEMPOTENCY_KEYS } from "./limits.ts";
 import type { Stage } from "./stage.test-helper.ts";

@@ -1,12 +1,13 @@
 /**
  * Stores the first result for each Idempotency-Key, so that a retry gets the same reply from every hub of the group.
  */
+
+import { EvictedKeys } from "../../base/evicted-keys.ts";
 import { type Reply, refused } from "../../base/problem.ts";
 import type { Millis } from "../../base/types.ts";
 import type { Reader, Writer } from "../../base/wire/bytes.ts";
 import { list, struct, text, uint } from "../../base/wire/codec.ts";
 import type { Command } from "../../base/wire/log.ts";
-import { EvictedKeys } from "./evicted-keys.ts";
 import { IDEMPOTENCY_TTL_MS, MAX_IDEMPOTENCY_BYTES, MAX_IDEMPOTENCY_KEYS } from "./limits.ts";
 import { REPLY_BYTES } from "./sessions.ts";
 

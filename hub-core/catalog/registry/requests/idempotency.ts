@@ -2,6 +2,8 @@
  * Stores the outcomes of writes by idempotency key. A retry gets the same answer and is not applied again, even after a
  * crash.
  */
+
+import { EvictedKeys } from "../../../base/evicted-keys.ts";
 import type { Context, Outbox, StoredOutcome } from "../../../base/machine/outbox.ts";
 import { type Reply, refused } from "../../../base/problem.ts";
 import { hash32 } from "../../../base/random.ts";
@@ -14,6 +16,9 @@ export class IdempotentWrites {
   /** Outcomes in insertion order, oldest first. */
   readonly #outcomes: Map<string, StoredOutcome>;
   readonly #isGone: (hub: HubId) => boolean;
+  /** The keys of stored outcomes that `strictlyOnce` must recognise after their eviction. */
+  readonly #strict = new Set<string>();
+  readonly #evicted = new EvictedKeys();
 
   constructor(stored: ReadonlyMap<string, StoredOutcome>, isGone: (hub: HubId) => boolean) {
     this.#isGone = isGone;
@@ -32,6 +37,20 @@ export class IdempotentWrites {
     if (first && (to === null || !this.#isGone(to))) return first;
     const reply = act();
     this.#record(write, reply, ctx);
+    return reply;
+  }
+
+  /** Like `once`, for a write that has another effect when it is repeated, such as an increment. */
+  strictlyOnce(write: WriteOptions, act: () => Reply, ctx: Context): Reply {
+    const key = write.idempotencyKey;
+    if (key === undefined) return act();
+    if (!this.#outcomes.has(key) && this.#evicted.has(key, ctx.now)) {
+      const detail =
+        "A request with this Idempotency-Key was applied, and its result is no longer stored. This one was not applied. Read the key to check its value.";
+      return refused(409, "already_applied", detail);
+    }
+    const reply = this.once(write, act, ctx);
+    if (reply.ok) this.#strict.add(key);
     return reply;
   }
 
@@ -70,12 +89,14 @@ export class IdempotentWrites {
     const before = this.#outcomes.size;
     for (const [key, { at }] of this.#outcomes) {
       if (this.#outcomes.size <= most && ctx.now - at < IDEMPOTENCY_TTL_MS) break;
+      if (this.#strict.has(key)) this.#evicted.add(key, at, ctx.now);
       this.#forget(key, ctx);
     }
     return before - this.#outcomes.size;
   }
 
   #forget(key: string, out: Outbox): void {
+    this.#strict.delete(key);
     if (this.#outcomes.delete(key)) out.persist({ table: "outcome", key, value: null });
   }
 }

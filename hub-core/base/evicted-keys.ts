@@ -1,12 +1,12 @@
 /**
- * Fingerprints of Idempotency-Keys that were evicted while their clients may still retry. At full speed a group fills
+ * Fingerprints of Idempotency-Keys that were evicted while their clients may still retry. At full speed a hub fills
  * its table of results within a second, and a client needs several seconds to notice a lost hub.
  *
  * Fingerprints are not part of a snapshot, so they differ between replicas and must never affect how an entry is
  * applied. A new key matches one by mistake with a probability below 1 in 100 million.
  */
-import { hash32 } from "../../base/random.ts";
-import type { DurationMs, Millis } from "../../base/types.ts";
+import { hash32 } from "./random.ts";
+import type { DurationMs, Millis } from "./types.ts";
 
 /** Longer than all attempts of a client together. */
 export const RETRY_WINDOW_MS: DurationMs = 300_000;
