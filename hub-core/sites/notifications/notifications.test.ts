@@ -505,3 +505,12 @@ test("the counters of notifications survive a restart", () => {
   world.boot("g", { ...EMPTY, counts: { at: world.now, counts } }, 7);
   expect(world.hubs.get("g")?.metrics.counts().counters).toContainEqual(counts.counters[0]);
 });
+
+test("NOTIFY-6: an event for more receivers than a hub has slots reaches each of them once", () => {
+  const lab = new Lab([], HUBS.slice(0, 1));
+  const hooks = Array.from({ length: 10 }, (_, i) => ({ ...HOOK, name: `hook-${i}` }));
+  for (let team = 0; team < 27; team++) lab.api.apply("g", declared(hooks, `team-${team}`));
+  for (let i = 0; i < 2; i++) lab.announce("g", "region", "opened", { namespace: null });
+  lab.world.run(5_000);
+  expect([lab.received.length, new Set(lab.attempts.map(({ id }) => id)).size]).toEqual([270, 270]);
+});

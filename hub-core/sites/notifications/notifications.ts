@@ -11,7 +11,7 @@ import { announced, eventsFor } from "./announce.ts";
 import type { NotificationList, NotificationTest } from "./answers.ts";
 import { Copies, type Copy, queueOf } from "./copies.ts";
 import { FORMATS, postOf } from "./formats.ts";
-import { sendersOf, turnOf } from "./queue.ts";
+import { BUDGET, sendersOf, turnOf } from "./queue.ts";
 import { deferredFor, recipientIn, recipientsOf } from "./recipients.ts";
 import type { Notification, NotificationRecord } from "./records.ts";
 import type { TestRequest } from "./requests.ts";
@@ -36,12 +36,16 @@ const DECLARATION_WITHIN_MS: DurationMs = 2_000;
 /** For each `poolOf`. The platform lets six connections wait for a response. */
 const MAX_POSTS_AT_ONCE = 5;
 const MAX_LISTED = 500;
+/** The failure of a region is announced to the receivers of all namespaces in one step. */
+const MAX_UNPUBLISHED = 16_384;
 const NEVER: Millis = Number.POSITIVE_INFINITY;
 
 export class Notifications {
   readonly #hub: NotifyingHub;
   readonly #tokens: TokenWatch;
   readonly #held = new Map<string, Copy>();
+  /** New notifications that wait for a slot, by id and oldest first. */
+  readonly #unpublished = new Map<string, Notification>();
   /** Null after a change of `#held`. */
   #merged: Copies | null = null;
   /** When this hub first saw the current revision of each pending notification. */
@@ -67,8 +71,10 @@ export class Notifications {
 
   /** Any number of hubs may announce the same event, also repeatedly. */
   announce(event: Announcement, ctx: Context): void {
+    const waiting = Map.groupBy(this.#unpublished.values(), ({ namespace }) => namespace);
     for (const audience of this.#hub.declarations.audiences)
-      if (audience.namespace === (event.namespace ?? audience.namespace)) this.#announceTo(audience, event, ctx);
+      if (audience.namespace === (event.namespace ?? audience.namespace))
+        this.#announceTo(audience, event, ctx, waiting.get(audience.namespace));
   }
 
   get hasRecords(): boolean {
@@ -91,6 +97,12 @@ export class Notifications {
     // A hub that has just started may not know yet that another has delivered a notification.
     if (!this.#hub.catchUp.done(ctx.now)) return;
     this.#settleOwnCopies(ctx);
+    for (const waiting of this.#unpublished.values()) {
+      if (!this.#hasSlotFor(waiting)) break;
+      this.#unpublished.delete(waiting.id);
+      // Another hub may have announced the same event.
+      if (!this.#copies.newest.has(waiting.id)) this.#publish(waiting, ctx);
+    }
     const senders = sendersOf(catalog.hubs());
     this.#noteArrivals(ctx.now);
     for (const [queue, at] of this.#freeAt) if (at <= ctx.now) this.#freeAt.delete(queue);
@@ -176,13 +188,40 @@ export class Notifications {
     );
   }
 
-  #announceTo({ namespace, stamp, receivers }: Audience, event: Announcement, ctx: Context): void {
+  #announceTo(
+    { namespace, stamp, receivers }: Audience,
+    event: Announcement,
+    ctx: Context,
+    waiting: readonly Notification[] = [],
+  ): void {
     for (const receiver of receivers) {
       const to = { namespace, receiver: receiver.name, stamp };
-      const earlier = this.#queue(namespace, receiver);
+      const earlier = [
+        ...this.#queue(namespace, receiver),
+        ...waiting.filter((each) => each.receiver === receiver.name),
+      ];
       const changed = eventsFor(receiver, event, earlier).flatMap((each) => announced(each, to, earlier, ctx.now));
-      for (const each of changed) this.#publish(each, ctx);
+      for (const each of changed) {
+        if (this.#mustWait(each)) this.#unpublished.set(each.id, each);
+        else this.#publish(each, ctx);
+      }
     }
+  }
+
+  #mustWait(notification: Notification): boolean {
+    const { size } = this.#unpublished;
+    if (this.#unpublished.has(notification.id)) return true;
+    // The caller of a test waits for its record.
+    if (notification.revision > 0 || notification.phase === "test" || size >= MAX_UNPUBLISHED) return false;
+    return size > 0 || !this.#hasSlotFor(notification);
+  }
+
+  /** Only a receiver that fails or is flooded may lose a notification. The others soon free their slots. */
+  #hasSlotFor({ id }: Notification): boolean {
+    const { displaced } = this.#copies.slotFor(id);
+    if (displaced?.state !== "pending") return true;
+    const queue = this.#copies.queues.get(queueOf(displaced)) ?? [];
+    return queue.length > BUDGET || queue.some(({ state, attempts }) => state === "pending" && attempts > 0);
   }
 
   #publish(changed: Notification, ctx: Context): void {
