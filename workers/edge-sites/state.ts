@@ -1,7 +1,7 @@
 /** An isolate's state for sites: their rules, the leases, and the traffic that it has not reported yet. */
 import { type Deployment, type Env, peerKeysOf } from "../../durable-objects/deployment/index.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
-import { type TrafficBatch, TrafficInbox, TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
+import { MAX_DRAINED, type TrafficBatch, TrafficInbox, TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
 import { countryOf } from "../../hub-core/sites/traffic/figures.ts";
 import type { Caution } from "../../hub-core/sites/traffic/samples.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
@@ -16,7 +16,7 @@ export class SiteState implements FeatureState {
   cautions: readonly Caution[] | undefined;
   readonly selector: SiteSelector;
   readonly #edge: LeasingEdge;
-  readonly #traffic = new TrafficOutbox(() => crypto.randomUUID());
+  readonly #traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED);
   readonly #fromSites = new TrafficInbox();
 
   constructor(env: Env, deployment: Deployment) {
@@ -57,7 +57,7 @@ export class SiteState implements FeatureState {
 
   /** Passes on what a site Worker has counted, with the next sync. */
   relay(batch: TrafficBatch): void {
-    for (const cluster of batch.busy ?? []) this.#traffic.noteBusy(cluster);
+    for (const cluster of batch.busy ?? []) this.#traffic.noteBusy(cluster, true);
     for (const sample of batch.samples ?? []) this.#traffic.sample(sample, false);
     for (const request of batch.requests ?? []) this.#traffic.troubled.add(request);
     this.#traffic.relay(this.#fromSites.accept(batch));

@@ -170,6 +170,10 @@ export class SiteCatalog {
     return standingOf(record, offered, true) === "failing" ? "failing" : "usable";
   }
 
+  mayBeDrained(cluster: ClusterId): boolean {
+    return this.#copy.mirror.cluster(cluster)?.record.draining ?? true;
+  }
+
   endpointsOf(service: Service): Endpoints {
     const known = this.#endpoints.get(service);
     if (known) return known;

@@ -180,7 +180,8 @@ async function reported<A extends Answer>(
 ): Promise<A | Page> {
   const { visit, trail } = visitor;
   const report = (): void => {
-    for (const { target } of trail?.attempts ?? []) follower.traffic.noteBusy(target.cluster_id);
+    for (const { target } of trail?.attempts ?? [])
+      follower.traffic.noteBusy(target.cluster_id, follower.catalog?.mayBeDrained(target.cluster_id) ?? true);
     follower.updateSoon(scope, visit.position);
     timer = setTimeout(report, UNDER_WAY_EVERY_MS);
   };

@@ -35,7 +35,10 @@ export interface Served extends Omit<Series, "cluster"> {
 export const MAX_BATCH_BYTES = 128 * 1_024;
 const REQUESTS_SIZE = 32 * 1_024;
 const MAX_SENDERS = 10_000;
+/** The busy clusters that an edge accepts in one batch. */
 export const MAX_BUSY = 256;
+/** More clusters than a federation is meant to have, so that a drain of any size waits for its requests. */
+export const MAX_DRAINED = 32_768;
 const FEW_SAMPLES = 8;
 /** Sampling is expensive. A service whose good sample found no room is sampled once in this many batches. */
 const REST_BATCHES = 4;
@@ -46,7 +49,10 @@ export class TrafficOutbox {
   /** By service. */
   readonly #samples = new Map<string, Sample[]>();
   readonly #resting = new Set<string>();
-  readonly #busy = new Set<ClusterId>();
+  /** True for the clusters that may be drained. */
+  readonly #busy = new Map<ClusterId, boolean>();
+  readonly #busyPerBatch: number;
+  #hasBusyLeft = false;
   #sampled = 0;
   readonly #drawId: () => string;
   #sender: string | null = null;
@@ -56,13 +62,14 @@ export class TrafficOutbox {
   #hasFailure = false;
 
   /** `drawId` is called with the first batch, because a Worker has no randomness while it starts. */
-  constructor(drawId: () => string) {
+  constructor(drawId: () => string, busyPerBatch = MAX_BUSY) {
+    this.#busyPerBatch = busyPerBatch;
     this.#drawId = drawId;
   }
 
   /** True if the last batch has arrived and more is waiting. */
   get hasNextBatch(): boolean {
-    return this.#waiting.size > 0 && this.#unacknowledged === undefined;
+    return (this.#waiting.size > 0 || this.#hasBusyLeft) && this.#unacknowledged === undefined;
   }
 
   /** The requests that were counted since the last batch was made. */
@@ -129,8 +136,17 @@ export class TrafficOutbox {
     if (dropped?.result === "served") this.#resting.add(key);
   }
 
-  noteBusy(cluster: ClusterId): void {
-    if (this.#busy.size < MAX_BUSY) this.#busy.add(cluster);
+  noteBusy(cluster: ClusterId, mayBeDrained: boolean): void {
+    if (this.#busy.size < (mayBeDrained ? MAX_DRAINED : MAX_BUSY)) this.#busy.set(cluster, mayBeDrained);
+  }
+
+  /** Only a drain waits for these reports, so drained clusters come first, and those that do not fit follow. */
+  #takeBusy(): ClusterId[] {
+    const all = [...this.#busy].sort(([, a], [, b]) => Number(b) - Number(a));
+    for (const [i, [cluster, mayBeDrained]] of all.entries())
+      if (i < this.#busyPerBatch || !mayBeDrained) this.#busy.delete(cluster);
+    this.#hasBusyLeft = this.#busy.size > 0;
+    return all.slice(0, this.#busyPerBatch).map(([cluster]) => cluster);
   }
 
   /** Adds what another isolate has counted. */
@@ -158,11 +174,10 @@ export class TrafficOutbox {
       rows,
       ...(!this.troubled.isEmpty && { requests: this.troubled.take() }),
       ...(this.#sampled > 0 && { samples: [...this.#samples.values()].flat() }),
-      ...(this.#busy.size > 0 && { busy: [...this.#busy] }),
+      ...(this.#busy.size > 0 && { busy: this.#takeBusy() }),
     };
     if (this.#batches % REST_BATCHES === 0) this.#resting.clear();
     this.#samples.clear();
-    this.#busy.clear();
     this.#sampled = 0;
     return this.#unacknowledged;
   }

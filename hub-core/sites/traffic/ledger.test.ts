@@ -3,10 +3,11 @@ import type { Caller } from "../../base/caller.ts";
 import type { StoredWrite } from "../../base/machine/outbox.ts";
 import { HubWorld, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
 import { Applier, answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
-import { type Served, TrafficOutbox } from "./batches.ts";
-import { requestsOf, sumOf } from "./figures.ts";
+import { MAX_BUSY, type Served, TrafficOutbox } from "./batches.ts";
+import { noFigures, requestsOf, sumOf } from "./figures.ts";
 import type { TrafficQuery, Unstored } from "./parts.ts";
 import type { TroubledRequest } from "./rows.ts";
+import { MAX_SERIES } from "./table.ts";
 
 const ALWAYS: TrafficQuery = { since: 0, until: Number.MAX_SAFE_INTEGER, step: "minute" };
 
@@ -183,4 +184,44 @@ test("TRAFFIC-20: a rare error survives a flood of other requests and a crash, a
       namespaces: ["other"],
     }),
   ).toEqual([]);
+});
+
+test("TRAFFIC-4: the metrics of removed clusters make room for those of new ones", () => {
+  const lab = new Lab();
+  const ledger = lab.world.hubs.get("g")?.features.view.traffic.ledger;
+  const row = { ...noFigures(), at: lab.world.now, namespace: "default", service: "web", site: "" };
+  lab.api.apply("g", declaration([service("web", [cluster("a", "east"), cluster("b", "east")])]));
+  lab.world.run(2_000);
+  lab.serve();
+  const rows = Array.from({ length: MAX_SERIES - 1 }, (_, i) => ({ ...row, cluster: `gone-${i}` }));
+  ledger?.receive({ sender: "other", number: 1, rows }, lab.world.now);
+  lab.serve({ tried: ["b"] });
+  const counted = ledger?.totals.all().filter((each) => requestsOf(each) > 0);
+  expect(counted?.map((each) => each.cluster)).toEqual(["a", "b"]);
+});
+
+test("SITE-31: a site reports the long requests of drained clusters first, and leaves none of those out", () => {
+  const outbox = new TrafficOutbox(() => "site");
+  const drained = Array.from({ length: MAX_BUSY + 1 }, (_, i) => `drained-${i}`);
+  for (let i = 0; i < MAX_BUSY; i++) outbox.noteBusy(`serving-${i}`, false);
+  for (const id of drained) outbox.noteBusy(id, true);
+  expect(outbox.next()?.busy).toEqual(drained.slice(0, MAX_BUSY));
+  outbox.acknowledge(outbox.next());
+  expect(outbox.hasNextBatch).toBe(true);
+  expect(outbox.next()?.busy).toEqual(drained.slice(MAX_BUSY));
+});
+
+test("SITE-31: a hub knows the long requests of every cluster of a large drain", () => {
+  const { world, api } = new Lab();
+  const busy = Array.from({ length: 270 }, (_, i) => `c${i}`);
+  for (const [i, clusterId] of busy.entries()) {
+    const at = [...world.hubs.keys()][i % 3] as string;
+    const registered = { clusterId, endpoints: [{ url: "https://web.example" }], services: [{ name: "web" }] };
+    api.send(at, { kind: "cluster-register", cluster: registered, assigned: true });
+    api.send(at, { kind: "cluster-drain", clusterId });
+  }
+  world.run(2_000);
+  const ledger = world.hubs.get("g")?.features.view.traffic.ledger;
+  ledger?.receive({ sender: "edge", number: 1, rows: [], busy }, world.now);
+  expect(ledger?.busyAt.size).toBe(busy.length);
 });

@@ -9,13 +9,13 @@ import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { Host } from "../../hub/feature.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { sitesByHost } from "../declaration/hosts.ts";
-import { MAX_BUSY, type TrafficBatch, TrafficInbox } from "./batches.ts";
+import { MAX_BUSY, MAX_DRAINED, type TrafficBatch, TrafficInbox } from "./batches.ts";
 import { STEP_MS, startOf } from "./figures.ts";
 import { isOfferOf, type TrafficQuery, type Unstored } from "./parts.ts";
 import { RequestList, type RequestQuery, type RequestsPart, selected } from "./request-list.ts";
 import type { StoredJournal, TrafficRow } from "./rows.ts";
 import type { Sample } from "./samples.ts";
-import { TrafficTable } from "./table.ts";
+import { MAX_SERIES, TrafficTable } from "./table.ts";
 
 /** Most figures of a minute have arrived this long after its end, so that its rows are written once. */
 const GRACE_MS: DurationMs = 5_000;
@@ -35,7 +35,7 @@ export class Ledger {
   /** Everything since the hub's start, for metrics. */
   readonly totals = new TrafficTable();
   /** When a request was last reported as under way at each drained cluster. The oldest comes first. */
-  readonly busyAt = new BoundedMap<ClusterId, Millis>(MAX_BUSY);
+  readonly busyAt = new BoundedMap<ClusterId, Millis>(MAX_DRAINED);
   /** Each gets the new rows of every batch, and its samples. A sample that arrives twice replaces itself. */
   readonly listeners: ((rows: readonly TrafficRow[], samples: readonly Sample[], now: Millis) => void)[] = [];
   readonly #hub: LedgerParts;
@@ -44,6 +44,7 @@ export class Ledger {
   /** The rows of past minutes that wait to be stored. */
   #closed: TrafficRow[] = [];
   #minute: Millis = 0;
+  #forgetAt: Millis = 0;
   #journalAt: Millis = 0;
   #hasNews = false;
   readonly #requests = new RequestList(REQUESTS_SIZE);
@@ -59,6 +60,7 @@ export class Ledger {
   /** Returns the rows that are new. */
   receive(batch: TrafficBatch | undefined, now: Millis): readonly TrafficRow[] {
     const rows = this.#inbox.accept(batch);
+    this.#forgetDeparted(now);
     for (const cluster of batch?.busy ?? []) {
       this.busyAt.delete(cluster);
       if (this.#hub.registry.catalog.cluster(cluster)?.record.draining) this.busyAt.set(cluster, now);
@@ -74,6 +76,16 @@ export class Ledger {
     }
     for (const listener of this.listeners) listener(rows, batch?.samples ?? [], now);
     return rows;
+  }
+
+  /** Ids come and go, so clusters that have left would otherwise fill these tables for as long as the hub runs. */
+  #forgetDeparted(now: Millis): void {
+    if (now < this.#forgetAt || (this.totals.size < MAX_SERIES && this.busyAt.size < MAX_BUSY)) return;
+    this.#forgetAt = now + STEP_MS.minute;
+    const { catalog } = this.#hub.registry;
+    this.totals.take(({ cluster }) => cluster !== "" && !catalog.cluster(cluster));
+    for (const cluster of this.busyAt.keys())
+      if (!catalog.cluster(cluster)?.record.draining) this.busyAt.delete(cluster);
   }
 
   tick(ctx: Context): void {
