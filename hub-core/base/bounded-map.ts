@@ -1,14 +1,17 @@
 /** A map that evicts its oldest key when it grows beyond `limit`. As in any map, `set` does not move an existing key. */
 export class BoundedMap<K, V> extends Map<K, V> {
   readonly #limit: number;
+  readonly #evicted: (() => void) | undefined;
 
-  constructor(limit: number) {
+  constructor(limit: number, evicted?: () => void) {
     super();
     this.#limit = limit;
+    this.#evicted = evicted;
   }
 
   override set(key: K, value: V): this {
     super.set(key, value);
+    if (this.size > this.#limit) this.#evicted?.();
     this.trim(this.#limit);
     return this;
   }

@@ -315,7 +315,12 @@ export class Agreement {
           ({ state, record }) => state !== "left" && /^0\.[12]\./.test(record?.softwareVersion ?? ""),
         ),
       mayFound: !stored.isLost,
-      state: new GroupState({ group: group.id, keyValues: new StrongKeyValues(group.id), validate: this.#o.judge }),
+      state: new GroupState({
+        group: group.id,
+        keyValues: new StrongKeyValues(group.id),
+        validate: this.#o.judge,
+        drops: this.#o.metrics,
+      }),
       // Use getters, because these settings can change while the hub runs.
       config: {
         get threshold() {

@@ -1,4 +1,5 @@
 import { MAX_HUBS } from "../base/config/hub-config.ts";
+import type { Drops } from "../base/telemetry/drops.ts";
 import type { HubId, HubIdentity } from "../base/types.ts";
 
 /**
@@ -6,10 +7,12 @@ import type { HubId, HubIdentity } from "../base/types.ts";
  * MAX_HUBS.
  */
 export class Directory {
+  readonly #drops: Drops | undefined;
   readonly #self: HubId;
   readonly #hubs = new Map<HubId, HubIdentity>();
 
-  constructor(self: HubId, hubs: readonly HubIdentity[]) {
+  constructor(self: HubId, hubs: readonly HubIdentity[], drops?: Drops) {
+    this.#drops = drops;
     this.#self = self;
     for (const hub of hubs) this.remember(hub);
   }
@@ -17,6 +20,7 @@ export class Directory {
   remember(hub: HubIdentity): void {
     if (hub.hubId === this.#self) return;
     if (this.#hubs.has(hub.hubId) || this.#hubs.size < MAX_HUBS) this.#hubs.set(hub.hubId, hub);
+    else this.#drops?.dropped("hub_addresses");
   }
 
   find(id: HubId): HubIdentity | undefined {

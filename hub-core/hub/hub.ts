@@ -77,7 +77,7 @@ export class Hub {
   readonly lean: LeanRole;
   readonly claims: Claims;
   readonly router: Router;
-  readonly callerVotes = new CallerVotes();
+  readonly callerVotes: CallerVotes;
   readonly mirror: MirrorSource;
   readonly majority: Majority;
   readonly pacer = new Pacer();
@@ -120,13 +120,13 @@ export class Hub {
     this.crashed = options.crashed ?? null;
     this.storage = { isLost: stored.isLost ?? false, shortage: null };
     this.requests = new RequestTable(features);
-    this.writeRate = new WriteRate(config.limits);
+    this.writeRate = new WriteRate(config.limits, metrics);
     const keptMetrics = Object.assign({}, ...features.map((feature) => feature.keptMetrics));
     this.keptCounts = new KeptCounts(metrics, keptMetrics, stored.counts ?? null, now);
     this.catchUp = new CatchUp(this, stored.identity === null);
 
     this.identity = new Identity(stored.identity, random, now);
-    this.directory = new Directory(self.hubId, [...config.seeds, ...config.above, ...stored.peers]);
+    this.directory = new Directory(self.hubId, [...config.seeds, ...config.above, ...stored.peers], metrics);
     this.groupLookup = new GroupLookup({
       directory: this.directory,
       catalog: () => this.registry.catalog,
@@ -136,7 +136,7 @@ export class Hub {
     this.links = openLinks(this, setup);
     this.eventual = openEventual(this);
     this.registry = openRegistry(this, setup);
-    this.audit = new AuditTrail(self.hubId, this.registry.audits, stored);
+    this.audit = new AuditTrail(self.hubId, this.registry.audits, stored, metrics);
     const parts = groupPartsOf(this, setup);
     this.groupLookup.groups = openGroups(parts);
     this.actingCoordinator = new ActingCoordinator(this, parts);
@@ -147,7 +147,8 @@ export class Hub {
     this.mirror = new MirrorSource(self.hubId, catalog);
     this.majority = new Majority(catalog, self, () => this.decisions.removed);
     this.waits = new MirrorWaits(catalog, this.mirror, this.pacer);
-    this.decided = new DecisionLog(this.mirror);
+    this.decided = new DecisionLog(this.mirror, metrics);
+    this.callerVotes = new CallerVotes(metrics);
     this.router = new Router({ self, catalog, config: config.limits, metrics, random });
     this.tests = new TestMessages({ self, random, limit: MAX_TEST_MESSAGES, resendMs: config.gossip.intervalMs });
 

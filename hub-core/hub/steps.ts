@@ -232,6 +232,7 @@ export class Steps {
         hub.metrics.count("federation_clones_detected_total");
         return;
       case "removed":
+        if (notice.action === "proposal.evict") hub.metrics.dropped("decided_proposals");
         return hub.audit.removed(notice, ctx);
       case "agent-wanted":
         return ctx.recallAgent(notice.clusterId);

@@ -10,6 +10,30 @@ declare module "../base/telemetry/metric-catalog/index.ts" {
   interface MetricCatalog extends Readonly<typeof SITE_METRICS> {}
 }
 
+declare module "../base/telemetry/drops.ts" {
+  interface Bounds extends Record<(typeof SITE_BOUNDS)[number], true> {}
+}
+
+export const SITE_BOUNDS = [
+  "active_clusters",
+  "alarms",
+  "canaries",
+  "error_series",
+  "incident_details",
+  "incidents",
+  "outside_urls",
+  "token_warnings",
+  "traffic_rows",
+  "traffic_senders",
+  "traffic_series",
+  "troubled_requests",
+  "uptimes",
+  "usages",
+  "verdicts",
+  "watched_endpoints",
+  "weak_spots",
+] as const;
+
 export const SITE_LOG_EVENTS = {
   incident_opened: info("This hub opened an incident"),
   incident_ended: info("This hub ended an incident"),

@@ -1,8 +1,10 @@
 /** docs/reference/LIMITS.md against the hubs and the tests that it speaks of. */
 import { expect, test } from "vitest";
 import { sections } from "../../hub-core/base/config/sections.ts";
+import { BOUNDS } from "../../hub-core/base/telemetry/drops.ts";
 import type { Hub } from "../../hub-core/hub/index.ts";
 import { limitsOf } from "../../hub-core/hub/reports/limits.ts";
+import { SITE_BOUNDS } from "../../hub-core/sites/telemetry.ts";
 import { ALERTS, RECORDINGS } from "../../infra/monitoring/files.test-helper.ts";
 import { read } from "../../infra/monitoring/promql.test-helper.ts";
 import { federation, realHubs, World } from "../simulation/index.ts";
@@ -61,4 +63,10 @@ test.each(tests)("hub-core/SPEC/limits.md: the test for $limit exists", ({ title
 
 test("a title in a comment or of a skipped test does not count", () => {
   expect(hasTest('// the queue is full\ntest.skip("the queue is full", () => {});', "the queue is full")).toBe(false);
+});
+
+test("hub-core/SPEC/limits.md explains every bound that counts its drops, and no other", () => {
+  const rows = specification.slice(specification.indexOf("| bound |")).split("\n");
+  const counters = rows.flatMap((row) => row.split("|")[4]?.match(/(?<=`)\w+(?=`)/g) ?? []);
+  expect(counters.filter((name) => !name.endsWith("_total")).sort()).toEqual([...BOUNDS, ...SITE_BOUNDS].sort());
 });

@@ -10,6 +10,7 @@ import type { Caller } from "../../base/caller.ts";
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { Context, Outbox } from "../../base/machine/outbox.ts";
 import { answered, type Reply } from "../../base/problem.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { LogFields } from "../../base/telemetry/log-events.ts";
 import { type Removal, reasonFor } from "../../base/telemetry/removals.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
@@ -78,9 +79,11 @@ export class AuditTrail {
   readonly #streaks = new BoundedMap<string, Streak>(MAX_STREAKS);
   /** Entries with changes that are not yet stored or not yet published. */
   readonly #open = new Set<Entry>();
+  readonly #drops: Drops | undefined;
   #highest: number;
 
-  constructor(self: HubId, store: AuditStore, stored: StoredArchive) {
+  constructor(self: HubId, store: AuditStore, stored: StoredArchive, drops?: Drops) {
+    this.#drops = drops;
     this.#self = self;
     this.#store = store;
     this.#archive = new ArchiveWriter(stored);
@@ -209,6 +212,7 @@ export class AuditTrail {
     if (number > 0 && this.#highest - number < MAX_AUDITED) return entry.record;
     this.importRing(ctx);
     this.#highest += 1;
+    if (this.#highest > MAX_AUDITED) this.#drops?.dropped("audit_ring");
     this.#archive.created(this.#highest);
     entry.record = { ...entry.record, number: this.#highest };
     return entry.record;

@@ -1,4 +1,6 @@
 /** In-memory counters and histograms of one hub or edge. Rendering them is left to the caller. */
+
+import type { Bound } from "./drops.ts";
 import {
   CORE_METRICS,
   type Counting,
@@ -73,6 +75,10 @@ export class Metrics {
       counter ??= this.#counter(name, labels);
       if (counter) counter.value += by;
     };
+  }
+
+  dropped(bound: Bound, count = 1): void {
+    if (count > 0) this.count("federation_dropped_total", count, { bound });
   }
 
   /** Records a duration in a histogram. */

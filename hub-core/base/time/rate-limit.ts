@@ -4,6 +4,7 @@
  */
 
 import { BoundedMap } from "../bounded-map.ts";
+import type { Drops } from "../telemetry/drops.ts";
 import type { DurationMs, Millis } from "../types.ts";
 
 /**
@@ -17,12 +18,13 @@ export interface RateLimitOptions {
   readonly perSecond: () => number;
   /** Bucket size, expressed as the time that an empty bucket takes to refill. */
   readonly burstMs: DurationMs;
+  readonly drops?: Drops;
 }
 
 export class RateLimit {
   readonly #o: RateLimitOptions;
   /** When each caller's bucket will be full, least recently seen caller first. */
-  readonly #fullAt = new BoundedMap<string, Millis>(MAX_CALLERS);
+  readonly #fullAt = new BoundedMap<string, Millis>(MAX_CALLERS, () => this.#o.drops?.dropped("callers"));
 
   constructor(options: RateLimitOptions) {
     this.#o = options;

@@ -3,6 +3,7 @@
 import { BoundedMap } from "../../base/bounded-map.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { Random } from "../../base/random.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
 import { type HubId, invariant, type Millis } from "../../base/types.ts";
 import type { Mirror, MirrorSource } from "../mirror/index.ts";
@@ -31,10 +32,11 @@ export interface DecisionAnswer {
 }
 
 export class DecisionLog {
-  readonly #made = new BoundedMap<string, MadeDecision>(MAX_DECISIONS);
+  readonly #made: BoundedMap<string, MadeDecision>;
   readonly #history: History;
 
-  constructor(catalog: MirrorSource) {
+  constructor(catalog: MirrorSource, drops?: Drops) {
+    this.#made = new BoundedMap(MAX_DECISIONS, () => drops?.dropped("routing_decisions"));
     this.#history = new History(catalog);
   }
 

@@ -6,6 +6,7 @@ import { BoundedMap } from "../../base/bounded-map.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { greatCircleKm } from "../../base/network/great-circle.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { Coordinates, DurationMs, Millis } from "../../base/types.ts";
 import { asCarried, type LatencyRecord, recordKeys } from "../../base/wire/catalog.ts";
 import { mapMs } from "./cable-distance.ts";
@@ -52,6 +53,11 @@ interface Pair {
 export class CallerVotes {
   /** By the key of the pair's record. */
   readonly #pairs = new Map<string, Pair>();
+  readonly #drops: Drops | undefined;
+
+  constructor(drops?: Drops) {
+    this.#drops = drops;
+  }
 
   /** Returns the records to publish. Each must expire `EVIDENCE_MS` after its `observedAt`. */
   add({ voter, at, within = null, paths }: CallerReport, catalog: CatalogView, now: Millis): LatencyPublication[] {
@@ -67,7 +73,10 @@ export class CallerVotes {
       places.set(namespace, place);
       const from = `callers near ${place.latitude.toFixed(2)},${place.longitude.toFixed(2)}`;
       const key = recordKeys.latency(from, to);
-      if (!this.#pairs.has(key) && !hasRoom(namespace)) return [];
+      if (!this.#pairs.has(key) && !hasRoom(namespace)) {
+        this.#drops?.dropped("caller_votes");
+        return [];
+      }
       const pair = this.#pairs.get(key) ?? { at: place, namespace, votes: new BoundedMap(MAX_VOTES), published: null };
       this.#pairs.set(key, pair);
       pair.votes.renew(voter, { rttMs, observedAt: now - ageMs });

@@ -3,6 +3,7 @@
 import { type Caller, flowOf } from "../../base/caller.ts";
 import type { LimitsConfig } from "../../base/config/hub-config.ts";
 import { type Reply, refused } from "../../base/problem.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import { RateLimit } from "../../base/time/rate-limit.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
@@ -18,9 +19,9 @@ export class WriteRate {
   /** No cluster or lease may expire because its caller sends too much else, so each has this rate besides (LOAD-7). */
   readonly #signsOfLife = new RateLimit({ perSecond: () => 4, burstMs: 250 });
 
-  constructor(limits: LimitsConfig) {
+  constructor(limits: LimitsConfig, drops: Drops) {
     this.#limits = limits;
-    this.#rate = new RateLimit({ perSecond: () => limits.maxWritesPerSecond, burstMs: BURST_MS });
+    this.#rate = new RateLimit({ perSecond: () => limits.maxWritesPerSecond, burstMs: BURST_MS, drops });
   }
 
   /**

@@ -3,6 +3,7 @@
 import { parseExactly } from "../../base/json/exact-json.ts";
 import { answered, type Reply } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { Removal } from "../../base/telemetry/removals.ts";
 import { type GroupId, type HubId, type Millis, unreachable } from "../../base/types.ts";
 import { hashBytes, Reader, Writer } from "../../base/wire/bytes.ts";
@@ -47,6 +48,7 @@ export interface GroupStateOptions {
   readonly group: GroupId;
   readonly keyValues: KeyValues;
   readonly validate: Validator;
+  readonly drops?: Drops;
 }
 
 export class GroupState implements ReplicatedState {
@@ -54,12 +56,14 @@ export class GroupState implements ReplicatedState {
   /** Exposed for reads only. All writes go through the log. */
   readonly keyValues: KeyValues;
   readonly proposals: Proposals;
-  readonly #sessions = new Sessions();
-  readonly #idempotency = new IdempotencyKeys();
+  readonly #sessions: Sessions;
+  readonly #idempotency: IdempotencyKeys;
   #removals: Removal[] = [];
   #hash = 0;
 
-  constructor({ group, keyValues, validate }: GroupStateOptions) {
+  constructor({ group, keyValues, validate, drops }: GroupStateOptions) {
+    this.#sessions = new Sessions(drops);
+    this.#idempotency = new IdempotencyKeys(drops);
     this.group = group;
     this.keyValues = keyValues;
     this.proposals = new Proposals(group, keyValues, validate, (removal) => this.#removals.push(removal));

@@ -4,6 +4,7 @@
 
 import { EvictedKeys } from "../../base/evicted-keys.ts";
 import { type Reply, refused } from "../../base/problem.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { Millis } from "../../base/types.ts";
 import type { Reader, Writer } from "../../base/wire/bytes.ts";
 import { list, struct, text, uint } from "../../base/wire/codec.ts";
@@ -40,6 +41,11 @@ export class IdempotencyKeys {
   readonly #evicted = new EvictedKeys();
   /** All outcomes ever added, as a multiple of the table's capacity. An outcome stays until this has grown by 1. */
   #turnover = 0;
+  readonly #drops: Drops | undefined;
+
+  constructor(drops?: Drops) {
+    this.#drops = drops;
+  }
 
   get size(): number {
     return this.#outcomes.size;
@@ -81,6 +87,7 @@ export class IdempotencyKeys {
     this.#hold({ key, request, reply: json, at });
     for (let oldest = this.#oldest(); oldest; oldest = this.#oldest()) {
       if (!this.#isFull() && at - oldest.at < IDEMPOTENCY_TTL_MS) return;
+      if (this.#isFull()) this.#drops?.dropped("consensus_outcomes");
       this.#forget(oldest.key);
       this.#evicted.add(oldest.key, oldest.at, at);
     }

@@ -1,5 +1,6 @@
 /** Client sessions (Raft thesis §6.3). A command is applied once, even if retries put it into the log several times. */
 import { type Reply, refused } from "../../base/problem.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { HubId } from "../../base/types.ts";
 import type { Reader, Writer } from "../../base/wire/bytes.ts";
 import { id } from "../../base/wire/catalog.ts";
@@ -41,6 +42,11 @@ export class Sessions {
   /** Sessions keyed by hub and replica id, least recently used first. */
   #sessions = new Map<string, HubSession>();
   #bytes = 0;
+  readonly #drops: Drops | undefined;
+
+  constructor(drops?: Drops) {
+    this.#drops = drops;
+  }
 
   get size(): number {
     return this.#sessions.size;
@@ -130,12 +136,14 @@ export class Sessions {
     for (const [seq] of bySeq(session)) {
       if (this.#bytes <= MAX_OUTCOME_BYTES) return;
       this.#raise(session, seq + 1);
+      this.#drops?.dropped("consensus_outcomes");
     }
   }
 
   #forgetOldest(): void {
     const [oldest] = this.#sessions.values();
     if (oldest) this.#forget(oldest);
+    this.#drops?.dropped("consensus_sessions");
   }
 
   #forget(session: HubSession): void {

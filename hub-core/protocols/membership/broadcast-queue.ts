@@ -5,6 +5,7 @@
  */
 
 import type { Context } from "../../base/machine/outbox.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { MAX_PIGGYBACK, MAX_UPDATES, type MemberUpdate } from "../../base/wire/membership-messages.ts";
 
@@ -31,6 +32,7 @@ export function subjectOf(update: MemberUpdate): HubId {
 }
 
 export class BroadcastQueue {
+  readonly #drops: Drops | undefined;
   readonly #self: HubId;
   readonly #retransmitMultiplier: number;
   readonly #items = new Map<string, Item>();
@@ -38,7 +40,8 @@ export class BroadcastQueue {
   #lastFlushAt: Millis = Number.NEGATIVE_INFINITY;
   #dropped = 0;
 
-  constructor(self: HubId, retransmitMultiplier: number) {
+  constructor(self: HubId, retransmitMultiplier: number, drops?: Drops) {
+    this.#drops = drops;
     this.#self = self;
     this.#retransmitMultiplier = retransmitMultiplier;
   }
@@ -119,6 +122,7 @@ export class BroadcastQueue {
   }
 
   #evict(): void {
+    this.#drops?.dropped("member_updates");
     const least = this.#byUrgency(() => true).at(-1);
     if (!least) return;
     this.#items.delete(keyOf(least.update));

@@ -57,7 +57,7 @@ export class Membership {
       roster: new Roster(options.maxNeighbours, options.meets),
       links: new Map(),
       contacts: new Contacts(),
-      broadcasts: new BroadcastQueue(options.self.hubId, options.config.retransmitMultiplier),
+      broadcasts: new BroadcastQueue(options.self.hubId, options.config.retransmitMultiplier, options.metrics),
       awareness: new Awareness(),
       isolation: new Isolation(),
       vivaldi: new Vivaldi(options.random),

@@ -36,7 +36,7 @@ interface Progress {
   writeAt: Millis;
 }
 
-type Parts = Pick<Host, "agreement" | "announce" | "catchUp" | "config" | "registry"> & {
+type Parts = Pick<Host, "agreement" | "announce" | "catchUp" | "config" | "metrics" | "registry"> & {
   readonly declarations: Declarations;
 };
 
@@ -247,8 +247,10 @@ export class ActiveClusters {
   #makeRoom(needed: number, now: Millis): void {
     const { all } = this.store;
     const removed = [...all].filter(([key]) => !this.services.has(key)).sort(([, a], [, b]) => a.version - b.version);
-    for (const [key, { version }] of removed.slice(0, Math.max(0, all.size + needed - MAX_DECISIONS)))
+    for (const [key, { version }] of removed.slice(0, Math.max(0, all.size + needed - MAX_DECISIONS))) {
       this.store.delete(`${ACTIVE_PREFIX}${key}`, version, now);
+      this.#hub.metrics.dropped("active_clusters");
+    }
   }
 }
 

@@ -4,6 +4,7 @@ import type { Announcement } from "../../base/machine/announcement.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { answered, type Reply } from "../../base/problem.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { slotKey } from "../../base/wire/record-kind.ts";
 import { hasVersion, splitKey } from "../../catalog/routing/index.ts";
@@ -33,6 +34,7 @@ import { VisitorComparison } from "./visitors.ts";
 export interface CanariesOptions {
   readonly self: HubId;
   readonly catalog: CatalogView;
+  readonly drops?: Drops;
   /** Returns the same object until `routing.splits` changes. */
   configured(): Splits;
   isSynced(now: Millis): boolean;
@@ -312,6 +314,7 @@ export class Canaries {
     const own = [...this.#entries.values()].flatMap(({ copies }) => copies.get(this.#o.self) ?? []);
     const used = new Set(own.map(({ slot }) => slot));
     for (let slot = 0; slot < CANARY_SLOTS; slot++) if (!used.has(slot)) return slot;
+    this.#o.drops?.dropped("canaries");
     const cleared = own.filter(({ run }) => run.state === "cleared").sort((a, b) => a.run.changedAt - b.run.changedAt);
     const isClearedEverywhere = ({ run }: CanaryRecord): boolean =>
       [...(this.#entries.get(splitKey(run))?.copies.values() ?? [])].every((copy) => copy.run.state === "cleared");

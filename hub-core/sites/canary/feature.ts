@@ -60,6 +60,7 @@ function change(action: string): Rules<States<"canaries">, CanaryChange> {
 
 function open(hub: Host & States<Needs>): Canaries {
   const opened = new Canaries({
+    drops: hub.metrics,
     self: hub.self.hubId,
     catalog: hub.registry.catalog,
     configured: () => hub.config.routing.splits,

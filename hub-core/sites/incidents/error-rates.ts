@@ -4,6 +4,7 @@
  * "raised error rate" against "usual error rate" to a score that never falls below zero.
  */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { IDLE_MS } from "../passive-health/sick-endpoint.ts";
 import { isUnexplained } from "./faults.ts";
@@ -80,13 +81,15 @@ export const MAX_SERIES = 2_048;
 const NO_REQUESTS: Run = { since: 0, requests: 0, failed: 0 };
 
 export class ErrorRates {
+  readonly #drops: Drops | undefined;
   readonly #catalog: CatalogView;
   readonly #serving: () => Serving;
   readonly #series = new Map<string, Series>();
   readonly #raised = new Set<Series>();
   #idleAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(catalog: CatalogView, serving: () => Serving) {
+  constructor(catalog: CatalogView, serving: () => Serving, drops?: Drops) {
+    this.#drops = drops;
     this.#serving = serving;
     this.#catalog = catalog;
   }
@@ -200,7 +203,7 @@ export class ErrorRates {
   }
 
   #raise(series: Series, run: Run, now: Millis): void {
-    if (this.#raised.size === MAX_ERROR_ALARMS) return;
+    if (this.#raised.size === MAX_ERROR_ALARMS) return this.#drops?.dropped("alarms");
     Object.assign(series, { score: THRESHOLD, alarm: { ...series.source, ...run }, clearAt: now + QUIET_MS });
     series.relief = reliefAfter(run, now);
     series.idle = { since: now, served: 0 };
@@ -233,6 +236,7 @@ export class ErrorRates {
   }
 
   #evict(): boolean {
+    this.#drops?.dropped("error_series");
     for (const [key, { score, alarm }] of this.#series) if (score === 0 && !alarm) return this.#series.delete(key);
     // The score of a cluster that has left never falls again.
     for (const [key, { alarm }] of this.#series) if (!alarm) return this.#series.delete(key);

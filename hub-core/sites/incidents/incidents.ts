@@ -57,7 +57,7 @@ export class Incidents {
   /** The incidents that were open at the last review. */
   #open: readonly string[] = [];
   #decisions: unknown;
-  readonly #answers = new LatestAnswers();
+  readonly #answers: LatestAnswers;
   #machine: readonly MachineWarning[] = [];
   #rules: unknown;
   #sick: unknown;
@@ -69,15 +69,17 @@ export class Incidents {
   #nextReviewAt: Millis = 0;
 
   constructor(hub: Host & Sources, outside: HubOptions["outside"]) {
-    const { self, registry, config } = hub;
+    const { self, registry, config, metrics } = hub;
     this.#hub = hub;
     this.#checksOutside = outside !== undefined;
     this.#ledger = new Ledger(self.hubId, {
+      drops: metrics,
       publish: (record, ctx) => registry.publishRecord(record, ctx),
       fullness: (kind) => registry.fullness(kind),
     });
-    this.#errors = new ErrorRates(registry.catalog, () => servingIn(hub));
-    this.tallies = new Tallies(registry.catalog, this.#ledger);
+    this.#errors = new ErrorRates(registry.catalog, () => servingIn(hub), metrics);
+    this.#answers = new LatestAnswers(metrics);
+    this.tallies = new Tallies(registry.catalog, this.#ledger, metrics);
     this.#recorder = new Recorder(hub, this.#ledger, outside === "by-address");
     this.outside = new OutsideChecks(config);
   }
@@ -114,7 +116,10 @@ export class Incidents {
     this.#sick = passiveHealth.sick;
     if (declarations.rules === this.#rules) return;
     this.#rules = declarations.rules;
-    this.#targets = targetsOf(declarations.all().map(({ declaration }) => declaration));
+    this.#targets = targetsOf(
+      declarations.all().map(({ declaration }) => declaration),
+      this.#hub.metrics,
+    );
     this.#isStale = true;
   }
 
@@ -286,7 +291,9 @@ export class Incidents {
     const rest = { ...none, errors, quorums: this.#lostQuorums(ctx.now), answering, machine: this.#machine };
     const bytesOf = (body: RecordOf<typeof alarmsRecord>): Uint8Array =>
       encode(alarmsRecord.codec, body, NEWEST_VERSION);
-    const alarms = { ...rest, outside: fitting(this.#views(scene), outsideView, ALARMS_BYTES - bytesOf(rest).length) };
+    const views = this.#views(scene);
+    const alarms = { ...rest, outside: fitting(views, outsideView, ALARMS_BYTES - bytesOf(rest).length) };
+    this.#hub.metrics.dropped("outside_urls", views.length - alarms.outside.length);
     const published = { ...none, ...scene.alarms.get(scene.self.hubId) };
     if (bytesOf(alarms).join() !== bytesOf(published).join()) this.#hub.registry.publishRecord(alarms, ctx);
   }

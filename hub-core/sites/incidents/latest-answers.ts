@@ -4,6 +4,7 @@
  */
 
 import { BoundedMap } from "../../base/bounded-map.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type ServiceName, serviceKey } from "../active/lease.ts";
 import { type Counted, MAX_SERIES, QUIET_MS } from "./error-rates.ts";
@@ -31,10 +32,15 @@ interface Latest {
 const NONE: Latest = { at: Number.NEGATIVE_INFINITY, failed: 1, exceededAt: Number.NEGATIVE_INFINITY };
 
 export class LatestAnswers {
-  readonly #latest = new BoundedMap<string, Latest>(MAX_SERIES);
+  readonly #latest = new BoundedMap<string, Latest>(MAX_SERIES, () => this.#drops?.dropped("error_series"));
   /** The result of the last review for each doubted service. */
   #reviewed = new Map<string, boolean | null>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
+  readonly #drops: Drops | undefined;
+
+  constructor(drops?: Drops) {
+    this.#drops = drops;
+  }
 
   /** Returns true if a review is needed. */
   count(rows: readonly Counted[], now: Millis): boolean {
@@ -77,6 +83,7 @@ export class LatestAnswers {
       this.#dueAt = Math.min(this.#dueAt, until, isCalm ? until : exceededAt + CALM_MS);
       return [{ ...name, isServed }];
     });
+    this.#drops?.dropped("alarms", known.length - MAX_ERROR_ALARMS);
     return known.slice(0, MAX_ERROR_ALARMS);
   }
 }

@@ -1,5 +1,6 @@
 /** Merges all hubs' records into incidents, and writes this hub's parts of them into the slots of its log. */
 import type { Context } from "../../base/machine/outbox.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type RecordKind, slotKey } from "../../base/wire/record-kind.ts";
 import { isAbout, subjectOf } from "./faults.ts";
@@ -25,6 +26,7 @@ export interface Incident {
 }
 
 export interface LedgerStore {
+  readonly drops?: Drops;
   publish(body: LedgerRecord, ctx: Context): void;
   fullness(kind: RecordKind): number;
 }
@@ -151,6 +153,7 @@ export class Ledger {
       (ended.length < SLOTS_WHEN_CROWDED || !(this.#store.fullness(incidentRecord) > CROWDED))
     )
       return unused;
+    this.#store.drops?.dropped("incidents");
     const counts = new Map<string, number>();
     for (const { subject } of ended) counts.set(subject, (counts.get(subject) ?? 0) + 1);
     const most = Math.max(...counts.values());

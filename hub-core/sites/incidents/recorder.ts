@@ -51,7 +51,7 @@ const BYTES = { faults: 6_144, services: 2_048, changes: 2_048 };
 const MAX_DRAFTED = 256;
 
 export class Recorder {
-  readonly #hub: Sources & Pick<Host, "config">;
+  readonly #hub: Sources & Pick<Host, "config" | "metrics">;
   readonly #ledger: Ledger;
   readonly #onOwnServers: boolean;
   /** Since when a fault has belonged to no incident. */
@@ -62,7 +62,7 @@ export class Recorder {
   #endpointsSince = new Map<string, Millis>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(hub: Sources & Pick<Host, "config">, ledger: Ledger, onOwnServers: boolean) {
+  constructor(hub: Sources & Pick<Host, "config" | "metrics">, ledger: Ledger, onOwnServers: boolean) {
     this.#hub = hub;
     this.#ledger = ledger;
     this.#onOwnServers = onOwnServers;
@@ -206,6 +206,7 @@ export class Recorder {
     const affected = distinct.slice(0, MAX_DRAFTED).map((service) => withRemaining(service, faults, sources));
     const services = fitting(affected, affectedService, BYTES.services);
 
+    this.#hub.metrics.dropped("incident_details", all.length - faults.length + distinct.length - services.length);
     const isFaultless = current.size === 0 && faults.every(({ end }) => end !== null);
     const isOver = isFaultless && now >= faultlessSince + LINGER_MS;
     if (isFaultless && !isOver) {

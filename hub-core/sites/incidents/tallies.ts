@@ -3,6 +3,7 @@
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Counted, keyOf, MAX_SERIES } from "./error-rates.ts";
 import type { Incident, Ledger } from "./ledger.ts";
@@ -22,12 +23,16 @@ const LEAD_MS: DurationMs = 3_000;
 const PUBLISH_EVERY = { leastMs: 2_000, mostMs: 600_000, partOfAge: 0.1 };
 
 export class Tallies {
+  readonly #drops: Drops | undefined;
   readonly #catalog: CatalogView;
   readonly #ledger: Ledger;
-  readonly #recent = new BoundedMap<string, (Counted & { readonly at: Millis })[]>(MAX_SERIES);
+  readonly #recent = new BoundedMap<string, (Counted & { readonly at: Millis })[]>(MAX_SERIES, () =>
+    this.#drops?.dropped("error_series"),
+  );
   readonly #tallies = new Map<string, Tally>();
 
-  constructor(catalog: CatalogView, ledger: Ledger) {
+  constructor(catalog: CatalogView, ledger: Ledger, drops?: Drops) {
+    this.#drops = drops;
     this.#catalog = catalog;
     this.#ledger = ledger;
   }
@@ -80,7 +85,9 @@ export class Tallies {
       const added = { namespace, clusterId, requests, failed, failovers };
       // Half of the rows are reserved for the sums of the clusters that get no row of their own.
       const hasRow = tally.rows.length < MAX_TALLY_ROWS / 2 || tally.rows.some((each) => isSameRow(each, added));
-      tally.rows = sumRows([...tally.rows, hasRow ? added : { ...added, clusterId: null }]).slice(0, MAX_TALLY_ROWS);
+      const sums = sumRows([...tally.rows, hasRow ? added : { ...added, clusterId: null }]);
+      this.#drops?.dropped("incident_details", sums.length - MAX_TALLY_ROWS);
+      tally.rows = sums.slice(0, MAX_TALLY_ROWS);
       tally.isPublished = false;
     }
   }

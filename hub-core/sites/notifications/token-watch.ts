@@ -69,7 +69,7 @@ export class TokenWatch {
       // Only a receiver that was added since then gets a message.
       if (this.#audiences === this.#hub.declarations.audiences) return;
     } else if (this.#open.size < MAX_OPEN) this.#open.set(keyOf(warning), warning);
-    else return;
+    else return this.#hub.metrics.dropped("token_warnings");
     // From the expiry on, an incident reports the cluster.
     if (ctx.now >= expiryOf(warning)) return;
     const clusters = others === 0 ? record.clusterId : `${record.clusterId} and ${others} more`;

@@ -2,6 +2,7 @@
 
 import { inTurns } from "../../base/in-turns.ts";
 import type { HubView } from "../../base/machine/catalog-view.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import { bySeniority, byTier } from "../../catalog/view/seniority.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { sentHost } from "../declaration/host-header.ts";
@@ -30,7 +31,7 @@ export function nameOf(url: string): string {
 }
 
 /** At the limit, namespaces and their sites take turns, so that a large one does not crowd out the others. */
-export function targetsOf(declarations: readonly Declaration[]): ReadonlyMap<string, Target> {
+export function targetsOf(declarations: readonly Declaration[], drops?: Drops): ReadonlyMap<string, Target> {
   const all = inTurns(
     declarations.map((declaration) => {
       const { namespace, sites } = declaration;
@@ -39,6 +40,7 @@ export function targetsOf(declarations: readonly Declaration[]): ReadonlyMap<str
       return own.map((each): Target => ({ ...each, namespace, name: nameOf(each.url) }));
     }),
   );
+  drops?.dropped("outside_urls", all.length - MAX_OUTSIDE_URLS);
   const targets = new Map<string, Target>();
   for (const target of all.slice(0, MAX_OUTSIDE_URLS))
     if (target.certificateOf === undefined || !targets.has(target.url)) targets.set(target.url, target);

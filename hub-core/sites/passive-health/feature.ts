@@ -45,6 +45,7 @@ function open(hub: Host & States<Needs>): PassiveHealth {
   const { catalog } = registry;
   const activeOf = (namespace: string, service: string) => hub.active.of(namespace, service)?.cluster_id;
   const opened = new PassiveHealth({
+    drops: hub.metrics,
     self: hub.self.hubId,
     catalog,
     eject: (ejected, ctx) => registry.setEjected(ejected, ctx),

@@ -5,6 +5,7 @@ import { inTurns } from "../../base/in-turns.ts";
 import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { ServiceRules } from "../declaration/declaration.ts";
 import type { Server } from "../serving/serving.ts";
@@ -25,6 +26,7 @@ import { IDLE_MS, type SickEndpoint } from "./sick-endpoint.ts";
 export interface PassiveHealthOptions {
   readonly self: HubId;
   readonly catalog: CatalogView;
+  readonly drops?: Drops;
   rulesOf(name: EndpointName): Pick<ServiceRules, "passive_health" | "failover"> | undefined;
   serversOf(name: EndpointName): readonly Server[];
   isPresent(hub: HubId): boolean;
@@ -158,6 +160,7 @@ export class PassiveHealth {
     const spared = new Set(inTurns(troubled).slice(0, MAX_WATCHED / 2));
     const evicted = all.filter((each) => !spared.has(each)).slice(0, all.length - MAX_WATCHED);
     for (const { key } of evicted) this.#watched.delete(key);
+    this.#o.drops?.dropped("watched_endpoints", evicted.length);
   }
 
   /** Runs in every step, and sets no timer. */
@@ -320,7 +323,7 @@ export class PassiveHealth {
   #decide(finding: Omit<Verdict, "changedAt">, now: Millis): void {
     const key = keyOf(finding);
     const others = this.#own().filter((verdict) => keyOf(verdict) !== key);
-    if (others.filter(isSick).length >= MAX_VERDICTS) return;
+    if (others.filter(isSick).length >= MAX_VERDICTS) return this.#o.drops?.dropped("verdicts");
     const changedAt = Math.max(now, (this.#latest.get(key)?.verdict.changedAt ?? 0) + 1);
     this.#latest.set(key, { verdict: { ...finding, changedAt }, hubId: this.#o.self });
     this.#reviewAt = 0;

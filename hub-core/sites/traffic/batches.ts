@@ -4,6 +4,7 @@
  */
 
 import { BoundedMap } from "../../base/bounded-map.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { addResponse, addRetries, startOf } from "./figures.ts";
 import { RequestList } from "./request-list.ts";
@@ -189,7 +190,12 @@ export class TrafficOutbox {
 
 export class TrafficInbox {
   /** The latest batch of each sender. The sender that has been silent for the longest time comes first. */
-  readonly #latest = new BoundedMap<string, number>(MAX_SENDERS);
+  readonly #latest = new BoundedMap<string, number>(MAX_SENDERS, () => this.#drops?.dropped("traffic_senders"));
+  readonly #drops: Drops | undefined;
+
+  constructor(drops?: Drops) {
+    this.#drops = drops;
+  }
 
   /** Returns the rows of a batch, or none if it has arrived before. */
   accept(batch: TrafficBatch | undefined): readonly TrafficRow[] {

@@ -225,3 +225,15 @@ test("SITE-31: a hub knows the long requests of every cluster of a large drain",
   ledger?.receive({ sender: "edge", number: 1, rows: [], busy }, world.now);
   expect(ledger?.busyAt.size).toBe(busy.length);
 });
+
+test("TRAFFIC-4: a hub counts the rows that its two tables fold or drop", () => {
+  const { world } = new Lab();
+  const hub = world.hubs.get("g");
+  const row = { ...noFigures(), at: world.now, namespace: "default", site: "", cluster: "a" };
+  const rows = Array.from({ length: 2 * MAX_SERIES + 3 }, (_, i) => ({ ...row, service: `s${i}` }));
+  hub?.features.view.traffic.ledger.receive({ sender: "edge", number: 1, rows }, world.now);
+  expect(hub?.metrics.counters().filter(({ labels }) => labels.bound?.startsWith("traffic"))).toMatchObject([
+    { labels: { bound: "traffic_series" }, value: 2 * MAX_SERIES },
+    { labels: { bound: "traffic_rows" }, value: 2 * 3 },
+  ]);
+});

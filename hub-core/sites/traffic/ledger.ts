@@ -27,32 +27,36 @@ const ROWS_AT_ONCE = 100;
 const REQUESTS_SIZE = 400_000;
 const SAVE_REQUESTS_EVERY_MS: DurationMs = 10_000;
 
-type LedgerParts = Pick<Host, "config" | "departure" | "registry" | "storage"> & {
+type LedgerParts = Pick<Host, "config" | "departure" | "metrics" | "registry" | "storage"> & {
   readonly declarations: { readonly rules: { readonly rules: readonly Pick<Declaration, "sites">[] } };
 };
 
 export class Ledger {
   /** Everything since the hub's start, for metrics. */
-  readonly totals = new TrafficTable();
+  readonly totals: TrafficTable;
   /** When a request was last reported as under way at each drained cluster. The oldest comes first. */
   readonly busyAt = new BoundedMap<ClusterId, Millis>(MAX_DRAINED);
   /** Each gets the new rows of every batch, and its samples. A sample that arrives twice replaces itself. */
   readonly listeners: ((rows: readonly TrafficRow[], samples: readonly Sample[], now: Millis) => void)[] = [];
   readonly #hub: LedgerParts;
-  readonly #inbox = new TrafficInbox();
-  readonly #open = new TrafficTable();
+  readonly #inbox: TrafficInbox;
+  readonly #open: TrafficTable;
   /** The rows of past minutes that wait to be stored. */
   #closed: TrafficRow[] = [];
   #minute: Millis = 0;
   #forgetAt: Millis = 0;
   #journalAt: Millis = 0;
   #hasNews = false;
-  readonly #requests = new RequestList(REQUESTS_SIZE);
+  readonly #requests: RequestList;
   #hasNewRequests = false;
   #requestsSavedAt: Millis = 0;
 
   constructor(hub: LedgerParts, journal: StoredJournal | null) {
     this.#hub = hub;
+    this.totals = new TrafficTable(hub.metrics);
+    this.#open = new TrafficTable(hub.metrics);
+    this.#inbox = new TrafficInbox(hub.metrics);
+    this.#requests = new RequestList(REQUESTS_SIZE, hub.metrics);
     for (const row of journal?.rows ?? []) this.#open.add(row);
     for (const request of journal?.requests ?? []) this.#requests.add(request);
   }

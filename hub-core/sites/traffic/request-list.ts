@@ -1,5 +1,6 @@
 /** The recent requests that failed, were retried or were slow, in an isolate or a hub (TRAFFIC-20). */
 
+import type { Drops } from "../../base/telemetry/drops.ts";
 import { isListed } from "../namespace-filter.ts";
 import type { TrafficPart, TrafficQuery } from "./parts.ts";
 import type { TroubledRequest } from "./rows.ts";
@@ -28,10 +29,12 @@ interface Group {
 export class RequestList {
   readonly #groups = new Map<string, Group>();
   readonly #maxSize: number;
+  readonly #drops: Drops | undefined;
   #size = 0;
 
   /** The size is the length of the requests' JSON. */
-  constructor(maxSize: number) {
+  constructor(maxSize: number, drops?: Drops) {
+    this.#drops = drops;
     this.#maxSize = maxSize;
   }
 
@@ -62,6 +65,7 @@ export class RequestList {
   }
 
   #dropOne(): void {
+    this.#drops?.dropped("troubled_requests");
     const [key, group] = [...this.#groups].reduce((most, next) => (next[1].size > most[1].size ? next : most));
     const size = group.entries.shift()?.size ?? 0;
     group.size -= size;

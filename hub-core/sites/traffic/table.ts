@@ -1,5 +1,6 @@
 /** Tables of figures by period and series, and their bound. */
 
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { Millis } from "../../base/types.ts";
 import { addFigures, noFigures } from "./figures.ts";
 import type { Series, TrafficRow } from "./rows.ts";
@@ -35,6 +36,11 @@ export function keyOf({ namespace, service, site, cluster, isSteered }: Series):
 
 export class TrafficTable implements Rows {
   readonly #rows = new Map<string, TrafficRow>();
+  readonly #drops: Drops | undefined;
+
+  constructor(drops?: Drops) {
+    this.#drops = drops;
+  }
 
   get size(): number {
     return this.#rows.size;
@@ -51,6 +57,7 @@ export class TrafficTable implements Rows {
   add(row: TrafficRow, at: Millis = row.at): void {
     const own = rowIn(this, at, row);
     if (own) addFigures(own, row);
+    if (own?.cluster !== row.cluster) this.#drops?.dropped(own ? "traffic_series" : "traffic_rows");
   }
 
   all(): TrafficRow[] {

@@ -14,7 +14,7 @@ const MAX_WATCHED = 10_000;
 /** Bounds the duration of a step. After a start, all clusters are new. */
 const CLUSTERS_AT_ONCE = 100;
 
-type WatchParts = Pick<Host, "catchUp" | "registry" | "self" | "storage"> & {
+type WatchParts = Pick<Host, "catchUp" | "metrics" | "registry" | "self" | "storage"> & {
   readonly declarations: { readonly closed: ReadonlySet<string> };
 };
 
@@ -58,10 +58,9 @@ export class UptimeWatch {
   /** Returns whether anything was written. */
   #review(id: ClusterId, cluster: ClusterView | undefined, ctx: Context): boolean {
     const before = this.#open.get(id) ?? [];
-    const after = (cluster ? spansOf(cluster, this.#closed, ctx.now) : []).slice(
-      0,
-      MAX_WATCHED - this.#watched + before.length,
-    );
+    const spans = cluster ? spansOf(cluster, this.#closed, ctx.now) : [];
+    const after = spans.slice(0, MAX_WATCHED - this.#watched + before.length);
+    this.#hub.metrics.dropped("uptimes", spans.length - after.length);
     const ended = before.filter((span) => !after.some((other) => isSame(span, other)));
     const begun = after.filter((span) => !before.some((other) => isSame(span, other)));
     if (ended.length + begun.length === 0) return false;

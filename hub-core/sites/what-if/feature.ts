@@ -39,6 +39,7 @@ export const lossWatch: Feature<"lossWatch", Needs> = {
 function open(hub: Host & States<Needs>): LossWatch {
   const { self, config, registry } = hub;
   const opened = new LossWatch({
+    drops: hub.metrics,
     self,
     catalog: registry.catalog,
     config: config.registry,

@@ -4,6 +4,7 @@
  */
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import { hash32 } from "../../base/random.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { busyMsOf, isCurrent } from "../traffic/figures.ts";
@@ -26,6 +27,11 @@ const keyOf = (clusterId: ClusterId, service: string): number => hash32(offerKey
 export class UsageMeter {
   readonly #busy = new Map<number, { readonly service: string; ms: DurationMs }>();
   #since: Millis | null = null;
+  readonly #drops: Drops | undefined;
+
+  constructor(drops?: Drops) {
+    this.#drops = drops;
+  }
 
   count(rows: readonly TrafficRow[], now: Millis): void {
     for (const row of rows) {
@@ -35,6 +41,7 @@ export class UsageMeter {
       const known = this.#busy.get(key);
       if (known) known.ms += busyMsOf(row);
       else if (this.#busy.size < MAX_SERIES) this.#busy.set(key, { service: row.service, ms: busyMsOf(row) });
+      else this.#drops?.dropped("usages");
     }
   }
 
@@ -54,6 +61,7 @@ export class UsageMeter {
     }
     this.#since = this.#busy.size > 0 ? now : null;
     this.#busy.clear();
+    this.#drops?.dropped("usages", usages.length - MAX_USAGES);
     const largest = usages.sort((a, b) => b.inFlight - a.inFlight).slice(0, MAX_USAGES);
     const before = new Map(published.map(({ key, inFlight }) => [key, inFlight]));
     const hasMoved = ({ key, inFlight }: Usage): boolean => {

@@ -7,6 +7,7 @@ import type { Announcement } from "../../base/machine/announcement.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
 import { isHealthy } from "../../catalog/view/service-health.ts";
@@ -21,6 +22,7 @@ import { type HubUsage, UsageMeter } from "./usage.ts";
 export interface WatchOptions {
   readonly self: HubIdentity;
   readonly catalog: CatalogView;
+  readonly drops?: Drops;
   readonly config: Pick<RegistryConfig, "healthCheckIntervalMs">;
   policy(): Policy;
   /** Each `namespace/service` whose sites are all in maintenance. */
@@ -60,7 +62,7 @@ const NEW = { revision: 0, spare: 0, isOverloadable: false } as const;
 
 export class LossWatch {
   readonly #o: WatchOptions;
-  readonly #meter = new UsageMeter();
+  readonly #meter: UsageMeter;
   readonly #usages = new Map<HubId, readonly Usage[]>();
   readonly #copies = new Map<HubId, readonly Standing[]>();
   /** Since when each difference between a finding and its standing has lasted. */
@@ -72,6 +74,7 @@ export class LossWatch {
 
   constructor(options: WatchOptions) {
     this.#o = options;
+    this.#meter = new UsageMeter(options.drops);
   }
 
   get usages(): HubUsage[] {
@@ -183,6 +186,7 @@ export class LossWatch {
       standings.set(key, next);
       if (spot) declines.push({ spot, standing: next });
     }
+    this.#o.drops?.dropped("weak_spots", used - MAX_STANDINGS);
     this.#store(standings, ctx);
     for (const { spot } of declines) {
       const { namespace, service, loss, overloaded, message: summary } = spot;

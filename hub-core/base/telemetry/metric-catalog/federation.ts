@@ -34,6 +34,9 @@ export const HUB_METRICS = {
     ["part"],
   ),
   federation_cleaned_up_total: counter("Expired entries purged by the periodic cleanup", ["what"]),
+  federation_dropped_total: counter("Items that a full table or list evicted or left out, each time that it did so", [
+    "bound",
+  ]),
   federation_cost_estimated_monthly_usd: gauge(
     "The hub's cost for 30 days, extrapolated from its usage since it started",
   ),

@@ -108,6 +108,7 @@ export class Conflicts {
   #bound(): void {
     for (const each of this.#kept.values()) {
       if (this.#kept.size <= MAX_CONFLICTS && (this.#bytes <= MAX_CONFLICT_BYTES || this.#kept.size === 1)) return;
+      this.#metrics.dropped("state_conflicts");
       this.#kept.delete(each.id);
       this.#open.delete(`${each.slot}|${each.field}|${each.key}`);
       this.#bytes -= each.bytes;
