@@ -181,7 +181,11 @@ export class Registry {
     const all = { ...parts, decisions: this.#decisions, declared: this.declared };
     this.#spares = new SpareRecords(all);
     this.#writes = new ClusterWrites(all);
-    this.idempotentWrites = new IdempotentWrites(options.storedOutcomes, (hub) => catalog.directory.isGone(hub));
+    this.idempotentWrites = new IdempotentWrites(
+      options.storedOutcomes,
+      (hub) => catalog.directory.isGone(hub),
+      metrics,
+    );
   }
 
   get catalog(): CatalogView & {
@@ -221,7 +225,7 @@ export class Registry {
   /** Returns what a lean hub of this region lacks about the clusters, and with `withServices` about their services. */
   lend(ids: readonly ClusterId[], withServices = false): LentClaims {
     const all = withServices ? ids.flatMap((id) => [...withSameServices(this.#catalog, id)]) : ids;
-    return claimsAbroad(this.#catalog, all, (hub) => this.outlines.isAbroad(hub));
+    return claimsAbroad(this.#catalog, all, (hub) => this.outlines.isAbroad(hub), this.#o.metrics);
   }
 
   /** Returns the records of this region's lean hubs that conflict with a record which those hubs cannot see. */

@@ -2,6 +2,8 @@
  * Tracks rumors that were announced but have not arrived. Each is requested from its announcers in turn, up to
  * `MAX_GRAFTS` times.
  */
+
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 
@@ -20,11 +22,13 @@ const MAX_ANNOUNCERS = 8;
 export const MAX_GRAFTS = 8;
 
 export class MissingRumors {
+  readonly #drops: Drops | undefined;
   readonly #limit: number;
   readonly #byKey = new Map<RumorKey, Missing>();
   #nextDue: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(limit: number) {
+  constructor(limit: number, drops?: Drops) {
+    this.#drops = drops;
     this.#limit = limit;
   }
 
@@ -44,7 +48,10 @@ export class MissingRumors {
       if (!known.announcers.includes(by) && known.announcers.length < MAX_ANNOUNCERS) known.announcers.push(by);
       return true;
     }
-    if (this.#byKey.size >= this.#limit) return false;
+    if (this.#byKey.size >= this.#limit) {
+      this.#drops?.dropped("gossip_tracking");
+      return false;
+    }
     this.#byKey.set(key, { origin: id.origin, seq: id.seq, announcers: [by], dueAt, grafts: 0 });
     this.#nextDue = Math.min(this.#nextDue, dueAt);
     return true;

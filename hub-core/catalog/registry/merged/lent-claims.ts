@@ -1,6 +1,7 @@
 /** Selects the claims that a full hub lends to a lean hub of its region, which has none from other regions. */
 
 import { inTurns } from "../../../base/in-turns.ts";
+import type { Drops } from "../../../base/telemetry/drops.ts";
 import type { ClusterId, HubId } from "../../../base/types.ts";
 import { recordKeys } from "../../../base/wire/catalog.ts";
 import type { MessageOf } from "../../../base/wire/messages.ts";
@@ -22,16 +23,20 @@ export interface Defeat {
 /** Returns the claims of other regions on these clusters. At the limit of a message, it leaves out the last clusters. */
 export function claimsAbroad(
   catalog: Catalog,
-  ids: Iterable<ClusterId>,
+  ids: readonly ClusterId[],
   isAbroad: (origin: HubId) => boolean,
+  drops: Drops,
 ): LentClaims {
   const lent: LentClaims[number][] = [];
   let room = MAX_LENT_BYTES;
-  for (const id of ids) {
+  for (const [i, id] of ids.entries()) {
     const key = recordKeys.cluster(id);
     const claims = catalog.claims.of(id).filter(({ origin }) => isAbroad(origin));
     for (const { origin, body } of claims) room -= origin.length + Number(recordSize(key, body));
-    if (room < 0 || lent.length + claims.length > MAX_CLAIMS) break;
+    if (room < 0 || lent.length + claims.length > MAX_CLAIMS) {
+      drops.dropped("lent_claims", ids.length - i);
+      break;
+    }
     lent.push(...claims.map(({ origin, body }) => ({ origin, key, body })));
   }
   return lent;

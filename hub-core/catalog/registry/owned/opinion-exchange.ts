@@ -62,14 +62,21 @@ export class OpinionExchange {
 
   /** Queues another hub's request, or drops it if too many wait. Call `start` afterwards. */
   requested(request: OpinionRequest, now: Millis): void {
-    this.#waiting = this.#waiting.filter(({ until }) => now < until);
+    this.#dropLate(now);
     if (this.#waiting.length < MAX_OPINIONS_WAITING) this.#waiting.push({ request, until: now + WAIT_MS });
+    else this.#o.metrics.dropped("opinions");
+  }
+
+  #dropLate(now: Millis): void {
+    const { length } = this.#waiting;
+    this.#waiting = this.#waiting.filter(({ until }) => now < until);
+    this.#o.metrics.dropped("opinions", length - this.#waiting.length);
   }
 
   /** Starts requested checks in at most `slots` free slots. */
   start(slots: number, ctx: Context): void {
     if (this.#waiting.length === 0) return;
-    this.#waiting = this.#waiting.filter(({ until }) => ctx.now < until);
+    this.#dropLate(ctx.now);
     for (const { request } of this.#waiting.splice(0, Math.min(slots, MAX_OPINIONS_GIVEN - this.running))) {
       const { clusterId, url, timeoutMs, options } = request;
       this.#token += 1;

@@ -42,7 +42,8 @@ export class RememberedRegions {
   }
 
   #add(region: RegionId): void {
-    if (this.#regions.has(region) || this.#regions.size >= MAX_REMEMBERED_REGIONS) return;
+    if (this.#regions.has(region)) return;
+    if (this.#regions.size >= MAX_REMEMBERED_REGIONS) return this.#o.metrics.dropped("regions");
     this.#regions.add(region);
     this.#hasGrown = true;
   }

@@ -1,5 +1,6 @@
 /** Summarizes a region's services in one record. */
 import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
+import type { Drops } from "../../../base/telemetry/drops.ts";
 import type { Millis, RegionId } from "../../../base/types.ts";
 import { isGone, type OfferedService, type SummaryRecord } from "../../../base/wire/catalog.ts";
 import { carries } from "./owned-cluster.ts";
@@ -37,7 +38,7 @@ export function serviceTotals(offers: readonly Offer[]): ServiceTotals {
 }
 
 /** Builds a region's summary. If there are too many services, keeps those with the most clusters. */
-export function summaryOf(catalog: CatalogView, region: RegionId, now: Millis): SummaryRecord {
+export function summaryOf(catalog: CatalogView, region: RegionId, now: Millis, drops?: Drops): SummaryRecord {
   const clusters = [...catalog.clusters()].filter(({ record }) => record.region === region);
   const offers = clusters.flatMap((cluster) => cluster.record.services.map((service) => ({ cluster, service })));
   const services = [...Map.groupBy(offers, ({ service }) => service.name)].map(([name, list]) => {
@@ -45,6 +46,7 @@ export function summaryOf(catalog: CatalogView, region: RegionId, now: Millis): 
     return { ...totals, name, capacity: totals.capacity ?? 0 };
   });
   services.sort((a, b) => b.clusters - a.clusters || (a.name < b.name ? -1 : 1));
+  drops?.dropped("summary_services", services.length - MAX_SUMMARY_SERVICES);
   return {
     kind: "summary",
     region,

@@ -39,7 +39,7 @@ export class ClusterWrites {
       if (refusal) return restored ? this.#restoreDeclared(cluster.clusterId, restored, ctx) : refusal;
       const reply = register(write, this.#o, ctx);
       const to = redirectedTo(reply);
-      if (to !== null) this.#redirects.note(cluster.clusterId, to, ctx.now);
+      if (to !== null) this.#redirects.note(cluster.clusterId, to, ctx.now, this.#o.metrics);
       return reply;
     }
     const view = this.#o.catalog.cluster(write.clusterId);

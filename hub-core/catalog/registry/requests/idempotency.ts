@@ -7,6 +7,7 @@ import { EvictedKeys } from "../../../base/evicted-keys.ts";
 import type { Context, Outbox, StoredOutcome } from "../../../base/machine/outbox.ts";
 import { type Reply, refused } from "../../../base/problem.ts";
 import { hash32 } from "../../../base/random.ts";
+import type { Drops } from "../../../base/telemetry/drops.ts";
 import type { HubId, Millis } from "../../../base/types.ts";
 import { IDEMPOTENCY_TTL_MS, MAX_IDEMPOTENCY_KEYS } from "../limits.ts";
 import { redirectedTo } from "./redirect.ts";
@@ -15,12 +16,14 @@ import type { WriteOptions } from "./registry-requests.ts";
 export class IdempotentWrites {
   /** Outcomes in insertion order, oldest first. */
   readonly #outcomes: Map<string, StoredOutcome>;
+  readonly #drops: Drops;
   readonly #isGone: (hub: HubId) => boolean;
   /** The keys of stored outcomes that `strictlyOnce` must recognise after their eviction. */
   readonly #strict = new Set<string>();
   readonly #evicted = new EvictedKeys();
 
-  constructor(stored: ReadonlyMap<string, StoredOutcome>, isGone: (hub: HubId) => boolean) {
+  constructor(stored: ReadonlyMap<string, StoredOutcome>, isGone: (hub: HubId) => boolean, drops: Drops) {
+    this.#drops = drops;
     this.#isGone = isGone;
     this.#outcomes = new Map([...stored].sort(([, a], [, b]) => a.at - b.at));
   }
@@ -89,6 +92,7 @@ export class IdempotentWrites {
     const before = this.#outcomes.size;
     for (const [key, { at }] of this.#outcomes) {
       if (this.#outcomes.size <= most && ctx.now - at < IDEMPOTENCY_TTL_MS) break;
+      if (ctx.now - at < IDEMPOTENCY_TTL_MS) this.#drops.dropped("idempotency_keys");
       if (this.#strict.has(key)) this.#evicted.add(key, at, ctx.now);
       this.#forget(key, ctx);
     }

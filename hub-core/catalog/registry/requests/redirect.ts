@@ -1,6 +1,7 @@
 /** Replies that make the edge forward a write to another hub. */
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import { type Refusal, type Reply, refused } from "../../../base/problem.ts";
+import type { Drops } from "../../../base/telemetry/drops.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../../base/types.ts";
 
 export function redirect(hub: HubView): Refusal {
@@ -26,11 +27,12 @@ export class RecentRedirects {
   /** Redirects in insertion order, oldest first. */
   readonly #redirects = new Map<ClusterId, { readonly to: HubId; readonly at: Millis }>();
 
-  note(clusterId: ClusterId, to: HubId, now: Millis): void {
+  note(clusterId: ClusterId, to: HubId, now: Millis, drops: Drops): void {
     this.#redirects.delete(clusterId);
     this.#redirects.set(clusterId, { to, at: now });
     for (const [oldest, { at }] of this.#redirects) {
       if (this.#redirects.size <= MAX_REDIRECTS && now - at < REMEMBERED_MS) break;
+      if (now - at < REMEMBERED_MS) drops.dropped("redirects");
       this.#redirects.delete(oldest);
     }
   }
