@@ -73,6 +73,7 @@ export function openEventual(hub: Hub): EventualState {
     get confirmer() {
       return hub.registry.confirmations;
     },
+    refusal: (records, purpose) => hub.registry.stateRefusal(records, purpose),
     publish: (...publication) => hub.registry.publish(...publication),
   });
 }

@@ -22,12 +22,14 @@ export const RESERVE = 1 / 4;
  */
 export const MAX_RECORDS = 240_000;
 export const MAX_RECORD_BYTES_KEPT = 80 * 1_048_576;
-/**
- * Maximum number and size of eventual-key records from all origins. At either limit local writes are refused, and
- * remote records are rejected until there is space.
- */
+/** The number and size of eventual-key records from all origins at which writes that need space are refused. */
 export const MAX_STATE_RECORDS = 20_000;
 export const MAX_STATE_BYTES = 16_777_216;
+/**
+ * Multiples of those limits. Two sides of a partition can each reach them, and a backup then has the keys of both. A hub
+ * also keeps the records that delete those keys.
+ */
+export const STATE_ROOM = { write: 1, restore: 2, kept: 2.5 } as const;
 /**
  * Maximum number and size of audit records from all origins. At either limit remote records are skipped permanently.
  */

@@ -7,7 +7,7 @@ import { isNode } from "../../base/config/hub-config.ts";
 import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
 import type { CheckOutcome, Context, Notice } from "../../base/machine/outbox.ts";
 import { adviceOn } from "../../base/machine/tombstones.ts";
-import { answered, type Reply, refused } from "../../base/problem.ts";
+import { answered, type Refusal, type Reply, refused } from "../../base/problem.ts";
 import {
   belongsTo,
   type ClusterId,
@@ -509,6 +509,10 @@ export class Registry {
   publishRecord<R extends FeatureRecord>(record: R, ctx: Context): void {
     const { key, body, priority, expiresAt } = this.#store.kinds.carry(record);
     this.publish(key, body, priority, expiresAt, ctx);
+  }
+
+  stateRefusal(records: ReadonlyMap<string, RecordBody>, purpose: "write" | "restore"): Refusal | null {
+    return this.#log.stateRefusal(records, purpose);
   }
 
   /** Returns the usage figures if these latency records would exceed the limit, otherwise null. */

@@ -140,9 +140,10 @@ export const ROUTE_RULES: RulesByKind<Hub, RouteRequest, StepContext> = {
     priority: "write",
     access: "filtered",
     agents: true,
-    answer: ({ callerVotes, registry }, report, ctx, asked) => {
+    answer: ({ callerVotes, metrics, registry }, report, ctx, asked) => {
       for (const { key, record } of callerVotes.add(forCaller(report, asked), registry.catalog, ctx.now))
-        registry.publish(key, record, "bulk", record.observedAt + EVIDENCE_MS, ctx);
+        if (!registry.publish(key, record, "bulk", record.observedAt + EVIDENCE_MS, ctx))
+          metrics.dropped("caller_votes");
       return answered(null, 202);
     },
   },

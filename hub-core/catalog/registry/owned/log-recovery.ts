@@ -16,7 +16,7 @@ interface Options extends Uses<"log" | "store" | "owned" | "replica" | "firstSta
 }
 
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
-const MAX_ECHOES = 8_192;
+const MAX_ECHOES = 262_144;
 /** Anti-entropy rounds during which the hub requests its own log from its peers. */
 const RECOVERY_ROUNDS = 3;
 const GATHER_MS = 500;

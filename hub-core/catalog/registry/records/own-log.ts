@@ -1,6 +1,7 @@
 /** This hub's origin log. Each change gets the next sequence number, is stored if durable, and is passed to gossip. */
 import type { HubConfig } from "../../../base/config/hub-config.ts";
 import type { Context, Outbox, StoredRecord } from "../../../base/machine/outbox.ts";
+import { type Refusal, refused } from "../../../base/problem.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import { type HubId, invariant, type Millis } from "../../../base/types.ts";
 import {
@@ -15,7 +16,7 @@ import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import type { Priority, RecordKind } from "../../../base/wire/record-kind.ts";
 import { DECISIONS_SINCE, NEWEST_VERSION, OCCUPANCY_SINCE, RELEASED_VERSION } from "../../../base/wire/versions.ts";
 import { heldUntil } from "../conversion/records.ts";
-import { BRIEFLY_MS, MAX_LATENCIES, MAX_TESTS, maxTombstones, maxWithdrawals } from "../limits.ts";
+import { BRIEFLY_MS, MAX_LATENCIES, MAX_TESTS, maxTombstones, maxWithdrawals, STATE_ROOM } from "../limits.ts";
 import { contentOf, type Kinds } from "./kinds.ts";
 import type { RecordStore } from "./record-store.ts";
 
@@ -156,7 +157,7 @@ export class OwnLog {
     const draft: Rumor = { origin: this.#o.self, seq: Number.MAX_SAFE_INTEGER, key, priority, expiresAt, body };
     invariant(!this.kinds.isUncarried(draft), "a hub never publishes a record that its peers would reject");
     if (!this.#makeRoom(draft, ctx)) return false;
-    if (isStateKey(key) && !this.#o.store.stateQuota.hasRoom(draft, this.newest(key))) return false;
+    if (body.kind === "latency" && !this.newest(key) && this.#latencyRoom === 0) return false;
     const rumor: Rumor = { ...draft, seq: this.#next() };
     this.#put(rumor, ctx.now);
     if (durable) ctx.persist({ table: "record", key, ...storedForm(rumor) });
@@ -179,11 +180,34 @@ export class OwnLog {
     out.persist({ table: "record", key, bytes: stands ? storedBytes(stands, STORED_VERSION) : null });
   }
 
+  /** Returns 507 if a caller's records of eventual keys do not fit. What a hub publishes to keep a write is never refused. */
+  stateRefusal(records: ReadonlyMap<string, RecordBody>, purpose: "write" | "restore"): Refusal | null {
+    const growth = { records: 0, bytes: 0 };
+    for (const [key, body] of records) {
+      const known = this.newest(key)?.body;
+      growth.records += known ? 0 : 1;
+      growth.bytes += Number(recordSize(key, body)) - (known ? Number(recordSize(key, known)) : 0);
+    }
+    const { stateQuota } = this.#o.store;
+    const limit = stateQuota.exceededBy(growth, STATE_ROOM[purpose]);
+    if (limit === null) return null;
+    const { used, max } = stateQuota.usage[limit];
+    const detail = `The eventual keys of all hubs take ${used} ${limit}, and the limit state_${limit} is ${max}. Nothing was changed. Remove keys.`;
+    return refused(507, "capacity_exhausted", detail, { limits: { [`max_state_${limit}`]: max, used } });
+  }
+
+  /** The round trips of all hubs together could fill the catalog's quota, so they stop at half of it. */
+  get #latencyRoom(): number {
+    const { used, max } = this.#o.store.catalogQuota.usage.records;
+    return Math.max(0, max / 2 - used);
+  }
+
   /** Returns the usage figures if these latency records would exceed the limit, otherwise null. */
   latencyShortage(keys: readonly string[]): LatencyShortage | null {
     const used = this.#limited.get("latency")?.size ?? 0;
     const wanted = [...new Set(keys)].filter((key) => this.newest(key)?.body.kind !== "latency").length;
-    return used + wanted > MAX_LATENCIES ? { max_latencies: MAX_LATENCIES, used, wanted } : null;
+    const max = Math.min(MAX_LATENCIES, used + this.#latencyRoom);
+    return used + wanted > max ? { max_latencies: max, used, wanted } : null;
   }
 
   /** Returns how many records count towards the limit of this kind. */

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Metrics } from "../../../base/telemetry/metrics.ts";
 import { MAX_AUDITED, TARGET_BYTES } from "../../../base/wire/audit-records.ts";
 import { type RecordBody, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
-import { MAX_AUDIT_BYTES, MAX_RECORD_BYTES_KEPT, MAX_STATE_BYTES, MAX_STATE_RECORDS } from "../limits.ts";
+import { MAX_AUDIT_BYTES, MAX_RECORD_BYTES_KEPT, MAX_STATE_BYTES, MAX_STATE_RECORDS, STATE_ROOM } from "../limits.ts";
 import { RecordStore } from "./record-store.ts";
 import { clusterRecord } from "./records.test-helper.ts";
 
@@ -66,15 +66,15 @@ test("STATE-23: at the quota a new record is rejected, but a smaller replacement
   const large = word("x".repeat(20_000));
   let taken = 0;
   while (apply(recordKeys.state("1", `k${taken}`), large) === "applied") taken += 1;
-  expect(store.stateQuota.bytes).toBeLessThanOrEqual(MAX_STATE_BYTES);
-  expect(store.stateQuota.bytes).toBeGreaterThan(MAX_STATE_BYTES - 21_000);
+  expect(store.stateQuota.bytes).toBeLessThanOrEqual(STATE_ROOM.kept * MAX_STATE_BYTES);
+  expect(store.stateQuota.bytes).toBeGreaterThan(STATE_ROOM.kept * MAX_STATE_BYTES - 21_000);
   expect(metrics.value("registry_rumors_rejected_total", { limit: "state" })).toBe(1);
   expect(apply(recordKeys.state("1", "k0"), { kind: "state", contribution: null, saidIn: 1 })).toBe("applied");
   expect(apply(recordKeys.state("1", "new"), large)).toBe("applied");
   const small = replica();
-  for (let i = 0; i < MAX_STATE_RECORDS; i++) small.apply(recordKeys.state("1", `k${i}`), word(""));
+  for (let i = 0; i < STATE_ROOM.kept * MAX_STATE_RECORDS; i++) small.apply(recordKeys.state("1", `k${i}`), word(""));
   expect(small.apply(recordKeys.state("1", "one more"), word(""))).toBe("rejected");
-  expect(small.store.stateQuota.records).toBe(MAX_STATE_RECORDS);
+  expect(small.store.stateQuota.records).toBe(STATE_ROOM.kept * MAX_STATE_RECORDS);
 });
 
 test("STATE-22: an older hub's placeholder for an eventual-key record is rejected", () => {

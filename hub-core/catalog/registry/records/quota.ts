@@ -5,10 +5,13 @@ import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
 
 export class Quota {
   readonly #max: OwnQuota;
+  readonly #kept: number;
   #records = 0;
   #bytes = 0;
 
-  constructor(max: OwnQuota) {
+  /** The store keeps `kept` times the limits that it reports. */
+  constructor(max: OwnQuota, kept = 1) {
+    this.#kept = kept;
     this.#max = max;
   }
 
@@ -40,8 +43,13 @@ export class Quota {
    */
   hasRoom(rumor: Rumor, known: Rumor | undefined): boolean {
     const grown = sizeOf(rumor) - (known ? sizeOf(known) : 0);
-    if (known && grown <= 0) return true;
-    return this.#bytes + grown <= this.#max.bytes && this.#records + (known ? 0 : 1) <= this.#max.records;
+    return this.exceededBy({ records: known ? 0 : 1, bytes: grown }, this.#kept) === null;
+  }
+
+  /** Returns the limit, taken `times` over, that this growth would exceed. */
+  exceededBy({ records, bytes }: Omit<OwnQuota, "name">, times: number): "records" | "bytes" | null {
+    if (records > 0 && this.#records + records > times * this.#max.records) return "records";
+    return bytes > 0 && this.#bytes + bytes > times * this.#max.bytes ? "bytes" : null;
   }
 
   put(rumor: Rumor): void {

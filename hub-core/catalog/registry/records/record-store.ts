@@ -26,6 +26,7 @@ import {
   MAX_STATE_BYTES,
   MAX_STATE_RECORDS,
   RESERVE,
+  STATE_ROOM,
 } from "../limits.ts";
 import { Kinds } from "./kinds.ts";
 import { OriginLog } from "./origin-log.ts";
@@ -59,7 +60,10 @@ export class RecordStore implements RumorStore {
   readonly #logs = new Map<HubId, OriginLog>();
   readonly #digest = new VectorDigest();
   readonly catalogQuota = new Quota({ name: "records", records: MAX_RECORDS, bytes: MAX_RECORD_BYTES_KEPT });
-  readonly stateQuota = new Quota({ name: "state", records: MAX_STATE_RECORDS, bytes: MAX_STATE_BYTES });
+  readonly stateQuota = new Quota(
+    { name: "state", records: MAX_STATE_RECORDS, bytes: MAX_STATE_BYTES },
+    STATE_ROOM.kept,
+  );
   readonly auditQuota = new Quota({ name: "audit", records: MAX_AUDIT_RECORDS, bytes: MAX_AUDIT_BYTES });
   readonly #quotas = new Map<RecordRules["quota"], Quota>([
     ["catalog", this.catalogQuota],

@@ -75,7 +75,7 @@ export function deltaOf(write: Write, op: EventualOp): KeyState | Refusal {
   }
 }
 
-export function isRefusal(value: KeyState | EventualOp | Refusal): value is Refusal {
+export function isRefusal(value: object): value is Refusal {
   return "ok" in value;
 }
 

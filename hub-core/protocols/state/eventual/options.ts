@@ -3,6 +3,7 @@ import type { HubConfig } from "../../../base/config/hub-config.ts";
 import type { CatalogView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { Confirmer, PastDeletions } from "../../../base/machine/tombstones.ts";
+import type { Refusal } from "../../../base/problem.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubId, Millis } from "../../../base/types.ts";
 import type { RecordBody } from "../../../base/wire/catalog.ts";
@@ -17,6 +18,8 @@ export interface EventualOptions {
   readonly catalog: CatalogView & { readonly changes: { readonly presence: number } };
   readonly confirmer: Confirmer;
   readonly pastDeletions?: PastDeletions | null;
-  /** Publishes a record in this hub's origin log. Returns false if the log is full. */
-  publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean;
+  /** Returns 507 if these records, by their keys, exceed the space for eventual keys. */
+  refusal(records: ReadonlyMap<string, RecordBody>, purpose: "write" | "restore"): Refusal | null;
+  /** Publishes a record in this hub's origin log. */
+  publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): void;
 }

@@ -184,7 +184,8 @@ export class OrphanedStateKeeper {
       this.#options.metrics.count("state_words_too_large_total");
       return false;
     }
-    return this.#options.publish(recordKey, { kind: "state", contribution, saidIn }, "normal", null, ctx);
+    this.#options.publish(recordKey, { kind: "state", contribution, saidIn }, "normal", null, ctx);
+    return true;
   }
 
   #retire(recordKey: string, expiresAt: Millis, ctx: Context): void {

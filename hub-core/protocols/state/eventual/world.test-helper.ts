@@ -213,6 +213,7 @@ export class StateWorld {
       metrics,
       confirmer: confirmations,
       catalog: this.#catalog(),
+      refusal: () => null,
       publish: (key, body, priority, expiresAt, { now }) => this.#publish(id, { key, body, priority, expiresAt }, now),
     });
     const node: Node = {

@@ -4,7 +4,7 @@ import { adviceOn } from "../../../base/machine/tombstones.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
 import type { Json, Millis } from "../../../base/types.ts";
 import { recordKeys } from "../../../base/wire/catalog.ts";
-import { type Contribution, MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
+import { MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
 import { type Actor, actorOf, type Dot } from "../clocks/dot.ts";
 import type { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import type {
@@ -17,7 +17,7 @@ import type {
 } from "../requests.ts";
 import { EMPTY, join, type KeyState, withVectorEntry } from "../types/key-state.ts";
 import { type KeyType, removeAll } from "../types/key-type.ts";
-import { piecesOf } from "./content.ts";
+import { type Piece, piecesOf } from "./content.ts";
 import { fingerprint, newestStamp, sizeOf, toContribution } from "./contribution.ts";
 import { type EventualKey, joinSources } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
@@ -49,7 +49,8 @@ export class Writer {
     const isNew = read(key, state, config.state) === undefined;
     const delta = deltaOf({ key, state, config: config.state, dot: this.#dotsAfter(key, state, ctx.now) }, wanted);
     if (isRefusal(delta)) return delta;
-    const refusal = this.#publishState(key, delta, ctx);
+    const piece = this.#pieceWith(key, delta);
+    const refusal = isRefusal(piece) ? piece : this.#publish(key, [piece], "write", ctx);
     if (refusal) return refusal;
     const after = this.#table.get(key)?.state ?? EMPTY;
     return answered(read(key, after, config.state) ?? nothingLeft(key, wanted, after), isNew ? 201 : 200);
@@ -61,7 +62,8 @@ export class Writer {
     if (mistake) return mistake;
     const found = this.#table.get(key);
     if (!found || found.isDead) return keyUnknown(key);
-    const refusal = this.#publishState(key, removeAll(found.state, this.#dotsAfter(key, found.state, ctx.now)()), ctx);
+    const piece = this.#pieceWith(key, removeAll(found.state, this.#dotsAfter(key, found.state, ctx.now)()));
+    const refusal = isRefusal(piece) ? piece : this.#publish(key, [piece], "delete", ctx);
     return refusal ?? answered({ key, value: null, ...stamped(key, found.state) });
   }
 
@@ -81,11 +83,9 @@ export class Writer {
     const pieces = piecesOf(content, seed, () => dot().stamp);
     if (pieces.some(({ contribution }) => (sizeOf(contribution) ?? Infinity) > MAX_CONTRIBUTION_BYTES))
       return refused(413, "value_too_large", `A value or field name of ${key} is too large for an eventual key.`);
-    const refusal = found?.isDead === false && this.#publishState(key, removeAll(state, dot()), ctx);
-    if (refusal) return refusal;
-    for (const { replica, contribution } of pieces)
-      if (!this.#publish(recordKeys.state(replica.toString(36), key), contribution, ctx)) return noRoom();
-    return answered(null);
+    const removal = found?.isDead === false ? this.#pieceWith(key, removeAll(state, dot())) : null;
+    if (removal && isRefusal(removal)) return removal;
+    return this.#publish(key, removal ? [removal, ...pieces] : pieces, "restore", ctx) ?? answered(null);
   }
 
   /** Returns a source of dots that follow all writes to the key, even if their timestamps lie in the future. */
@@ -99,10 +99,10 @@ export class Writer {
   }
 
   /**
-   * Publishes a contribution, which must include this hub's previous one. Both the previous contribution plus `delta`
+   * Returns this hub's next contribution, which must include its last. Both the previous contribution plus `delta`
    * and the full merged state qualify, so the smaller of them is used.
    */
-  #publishState(key: string, delta: KeyState, ctx: Context): Refusal | null {
+  #pieceWith(key: string, delta: KeyState): Piece | Refusal {
     const { self, replica } = this.#options;
     const recordKey = recordKeys.state(replica.toString(36), key);
     const found = this.#table.get(key);
@@ -115,12 +115,26 @@ export class Writer {
       .map((contribution) => ({ contribution, bytes: sizeOf(contribution) ?? Number.POSITIVE_INFINITY }));
     const { contribution, bytes } = candidates.reduce((least, each) => (each.bytes < least.bytes ? each : least));
     if (bytes > MAX_CONTRIBUTION_BYTES) return tooLarge("max_contribution_bytes", MAX_CONTRIBUTION_BYTES, bytes);
-    return this.#publish(recordKey, contribution, ctx) ? null : noRoom();
+    return { replica, contribution };
   }
 
-  #publish(recordKey: string, contribution: Contribution, ctx: Context): boolean {
-    const body = { kind: "state", contribution, saidIn: this.#options.replica } as const;
-    return this.#options.publish(recordKey, body, "normal", null, ctx);
+  /** Publishes all pieces or none. A deletion may need a record too, but is the only way to free space. */
+  #publish(
+    key: string,
+    pieces: readonly Piece[],
+    purpose: "write" | "restore" | "delete",
+    ctx: Context,
+  ): Refusal | null {
+    const saidIn = this.#options.replica;
+    const records = new Map(
+      pieces.map(({ replica, contribution }) => [
+        recordKeys.state(replica.toString(36), key),
+        { kind: "state", contribution, saidIn } as const,
+      ]),
+    );
+    const refusal = purpose === "delete" ? null : this.#options.refusal(records, purpose);
+    if (!refusal) for (const [recordKey, body] of records) this.#options.publish(recordKey, body, "normal", null, ctx);
+    return refusal;
   }
 
   #checkKeyLimit(key: string): Refusal | null {
@@ -157,10 +171,4 @@ function nothingLeft(key: string, { type }: EventualOp, state: EventualKey["stat
 function tooLarge(limit: string, max: number, used: number): Refusal {
   const detail = "The key would exceed its size limit. Remove something from it, or use several keys.";
   return refused(507, "capacity_exhausted", detail, { limits: { [limit]: max, used } });
-}
-
-function noRoom(): Refusal {
-  const detail =
-    "This hub's quota for eventual state is used up (state_records or state_bytes in the status). Remove keys.";
-  return refused(507, "capacity_exhausted", detail);
 }
