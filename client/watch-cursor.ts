@@ -32,6 +32,8 @@ export interface Watched {
   readonly kinds: readonly Kind[];
   /** Position to resume from. "0" starts with a snapshot of all hubs and clusters. Default: future changes only. */
   readonly since?: string;
+  /** Watch only the clusters that offer this service. A cluster that stops offering it arrives as deleted. */
+  readonly service?: string | undefined;
   /** Watch only state keys with this prefix. */
   readonly prefix?: string;
   readonly scope?: string;
@@ -104,8 +106,8 @@ export class WatchCursor {
   }
 
   pathFrom(since: string | undefined): string {
-    const { kinds, prefix, scope } = this.#o;
-    return pathOf("/api/watch", { kinds: kinds.join(), prefix, scope, since, status: "1" });
+    const { kinds, service, prefix, scope } = this.#o;
+    return pathOf("/api/watch", { kinds: kinds.join(), service, prefix, scope, since, status: "1" });
   }
 
   /** Returns the request for the next stream. `get` reads a path of the API. */
@@ -157,6 +159,12 @@ export class WatchCursor {
   }
 
   *#takeRecord(entry: Entry, id: string | null): Generator<Change> {
+    // An edge of version 0.3 ignores `service`.
+    if (entry.kind === "clusters" && entry.type === "put" && !offers(entry, this.#o.service)) {
+      const deleted = { type: "delete", cluster_id: entry.cluster_id, kind: "clusters" } as const;
+      if (this.#version !== BEGINNING && this.#learn(deleted)) yield deleted;
+      return;
+    }
     this.#missing?.get(entry.kind)?.delete(nameOf(entry));
     const isUnwanted = this.#version === BEGINNING && id === null && !this.#hasCatalog && !this.#owesComplete;
     if (this.#learn(entry) && !isUnwanted) yield entry;
@@ -217,6 +225,10 @@ export class WatchCursor {
     this.#revision = String(revisions[0]);
     this.#listing = { keys, until: Math.max(...revisions) };
   }
+}
+
+function offers({ services }: Put, service: string | undefined): boolean {
+  return service === undefined || (services as { readonly name: string }[]).some(({ name }) => name === service);
 }
 
 function nameOf(entry: Entry): string {

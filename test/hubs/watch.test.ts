@@ -99,6 +99,44 @@ test("a registration, drain and removal are delivered once and in order, also af
   again.close();
 });
 
+test("a watch of a service follows the clusters that offer it in the token's namespaces, also after reconnecting", async () => {
+  const offer = (id: string, service: string, namespace = "post") =>
+    call(us, "/api/clusters", {
+      method: "POST",
+      role: "operator",
+      body: { ...registration(id, "us-east", service), namespace },
+    });
+  const open = (last?: string) =>
+    Watcher.open(us, "kinds=clusters&service=mail&since=0", last, { namespaces: ["post"] });
+  const all = await Watcher.open(us, "kinds=clusters");
+  await Promise.all([
+    offer("stops", "mail"),
+    offer("begins", "fax"),
+    offer("never", "fax"),
+    offer("foreign", "mail", "x"),
+  ]);
+  for (const id of ["stops", "begins", "never", "foreign"]) await all.hears(id, "put passing");
+  const first = await open();
+  await offer("begins", "mail");
+  await first.hears("begins", "put passing");
+  first.close();
+  await Promise.all([offer("stops", "fax"), remove("never"), remove("foreign")]);
+  const second = await open(first.last ?? "");
+  await second.hears("stops", "delete undefined");
+  await remove("begins");
+  await second.hears("begins", "delete undefined");
+  const heard = [...first.heard, ...second.heard].filter(({ event }) => event === "clusters");
+  expect(heard.map(({ data }) => `${data.type} ${data.cluster_id}`)).toEqual([
+    "put stops",
+    "put begins",
+    "delete stops",
+    "delete begins",
+  ]);
+  for (const watcher of [all, second]) watcher.close();
+  await remove("stops");
+  expect((await call(us, "/api/watch?kinds=hubs&service=mail", { role: "viewer" })).status).toBe(400);
+});
+
 test("a stream marks the end of its initial snapshot and omits other namespaces", async () => {
   await register("theirs", "team-b");
   const all = await Watcher.open(us, "kinds=hubs,clusters&since=0");

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { CatalogEvent, Merged } from "../../../client/answers.ts";
+import { usageError } from "../../base/errors.ts";
 import { followed } from "../event-stream.ts";
 import { printLine } from "../output.ts";
 import { type TargetOptions, withTarget } from "../target.ts";
@@ -13,21 +14,25 @@ type Kind = "hubs" | "clusters";
 interface WatchOptions extends TargetOptions {
   readonly all?: boolean;
   readonly only?: Kind;
+  readonly service?: string;
 }
 
 export function watchCommand(command: Command): Command {
   return withTarget(command)
     .addOption(new Option("--only <kind>", "only changes of this kind").choices(["hubs", "clusters"]))
+    .option("--service <name>", "only the clusters that offer this service")
     .option("--all", "print the current hubs and clusters first")
     .action(run);
 }
 
 /** Runs until the process is stopped. */
-async function run({ only, all = false, json = false, ...options }: WatchOptions): Promise<void> {
-  const kinds: readonly Kind[] = only ? [only] : ["hubs", "clusters"];
+async function run({ only, service, all = false, json = false, ...options }: WatchOptions): Promise<void> {
+  if (service !== undefined && only === "hubs")
+    throw usageError("--service selects clusters, so leave out --only hubs");
+  const kinds: readonly Kind[] = only || service !== undefined ? [only ?? "clusters"] : ["hubs", "clusters"];
   const known = new Map<string, Thing>();
   let isPrinting = all;
-  for await (const { kind, ...data } of followed(options, { kinds, since: "0" })) {
+  for await (const { kind, ...data } of followed(options, { kinds, service, since: "0" })) {
     isPrinting ||= kind === "complete";
     if (kind !== "hubs" && kind !== "clusters") continue;
     const now = data as Thing;

@@ -33,7 +33,7 @@ const getWatch = createRoute({
 });
 
 export const watch = operation(getWatch, async (c, { query, headers }) => {
-  const { kinds, prefix, scope: group = GLOBAL_GROUP, since } = query;
+  const { kinds, service, prefix, scope: group = GLOBAL_GROUP, since } = query;
   const withStatus = query.status === "1";
   const text = headers["last-event-id"] ?? since;
   const position = text === undefined ? FROM_NOW : parsePosition(text, kinds);
@@ -52,7 +52,7 @@ export const watch = operation(getWatch, async (c, { query, headers }) => {
   }
   const ofCatalog = kinds.filter((kind) => kind !== "state");
   if (ofCatalog.length > 0) {
-    const catalog = await watchCatalog(c, ofCatalog, position.catalog);
+    const catalog = await watchCatalog(c, { kinds: ofCatalog, service }, position.catalog);
     if (!catalog.ok) return catalog;
     sources.push(catalog.value);
   }

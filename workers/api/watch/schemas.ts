@@ -1,4 +1,5 @@
 import { z } from "@hono/zod-openapi";
+import { idSchema } from "../../pipeline/http/index.ts";
 import { prefixSchema, scopeSchema } from "../keys/state/index.ts";
 import { KINDS, type Kind, parsePosition } from "./position.ts";
 
@@ -20,6 +21,9 @@ const kinds = z
 export const watchQuerySchema = z
   .object({
     kinds,
+    service: idSchema.optional().openapi({
+      description: "Only clusters that offer this service. A cluster that stops offering it appears as deleted",
+    }),
     prefix: prefixSchema.openapi({ description: "Only strong keys with this prefix" }),
     scope: scopeSchema,
     status: z.enum(["0", "1"]).optional().openapi({
@@ -32,7 +36,9 @@ export const watchQuerySchema = z
       example: "0",
     }),
   })
-  .superRefine(({ kinds, since }, context) => {
+  .superRefine(({ kinds, service, since }, context) => {
+    if (service !== undefined && !kinds.includes("clusters"))
+      context.addIssue({ code: "custom", path: ["service"], message: "selects clusters, so add clusters to kinds" });
     if (since === undefined || parsePosition(since, kinds)) return;
     context.addIssue({ code: "custom", path: ["since"], message: expectedPosition(kinds) });
   });

@@ -1,6 +1,7 @@
 /** One client's watch on hubs and clusters. */
+
+import { BoundedMap } from "../../../hub-core/base/bounded-map.ts";
 import { OVERLOADED } from "../../../hub-core/base/load/priorities.ts";
-import type { Namespaces } from "../../../hub-core/base/namespaces.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
@@ -32,6 +33,14 @@ const MAX_QUESTIONS = 500;
 /** The position that requests a full snapshot. */
 const BEGINNING = "0";
 
+/** The watchers of an isolate get a change at about the same time, so only the latest events are worth their memory. */
+const eventData = new BoundedMap<CatalogEntry, string>(256);
+
+interface Selection {
+  readonly kinds: readonly Kind[];
+  readonly service: string | undefined;
+}
+
 const textOf = ({ hubId, version }: MirrorPosition): string => `${version}@${hubId}`;
 
 /**
@@ -39,7 +48,7 @@ const textOf = ({ hubId, version }: MirrorPosition): string => `${version}@${hub
  */
 export async function watchCatalog(
   c: Call,
-  kinds: readonly Kind[],
+  selection: Selection,
   since: CatalogPosition | null,
 ): Promise<Reply<Source>> {
   const { addressed, catalogFeeds, deployment } = c.env;
@@ -52,23 +61,45 @@ export async function watchCatalog(
     const heard = await feed.current(hubs);
     if (feed.standing === null) return heard.ok ? compacted("no catalog") : heard;
     const from = isWhole ? BEGINNING : textOf(feed.standing);
-    const whole = isWhole ? feed.snapshot() : null;
-    return answered(new CatalogWatch(c, kinds, { hubs, feed, from, standing: feed.standing, whole }));
+    const whole = isWhole ? feed.snapshot(selection.service) : null;
+    return answered(new CatalogWatch(c, selection, { hubs, feed, from, standing: feed.standing, whole }));
   }
   // A version without a hub id refers to the hub that serves this client's list requests.
   const hubId = since.hubId ?? (await c.env.hubs.ask({ kind: "cluster-list", limit: 1 })).hubId;
   const standing = { hubId, version: since.version };
   const from = textOf(standing);
   const known = catalogFeeds.knowing(standing);
-  if (known) return answered(new CatalogWatch(c, kinds, { hubs, feed: known, from, standing, whole: null }));
+  if (known) return answered(new CatalogWatch(c, selection, { hubs, feed: known, from, standing, whole: null }));
   if (!deployment.hosted.includes(hubId)) return compacted(`${hubId} is not a hub of region ${deployment.region.id}`);
   const feed = catalogFeeds.of(hubId, addressed === null ? c.env.hubs.candidates.at(-1) : undefined);
   const heard = await feed.current(hubs);
   if (!heard.ok) return heard;
-  const missed = await missedSince(standing, hubs, c.env.caller.namespaces ?? null);
+  const missed = await missedSince(standing, hubs);
   if (!missed) return compacted(`${hubId} no longer has the changes since version ${since.version}`);
+  if (!missed.changes.every((change) => isClear(change, selection, c)))
+    return compacted(`this edge cannot tell which changes since version ${since.version} concern this watch`);
   const beginning = { hubs, feed, from, standing: missed.standing, whole: null };
-  return answered(new CatalogWatch(c, kinds, beginning, missed.changes));
+  return answered(new CatalogWatch(c, selection, beginning, missed.changes));
+}
+
+function isSelected(entry: CatalogEntry, { kinds, service }: Selection, { env }: Call): boolean {
+  if (!kinds.includes(entry.kind) || !isVisible(entry, env.caller.namespaces ?? null)) return false;
+  return (
+    entry.kind === "hubs" || service === undefined || entry.view.record.services.some(({ name }) => name === service)
+  );
+}
+
+/** A hub has only the present records. It cannot say whether a cluster outside the selection was inside it before. */
+function isClear({ kind, after }: Change, selection: Selection, c: Call): boolean {
+  const isLimited = selection.service !== undefined || (c.env.caller.namespaces ?? null) !== null;
+  if (!isLimited || kind === "hubs" || !selection.kinds.includes(kind)) return true;
+  return after !== null && isSelected(after, selection, c);
+}
+
+function sharedDataOf(entry: CatalogEntry): string {
+  const data = eventData.get(entry) ?? JSON.stringify(put(entry));
+  eventData.set(entry, data);
+  return data;
 }
 
 function compacted(why: string): Refusal {
@@ -87,7 +118,7 @@ interface Beginning {
 class CatalogWatch implements Source {
   readonly first: EventBatch;
   readonly #c: Call;
-  readonly #kinds: readonly Kind[];
+  readonly #selection: Selection;
   readonly #o: Omit<Beginning, "whole">;
   readonly #cancelled = new AbortController();
   readonly #backlog = new Backlog();
@@ -102,9 +133,9 @@ class CatalogWatch implements Source {
   #unsent: Iterator<CatalogEntry> | null;
 
   /** `missed` holds the changes between the client's position and the point at which the feed takes over. */
-  constructor(c: Call, kinds: readonly Kind[], { whole, ...beginning }: Beginning, missed: readonly Change[] = []) {
+  constructor(c: Call, selection: Selection, { whole, ...beginning }: Beginning, missed: readonly Change[] = []) {
     this.#c = c;
-    this.#kinds = kinds;
+    this.#selection = selection;
     this.#o = beginning;
     this.#standing = beginning.standing;
     this.#position = beginning.from;
@@ -161,12 +192,11 @@ class CatalogWatch implements Source {
 
   /** Returns the next chunk of the snapshot, which can have 100,000 entries. A `complete` event ends the last chunk. */
   #nextOfWhole(unsent: Iterator<CatalogEntry>): EventBatch {
-    const namespaces = this.#c.env.caller.namespaces ?? null;
     const told: WatchEvent[] = [];
     let bytes = 0;
     for (let next = unsent.next(); !next.done; next = unsent.next()) {
       const thing = next.value;
-      if (!this.#kinds.includes(thing.kind) || !isVisible(thing, namespaces)) continue;
+      if (!isSelected(thing, this.#selection, this.#c)) continue;
       const data = JSON.stringify(put(thing));
       bytes += data.length;
       told.push({ event: thing.kind, data, position: null });
@@ -211,14 +241,13 @@ class CatalogWatch implements Source {
   }
 
   /**
-   * The event data, or null if the client should not see the change. An entry that leaves its namespaces appears as
+   * The event data, or null if the client should not see the change. An entry that leaves the selection appears as
    * deleted.
    */
   #dataOf({ kind, name, before, after }: Change): string | null {
-    if (!this.#kinds.includes(kind)) return null;
-    const namespaces = this.#c.env.caller.namespaces ?? null;
-    if (after && isVisible(after, namespaces)) return JSON.stringify(put(after));
-    const wasVisible = before === "unknown" || (before !== null && isVisible(before, namespaces));
+    if (!this.#selection.kinds.includes(kind)) return null;
+    if (after && isSelected(after, this.#selection, this.#c)) return sharedDataOf(after);
+    const wasVisible = before === "unknown" || (before !== null && isSelected(before, this.#selection, this.#c));
     return wasVisible ? JSON.stringify(deleted(kind, name)) : null;
   }
 }
@@ -274,8 +303,8 @@ interface Missed {
 
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
 
-/** Returns null if the hub no longer has the changes, or if they cannot be safely filtered by `namespaces`. */
-async function missedSince(since: MirrorPosition, hubs: Hubs, namespaces: Namespaces): Promise<Missed | null> {
+/** Returns null if the hub no longer has the changes. */
+async function missedSince(since: MirrorPosition, hubs: Hubs): Promise<Missed | null> {
   const question = { kind: "mirror", standing: since, protocolVersion: NEWEST_VERSION } as const;
   const reply = await hubs.ask(since.hubId, question, ANSWER_WITHIN_MS);
   if (!reply.ok) return null;
@@ -283,6 +312,5 @@ async function missedSince(since: MirrorPosition, hubs: Hubs, namespaces: Namesp
   if (whole !== null || hubId !== since.hubId) return null;
   const standing = { hubId, version };
   const missed = changesIn(reply.value).map((named): Change => ({ ...named, before: "unknown", standing }));
-  const isClear = ({ kind, after }: Change) => kind === "hubs" || (after !== null && isVisible(after, namespaces));
-  return namespaces === null || missed.every(isClear) ? { changes: missed, standing } : null;
+  return { changes: missed, standing };
 }

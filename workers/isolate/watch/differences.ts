@@ -7,10 +7,10 @@ import type { Change } from "./changes.ts";
 type Difference = Omit<Change, "standing">;
 type Named = Pick<Change, "kind" | "name" | "after">;
 
-/** All hubs and then all clusters, as they are now. Clusters are decoded only while the result is iterated. */
-export function entriesOf(mirror: Mirror): Iterable<CatalogEntry> {
+/** All hubs and then all clusters or those of `service`, as they are now. Clusters are decoded only while the result is iterated. */
+export function entriesOf(mirror: Mirror, service?: string): Iterable<CatalogEntry> {
   const hubs = Array.from(mirror.hubs(), ({ hubId }) => entryIn(mirror, "hubs", hubId) as CatalogEntry);
-  return followedBy(hubs, mirror.snapshot());
+  return followedBy(hubs, mirror.snapshot(service));
 }
 
 function* followedBy(hubs: readonly CatalogEntry[], clusters: Iterable<ClusterView>): Iterable<CatalogEntry> {

@@ -74,9 +74,9 @@ export class CatalogFeed implements CatalogObserver {
     return this.#changes?.standing ?? null;
   }
 
-  /** A snapshot of all hubs and clusters. */
-  snapshot(): Iterable<CatalogEntry> {
-    return this.#mirror ? entriesOf(this.#mirror) : [];
+  /** A snapshot of all hubs, and of all clusters or those of `service`. */
+  snapshot(service?: string): Iterable<CatalogEntry> {
+    return this.#mirror ? entriesOf(this.#mirror, service) : [];
   }
 
   /** The changes after the given position, or null if this feed does not cover it. */
