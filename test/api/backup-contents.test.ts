@@ -251,7 +251,7 @@ test("a modified section is refused", async () => {
 
 test("an admin's token that is limited to namespaces can neither back up nor restore", async () => {
   const token = await signed({ roles: ["admin"], namespaces: ["shop"] });
-  for (const path of ["/admin/backup", "/admin/restore", "/admin/restore/cluster"]) {
+  for (const path of ["/admin/backup", "/admin/restore", "/admin/restore/cluster", "/admin/restore/clusters"]) {
     const headers = { authorization: `Bearer ${token}` };
     expect((await edge.send(path, { method: "POST", headers, body: "{}" })).status).toBe(403);
   }

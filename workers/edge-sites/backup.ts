@@ -75,7 +75,7 @@ async function restoreCanaries(c: HubContext, entries: readonly unknown[], check
  * creating them in service.
  */
 async function holdDeclared(c: HubContext, entries: readonly ClusterBackup[], { keys }: GroupBackup): Promise<Reply> {
-  const writes: Write[] = [];
+  const absent: ClusterBackup[] = [];
   for (const entry of entries
     .filter(({ declared }) => declared)
     .map(clusters.current)
@@ -87,9 +87,9 @@ async function holdDeclared(c: HubContext, entries: readonly ClusterBackup[], { 
     const found = await askComplete(c, { kind: "cluster-get", clusterId: clusters.idOf(entry) });
     if (found.ok) continue;
     if (found.problem.status >= 500) return found;
-    writes.push(clusters.write(c, entry));
+    absent.push(entry);
   }
-  return writeAll(writes, clusters.atOnce);
+  return clusters.write(c, absent);
 }
 
 /** Leaves out the namespaces that declare nothing any more. */

@@ -116,6 +116,8 @@ function laneOf(question: Question): string | null {
       return `renew ${question.group}`;
     case "cluster-heartbeat":
       return "heartbeat";
+    case "cluster-register":
+      return question.restored ? "restore" : null;
     case "state-get":
       return question.consistency === "linearizable" ? `read ${question.group}` : "at once";
     case "locate":

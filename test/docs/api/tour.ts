@@ -260,6 +260,7 @@ async function administration(api: Recorder, address: string): Promise<void> {
     endpoints: [{ url: "tcp://db.example:5432" }],
     services: [{ name: "db" }],
   };
+  await api.call("restoreClusters", {}, { entries: [{ registration, draining: true, maintenance: null }] });
   await api.call("restoreCluster", {}, { registration, draining: true, maintenance: null });
 
   await api.call("createRevocation", {}, { subject: "ada", reason: "Lost laptop" });

@@ -4,24 +4,23 @@ import { canonical } from "../../../../hub-core/base/json/canonical-json.ts";
 import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
 import type { Json } from "../../../../hub-core/base/types.ts";
 import { asCarried } from "../../../../hub-core/base/wire/catalog.ts";
-import { registrationOf, registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
-import type { AnswerTo, RequestOf } from "../../../../hub-core/hub/index.ts";
+import { registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
+import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { askSynced, type HubContext } from "../../../hub-client/index.ts";
+import { FORWARDED_AT_ONCE, writeClusters } from "./cluster-writes.ts";
 import { instead } from "./reach.ts";
 import type { ClusterBackup } from "./schemas.ts";
-import { askComplete, CONFLICT, type Section } from "./sections.ts";
+import { askComplete, CONFLICT, type Section, scan } from "./sections.ts";
 
 type Cluster = AnswerTo<"cluster-get">;
 type Registration = ClusterBackup["registration"];
 
-export const RESTORE_CLUSTER = "/admin/restore/cluster";
 /** A page can hold 24 KiB per cluster. */
 const PAGE = 100;
 
 export const clusters: Section<ClusterBackup> = {
   noun: "clusters",
-  // Many writes go on to other regions, and a Worker may wait for only six responses at a time.
-  atOnce: 12,
+  removalsAtOnce: FORWARDED_AT_ONCE,
   idOf: ({ registration }) => registration.cluster_id,
   async list(c, cursor) {
     const page = await askComplete(c, { kind: "cluster-list", cursor, limit: PAGE, withSecrets: true });
@@ -35,11 +34,7 @@ export const clusters: Section<ClusterBackup> = {
   applicable: withoutOutdatedDrains,
   isHeld: (entry) => entry.draining || clusters.current(entry).maintenance !== null,
   isSame: (a, b) => isSameRegistration(a, b) && a.draining === b.draining && isSameWindow(a, b),
-  write(c, entry) {
-    const question = { ...restoring(entry), onlyIfSynced: true };
-    const options = instead(c, "POST", RESTORE_CLUSTER, entry);
-    return { send: () => askSynced(c, question, options) };
-  },
+  write: writeClusters,
   remove(c, clusterId) {
     const options = instead(c, "DELETE", `/api/clusters/${encodeURIComponent(clusterId)}`);
     const question = { kind: "cluster-remove", clusterId, isRestored: true, onlyIfSynced: true } as const;
@@ -51,34 +46,35 @@ export const clusters: Section<ClusterBackup> = {
 async function withoutOutdatedDrains(
   c: HubContext,
   entries: readonly ClusterBackup[],
+  cursor: string | null,
 ): Promise<Reply<readonly ClusterBackup[]>> {
   const drained = new Set(entries.filter(({ draining }) => draining).map(clusters.idOf));
   if (drained.size === 0) return answered(entries);
   const servicesOf = ({ registration: { namespace, services } }: ClusterBackup): string[] =>
     services.map(({ name }) => `${namespace}/${name}`);
-  const [served, drainedLater, inService] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  let cursor: string | undefined;
-  do {
-    const listed = await clusters.list(c, cursor);
-    if (!listed.ok) return listed;
-    for (const other of listed.value.entries.filter((entry) => !drained.has(clusters.idOf(entry))))
-      for (const service of servicesOf(other)) (other.draining ? drainedLater : served).add(service);
-    for (const entry of listed.value.entries) if (!entry.draining) inService.add(clusters.idOf(entry));
-    cursor = listed.value.next_cursor ?? undefined;
-  } while (cursor !== undefined);
+  const [unserved, drainedLater, inService] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const last = [...drained].sort().at(-1) ?? "";
+  const own = await scan(c, clusters, cursor, (present) => {
+    const id = clusters.idOf(present);
+    if (drained.has(id) && !present.draining) inService.add(id);
+    return id < last;
+  });
+  if (!own.ok) return own;
+  // Listing the whole catalog for each page would make a restore quadratic.
+  if (inService.size === 0) return answered(entries);
+  for (const service of entries.filter((entry) => inService.has(clusters.idOf(entry))).flatMap(servicesOf))
+    unserved.add(service);
+  const others = await scan(c, clusters, null, (other) => {
+    for (const service of drained.has(clusters.idOf(other)) ? [] : servicesOf(other))
+      if (other.draining) drainedLater.add(service);
+      else unserved.delete(service);
+    return unserved.size > 0;
+  });
+  if (!others.ok) return others;
   const isNeeded = (entry: ClusterBackup): boolean =>
     inService.has(clusters.idOf(entry)) &&
-    servicesOf(entry).some((service) => drainedLater.has(service) && !served.has(service));
+    servicesOf(entry).some((service) => drainedLater.has(service) && unserved.has(service));
   return answered(entries.map((entry) => (isNeeded(entry) ? { ...entry, draining: false } : entry)));
-}
-
-export function restoring({ registration, draining, maintenance }: ClusterBackup): RequestOf<"cluster-register"> {
-  const window = maintenance && {
-    startsAt: Date.parse(maintenance.starts_at),
-    endsAt: Date.parse(maintenance.ends_at),
-  };
-  const restored = { draining, maintenance: window };
-  return { kind: "cluster-register", cluster: registrationOf(registration), restored };
 }
 
 function clusterBackup(cluster: Cluster): ClusterBackup {

@@ -3,6 +3,7 @@ import { answered } from "../../../../hub-core/base/problem.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { EventualContent } from "../../../../hub-core/protocols/state/index.ts";
 import { askHere } from "./reach.ts";
+import { writeAll } from "./retries.ts";
 import { askComplete, CONFLICT, type Section } from "./sections.ts";
 
 const isSame = (a: EventualContent, b: EventualContent): boolean =>
@@ -23,10 +24,13 @@ export const eventualKeys: Section<EventualContent> = {
   },
   isSame,
   // Neither write needs an idempotency key. A repeated restore counts once (STATE-40).
-  write: (c, { key, content }) => ({
-    send: () => askHere(c, GLOBAL_GROUP, { kind: "state-eventual-restore", key, content }, { effect: "write" }),
-    characters: JSON.stringify(content).length,
-  }),
+  write: (c, entries) =>
+    writeAll(
+      entries.map(({ key, content }) => ({
+        send: () => askHere(c, GLOBAL_GROUP, { kind: "state-eventual-restore", key, content }, { effect: "write" }),
+        characters: JSON.stringify(content).length,
+      })),
+    ),
   remove: (c, key) => ({
     send: () => askHere(c, GLOBAL_GROUP, { kind: "state-eventual-delete", key }, { effect: "write" }),
     asGood: "key_unknown",

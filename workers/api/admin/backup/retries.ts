@@ -52,13 +52,18 @@ export async function writeAll(writes: Iterable<Write>, atOnce = MAX_WRITES): Pr
   return answered(null);
 }
 
-function* batchesOf(writes: Iterable<Write>, atOnce: number): Generator<readonly Write[]> {
-  let batch: Write[] = [];
+/** A batch ends with the write that reaches one of the limits. */
+export function* batchesOf<T extends Pick<Write, "characters">>(
+  writes: Iterable<T>,
+  atOnce: number,
+  maxCharacters = MAX_WRITE_CHARACTERS,
+): Generator<readonly T[]> {
+  let batch: T[] = [];
   let characters = 0;
   for (const write of writes) {
     batch.push(write);
     characters += write.characters ?? 0;
-    if (batch.length < atOnce && characters < MAX_WRITE_CHARACTERS) continue;
+    if (batch.length < atOnce && characters < maxCharacters) continue;
     yield batch;
     batch = [];
     characters = 0;

@@ -1,5 +1,5 @@
 /** Routes that back up and restore a federation. */
-import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
+import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { askSynced, writeOptions } from "../../../hub-client/index.ts";
 import { refusalOfRevoked, requires } from "../../../pipeline/auth/index.ts";
@@ -17,7 +17,7 @@ import {
   sendProblem,
 } from "../../../pipeline/http/index.ts";
 import { registeredSchema } from "../../catalog/clusters/index.ts";
-import { RESTORE_CLUSTER, restoring } from "./clusters.ts";
+import { MAX_BATCH, RESTORE_CLUSTER, RESTORE_CLUSTERS, restoring, writeFromHere } from "./cluster-writes.ts";
 import { atGlobalGroup } from "./reach.ts";
 import { restoreBackup } from "./restore.ts";
 import {
@@ -74,6 +74,21 @@ const postCluster = createRoute({
   },
 });
 
+const postClusters = createRoute({
+  ...admin,
+  operationId: "restoreClusters",
+  method: "post",
+  path: RESTORE_CLUSTERS,
+  summary: "Restore several clusters of this region from a backup",
+  request: { body: body(z.object({ entries: z.array(clusterBackupSchema).min(1).max(MAX_BATCH) })) },
+  responses: { 200: json(z.object({ written: z.int() }), "All clusters are registered as in the backup"), ...problems },
+});
+
+/** Validation rounds the large numbers in a user's metadata. */
+function withMetadataOf(exact: ClusterBackup | undefined, entry: ClusterBackup): ClusterBackup {
+  return { ...entry, registration: { ...entry.registration, metadata: exact?.registration.metadata } };
+}
+
 export const backupRoutes = (feature?: BackupPart) =>
   new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
     .openapi(postBackup, async (c) => {
@@ -103,10 +118,15 @@ export const backupRoutes = (feature?: BackupPart) =>
       if (!reply.ok) return sendProblem(c, reply.problem);
       return c.json(reply.value, 200);
     })
+    .openapi(postClusters, async (c) => {
+      const exact = exactBody(c) as unknown as { entries: ClusterBackup[] };
+      const entries = c.req.valid("json").entries.map((entry, i) => withMetadataOf(exact.entries[i], entry));
+      const reply = await writeFromHere(c, entries);
+      if (!reply.ok) return sendProblem(c, reply.problem);
+      return c.json({ written: entries.length }, 200);
+    })
     .openapi(postCluster, async (c) => {
-      const entry = c.req.valid("json");
-      const { metadata } = (exactBody(c) as unknown as ClusterBackup).registration;
-      const question = restoring({ ...entry, registration: { ...entry.registration, metadata } });
+      const question = restoring(withMetadataOf(exactBody(c) as unknown as ClusterBackup, c.req.valid("json")));
       const reply = await askSynced(c, { ...question, ...writeOptions(c) });
       if (!reply.ok) return sendProblem(c, reply.problem);
       return c.json(reply.value, 200);

@@ -17,8 +17,8 @@ export const CONFLICT = Symbol("conflict");
 export interface Section<Entry> {
   /** For messages, such as "clusters". */
   readonly noun: string;
-  /** The limit on concurrent writes, if the usual one is too high. */
-  readonly atOnce?: number;
+  /** The limit on concurrent removals, if the usual one is too high. */
+  readonly removalsAtOnce?: number;
   idOf(entry: Entry): string;
   /** Lists the entries after `cursor`, sorted by id. */
   list(c: HubContext, cursor: string | undefined): Promise<Reply<Pick<Page<Entry>, "entries" | "next_cursor">>>;
@@ -26,14 +26,14 @@ export interface Section<Entry> {
   isSaved(entry: Entry): boolean;
   /** Removes what has ended since the backup. Returns the same object if nothing has. */
   current(saved: Entry): Entry;
-  /** Adapts the saved entries to decisions about other entries. */
-  applicable?(c: HubContext, saved: readonly Entry[]): Promise<Reply<readonly Entry[]>>;
+  /** Adapts the saved entries to decisions about other entries. Their page begins after `cursor`. */
+  applicable?(c: HubContext, saved: readonly Entry[], cursor: string | null): Promise<Reply<readonly Entry[]>>;
   /** Returns what the restore must leave behind, which is undefined for nothing. */
   outcome(saved: Entry | undefined, present: Entry, replace: boolean): Entry | undefined | typeof CONFLICT;
   /** True for an entry that an operator has taken out of service. */
   isHeld?(entry: Entry): boolean;
   isSame(a: Entry, b: Entry): boolean;
-  write(c: HubContext, entry: Entry): Write;
+  write(c: HubContext, entries: readonly Entry[]): Promise<Reply<null>>;
   remove(c: HubContext, id: string): Write;
 }
 
@@ -68,6 +68,22 @@ export async function takePage<Entry>(
   return answered({ ...page, checksum: await checksumOfPage(page) });
 }
 
+/** Visits the present entries after `cursor`, until `visit` returns false. */
+export async function scan<Entry>(
+  c: HubContext,
+  section: Section<Entry>,
+  cursor: string | null,
+  visit: (present: Entry) => boolean,
+): Promise<Reply<null>> {
+  let after = cursor;
+  do {
+    const listed = await section.list(c, after ?? undefined);
+    if (!listed.ok) return listed;
+    after = listed.value.entries.every(visit) ? listed.value.next_cursor : null;
+  } while (after !== null);
+  return answered(null);
+}
+
 /** Restores the range of ids that the page covers. */
 export async function restorePage<Entry>(
   c: HubContext,
@@ -76,7 +92,7 @@ export async function restorePage<Entry>(
   { replace, check }: RestoreOptions,
 ): Promise<Reply<RestoredEntries>> {
   const current = page.entries.map(section.current);
-  const applicable = (await section.applicable?.(c, current)) ?? answered(current);
+  const applicable = (await section.applicable?.(c, current, page.cursor)) ?? answered(current);
   if (!applicable.ok) return applicable;
   const missing = new Map(applicable.value.filter(section.isSaved).map((entry) => [section.idOf(entry), entry]));
   const changed: Entry[] = [];
@@ -84,34 +100,30 @@ export async function restorePage<Entry>(
   const conflicts: string[] = [];
   const isCovered = (id: string): boolean => page.next_cursor === null || id <= page.next_cursor;
   let kept = 0;
-  let { cursor } = page;
-  do {
-    const listed = await section.list(c, cursor ?? undefined);
-    if (!listed.ok) return listed;
-    for (const present of listed.value.entries) {
-      const id = section.idOf(present);
-      if (!isCovered(id)) break;
-      const saved = missing.get(id);
-      missing.delete(id);
-      const outcome = section.outcome(saved, present, replace);
-      if (outcome === CONFLICT) conflicts.push(id);
-      else if (outcome === undefined) surplus.push(id);
-      else {
-        if (!section.isSame(outcome, present)) changed.push(outcome);
-        if (saved ? !section.isSame(outcome, saved) : replace && section.isHeld?.(outcome)) kept += 1;
-      }
+  const compared = await scan(c, section, page.cursor, (present) => {
+    const id = section.idOf(present);
+    if (!isCovered(id)) return false;
+    const saved = missing.get(id);
+    missing.delete(id);
+    const outcome = section.outcome(saved, present, replace);
+    if (outcome === CONFLICT) conflicts.push(id);
+    else if (outcome === undefined) surplus.push(id);
+    else {
+      if (!section.isSame(outcome, present)) changed.push(outcome);
+      if (saved ? !section.isSame(outcome, saved) : replace && section.isHeld?.(outcome)) kept += 1;
     }
-    cursor = listed.value.next_cursor;
-  } while (cursor !== null && isCovered(cursor));
+    return id !== page.next_cursor;
+  });
+  if (!compared.ok) return compared;
   if (conflicts.length > 0)
     return notEmpty(`The federation has ${section.noun}`, conflicts, { entries: conflicts.length });
   const wanted = [...changed, ...missing.values()];
   const spared = new Set<string>();
   const removals = surplus.map((id) => unlessNeeded(section.remove(c, id), () => spared.add(id)));
-  // Remove first, which frees capacity.
-  const steps = [removals, wanted.map((entry) => section.write(c, entry))];
-  for (const writes of check ? [] : steps) {
-    const done = await writeAll(writes, section.atOnce);
+  if (!check) {
+    // Remove first, which frees capacity.
+    const removed = await writeAll(removals, section.removalsAtOnce);
+    const done = removed.ok ? await section.write(c, wanted) : removed;
     if (!done.ok) return done;
   }
   const ended = current.filter((entry, i) => entry !== page.entries[i]).length;
