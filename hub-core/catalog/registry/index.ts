@@ -9,6 +9,7 @@ export { readStored } from "./records/own-log.ts";
 export { Registry } from "./registry.ts";
 export { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "./requests/agent-sessions.ts";
 export { clusterAnswer, type RegistryAnswers } from "./requests/answers.ts";
+export type { LogEnds } from "./requests/completeness.ts";
 export { hasLostTo, idTaken } from "./requests/identity.ts";
 export { heartbeatSchema, registrationOf, registrationSchema, reportOf } from "./requests/registration-schemas.ts";
 export type { RegistryRequest } from "./requests/registry-requests.ts";

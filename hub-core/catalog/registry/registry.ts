@@ -69,13 +69,14 @@ import { RecordStore } from "./records/record-store.ts";
 import { StoredDeletions } from "./records/stored-deletions.ts";
 import { clusterAnswer, registryStatus } from "./requests/answers.ts";
 import { ClusterWrites, keptFor } from "./requests/cluster-writes.ts";
+import { incomplete, type LogEnds, lacksLogs, lacksMoving, logsAnswer } from "./requests/completeness.ts";
 import { IdempotentWrites } from "./requests/idempotency.ts";
 import { idTaken } from "./requests/identity.ts";
 import { getService, listClusters, listServices } from "./requests/listing.ts";
 import type { RegistryRequest, WriteOptions } from "./requests/registry-requests.ts";
 
 export class Registry {
-  readonly #o: Uses<"store" | "log" | "owned" | "assignments" | "draining" | "occupancy" | "confirmer"> &
+  readonly #o: Uses<"store" | "log" | "hasLogOf" | "owned" | "assignments" | "draining" | "occupancy" | "confirmer"> &
     RegistryOptions;
   readonly #catalog: Catalog;
   readonly #store: RecordStore;
@@ -335,6 +336,13 @@ export class Registry {
     return this.#recovery.isPending || now < this.#recovery.expectedUntil || this.declared.isOutdated;
   }
 
+  /** Returns why this hub may not serve a backup that needs the logs up to `ends`, or null. */
+  backupRefusal(ends: LogEnds, now: Millis): Reply | null {
+    const { hubId } = this.#o.self;
+    if (this.lacksRecords) return incomplete(hubId, "had no room for some records");
+    return this.mayLackClusters(now) ? incomplete(hubId, "is still receiving clusters") : lacksLogs(ends, this.#o);
+  }
+
   /** Call when a peer addresses the replica that this hub was before it lost its storage. */
   mistakenForFormerReplica(now: Millis): void {
     this.selfRecords.correctReplicaId(now);
@@ -421,8 +429,13 @@ export class Registry {
     switch (request.kind) {
       case "registry-status":
         return answered(registryStatus(catalog, catalog.directory));
-      case "cluster-list":
-        return listClusters(catalog, this.#o.self, request, now);
+      case "registry-logs":
+        return answered(logsAnswer(this.#o));
+      case "cluster-list": {
+        const page = listClusters(catalog, this.#o.self, request, now);
+        if (!page.ok || !request.completeTo) return page;
+        return lacksMoving(request.cursor ?? "", page.value.next_cursor, this.#o, now) ?? page;
+      }
       case "cluster-get": {
         const view = catalog.cluster(request.clusterId);
         if (view) return answered(clusterAnswer(view, now, formAt(this.#o.self, catalog.hub(view.owner))));

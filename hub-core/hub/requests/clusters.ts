@@ -91,6 +91,7 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
   "cluster-list": {
     ...CATALOG_LISTING,
     access: "filtered",
+    refusal: ({ registry, now }, { completeTo }) => (completeTo ? registry.backupRefusal(completeTo, now) : null),
     agents: true,
     answerBytes: (hub, { limit = MAX_PAGE, service }) => Math.min(limit, countClusters(hub, service)) * CLUSTER_BYTES,
     answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
@@ -103,6 +104,7 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
   },
   "service-list": { ...CATALOG_LISTING, access: "shared", answerBytes: pageOfLines, answer },
   "registry-status": { ...CATALOG_LISTING, access: "shared", agents: true, answer },
+  "registry-logs": { ...LISTING, access: "unlimited-token", answer },
   "hub-remove": {
     ...URGENT_WRITE,
     audit: ({ hubId }) => ({ action: "hub.remove", target: hubId }),

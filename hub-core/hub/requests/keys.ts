@@ -145,7 +145,11 @@ export const KEY_RULES: RulesByKind<Hub, KeyRequest, StepContext> = {
   },
   "state-eventual-get": { ...EVENTUAL_READ, answerBytes: () => MAX_READ_BYTES },
   "state-eventual-list": EVENTUAL_READ,
-  "state-eventual-export": { ...EVENTUAL_READ, access: "unlimited-token" },
+  "state-eventual-export": {
+    ...EVENTUAL_READ,
+    access: "unlimited-token",
+    refusal: ({ registry, now }, { completeTo }) => (completeTo ? registry.backupRefusal(completeTo, now) : null),
+  },
   "state-conflicts": { ...EVENTUAL_READ, answerBytes: onePage },
 };
 

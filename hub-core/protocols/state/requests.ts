@@ -87,7 +87,12 @@ export type StateRequest =
   /** Replaces the key with its content from a backup. */
   | ({ readonly kind: "state-eventual-restore" } & EventualContent)
   /** Returns a page of contents for a backup, sorted by key. */
-  | { readonly kind: "state-eventual-export"; readonly cursor?: string | undefined }
+  | {
+      readonly kind: "state-eventual-export";
+      readonly cursor?: string | undefined;
+      /** As in a listing of clusters. */
+      readonly completeTo?: Readonly<Record<string, number>> | undefined;
+    }
   /** Returns an `EventualValue`, or 404 `key_unknown`. */
   | { readonly kind: "state-eventual-get"; readonly key: string }
   /** Returns a page of values, sorted by key. */

@@ -38,6 +38,7 @@ const page = {
   next_cursor: z.string().nullable(),
   left_out: z.int(),
   failed_hubs: z.array(z.string()),
+  missing_hubs: z.array(z.string()).optional(),
   checksum: z.string(),
 };
 
@@ -51,6 +52,7 @@ const documentSchema = z.looseObject({
   created_at: z.iso.datetime(),
   groups: z.array(groupSchema),
   checksum: z.string(),
+  log_ends: z.record(z.string(), z.int()).optional(),
   clusters: z.looseObject({ ...page, entries: z.array(cluster) }).optional(),
   eventual_keys: z.looseObject({ ...page, entries: z.array(z.looseObject({ key: z.string() })) }).optional(),
 });
@@ -120,6 +122,8 @@ export interface Summary {
   readonly eventual_keys: number | null;
   /** Hubs that had failed, so that their latest clusters and eventual keys may be missing. */
   readonly failed_hubs: readonly string[];
+  /** The failed hubs of which a partial backup may lack any clusters and eventual keys. */
+  readonly missing_hubs: readonly string[];
   /** Regions whose strong keys and proposals a partial backup lacks. */
   readonly unreachable_groups: readonly string[];
   /** Groups and sections that the backup should have and lacks. */
@@ -136,6 +140,7 @@ export class Contents {
   readonly #groups: Summary["groups"][number][] = [];
   readonly #sections = new Map<SectionName, { readonly entries: number; readonly nextCursor: string | null }>();
   readonly #failedHubs = new Set<string>();
+  readonly #missingHubs = new Set<string>();
   #unreachable: readonly string[] = [];
   #leftOut = 0;
   #sites: number | null = null;
@@ -165,12 +170,16 @@ export class Contents {
   }
 
   /** Returns false if the page does not begin where the previous one ended. */
-  #addPage(name: SectionName, { cursor, next_cursor, entries, left_out, failed_hubs }: Page): boolean {
+  #addPage(
+    name: SectionName,
+    { cursor, next_cursor, entries, left_out, failed_hubs, missing_hubs = [] }: Page,
+  ): boolean {
     const before = this.#sections.get(name);
     if (before ? cursor === null || cursor !== before.nextCursor : cursor !== null) return false;
     this.#sections.set(name, { entries: (before?.entries ?? 0) + entries.length, nextCursor: next_cursor });
     this.#leftOut += left_out;
     for (const hub of failed_hubs) this.#failedHubs.add(hub);
+    for (const hub of missing_hubs) this.#missingHubs.add(hub);
     return true;
   }
 
@@ -191,6 +200,7 @@ export class Contents {
       heartbeat_clusters: this.#leftOut,
       eventual_keys: this.#sections.get("eventual_keys")?.entries ?? null,
       failed_hubs: [...this.#failedHubs],
+      missing_hubs: [...this.#missingHubs],
       unreachable_groups: this.#unreachable,
       missing: [...groups, ...expected.filter((name) => this.#sections.get(name)?.nextCursor !== null)],
     };

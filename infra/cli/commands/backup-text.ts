@@ -35,7 +35,15 @@ export function summaryText(file: string, summary: Summary): string {
 }
 
 /** Names what a user would expect in the backup and will not find. */
-export function gapsOf({ groups, clusters, sites, canaries, failed_hubs, unreachable_groups }: Summary): string[] {
+export function gapsOf({
+  groups,
+  clusters,
+  sites,
+  canaries,
+  failed_hubs,
+  missing_hubs,
+  unreachable_groups,
+}: Summary): string[] {
   if (clusters === null) return ["an older build took this backup. It has no clusters, eventual keys or proposals"];
   const old = groups.filter(({ proposals }) => proposals === null).map(({ group }) => group);
   const gaps: string[] = [];
@@ -43,6 +51,8 @@ export function gapsOf({ groups, clusters, sites, canaries, failed_hubs, unreach
     gaps.push(
       `this partial backup lacks the strong keys and proposals of ${unreachable_groups.join(", ")}. Restore them from an earlier one with --only`,
     );
+  if (missing_hubs.length > 0)
+    gaps.push(`this partial backup may lack the clusters and eventual keys of ${missing_hubs.join(", ")}`);
   if (old.length > 0) gaps.push(`the backup has no proposals of ${old.join(", ")}, because an older build read them`);
   if (sites && canaries === null)
     gaps.push("an older build took this backup, so it has no canaries. After a restore, stop bad versions again");
@@ -51,6 +61,12 @@ export function gapsOf({ groups, clusters, sites, canaries, failed_hubs, unreach
       `${failed_hubs.join(", ")} had failed, so the latest clusters and eventual keys from there may be missing`,
     );
   return gaps;
+}
+
+export function unfinishedText({ clusters }: Summary, restored: Restored): string {
+  const left = (clusters ?? 0) - (restored.clusters?.entries ?? 0);
+  const count = left > 0 ? `, and up to ${left} of ${clusters} clusters are missing` : "";
+  return `The restore is incomplete${count}. Remove the cause and run the command again, which writes the rest`;
 }
 
 export function restoredText({ groups, clusters, eventual_keys }: Restored): string {

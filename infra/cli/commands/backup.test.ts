@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -54,4 +54,29 @@ test("an invalid key, a short passphrase and conflicting flags are rejected", as
   process.env.A_PASSPHRASE = "short";
   await expect(secretOf({ passphraseEnv: "A_PASSPHRASE" })).rejects.toThrow("at least 12 characters");
   await expect(secretOf({ passphraseEnv: "A_PASSPHRASE", plain: true })).rejects.toThrow("exclude each other");
+});
+
+test("a backup asks for the logs of all groups, and is partial without the records of a failed hub", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "mpreg-backup-"));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const at = "2026-05-01T10:00:00.000Z";
+  const about = {
+    format: "mpreg-backup",
+    version: 2,
+    federation: "f",
+    federation_groups: ["global", "eu"],
+    created_at: at,
+  };
+  const empty = { cursor: null, next_cursor: null, entries: [], left_out: 0, checksum: checksumOf([null, null, []]) };
+  edge.says = ({ body }) => {
+    const asked = body as { groups: string[]; sections: string[] };
+    const groups = asked.groups.map((group) => ({ group, revision: 1, taken_at: at, keys: [], leased_keys: 0 }));
+    const pages = asked.sections.map((name) => [name, { ...empty, failed_hubs: ["dead"], missing_hubs: ["dead"] }]);
+    const log_ends = Object.fromEntries(asked.groups.map((group) => [`hub-${group}`, 5]));
+    return [200, { ...about, groups, checksum: checksumOf(groups), log_ends, ...Object.fromEntries(pages) }];
+  };
+  const { error } = await edge.run("backup", join(folder, "nightly"), "--plain");
+  expect(error?.message).toContain("lack the records of dead");
+  expect(await readdir(folder)).toEqual(["nightly.partial"]);
+  expect(edge.asked.at(-1)?.body).toMatchObject({ log_ends: { "hub-global": 5, "hub-eu": 5 } });
 });

@@ -21,7 +21,7 @@ import { endSteps, print, progress, step } from "../output.ts";
 import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { confirmingTakeOver } from "./apply.ts";
-import { deviationsOf, gapsOf, restoredText, summaryText } from "./backup-text.ts";
+import { deviationsOf, gapsOf, restoredText, summaryText, unfinishedText } from "./backup-text.ts";
 
 export interface SecretOptions {
   readonly keyFile?: string;
@@ -108,14 +108,15 @@ async function run(file: string, options: BackupOptions): Promise<void> {
 }
 
 /**
- * Fetches one group or page at a time, which bounds memory use. While a region is unreachable, the rest goes into another
- * file, because the earlier backup may have the only copy of that region's keys.
+ * Fetches one group or page at a time, which bounds memory use. While a region or a hub's records are out of reach, the
+ * rest goes into another file, because the earlier backup may have the only copy of them.
  */
 export async function backupTo(file: string, secret: Secret | null, target: Target): Promise<void> {
   await refuseUnwritable(file);
   const contents = new Contents();
   const unreachable = new Map<string, string>();
   const partial = `${file}.partial`;
+  const missingHubs = (): string => contents.summary()?.missing_hubs.join(", ") ?? "";
   const documents = documentsOf(target, unreachable);
   let document = await documents.next();
   const writer = await BackupWriter.create(file, secret);
@@ -126,16 +127,24 @@ export async function backupTo(file: string, secret: Secret | null, target: Targ
       contents.add(document.value);
       document = next;
     }
-    const path = unreachable.size > 0 ? partial : file;
+    const path = unreachable.size > 0 || missingHubs() ? partial : file;
     if (isEmpty(contents.summary() as Summary)) await refuseErasing(path, secret);
     await writer.finish(path);
   } catch (error) {
     await writer.abandon();
     throw error;
   }
-  if (unreachable.size === 0) return;
-  const saved = `${file} was not written. ${partial} has everything except the strong keys and proposals of ${[...unreachable.keys()].join(", ")}, and mpreg restore accepts it`;
-  throw new CommandError([...unreachable.values(), saved].join("\n"));
+  const causes = [...unreachable.values()];
+  const lacking = causes.length > 0 ? [`the strong keys and proposals of ${[...unreachable.keys()].join(", ")}`] : [];
+  if (missingHubs()) {
+    causes.push(
+      `The running hubs lack the records of ${missingHubs()}. Start each, or give it up with mpreg hubs remove HUB.`,
+    );
+    lacking.push(`the clusters and eventual keys that only ${missingHubs()} had`);
+  }
+  if (causes.length === 0) return;
+  const saved = `${file} was not written. ${partial} has everything except ${lacking.join(" and ")}, and mpreg restore accepts it`;
+  throw new CommandError([...causes, saved].join("\n"));
 }
 
 /** After the loss of all disks, the nightly backup may run before the restore does. */
@@ -156,10 +165,14 @@ async function* documentsOf(target: Target, unreachable: Map<string, string>): A
   // An older build rejects `sections`. A backup of its strong keys is still worth having before an update.
   const current = await nullOn("invalid_request", take({ groups: [], sections: [] }));
   const { federation_groups: groups } = current ?? (await take({ groups: [] }));
+  // An older build reports no ends, and would reject them.
+  let log_ends: BackupDocument["log_ends"];
   for (const [i, group] of groups.entries()) {
     step(`group ${i + 1} of ${groups.length}: ${group}`);
     try {
-      yield await take({ groups: [group], ...(current && { sections: [] }) });
+      const document = await take({ groups: [group], ...(current && { sections: [] }) });
+      if (document.log_ends) log_ends = { ...log_ends, ...document.log_ends };
+      yield document;
     } catch (error) {
       if (group === GLOBAL || (problemIn(error).status ?? 0) < 500) throw error;
       // An older build returns no sections while a region is unreachable.
@@ -173,7 +186,7 @@ async function* documentsOf(target: Target, unreachable: Map<string, string>): A
     let count = 0;
     do {
       step(`${name.replace("_", " ")}${count > 0 ? `: ${count} so far` : ""}`);
-      const document = await take({ groups: [], sections: [name], cursor, without });
+      const document = await take({ groups: [], sections: [name], cursor, without, log_ends });
       yield { ...document, unreachable_groups: without };
       count += document[name]?.entries.length ?? 0;
       cursor = document[name]?.next_cursor ?? undefined;
@@ -211,7 +224,12 @@ export async function restoreFrom(
         return `${name.replace("_", " ")}${done ? `: ${done} of ${summary[name]} done` : ""}`;
       });
       step(`${doing} ${[...document.groups.map(({ group }) => group), ...sections].join(", ")}`);
-      restored = sumOf(restored, await restoreOne(target, { ...choices, ...query }, adapt(document)));
+      try {
+        restored = sumOf(restored, await restoreOne(target, { ...choices, ...query }, adapt(document)));
+      } catch (error) {
+        if (!query.check && error instanceof CommandError) error.message += `\n${unfinishedText(summary, restored)}`;
+        throw error;
+      }
       if (!query.check) warn(await holdsIn(document, target));
     }
     return restored;

@@ -109,3 +109,11 @@ test("--only sends one region's group, and nothing that --replace could delete e
   expect(edge.asked.map(({ body }) => body)).toEqual(Array(4).fill(documentOf("eu-west")));
   expect((await edge.run("restore", file, "--only", "mars")).error?.message).toContain("--only mars: regions in");
 });
+
+test("a restore that finds no room says that it is incomplete", async () => {
+  edge.says = ({ url }) =>
+    url.includes("check") ? [200, { groups: [] }] : [507, { status: 507, code: "capacity_exhausted", detail: "full" }];
+  expect((await edge.run("restore", await withSections())).error?.message).toMatch(
+    /full.*incomplete, and up to 2 of 2 clusters/s,
+  );
+});

@@ -74,3 +74,10 @@ test("--all prints the initial snapshot", async () => {
   tells([cluster("c1", "passing"), complete, forbidden]);
   expect(lines((await edge.run("watch", "--all")).out)).toEqual(["cluster  c1  new: passing"]);
 });
+
+test("--service asks only for the clusters of that service", async () => {
+  tells([forbidden]);
+  await edge.run("watch", "--service", "web");
+  expect(edge.asked[0]?.url).toBe("/api/watch?kinds=clusters&service=web&since=0&status=1");
+  expect((await edge.run("watch", "--service", "web", "--only", "hubs")).error?.message).toContain("leave out --only");
+});

@@ -29,6 +29,7 @@ import type { RecordForm } from "../merged/store-view.ts";
 import { drainedBy, isInstanceDraining } from "../model/merge.ts";
 import { carries } from "../owned/owned-cluster.ts";
 import { isServing, type Offer, type ServiceTotals, serviceTotals } from "../owned/summary.ts";
+import type { LogsAnswer } from "./completeness.ts";
 
 export interface HubAnswer {
   readonly hub_id: HubId;
@@ -165,6 +166,7 @@ interface CatalogPage {
 
 export interface RegistryAnswers {
   "registry-status": RegistryStatus;
+  "registry-logs": LogsAnswer;
   "cluster-list": CatalogPage & { readonly clusters: readonly ClusterAnswer[] };
   "cluster-get": ClusterAnswer;
   "service-list": CatalogPage & { readonly services: readonly ServiceAnswer[] };

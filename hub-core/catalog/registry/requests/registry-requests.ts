@@ -1,9 +1,11 @@
 /** Validated requests from an edge to the registry. The answers have the format described in docs/reference/API.md. */
+
 import type { Namespaces } from "../../../base/namespaces.ts";
 import type { ClusterId, HubId, Millis, RegionId } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState } from "../../../base/wire/catalog.ts";
 import type { HeartbeatReport } from "../health/cluster-load.ts";
 import type { ClusterRegistration } from "../owned/registration.ts";
+import type { LogEnds } from "./completeness.ts";
 
 /** Options common to all writes. */
 export interface WriteOptions {
@@ -30,6 +32,8 @@ export interface ClusterFilter {
   readonly within?: Namespaces;
   /** Includes the headers of checks. Only a backup may ask for them. */
   readonly withSecrets?: true;
+  /** Set for a backup. A hub that may lack any record up to these ends refuses. */
+  readonly completeTo?: LogEnds | undefined;
   readonly cursor?: string | undefined;
   readonly limit?: number | undefined;
 }
@@ -48,6 +52,7 @@ interface OfInstance {
 
 export type RegistryRequest =
   | { readonly kind: "registry-status" }
+  | { readonly kind: "registry-logs" }
   | ({ readonly kind: "cluster-list" } & ClusterFilter)
   | ({ readonly kind: "cluster-get" } & OfCluster)
   | { readonly kind: "service-list"; readonly cursor?: string | undefined; readonly limit?: number | undefined }

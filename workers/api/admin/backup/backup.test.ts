@@ -2,7 +2,7 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { answered, refused } from "../../../../hub-core/base/problem.ts";
 import { edgeWorld } from "../../../edge/edge-world.test-helper.ts";
-import { checksumOf } from "./schemas.ts";
+import { checksumOf, checksumOfPage } from "./schemas.ts";
 
 const world = edgeWorld();
 const EMPTY = {
@@ -12,6 +12,8 @@ const EMPTY = {
   clusters: [],
   declarations: [],
   runs: [],
+  ends: {},
+  missing: [],
   groups: ["ap-south"],
   next_cursor: null,
   revision: 1,
@@ -88,4 +90,49 @@ test("a restore is refused without asking a region whose hubs have all failed", 
   const refusal = await (await world.sendAndWait("/admin/restore", { method: "POST", role: "admin", json })).json();
   expect(refusal).toMatchObject({ status: 503, code: "region_unreachable", region: "eu-west" });
   expect(fetch).not.toHaveBeenCalled();
+});
+
+test("a backup needs each log as far as any hub of its region has it, and fails if that does not arrive", async () => {
+  const ends: Record<string, number> = { "local-eu": 9, "regional-eu": 7 };
+  world.says = (hub, { kind }) =>
+    kind === "cluster-list"
+      ? refused(503, "backup_incomplete", "", { synced: false })
+      : answered({ ...EMPTY, ends: { "local-eu": ends[hub] ?? 0 } });
+  expect(await (await backup({ groups: ["eu-west", "global"] })).json()).toMatchObject({ code: "backup_incomplete" });
+  expect(world.asked.at(-1)?.question).toMatchObject({ kind: "cluster-list", completeTo: { "local-eu": 9 } });
+});
+
+async function restoreInEurope(count: number): Promise<Response> {
+  const taken = (await (await backup({ groups: [] })).json()) as object;
+  const cluster = { region: "eu-west", endpoints: [{ url: "http://127.0.0.1:9/" }], services: [{ name: "web" }] };
+  const entries = Array.from({ length: count }, (_, i) => ({
+    registration: { cluster_id: `c${i}`, ...cluster },
+    draining: true,
+    maintenance: null,
+  }));
+  const page = { cursor: "b", next_cursor: "d", entries, left_out: 0, failed_hubs: [] };
+  const json = { ...taken, clusters: { ...page, checksum: await checksumOfPage(page) } };
+  return world.sendAndWait("/admin/restore", { method: "POST", role: "admin", json });
+}
+const askedFor = (kind: string) => world.asked.filter(({ question }) => question.kind === kind);
+
+test("a restore sends clusters to their region in batches, and lists only the range of its page", async () => {
+  expect((await restoreInEurope(100)).status).toBe(200);
+  expect(askedFor("cluster-register").map(({ hub }) => hub)).toEqual(Array(100).fill("regional-eu"));
+  expect(fetch).toHaveBeenCalledTimes(2);
+  for (const { question } of askedFor("cluster-list")) expect(question).toMatchObject({ cursor: "b" });
+});
+
+test("the clusters of a region that takes no batch are restored one by one", async () => {
+  world.down.add("eu-west");
+  expect((await restoreInEurope(100)).status).toBe(200);
+  expect(askedFor("cluster-register")).toHaveLength(100);
+});
+
+test("a restore fails if one cluster finds no room", async () => {
+  world.says = (_, question) =>
+    question.kind === "cluster-register" && question.cluster.clusterId === "c2"
+      ? refused(507, "capacity_exhausted", "")
+      : answered(EMPTY);
+  expect(await (await restoreInEurope(5)).json()).toMatchObject({ status: 507, code: "capacity_exhausted" });
 });

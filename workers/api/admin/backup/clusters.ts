@@ -22,8 +22,8 @@ export const clusters: Section<ClusterBackup> = {
   noun: "clusters",
   removalsAtOnce: FORWARDED_AT_ONCE,
   idOf: ({ registration }) => registration.cluster_id,
-  async list(c, cursor) {
-    const page = await askComplete(c, { kind: "cluster-list", cursor, limit: PAGE, withSecrets: true });
+  async list(c, cursor, completeTo) {
+    const page = await askComplete(c, { kind: "cluster-list", cursor, limit: PAGE, withSecrets: true, completeTo });
     if (!page.ok) return page;
     return answered({ entries: page.value.clusters.map(clusterBackup), next_cursor: page.value.next_cursor });
   },

@@ -12,8 +12,8 @@ const isSame = (a: EventualContent, b: EventualContent): boolean =>
 export const eventualKeys: Section<EventualContent> = {
   noun: "eventual keys",
   idOf: ({ key }) => key,
-  async list(c, cursor) {
-    const page = await askComplete(c, { kind: "state-eventual-export", cursor });
+  async list(c, cursor, completeTo) {
+    const page = await askComplete(c, { kind: "state-eventual-export", cursor, completeTo });
     return page.ok ? answered({ entries: [...page.value.keys], next_cursor: page.value.next_cursor }) : page;
   },
   isSaved: () => true,

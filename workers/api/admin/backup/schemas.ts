@@ -145,10 +145,16 @@ function pageSchema<Entry extends z.ZodType>(entry: Entry) {
       .int()
       .openapi({ description: "Number of clusters omitted because they register themselves or are declared" }),
     failed_hubs: z.array(z.string()).openapi({ description: "Hubs whose latest writes may be missing" }),
+    missing_hubs: z
+      .array(z.string())
+      .optional()
+      .openapi({ description: "The failed hubs of which any writes may be missing. The backup is then partial" }),
     checksum: z.string().openapi({ description: "SHA-256 of `[cursor, next_cursor, entries]` as JSON without spaces" }),
   });
 }
 export type Page<Entry> = z.output<ReturnType<typeof pageSchema<z.ZodType<Entry>>>>;
+
+const logEnds = z.record(z.string(), z.int().min(0)).optional();
 
 export const backupSchema = z
   .object({
@@ -163,6 +169,7 @@ export const backupSchema = z
     created_at: z.iso.datetime(),
     groups: z.array(groupBackupSchema),
     checksum: z.string().openapi({ description: "SHA-256 of `groups` as JSON without spaces" }),
+    log_ends: logEnds.openapi({ description: "How far the hubs of `groups` have written clusters and eventual keys" }),
     clusters: pageSchema(clusterBackupSchema).optional(),
     eventual_keys: pageSchema(eventualKeyBackupSchema).optional(),
     declared_clusters: z.array(clusterBackupSchema).optional().openapi({
@@ -184,6 +191,9 @@ export const askedSchema = z
       .max(512)
       .optional()
       .openapi({ description: "Return the sections even if these regions are unreachable" }),
+    log_ends: logEnds.openapi({
+      description: "Those of all groups. The sections then have every write that was made before them",
+    }),
     cursor: z.string().min(1).optional().openapi({ description: "The `next_cursor` of the section's previous page" }),
   })
   .refine(({ sections, cursor }) => cursor === undefined || sections?.length === 1, {

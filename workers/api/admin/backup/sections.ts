@@ -2,8 +2,10 @@
  * Backs up and restores the data that belongs to no group. It is read from a hub of the global group, because local
  * hubs lack the metadata of other regions' clusters.
  */
+
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
+import type { LogEnds } from "../../../../hub-core/catalog/registry/index.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../../../hub-core/hub/index.ts";
 import { type HubContext, isIncomplete } from "../../../hub-client/index.ts";
 import { jsonBytes } from "../../../pipeline/http/index.ts";
@@ -13,6 +15,7 @@ import { type Write, withRetries, writeAll } from "./retries.ts";
 import { checksumOfPage, type Page, type RestoredEntries, type RestoreOptions } from "./schemas.ts";
 
 export const CONFLICT = Symbol("conflict");
+const REPAIR_ROUNDS = 3;
 
 export interface Section<Entry> {
   /** For messages, such as "clusters". */
@@ -21,7 +24,11 @@ export interface Section<Entry> {
   readonly removalsAtOnce?: number;
   idOf(entry: Entry): string;
   /** Lists the entries after `cursor`, sorted by id. */
-  list(c: HubContext, cursor: string | undefined): Promise<Reply<Pick<Page<Entry>, "entries" | "next_cursor">>>;
+  list(
+    c: HubContext,
+    cursor: string | undefined,
+    completeTo?: LogEnds,
+  ): Promise<Reply<Pick<Page<Entry>, "entries" | "next_cursor">>>;
   /** False for an entry that returns by itself. */
   isSaved(entry: Entry): boolean;
   /** Removes what has ended since the backup. Returns the same object if nothing has. */
@@ -47,17 +54,27 @@ export function askComplete<K extends RequestKind>(c: HubContext, question: Requ
   });
 }
 
+/** Waits as long as repairs may take to bring a record from another region's local hub. `askComplete` makes the pauses. */
+async function onceComplete<T>({ env }: HubContext, list: () => Promise<Reply<T>>): Promise<Reply<T>> {
+  const deadline = Date.now() + REPAIR_ROUNDS * env.deployment.federation.settings.gossip.antiEntropyIntervalMs;
+  for (;;) {
+    const reply = await list();
+    if (reply.ok || reply.problem.code !== "backup_incomplete" || Date.now() >= deadline) return reply;
+  }
+}
+
 /** Takes the entries after `cursor`, until they exceed `maxBytes`. */
 export async function takePage<Entry>(
   c: HubContext,
   section: Section<Entry>,
   cursor: string | null,
   maxBytes: number,
+  completeTo: LogEnds,
 ): Promise<Reply<Omit<Page<Entry>, "failed_hubs">>> {
   const page = { cursor, next_cursor: cursor, entries: [] as Entry[], left_out: 0 };
   let bytes = 0;
   do {
-    const listed = await section.list(c, page.next_cursor ?? undefined);
+    const listed = await onceComplete(c, () => section.list(c, page.next_cursor ?? undefined, completeTo));
     if (!listed.ok) return listed;
     const saved = listed.value.entries.filter(section.isSaved);
     page.entries.push(...saved);

@@ -1,8 +1,10 @@
 /** Takes a backup at an edge that has a hub of the global group. Other regions' edges read their own groups. */
+
 import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import type { GroupId, HubId } from "../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
+import type { LogEnds } from "../../../../hub-core/catalog/registry/index.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { jsonBytes, MAX_BACKUP_BYTES } from "../../../pipeline/http/index.ts";
 import { proposalBackup, proposalsOf } from "./proposals.ts";
@@ -30,12 +32,14 @@ export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPa
   const known = listed.value;
   const { groups: wanted = known, sections = wanted.includes(GLOBAL_GROUP) ? SECTION_NAMES : [] } = asked;
   const groups: GroupBackup[] = [];
+  let ends = asked.log_ends ?? {};
   let bytes = 0;
   for (const group of wanted) {
     const taken = await takeGroup(c, group, feature);
     if (!taken.ok) return NO_HUB.includes(taken.problem.code) && known.includes(group) ? unreachable(group) : taken;
-    groups.push(taken.value);
-    bytes += jsonBytes(taken.value);
+    groups.push(taken.value.saved);
+    ends = latestOf([ends, taken.value.ends]);
+    bytes += jsonBytes(taken.value.saved);
     if (bytes > MAX_BACKUP_BYTES) return tooLarge(known);
   }
   // A caller that does not name sections does not expect pages, so it gets all entries or an error.
@@ -47,10 +51,13 @@ export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPa
     const required = (isPaged ? known : wanted).filter((group) => !asked.without?.includes(group));
     const failed = await failedHubs(c, known, required);
     if (!failed.ok) return failed;
+    const logs = await askComplete(c, { kind: "registry-logs" });
+    if (!logs.ok) return logs;
+    const missing = failed.value.filter((hub) => logs.value.missing.includes(hub));
     const maxBytes = isPaged ? PAGE_BYTES : MAX_BACKUP_BYTES - bytes;
-    const page = await takePage(c, SECTIONS[name], asked.cursor ?? null, maxBytes);
+    const page = await takePage(c, SECTIONS[name], asked.cursor ?? null, maxBytes, ends);
     if (!page.ok) return page;
-    pages[name] = { ...page.value, failed_hubs: failed.value };
+    pages[name] = { ...page.value, failed_hubs: failed.value, ...(missing.length > 0 && { missing_hubs: missing }) };
     bytes += jsonBytes(page.value);
     if (bytes > MAX_BACKUP_BYTES || (!isPaged && page.value.next_cursor !== null)) return tooLarge(known);
   }
@@ -62,17 +69,33 @@ export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPa
     created_at: new Date().toISOString(),
     groups,
     checksum: await checksumOf(groups),
+    ...(groups.length > 0 && { log_ends: ends }),
     ...pages,
   });
 }
 
-async function takeGroup(c: HubContext, group: GroupId, feature?: BackupPart): Promise<Reply<GroupBackup>> {
+function latestOf(all: readonly LogEnds[]): LogEnds {
+  return Object.fromEntries(all.flatMap((ends) => Object.entries(ends)).sort(([, a], [, b]) => a - b));
+}
+
+async function endsHere({ env: { hubs, deployment } }: HubContext): Promise<LogEnds> {
+  const replies = await hubs.among(deployment.hosted).askEach({ kind: "registry-logs" });
+  return latestOf(replies.flatMap(({ reply }) => (reply.ok ? [reply.value.ends] : [])));
+}
+
+async function takeGroup(
+  c: HubContext,
+  group: GroupId,
+  feature?: BackupPart,
+): Promise<Reply<{ saved: GroupBackup; ends: LogEnds }>> {
   if (!isHere(c, group)) {
     // A machine without power refuses no connection, so asking it would take minutes.
     const failed = c.env.handover.redirects > 0 ? null : await failedHubs(c, [group], [group]);
     if (failed && !failed.ok) return failed;
     const reply = await askElsewhere<Backup>(c, group, {}, { groups: [group] });
-    return reply.ok ? answered(reply.value.groups[0] as GroupBackup) : reply;
+    return reply.ok
+      ? answered({ saved: reply.value.groups[0] as GroupBackup, ends: reply.value.log_ends ?? {} })
+      : reply;
   }
   const note = await audited(c, "backup", group);
   if (!note.ok) return note;
@@ -84,7 +107,7 @@ async function takeGroup(c: HubContext, group: GroupId, feature?: BackupPart): P
   const added = group === GLOBAL_GROUP ? await feature?.take(c) : undefined;
   if (added && !added.ok) return added;
   const { revision, keys, versions, leased } = taken.value;
-  return answered({
+  const saved = {
     group,
     revision,
     taken_at: new Date().toISOString(),
@@ -92,7 +115,8 @@ async function takeGroup(c: HubContext, group: GroupId, feature?: BackupPart): P
     leased_keys: leased.size,
     proposals: pending.value.toReversed().map((proposal) => proposalBackup(proposal, versions)),
     ...added?.value,
-  });
+  };
+  return answered({ saved, ends: await endsHere(c) });
 }
 
 function tooLarge(groups: readonly GroupId[]): Reply<never> {
