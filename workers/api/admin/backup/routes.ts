@@ -104,7 +104,7 @@ export const backupRoutes = (feature?: BackupPart) =>
       // Use the exact numbers, because the checksums cover their original digits.
       const backup = exactBody(c) as unknown as Backup;
       // Validate this form too, because a number such as 1.0 must not reach a hub outside a user's value.
-      const { error } = backupSchema.safeParse(backup);
+      const error = backup === (await c.req.json()) ? undefined : backupSchema.safeParse(backup).error;
       if (error) return sendProblem(c, invalidInput("json", error));
       const { replace, check, take_over, ignore_clock } = c.req.valid("query");
       const options = {
