@@ -10,6 +10,13 @@ export interface TextSource {
 }
 
 const encoder = new TextEncoder();
+let latest = { text: "", bytes: new Uint8Array() };
+
+/** The watchers of an isolate send the same text one after another. */
+function bytesOf(text: string): Uint8Array {
+  if (text !== latest.text) latest = { text, bytes: encoder.encode(text) };
+  return latest.bytes;
+}
 
 export class TextStream {
   readonly type: string;
@@ -25,7 +32,7 @@ export class TextStream {
     let isCancelled = false;
     const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
       const text = await source.read();
-      if (text !== null) controller.enqueue(encoder.encode(text));
+      if (text !== null) controller.enqueue(bytesOf(text));
       else if (!isCancelled) controller.close();
     };
     const cancel = (): Promise<void> => {

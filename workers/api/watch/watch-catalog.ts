@@ -21,7 +21,6 @@ import {
   type Source,
   type WatchEvent,
 } from "../../isolate/watch/source.ts";
-import { revocationOf } from "../../pipeline/auth/index.ts";
 import type { Call, EdgeBindings } from "../../pipeline/edge-env.ts";
 import type { CatalogPosition, Kind } from "./position.ts";
 
@@ -257,6 +256,8 @@ export class CountedHubs implements Hubs {
   readonly #c: Call;
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
   #checkedRevocations = 0;
+  /** True if the hub that reported those revocations has accepted the token, or has reported none. */
+  #isConfirmed = false;
   asked = 0;
 
   constructor(c: Call) {
@@ -264,19 +265,21 @@ export class CountedHubs implements Hubs {
   }
 
   /**
-   * Checks the token periodically, and whenever the feed's hub reports different revocations. The shared poll may use
-   * another client's token, so hubs never see this one.
+   * Checks the token whenever the feed's hub reports different revocations, and periodically while that is not enough.
+   * The shared poll may use another client's token, so hubs never see this one.
    */
   async revocation(feed?: CatalogFeed): Promise<Refusal | null> {
     const now = Date.now();
     const revocations = feed?.revocations ?? 0;
     const isChanged = revocations !== this.#checkedRevocations;
-    if (!isChanged && now - this.#lookedAt < CHECK_TOKEN_MS) return null;
+    if (!isChanged && ((this.#isConfirmed && feed?.isCurrent) || now - this.#lookedAt < CHECK_TOKEN_MS)) return null;
     this.#checkedRevocations = revocations;
     this.#lookedAt = now;
     this.asked += 1;
     // Other hubs may not have applied the change yet.
-    return revocationOf(this.#c, feed && isChanged ? this.#startingWith(feed.follows) : undefined);
+    const { hubId, reply } = await (feed ? this.#startingWith(feed.follows) : this.#c.env.hubs).ask({ kind: "health" });
+    this.#isConfirmed = reply.ok && (revocations === 0 || hubId === feed?.follows);
+    return !reply.ok && reply.problem.code === "token_revoked" ? reply : null;
   }
 
   async ask(first: HubId | null, request: RequestOf<"mirror">, withinMs: DurationMs): Promise<ReplyTo<"mirror">> {

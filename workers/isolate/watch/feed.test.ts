@@ -69,6 +69,21 @@ test("each change is delivered once and in order, and load updates are not chang
   expect(since()).toEqual([]);
 });
 
+test.each([
+  [1, 100],
+  [500, 500],
+  [2_500, 2_000],
+])("under steady changes, %i watchers are woken every %i ms", async (watchers, spacingMs) => {
+  vi.useFakeTimers();
+  await Promise.all(Array.from({ length: watchers }, () => feed.hear(region, 0)));
+  region.asked = [];
+  void feed.hear(region, 5_000);
+  await vi.advanceTimersByTimeAsync(spacingMs - 1);
+  expect(region.asked).toEqual([]);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(region.asked).toEqual(["a"]);
+});
+
 test("however many watch, a hub is asked once", async () => {
   region.asked = [];
   await Promise.all(Array.from({ length: 300 }, () => feed.hear(region, 0)));

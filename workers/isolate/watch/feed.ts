@@ -26,6 +26,12 @@ export const WAIT_MS: DurationMs = 5_000;
 const MARGIN_MS: DurationMs = 1_000;
 /** Minimum time between polls. It prevents a busy loop with older hubs, which reply immediately. */
 const PAUSE_MS: DurationMs = 100;
+/**
+ * Waking a stream costs the runtime far more than one further event in it. With many watchers, polls are therefore further
+ * apart, and each brings several changes. A change after a quiet time still finds a waiting poll.
+ */
+const PAUSE_PER_WATCHER_MS: DurationMs = 1;
+const MAX_PAUSE_MS: DurationMs = 2_000;
 const BEHIND_PAUSE_MS: DurationMs = 1_000;
 /** How long an unused feed keeps its history, so that a reconnecting client can resume from memory. */
 const IDLE_MS: DurationMs = 60_000;
@@ -41,6 +47,8 @@ export class CatalogFeed implements CatalogObserver {
   #askedAt: Millis = Number.NEGATIVE_INFINITY;
   #usedAt: Millis = Number.NEGATIVE_INFINITY;
   #isBehind = false;
+  /** The number of callers that have waited for the latest poll. */
+  #watchers = 0;
 
   constructor(catalog: FollowedCatalog, home: HubId | null) {
     this.#catalog = catalog;
@@ -121,6 +129,7 @@ export class CatalogFeed implements CatalogObserver {
       this.#asking = asking;
       hubs.keep(asking);
     }
+    this.#watchers += 1;
     // Use a timeout, because the request that owns the poll may be cancelled silently.
     const heard = await within(WAIT_MS + 2 * MARGIN_MS, this.#asking as Promise<Reply<null>>, signal);
     if (!heard) return refused(503, "hub_unreachable", "no hub of this region answered in time");
@@ -153,11 +162,15 @@ export class CatalogFeed implements CatalogObserver {
     catalog.need();
     // Begin before the pause, so that the poll also ends for a change that a sync brings during it.
     let update = catalog.beginUpdate();
-    const pauseMs = this.#askedAt + (this.#isBehind ? BEHIND_PAUSE_MS : PAUSE_MS) - Date.now();
+    const spacingMs = Math.min(MAX_PAUSE_MS, this.#watchers * PAUSE_PER_WATCHER_MS);
+    this.#watchers = 0;
+    const pauseMs = this.#askedAt + Math.max(spacingMs, this.#isBehind ? BEHIND_PAUSE_MS : PAUSE_MS) - Date.now();
     if (pauseMs > 0 && waitMs > 0) await sleep(pauseMs);
     this.#askedAt = Date.now();
+    // The callers' timeouts have run during the pause.
+    const restMs = Math.max(0, waitMs - Math.max(0, pauseMs - PAUSE_MS));
     // A large snapshot takes several calls, of which none may wait.
-    for (let wait = catalog.isLoading ? 0 : waitMs; ; wait = 0) {
+    for (let wait = catalog.isLoading ? 0 : restMs; ; wait = 0) {
       const question = { kind: "mirror", ...update.request, ...(wait > 0 && { waitMs: wait }) } as const;
       const reply = await hubs.ask(this.follows, question, wait + MARGIN_MS);
       if (!reply.ok) return reply;
