@@ -11,4 +11,4 @@ export { Pacer } from "./pacer.ts";
 export { CELL_BYTES, MAX_CELLS } from "./sketch.ts";
 export { MAX_SLICE_NAMES, SliceCopy } from "./slice-copy.ts";
 export { SliceSource } from "./slice-source.ts";
-export { completeSlice, type Holding, holdingOf, type SliceContent, type SliceUpdate } from "./slice-updates.ts";
+export { completeSlice, type Holding, holdingOf, type SliceUpdate } from "./slice-updates.ts";

@@ -30,11 +30,11 @@ interface Cached extends Pick<Cut, "isOutdated"> {
 
 const MAX_CACHED_SECTIONS = 2_048;
 const MAX_CACHED_BYTES = 4 * 1_024 * 1_024;
-/** Site Workers and clients use one protocol version each, and a third appears during an update. */
+/** Callers use the released or the newest protocol version, and a third appears during an update. */
 const MAX_PROTOCOLS = 3;
 /** A table that was too small is followed by one of this many times its size. */
 const GROWTH = 16;
-/** A site Worker's first table shares the request with its traffic, and must leave room for that. */
+/** A caller's first table may share the request with its reports, and must leave room for them. */
 const MAX_FIRST_CELLS = 1_024;
 
 export class SliceSource {

@@ -39,7 +39,7 @@ export interface Piece {
 }
 
 const ARGUMENTS_PER_CALL = 8_192;
-/** Sections are plain data, because site Workers store them. */
+/** Sections are plain data, because some callers store them. */
 const decoded = new WeakMap<SentSection, readonly Piece[]>();
 
 export function binaryOf(bytes: Uint8Array): string {

@@ -6,5 +6,5 @@ export { refuseRemoteWhenAuthIsOff, warnWhenAuthIsOff } from "./off.ts";
 export { forEveryone, forPeers, opens, permissionOf, requires } from "./permissions.ts";
 export type { ProviderMetadata } from "./provider.ts";
 export { IssuerUnreachable } from "./published-keys.ts";
-export { mirrorUnlessRevoked, refusalOfRevoked, revocationOf } from "./revocation-check.ts";
+export { mirrorUnlessRevoked, refusalOfRevoked } from "./revocation-check.ts";
 export { type TokenKeys, tokenKeysOf } from "./token-keys.ts";

@@ -4,12 +4,12 @@ import { answered, type Refusal, type Reply } from "../../../hub-core/base/probl
 import { TOKEN_REVOKED } from "../../../hub-core/hub/index.ts";
 import type { HubContext } from "../../hub-client/index.ts";
 import type { Held } from "../../hub-client/sync/index.ts";
-import type { Call, EdgeBindings, EdgeEnv } from "../edge-env.ts";
+import type { Call, EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 
 /** Returns the error if the caller's token is revoked. Null if it is valid or no hub is reachable. */
-export async function revocationOf(c: HubContext, hubs: EdgeBindings["hubs"] = c.env.hubs): Promise<Refusal | null> {
-  const { reply } = await hubs.ask({ kind: "health" });
+async function revocationOf(c: HubContext): Promise<Refusal | null> {
+  const { reply } = await c.env.hubs.ask({ kind: "health" });
   return !reply.ok && reply.problem.code === "token_revoked" ? reply : null;
 }
 

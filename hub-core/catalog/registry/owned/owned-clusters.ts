@@ -126,10 +126,6 @@ export class OwnedClusters {
     return adopted !== undefined && this.#clusters.get(id)?.knowsBetter(adopted.stateSince, now, health) === true;
   }
 
-  *records(): IterableIterator<ClusterRecord> {
-    for (const { record } of this.#clusters.values()) yield record;
-  }
-
   /** Restores a stored cluster at startup, even above a lowered limit. */
   restore(stored: ClusterRecord, ctx: Context): void {
     const record = withoutLoad(stored);
