@@ -8,7 +8,7 @@ import type { Call, EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 
 /** Returns the error if the caller's token is revoked. Null if it is valid or no hub is reachable. */
-async function revocationOf(c: HubContext): Promise<Refusal | null> {
+export async function revocationOf(c: HubContext): Promise<Refusal | null> {
   const { reply } = await c.env.hubs.ask({ kind: "health" });
   return !reply.ok && reply.problem.code === "token_revoked" ? reply : null;
 }
