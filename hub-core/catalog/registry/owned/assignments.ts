@@ -2,6 +2,7 @@
  * Offers clusters to another hub, through intermediate hubs if necessary, and retries until it answers. Offers are
  * idempotent, because a hub that already owns a cluster reports it as taken.
  */
+import { BoundedMap } from "../../../base/bounded-map.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { ClusterId, HubId, HubIdentity, Millis } from "../../../base/types.ts";
@@ -37,6 +38,8 @@ const SETTLE_MS = 10_000;
 export const MAX_HOPS = 6;
 /** Maximum clusters in outstanding offers. */
 const MAX_PENDING = 200;
+/** Beyond this number, an accepted cluster may be offered twice, which is harmless. */
+const MAX_ARRIVING = 2 * MAX_PENDING;
 
 export class Assignments {
   readonly #self: HubIdentity;
@@ -46,6 +49,8 @@ export class Assignments {
   readonly #offers = new Map<number, Offer>();
   /** The clusters that were offered, or accepted so recently that the new owner's record may not have arrived. */
   readonly #pending = new Map<ClusterId, { readonly to: HubId; readonly until: Millis }>();
+  /** Until when the record of each declared cluster that was accepted is expected. These take no room. */
+  readonly #arriving = new BoundedMap<ClusterId, Millis>(MAX_ARRIVING);
   readonly #avoided = new Map<HubId, Millis>();
   #assignment = 0;
 
@@ -63,6 +68,11 @@ export class Assignments {
 
   isPending(id: ClusterId): boolean {
     return this.#pending.has(id);
+  }
+
+  /** An acceptance can overtake the new record, which travels by gossip. */
+  isArriving(id: ClusterId, now: Millis): boolean {
+    return (this.#arriving.get(id) ?? 0) > now;
   }
 
   avoids(hub: HubId, now: Millis): boolean {
@@ -102,6 +112,7 @@ export class Assignments {
     // Thousands of declared clusters cannot wait for each other, and a repeated offer goes to the same hub.
     if (offer.message.purpose !== "declaration")
       for (const id of taken) this.#pending.set(id, { to: message.from, until: now + SETTLE_MS });
+    else for (const id of taken) this.#arriving.set(id, now + RETRY_MS);
     if (message.refused.length > 0) this.#avoided.set(message.from, now + AVOID_MS);
     return taken;
   }

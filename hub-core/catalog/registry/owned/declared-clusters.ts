@@ -336,6 +336,7 @@ export class DeclaredClusters {
     if (offered) {
       offers.set(owner, offered);
       if (pass.room === 0 || assignments.isPending(clusterId) || assignments.avoids(owner, now)) return;
+      if (assignments.isArriving(clusterId, now)) return;
       pass.room -= 1;
     }
     const record = present ?? this.recordFor(cluster, stamp, now, place);
