@@ -80,7 +80,8 @@ function resolveGossip(
     maxMessageBytes: written.max_message_size ?? 65_536,
     compression: written.compression_enabled ?? true,
     batchSize: written.batch_size ?? 10,
-    hopLimit: written.hop_limit ?? 8,
+    // A record crosses up to three groups, and a tree in a group of 21 hubs can be eight links deep.
+    hopLimit: written.hop_limit ?? 24,
     coalesceMs: written.coalesce_ms ?? base.coalesceMs,
     antiEntropyIntervalMs: ms(written.anti_entropy_interval, base.antiEntropyIntervalMs),
     maxInFlightBytes: written.max_in_flight_bytes ?? 262_144,
