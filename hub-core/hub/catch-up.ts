@@ -15,7 +15,7 @@ import { isGone } from "../base/wire/catalog.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
-type CatchUpParts = Pick<Hub, "config" | "groups" | "known" | "registry" | "self" | "startedAt">;
+type CatchUpParts = Pick<Hub, "config" | "directory" | "groups" | "registry" | "self" | "startedAt">;
 
 export const FIRST_RUN_PATIENCE_MS: DurationMs = 3_000;
 /** Delay between anti-entropy rounds. It doubles each time, because peers may be catching up too. */
@@ -28,8 +28,10 @@ export class CatchUp {
   #completeSince: Millis | null = null;
   /** Hubs whose complete log has been received at least once. */
   readonly #received = new Set<HubId>();
-  /** A hub whose log was missing at the last look. */
-  #awaited: HubId | undefined;
+  /** The hubs whose logs were missing when all hubs were last listed, and may still be. */
+  #awaited: HubId[] = [];
+  /** The catalog's number of changes to hubs at that time. */
+  #listedChanges = -1;
   /** How far each log has arrived, or Infinity once it has been complete. */
   readonly #arrived = new Map<HubId, number>();
   readonly #patience: Patience;
@@ -78,12 +80,13 @@ export class CatchUp {
   #isComplete(now: Millis): boolean {
     const { registry, self, startedAt } = this.#hub;
     // Each step asks several times, and listing all hubs of a large federation would slow its start.
-    if (this.#awaited && registry.catalog.hub(this.#awaited) && !this.#hasLogOf(this.#awaited)) return false;
+    if (this.#isStillWaiting(now)) return false;
+    this.#listedChanges = registry.catalog.changes.hubs;
     const others = this.#expected(now);
     // A node that starts with an empty disk learns its parent's address only a moment later.
     if (others.size === 0) return self.parent === null || now - startedAt >= FIRST_RUN_PATIENCE_MS;
-    this.#awaited = [...others].find((other) => !this.#hasLogOf(other));
-    if (this.#awaited !== undefined || !hasCompared(this.#hub)) {
+    this.#awaited = [...others].filter((other) => !this.#hasLogOf(other));
+    if (this.#awaited.length > 0 || !hasCompared(this.#hub)) {
       this.#completeSince = null;
       return false;
     }
@@ -91,10 +94,26 @@ export class CatchUp {
     return now - this.#completeSince >= ARRIVAL_MS;
   }
 
+  #isStillWaiting(now: Millis): boolean {
+    const { directory, config, registry } = this.#hub;
+    const isConfigured = (id: HubId): boolean => directory.find(id) !== undefined || config.named.includes(id);
+    for (let id = this.#awaited.at(-1); id !== undefined; id = this.#awaited.at(-1)) {
+      const isExpected = registry.catalog.hub(id) !== undefined || (!this.#mayNotExist(now) && isConfigured(id));
+      if (isExpected && !this.#hasLogOf(id)) return true;
+      this.#awaited.pop();
+    }
+    const isArriving = this.#completeSince !== null && now - this.#completeSince < ARRIVAL_MS;
+    return isArriving && this.#listedChanges === registry.catalog.changes.hubs;
+  }
+
+  #mayNotExist(now: Millis): boolean {
+    return this.#isFirstRun && now - this.#hub.startedAt >= FIRST_RUN_PATIENCE_MS;
+  }
+
   #expected(now: Millis): Set<HubId> {
     const inCatalog = [...this.#hub.registry.catalog.hubs()];
-    const mayNotExist = this.#isFirstRun && now - this.#hub.startedAt >= FIRST_RUN_PATIENCE_MS;
-    const all = mayNotExist ? inCatalog : [...inCatalog, ...this.#hub.known()];
+    const mayNotExist = this.#mayNotExist(now);
+    const all = mayNotExist ? inCatalog : [...inCatalog, ...this.#hub.directory.all()];
     const others = new Set([...all.map(({ hubId }) => hubId), ...(mayNotExist ? [] : this.#hub.config.named)]);
     others.delete(this.#hub.self.hubId);
     return others;

@@ -5,8 +5,8 @@ import type { Source } from "./eventual-key.ts";
 import type { EventualOptions } from "./options.ts";
 
 interface ReplicaStatus {
-  /** The hub's replica id in base 36, or "0" if it is not known yet. */
-  readonly replica: string;
+  /** The hub's replica id, or 0 if it is not known yet. */
+  readonly replica: number;
   readonly isHere: boolean;
   /** When this hub observed the last change of the fields above. */
   readonly since: Millis;
@@ -15,7 +15,7 @@ interface ReplicaStatus {
 export class Presence {
   readonly #options: EventualOptions;
   #seenVersion = -1;
-  #statuses: ReadonlyMap<HubId, ReplicaStatus> = new Map();
+  readonly #statuses = new Map<HubId, ReplicaStatus>();
 
   constructor(options: EventualOptions) {
     this.#options = options;
@@ -36,7 +36,7 @@ export class Presence {
     const view = catalog.hub(origin);
     if (!view || isGone(view.state)) return Math.max(since, catalog.hubSince(origin));
     // A hub that lost its storage no longer holds the contribution until it republishes it under its new replica id.
-    const isSameReplica = !status || status.replica === "0" || status.replica === saidIn;
+    const isSameReplica = !status || status.replica === 0 || status.replica.toString(36) === saidIn;
     return isSameReplica ? null : Math.max(since, status.since);
   }
 
@@ -49,17 +49,20 @@ export class Presence {
   review(now: Millis): ReadonlySet<HubId> {
     const { self, catalog } = this.#options;
     this.#seenVersion = catalog.changes.presence;
-    const statuses = new Map<HubId, ReplicaStatus>();
+    const changed = new Set<HubId>();
     for (const { hubId, state, record } of catalog.hubs()) {
       const known = this.#statuses.get(hubId);
-      const status = { replica: (record?.replica ?? 0).toString(36), isHere: !isGone(state), since: now };
-      const isSame = known?.replica === status.replica && known.isHere === status.isHere;
-      if (hubId !== self) statuses.set(hubId, isSame ? known : status);
+      const replica = record?.replica ?? 0;
+      const isHere = !isGone(state);
+      if (hubId === self || (known?.replica === replica && known.isHere === isHere)) continue;
+      this.#statuses.set(hubId, { replica, isHere, since: now });
+      changed.add(hubId);
     }
-    const changed = new Set<HubId>();
-    for (const hub of [...this.#statuses.keys(), ...statuses.keys()])
-      if (this.#statuses.get(hub) !== statuses.get(hub)) changed.add(hub);
-    this.#statuses = statuses;
+    for (const hubId of this.#statuses.keys()) {
+      if (catalog.hub(hubId)) continue;
+      this.#statuses.delete(hubId);
+      changed.add(hubId);
+    }
     return changed;
   }
 }
