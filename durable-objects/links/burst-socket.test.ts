@@ -41,7 +41,7 @@ class End {
       {
         ...options,
         through: (request) => peer().#handle(request),
-        received: (frame) => this.received.push(...frame),
+        received: (frames) => this.received.push(...frames.flatMap((frame) => [...frame])),
         over: () => {
           this.isOver = true;
         },

@@ -132,9 +132,9 @@ export class PeerLinks {
         ...route,
         session,
         awake: this.#o.awake,
-        received: (frame) => {
+        received: (frames) => {
           const open = this.#sockets.find(link);
-          if (open) this.#receivedFrame(open.link, frame);
+          if (open) this.#receivedFrames(open.link, frames);
         },
         countSocketMessage: () => this.#o.metrics.count("federation_socket_messages_total"),
         over: () => {
@@ -209,13 +209,15 @@ export class PeerLinks {
     this.#o.metrics.count("federation_socket_messages_total");
     const open = this.#sockets.find(socket);
     if (!open) return;
-    if (data instanceof ArrayBuffer) this.#receivedFrame(open.link, new Uint8Array(data));
+    if (data instanceof ArrayBuffer) this.#receivedFrames(open.link, [new Uint8Array(data)]);
     else this.#expel(open.link, "text", 1003, "binary frames only");
   }
 
-  #receivedFrame(link: LinkId, bytes: Uint8Array): void {
-    if (bytes.length > this.#o.maxFrameBytes) this.#expel(link, "oversize", 1009, "frame over the limit");
-    else this.#o.emit({ kind: "frame", link, bytes });
+  #receivedFrames(link: LinkId, frames: readonly Uint8Array[]): void {
+    const [bytes, ...following] = frames;
+    if (frames.some(({ length }) => length > this.#o.maxFrameBytes))
+      this.#expel(link, "oversize", 1009, "frame over the limit");
+    else if (bytes) this.#o.emit({ kind: "frame", link, bytes, following });
   }
 
   ended(socket: WebSocket | PostedLink): void {

@@ -28,11 +28,13 @@ function end(dialler: "us" | "them", through: Dialler): End {
       through,
       session: "s",
       awake,
-      received: (frame) => {
-        const said = new TextDecoder().decode(frame);
-        state.heard.push(said);
-        const answer = state.answers(said);
-        if (answer !== null) say(link, answer);
+      received: (frames) => {
+        for (const frame of frames) {
+          const said = new TextDecoder().decode(frame);
+          state.heard.push(said);
+          const answer = state.answers(said);
+          if (answer !== null) say(link, answer);
+        }
       },
       countSocketMessage: () => {},
       over: () => {

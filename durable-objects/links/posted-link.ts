@@ -37,7 +37,7 @@ export interface PostedLinkOptions {
   readonly through: Dialler;
   readonly session: string;
   readonly awake: AwakeTime;
-  readonly received: (frame: Uint8Array) => void;
+  readonly received: (frames: readonly Uint8Array[]) => void;
   readonly countSocketMessage: () => void;
   /** Called exactly once when the link ends, for any reason. */
   readonly over: () => void;
@@ -116,7 +116,7 @@ export class PostedLink implements Socket {
   /** Delivers a batch from the peer, in sequence order. */
   deliver(posted: PostedBatch): void {
     const frames = this.#reorderBuffer.take(posted);
-    for (const frame of frames ?? []) if (!this.#over) this.#o.received(frame);
+    if (frames && !this.#over) this.#o.received(frames);
     if (!frames || this.#reorderBuffer.isOver) this.#end();
   }
 

@@ -46,7 +46,13 @@ export type HubEvent =
   | ({ readonly kind: "link-opened" } & Opened)
   | { readonly kind: "link-closed"; readonly link: LinkId }
   | { readonly kind: "dial-failed"; readonly peer: HubId; readonly reason: DialFailure }
-  | { readonly kind: "frame"; readonly link: LinkId; readonly bytes: Uint8Array }
+  /** `following` are the frames that arrived together with this one. One step for all saves most of the frames in reply. */
+  | {
+      readonly kind: "frame";
+      readonly link: LinkId;
+      readonly bytes: Uint8Array;
+      readonly following?: readonly Uint8Array[];
+    }
   | { readonly kind: "timer"; readonly timer: TimerName; readonly token: number }
   | { readonly kind: "checked"; readonly clusterId: ClusterId; readonly token: number; readonly outcome: CheckOutcome }
   /** Provides addresses of other hubs from an external source, such as an operator. */

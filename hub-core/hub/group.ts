@@ -130,7 +130,7 @@ export function shareLinks(maxConnections: number, sizes: readonly number[]): nu
  * those takes a spare link, and a second one reduces the shares.
  */
 export function wantedLinks(groups: readonly Group[], maxConnections: number, besides: readonly HubId[] = []): HubId[] {
-  const sizes = groups.map(({ membership }) => membership.present() - 1);
+  const sizes = groups.map(({ membership }) => membership.overlaySize() - 1);
   const shares = shareLinks(maxConnections - Math.max(0, besides.length - 1), sizes);
   const neighbours = groups.flatMap(({ membership }, index) => {
     membership.setMaxNeighbours(shares[index] ?? 0);

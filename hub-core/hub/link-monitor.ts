@@ -37,14 +37,15 @@ export class LinkMonitor {
     // Check more often while cut off, so that the recovery is published quickly.
     this.#nextAt = this.#beat.from(now + (since === null ? measureEvery(membership) : membership.probeIntervalMs));
     const quality = (peer: string) => this.#hub.groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer);
-    const measured = this.#load.measure(this.#hub.links.greeted(), gossip.maxInFlightBytes, quality, now);
+    const links = this.#hub.links.greeted();
+    const measured = this.#load.measure(links, gossip.maxInFlightBytes, quality, now);
     for (const { peer, rttMs } of measured) {
       const other = this.#hub.find(peer);
       if (other) this.#hub.groupFor(other)?.gossip.peerUpdated({ hubId: peer, region: other.region, rttMs });
     }
     // The record has its own window of samples, and a second one would delay the news of a slow link.
     const latest = measured.map((link) => ({ ...link, rttMs: quality(link.peer)?.latestMs ?? link.rttMs }));
-    this.#hub.registry.selfRecords.setLinks(latest, ctx);
+    this.#hub.registry.selfRecords.setLinks(latest, ctx, measured.length < links.length);
     excuseFormer(this.#hub, ctx);
   }
 }

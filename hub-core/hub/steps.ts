@@ -107,7 +107,12 @@ export class Steps {
       case "dial-failed":
         return hub.links.dialFailed(event.peer, event.reason, now, this.#linkEvents);
       case "frame":
-        return hub.links.received(event.link, event.bytes, this.#linkEvents, ctx);
+        hub.links.received(event.link, event.bytes, this.#linkEvents, ctx);
+        for (const bytes of event.following ?? []) {
+          this.#settle(ctx);
+          hub.links.received(event.link, bytes, this.#linkEvents, ctx);
+        }
+        return;
       case "timer":
         return;
       case "checked":
@@ -142,7 +147,10 @@ export class Steps {
     const known = hub.directory.all();
     for (const group of hub.groups) {
       const theirs = known.filter((peer) => hub.groupFor(peer) === group);
-      group.membership.start(theirs, ctx);
+      // One deployment hosts all hubs of a large region, and a dial wakes them.
+      const startTogether = hub.config.hasLeanHubs && group === hub.lean.group;
+      const expected = startTogether ? hub.config.seeds.filter((peer) => hub.groupFor(peer) === group) : [];
+      group.membership.start(theirs, ctx, expected);
     }
     hub.agreement.start(ctx);
     if (hub.registry.draining) hub.agreement.setDraining(true, ctx);
@@ -159,6 +167,7 @@ export class Steps {
     hub.splitGroups.review(ctx);
     for (const { membership, gossip } of hub.groups) {
       if (membership.nextDeadline() <= now) membership.tick(ctx);
+      if (membership.reviewNeighbours(now)) this.#overlayStale = true;
       if (gossip.nextDeadline() <= now) gossip.tick(ctx);
     }
     for (const machine of this.#machines) if (machine.nextDeadline() <= now) machine.tick(ctx);

@@ -36,3 +36,23 @@ test("REST-3: where no socket tells of the end of a process, the next beat does"
   world.run(restMs + 2_000);
   expect(others.map((hub) => world.opinion(hub, victim))).toEqual(others.map(() => "failed"));
 });
+
+test("REST-7: a hub that answers a second after each beat is not suspected", () => {
+  const world = settled(flatGroup(5, "economy"));
+  const slow = world.hubs.at(-1) as SimHub;
+  const opinions = new Set<unknown>();
+  world.watchers.push((hub) => void (hub !== slow && opinions.add(world.opinion(hub, slow))));
+  for (let beat = 0; beat < 5; beat++) {
+    world.run(restMs - (world.clock.now % restMs));
+    world.freeze(slow, 1_000);
+  }
+  expect([...opinions]).toEqual(["alive"]);
+});
+
+test("REST-7: a hub that falls silent is failed everywhere within 40 s", () => {
+  const world = settled(flatGroup(5, "economy"));
+  const [victim, ...others] = world.hubs.toReversed() as [SimHub, ...SimHub[]];
+  world.freeze(victim, MINUTE_MS);
+  world.run(40_000);
+  expect(others.map((hub) => world.opinion(hub, victim))).toEqual(others.map(() => "failed"));
+});

@@ -706,9 +706,9 @@ export function isAuditKey(key: string): boolean {
   return key.startsWith("audit/");
 }
 
-/** True for the records that grow with the number of clusters. The other records of a log are its outline. */
+/** True for the records that the lean hubs of other regions do without. The other records of a log are its outline. */
 export function isDetailKey(key: string): boolean {
-  return isClusterKey(key) || isAuditKey(key);
+  return isClusterKey(key) || isAuditKey(key) || key === recordKeys.links || key === recordKeys.summary;
 }
 
 /** Parses a key built by `recordKeys.state`. Returns undefined for any other key. */

@@ -114,6 +114,37 @@ test("LEAN-2: anti-entropy finds nothing to compare after a change of details in
   expect(kinds).not.toContain("gossip-range");
 });
 
+test("LEAN-2: a links record in the outline of version 0.3.0 leaves no gap at a lean hub", () => {
+  const { world, hub } = planet();
+  const store = hub("w3").registry.storeFor(null);
+  const seq = store.completeTo("east") + 5;
+  const body = { kind: "links", links: [], updatedAt: world.now, areBounds: false } as const;
+  const rumor = { origin: "east", seq, key: recordKeys.links, priority: "bulk", expiresAt: null, body } as const;
+  const rumors = [{ rumor, hops: 2, gap: 5, isOutline: true }];
+  world.act("w3", ({ groups }, ctx) =>
+    groups[0]?.gossip.receive("w1", { kind: "gossip-push", number: 1, ack: { upTo: 0, mask: 0 }, rumors }, ctx),
+  );
+  expect([store.completeTo("east"), store.newest("east", recordKeys.links)]).toEqual([seq, undefined]);
+});
+
+test("LEAN-12: the records of another region's hub wait for a lean hub only, and its failure does not wait", () => {
+  const { world, hub } = planet();
+  const seenAt = (id: string) => hub(id).registry.catalog.hub("east");
+  const draining = () => ["w2", "w3"].map((id) => seenAt(id)?.record?.draining);
+  const setDraining = (value: boolean) => {
+    world.act("east", ({ registry }, ctx) => registry.selfRecords.setDraining(value, ctx));
+    world.run(100);
+  };
+  setDraining(true);
+  setDraining(false);
+  expect(draining()).toEqual([false, true]);
+  world.run(2_000);
+  expect(draining()).toEqual([false, false]);
+  world.kill("east");
+  world.run(1_000);
+  expect(seenAt("w3")?.state).toBe("failed");
+});
+
 test("LEAN-2: a node that joins a large region keeps a link to a full hub, although its overlay has none", () => {
   const { world, hub, restart, register, clustersAt, lean } = planet(9);
   const { config } = hub("w8");

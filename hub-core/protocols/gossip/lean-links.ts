@@ -12,6 +12,7 @@ import {
   type VersionVector,
 } from "../../base/wire/catalog.ts";
 import { VectorDigest } from "../../base/wire/vector-digest.ts";
+import type { Pace } from "./pacing.ts";
 import type { Peer } from "./peer.ts";
 import type { RecentRumor } from "./recent-rumors.ts";
 
@@ -19,6 +20,12 @@ export interface Sent {
   readonly rumor: Rumor;
   readonly isOutline: boolean;
 }
+
+/**
+ * All outlines enter the region through its full hubs, so they share one tree. A tree for each origin would cost the region
+ * one flood for each hub of the federation. No hub can have this id.
+ */
+const OUTLINES_TREE = "*";
 
 export class LeanLinks {
   readonly #store: RumorStore;
@@ -35,6 +42,15 @@ export class LeanLinks {
 
   isOutline(origin: HubId, peer: Peer): boolean {
     return (peer.isLean || this.isLean) && this.#outlines?.isAbroad(origin) === true;
+  }
+
+  /** Returns the name of the spanning tree that decides whether the origin's rumors are pushed on this link. */
+  treeOf(origin: HubId, peer: Peer): HubId {
+    return this.isOutline(origin, peer) ? OUTLINES_TREE : origin;
+  }
+
+  paceOf({ origin, priority, isRoutine }: RecentRumor, peer: Peer): Pace {
+    return isRoutine && this.isOutline(origin, peer) ? "background" : priority;
   }
 
   /**
@@ -79,6 +95,11 @@ export class LeanLinks {
   /** True if the peer has sent details to this lean hub, or outlines to this full one. */
   isMistaken(peer: Peer, rumors: readonly Sent[]): boolean {
     if (!this.isLean) return !peer.isLean && rumors.some(({ isOutline }) => isOutline);
-    return rumors.some(({ rumor }) => isDetailKey(rumor.key) && this.isOutline(rumor.origin, peer));
+    return rumors.some(({ rumor, isOutline }) => !isOutline && this.skips(rumor));
+  }
+
+  /** True if this hub does not keep the record, because it is lean. */
+  skips({ origin, key }: Rumor): boolean {
+    return this.isLean && isDetailKey(key) && this.#outlines?.isAbroad(origin) === true;
   }
 }

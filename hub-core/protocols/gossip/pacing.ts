@@ -8,6 +8,14 @@ import type { DurationMs, GroupId, Millis, Tier } from "../../base/types.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { Priority } from "../../base/wire/record-kind.ts";
 
+/** A lean hub routes no client, so the routine records of other regions' hubs reach it in the background (LEAN-12). */
+export type Pace = Priority | "background";
+
+/** Minimum time between two pushes of background rumors, however many hubs the federation has. */
+export const BACKGROUND_PUSH_MS: DurationMs = 2_000;
+/** By this time, every full hub has pushed the rumor. */
+const BACKGROUND_ANNOUNCE_MS: DurationMs = 2 * BACKGROUND_PUSH_MS;
+
 /**
  * A leaky bucket detects busy gossip. Its level rises by one when new rumors appear, and falls by one per `LEAK_MS`.
  */
@@ -70,18 +78,20 @@ export class Pacing {
     return Math.max(now + gatherMs, lastPushAt + this.pushSpacingMs(priority));
   }
 
-  announceDelayMs(priority: Priority): DurationMs {
+  announceDelayMs(priority: Pace): DurationMs {
+    if (priority === "background") return BACKGROUND_ANNOUNCE_MS;
     const usualMs = this.#isBusy ? BUSY_ANNOUNCE_MS : MIN_ANNOUNCE_MS;
     return Math.max(ANNOUNCE_FACTOR * this.#config.coalesceMs, this.#isRelaxed(priority) ? BULK_ANNOUNCE_MS : usualMs);
   }
 
   /** The age below which a rumor is not announced, because the peer would request it while it waits in a batch. */
-  headStartMs(priority: Priority): DurationMs {
+  headStartMs(priority: Pace): DurationMs {
+    if (priority === "background") return BACKGROUND_ANNOUNCE_MS;
     return this.#isRelaxed(priority) ? BULK_ANNOUNCE_MS : 0;
   }
 
   /** How long an acknowledgement may be delayed. Except for bulk rumors, it arrives before the next repair round. */
-  ackDelayMs(priority: Priority): DurationMs {
+  ackDelayMs(priority: Pace): DurationMs {
     if (this.#isRelaxed(priority)) return BULK_ACK_MS;
     return Math.max(ACK_DELAY_MS, this.#isBusy ? Math.min(BUSY_ACK_MS, this.#config.intervalMs / 2) : 0);
   }
@@ -90,7 +100,7 @@ export class Pacing {
    * The extra time to allow for a peer's confirmation of a rumor, because announcements and acknowledgements are
    * batched.
    */
-  confirmDelayMs(priority: Priority): DurationMs {
+  confirmDelayMs(priority: Pace): DurationMs {
     if (!this.#isBusy && !this.#isRelaxed(priority)) return 2 * ACK_DELAY_MS;
     return this.headStartMs(priority) + 2 * this.announceDelayMs(priority) + this.ackDelayMs(priority);
   }
@@ -107,12 +117,12 @@ export class Pacing {
   }
 
   /** Prompt confirmations would take more frames than the bulk rumor itself, which the next one supersedes anyway. */
-  #isRelaxed(priority: Priority): boolean {
-    return priority === "bulk" && !this.#beat.rests;
+  #isRelaxed(priority: Pace): boolean {
+    return priority === "background" || (priority === "bulk" && !this.#beat.rests);
   }
 
-  /** A hub that hibernates never batches, because waiting would keep it awake and billed. */
+  /** This applies to a hub that hibernates too, because that many requests cost more than staying awake. */
   get #isBusy(): boolean {
-    return this.#level >= BUSY_LEVEL && !this.#beat.rests;
+    return this.#level >= BUSY_LEVEL;
   }
 }

@@ -41,6 +41,8 @@ export class Peer implements GossipPeer {
   readonly #announcements: RecentRumor[] = [];
   /** True if the last flush left rumors in the queue, because the window was full. */
   isBackedUp = false;
+  /** False while the queue has only background rumors, which wait for their own flush. */
+  isDue = false;
   /** Deadline for sending a delayed acknowledgement. */
   ackAt: Millis = Number.POSITIVE_INFINITY;
   /** Traffic received since our last acknowledgement. Bulk rumors count by size, and the others by number. */

@@ -8,6 +8,7 @@ import type { Rumor } from "../../base/wire/catalog.ts";
 import type { GroupState } from "./group-state.ts";
 import { fromLoadUpdate } from "./load-updates.ts";
 import type { GossipMessageOf } from "./messages.ts";
+import { BACKGROUND_PUSH_MS } from "./pacing.ts";
 import { pages } from "./pages.ts";
 import type { Peer } from "./peer.ts";
 import type { RecentRumor } from "./recent-rumors.ts";
@@ -31,11 +32,16 @@ const MIN_GRAFT_WAIT_MS: DurationMs = 20;
 const MAX_GRAFT_WAIT_MS: DurationMs = 2_000;
 /** Sequence numbers start at 1, so a graft for 0 makes the link eager without requesting a rumor. */
 const NOTHING_YET = 0;
+/** Background rumors stop waiting when they fill this part of a send queue. */
+const WAITING_PART = 1 / 4;
+
 export class Plumtree {
   readonly #state: GroupState;
   readonly #transmitter: Transmitter;
   #flushAt: Millis = Number.POSITIVE_INFINITY;
   #flushedAt: Millis = Number.NEGATIVE_INFINITY;
+  #backgroundAt: Millis = Number.POSITIVE_INFINITY;
+  #backgroundFlushedAt: Millis = Number.NEGATIVE_INFINITY;
   #announceAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(state: GroupState, transmitter: Transmitter) {
@@ -61,9 +67,14 @@ export class Plumtree {
   /** Applies a rumor from a peer and forwards it if it is new. */
   accept(peer: Peer, { rumor, hops, previous, by, isOutline }: Arrival, ctx: Context): Acceptance {
     const { now } = ctx;
-    const { store, recent, missing, order, counters } = this.#state;
+    const { store, recent, missing, order, counters, lean } = this.#state;
     counters.add("rumors_received");
     const announcers = missing.arrived(rumor);
+    // The outlines of version 0.3.0 include links and summaries. Rejecting those would leave a gap in our copy.
+    if (isOutline && lean.skips(rumor)) {
+      if (previous !== null) lean.advance(rumor.origin, previous, rumor.seq, isOutline);
+      return "stale";
+    }
     const known = recent.get(rumor);
     // A hub that fetches its lost log (REG-12) has ignored the records that reached it before it knew of the loss.
     const isFetched = rumor.origin === this.#state.self.hubId && rumor.seq > store.completeTo(rumor.origin);
@@ -82,7 +93,7 @@ export class Plumtree {
     }
     order.passed(rumor.origin, rumor.seq);
     const spreads = outcome === "applied" && hops < this.#state.config.hopLimit;
-    if (previous !== null) this.#state.lean.advance(rumor.origin, previous, rumor.seq, isOutline);
+    if (previous !== null) lean.advance(rumor.origin, previous, rumor.seq, isOutline);
     // Peers learn of a backlog from our version vector, which does not show a rumor beyond a gap.
     const isBacklog = by === "backlog" && store.completeTo(rumor.origin) >= rumor.seq;
     const holders = [peer.hubId].concat(announcers);
@@ -91,7 +102,7 @@ export class Plumtree {
       counters.add("duplicates");
       return held ? "duplicate" : "stale";
     }
-    if (by === "push") this.#state.trees.delivered(rumor.origin, peer.hubId);
+    if (by === "push") this.#state.trees.delivered(lean.treeOf(rumor.origin, peer), peer.hubId);
     this.#observe(rumor, now);
     ctx.notify({ kind: "rumor-applied", rumor, from: peer.hubId, hops, ...(isBacklog && { isBacklog }) });
     if (entry) this.#forward(rumor, entry, isOutline ? null : previous, ctx);
@@ -112,19 +123,27 @@ export class Plumtree {
     this.#state.pacing.countRumor(now);
     for (const peer of peers.values()) {
       if (holders.includes(peer.hubId) || !lean.spreads(entry, peer)) continue;
-      if (trees.isChild(rumor.origin, peer.hubId)) this.#queue(peer, { rumor, hops: hops + 1, previous, bytes }, now);
-      else this.#announceLater(peer, entry, now);
+      if (trees.isChild(lean.treeOf(rumor.origin, peer), peer.hubId)) {
+        // Only the full hubs wait, so that the delays do not add up along the tree.
+        const mayWait = !lean.isLean && lean.paceOf(entry, peer) === "background";
+        this.#queue(peer, { rumor, hops: hops + 1, previous, bytes }, now, mayWait);
+      } else this.#announceLater(peer, entry, now);
     }
   }
 
-  #queue(peer: Peer, queued: Parameters<Peer["queue"]["push"]>[0], now: Millis): void {
+  #queue(peer: Peer, queued: Queued, now: Millis, mayWait = false): void {
     if (peer.queue.push(queued)) this.#state.counters.add("dropped");
+    if (mayWait && peer.queue.size < WAITING_PART * this.#state.queueLimit) {
+      this.#backgroundAt = Math.max(now, this.#backgroundFlushedAt + BACKGROUND_PUSH_MS);
+      return;
+    }
+    peer.isDue = true;
     this.#flushAt = Math.min(this.#flushAt, this.#state.pacing.pushAt(queued.rumor.priority, this.#flushedAt, now));
   }
 
   #announceLater(peer: Peer, rumor: RecentRumor, now: Millis): void {
     peer.announceLater(rumor);
-    const delay = this.#state.pacing.announceDelayMs(rumor.priority);
+    const delay = this.#state.pacing.announceDelayMs(this.#state.lean.paceOf(rumor, peer));
     // Jitter the delay. If two hubs are about to announce a rumor to each other, the later one can then skip it.
     if (this.#announceAt > now + 2 * delay) this.#announceAt = now + delay * (1 + this.#state.random.float());
   }
@@ -134,7 +153,9 @@ export class Plumtree {
    * when a batch is reordered by priority.
    */
   #claimFor({ origin, seq }: RumorId): number | null {
-    const { order, store } = this.#state;
+    const { order, self, store } = this.#state;
+    // A relayed log may begin with this rumor. Our own must leave a gap, which reveals an older copy of it (REG-12).
+    if (origin !== self.hubId) order.passed(origin, 0);
     const previous = order.previousOf(origin, seq, store.completeTo(origin));
     if (previous === null) return null;
     const next = store.changesSince(origin, previous, 1).rumors[0];
@@ -151,12 +172,13 @@ export class Plumtree {
   // ── Incoming messages ──────────────────────────────────────────────────────────────────────────────────────────────
 
   receivePush(peer: Peer, rumors: GossipMessageOf<"gossip-push">["rumors"], ctx: Context): void {
-    const { trees } = this.#state;
+    const { lean, trees } = this.#state;
     const redundant = new Set<HubId>();
     for (const { rumor, hops, gap, isOutline } of rumors) {
       const previous = gap > 0 ? rumor.seq - gap : null;
       const outcome = this.accept(peer, { rumor, hops, previous, by: "push", isOutline }, ctx);
-      if (outcome === "duplicate" && trees.redundant(rumor.origin, peer.hubId)) redundant.add(rumor.origin);
+      if (outcome === "duplicate" && trees.redundant(lean.treeOf(rumor.origin, peer), peer.hubId))
+        redundant.add(rumor.origin);
     }
     if (redundant.size > 0) this.#prune(peer, [...redundant], ctx);
   }
@@ -175,20 +197,24 @@ export class Plumtree {
 
   receiveHave(peer: Peer, message: GossipMessageOf<"gossip-have">, now: Millis): void {
     const { recent, missing } = this.#state;
+    // With one jitter for the whole message, its missing rumors are requested together.
+    let jitter: number | undefined;
     for (const { origin, seqs } of message.origins) {
       for (const seq of seqs) {
         const id = { origin, seq };
         const known = recent.get(id);
         if (known) recent.heldBy(known.key, peer.hubId);
-        else if (!this.#covered(id)) missing.announced(id, peer.hubId, now + this.#graftWait(origin));
+        if (known || this.#covered(id)) continue;
+        jitter ??= 1 + this.#state.random.float();
+        missing.announced(id, peer.hubId, now + jitter * this.#graftWait(origin));
       }
     }
   }
 
   receiveGraft(peer: Peer, message: GossipMessageOf<"gossip-graft">, now: Millis): void {
-    const { config, recent, store, trees } = this.#state;
+    const { config, lean, recent, store, trees } = this.#state;
     for (const { origin, seq } of message.ids) {
-      trees.graft(origin, peer.hubId);
+      trees.graft(lean.treeOf(origin, peer), peer.hubId);
       const rumor = store.get(origin, seq);
       const hops = recent.get({ origin, seq })?.hops ?? 0;
       const bytes = rumor ? encodedBytes(rumor) : Number.POSITIVE_INFINITY;
@@ -198,7 +224,7 @@ export class Plumtree {
   }
 
   receivePrune(peer: Peer, message: GossipMessageOf<"gossip-prune">): void {
-    for (const origin of message.origins) this.#state.trees.prune(origin, peer.hubId);
+    for (const origin of message.origins) this.#state.trees.prune(this.#state.lean.treeOf(origin, peer), peer.hubId);
   }
 
   // ── Tree maintenance ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -227,7 +253,7 @@ export class Plumtree {
   #graft(peer: Peer, wanted: readonly RumorId[], out: Outbox): void {
     for (const page of pages(wanted)) {
       const ids = page.map(({ origin, seq }) => ({ origin, seq }));
-      for (const { origin } of ids) this.#state.trees.graft(origin, peer.hubId);
+      for (const { origin } of ids) this.#state.trees.graft(this.#state.lean.treeOf(origin, peer), peer.hubId);
       this.#state.counters.add("grafts");
       this.#transmitter.send(peer, { kind: "gossip-graft", ids }, out);
     }
@@ -245,29 +271,41 @@ export class Plumtree {
   #graftWait(origin: HubId): DurationMs {
     let slowest = 0;
     for (const peer of this.#state.peers.values()) {
-      if (this.#state.trees.isEager(origin, peer.hubId)) slowest = Math.max(slowest, peer.roundTripMs);
+      if (this.#state.trees.isEager(this.#state.lean.treeOf(origin, peer), peer.hubId))
+        slowest = Math.max(slowest, peer.roundTripMs);
     }
     const wait = 2 * this.#state.pacing.pushSpacingMs("normal") + 2 * slowest;
-    return Math.min(MAX_GRAFT_WAIT_MS, Math.max(MIN_GRAFT_WAIT_MS, wait)) * (1 + this.#state.random.float());
+    return Math.min(MAX_GRAFT_WAIT_MS, Math.max(MIN_GRAFT_WAIT_MS, wait));
   }
 
   // ── Timers ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   nextDeadline(): Millis {
-    return Math.min(this.#flushAt, this.#announceAt, this.#state.missing.nextDue);
+    return Math.min(this.#flushAt, this.#backgroundAt, this.#announceAt, this.#state.missing.nextDue);
   }
 
   tick(ctx: Context): void {
     const { now } = ctx;
-    if (this.#flushAt <= now) this.flush(ctx);
+    if (this.#backgroundAt <= now) this.flush(ctx);
+    if (this.#flushAt <= now) this.#flushDue(ctx);
     if (this.#announceAt <= now) this.#announce(ctx);
     if (this.#state.missing.nextDue <= now) this.#askForMissing(ctx);
   }
 
   flush(ctx: Context): void {
+    this.#backgroundAt = Number.POSITIVE_INFINITY;
+    this.#backgroundFlushedAt = ctx.now;
+    for (const peer of this.#state.peers.values()) peer.isDue = true;
+    this.#flushDue(ctx);
+  }
+
+  #flushDue(ctx: Context): void {
     this.#flushAt = Number.POSITIVE_INFINITY;
     this.#flushedAt = ctx.now;
-    for (const peer of this.#state.peers.values()) this.#transmitter.pump(peer, ctx);
+    for (const peer of this.#state.peers.values()) {
+      if (peer.isDue) this.#transmitter.pump(peer, ctx);
+      peer.isDue = false;
+    }
   }
 
   #announce(ctx: Context): void {
@@ -275,7 +313,10 @@ export class Plumtree {
     for (const peer of this.#state.peers.values()) {
       const ripe: RecentRumor[] = [];
       for (const rumor of peer.takeAnnouncements()) {
-        if (ctx.now >= rumor.at + this.#state.pacing.headStartMs(rumor.priority)) ripe.push(rumor);
+        // The peer would request a superseded rumor in vain, and each request makes a link eager.
+        if (!this.#state.store.get(rumor.origin, rumor.seq)) this.#state.recent.heldBy(rumor.key, peer.hubId);
+        else if (ctx.now >= rumor.at + this.#state.pacing.headStartMs(this.#state.lean.paceOf(rumor, peer)))
+          ripe.push(rumor);
         else this.#announceLater(peer, rumor, ctx.now);
       }
       if (ripe.length > 0) this.#transmitter.announce(peer, ripe, ctx);

@@ -11,6 +11,8 @@ export interface RecentRumor extends RumorId {
   readonly key: RumorKey;
   readonly priority: Priority;
   readonly isDetail: boolean;
+  /** True if the rumor only describes a hub that runs. */
+  readonly isRoutine: boolean;
   readonly hops: number;
   /** The sender, or null if the rumor is our own or was relayed from this hub's other group. */
   readonly from: HubId | null;
@@ -61,6 +63,7 @@ export class RecentRumors {
       seq: rumor.seq,
       priority: rumor.priority,
       isDetail: isDetailKey(rumor.key),
+      isRoutine: rumor.body.kind === "hub" || (rumor.body.kind === "hub-state" && rumor.body.state === "alive"),
       hops,
       from,
       at: now,

@@ -72,7 +72,8 @@ export class Repair {
       for (const peer of this.#state.peers.values()) {
         if (rumor.holders.includes(peer.hubId) || !this.#state.lean.spreads(rumor, peer)) continue;
         pending = true;
-        if (dueAt + 2 * peer.roundTripMs > now) continue;
+        const delayMs = this.#state.pacing.confirmDelayMs(this.#state.lean.paceOf(rumor, peer));
+        if (rumor.at + delayMs + 2 * peer.roundTripMs > now) continue;
         const rumors = lacking.get(peer);
         if (rumors) rumors.push(rumor);
         else lacking.set(peer, [rumor]);

@@ -26,6 +26,8 @@ const RTT_STALE_MS: DurationMs = 20_000;
 const RTT_STALE_INTERVALS = 10;
 /** Probe timeout for a member without a link. It covers a dial and handshake, or an indirect probe. */
 const UNLINKED_TIMEOUT_MS: DurationMs = 500;
+/** Hibernating hubs wake at the same beat and may share a thread, so an answer may wait this long for each member. */
+const WAKE_MS: DurationMs = 150;
 /** Time that the link layer gets to connect a neighbour before the detector probes it. */
 const UNLINKED_GRACE_MS: DurationMs = 2_000;
 /** A peer that refused a link is not probed for this long. Its linked members monitor it instead. */
@@ -268,11 +270,12 @@ export class Detector {
   }
 
   #timeout(target: HubId): DurationMs {
-    const { links, awareness, options } = this.#shared;
+    const { links, awareness, roster, options } = this.#shared;
     const { probeTimeoutMs } = options.config;
     const timeout =
       links.get(target)?.quality.timeoutMs(probeTimeoutMs) ?? Math.min(UNLINKED_TIMEOUT_MS, probeTimeoutMs);
-    return timeout * awareness.multiplier;
+    const crowdMs = options.beat.rests ? Math.min(probeTimeoutMs, WAKE_MS * roster.live) : 0;
+    return Math.max(timeout, crowdMs) * awareness.multiplier;
   }
 
   #afterInterval(now: Millis, intervals: number): Millis {

@@ -74,16 +74,16 @@ export class Membership {
     this.#suspicionTracker = new SuspicionTracker(shared, this.#detector, (...verdict) => this.#merge.fail(...verdict));
     this.#indirectProber = new IndirectProber(shared);
     this.#pushPull = new PushPull(shared);
-    this.#reconnector = new Reconnector(shared);
+    this.#reconnector = new Reconnector(shared, this.#neighbours);
   }
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
    * Joins the group through the `known` hubs. Seeds, the parent and children are redialled for as long as this hub
-   * runs.
+   * runs. `expected` are the members that start together with this hub.
    */
-  start(known: readonly HubIdentity[], ctx: Context): void {
+  start(known: readonly HubIdentity[], ctx: Context, expected: readonly HubIdentity[] = []): void {
     const { selfId, contacts, options } = this.#shared;
     for (const hub of known.filter(({ hubId }) => hubId !== selfId)) {
       const kin = hub.hubId === options.self.parent || hub.parent === selfId;
@@ -92,6 +92,7 @@ export class Membership {
     // The parent is alive immediately, because the other hubs join through it.
     const isParent = known.some((hub) => hub.parent === selfId);
     this.#own.become(contacts.size > 0 && !isParent ? "joining" : "alive", ctx);
+    this.#neighbours.expect(expected, ctx.now);
     this.#reconnector.start(ctx);
     this.#settle(ctx);
   }
@@ -156,6 +157,7 @@ export class Membership {
   dialFailed(peer: HubId, reason: DialFailure, ctx: Context): void {
     this.#detectPause(ctx);
     if (this.#own.state === "left") return;
+    this.#neighbours.dialFailed();
     switch (reason) {
       case "refused":
       case "unreachable":
@@ -265,6 +267,11 @@ export class Membership {
     this.#neighbours.setMax(maxNeighbours);
   }
 
+  /** Returns true if the neighbours may have changed although no member has. */
+  reviewNeighbours(now: Millis): boolean {
+    return this.#neighbours.review(now);
+  }
+
   // ── Queries ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   member(id: HubId): Member | undefined {
@@ -289,8 +296,9 @@ export class Membership {
     return this.#shared.roster.counts();
   }
 
-  present(): number {
-    return this.#shared.roster.live;
+  /** The number of hubs among which the neighbours are chosen, including this one. */
+  overlaySize(): number {
+    return this.#shared.roster.live + this.#neighbours.expected().length;
   }
 
   /** Returns the members to which this hub should keep a link open. */

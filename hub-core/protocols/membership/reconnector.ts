@@ -6,6 +6,7 @@
 import type { Context } from "../../base/machine/outbox.ts";
 import { delayOf } from "../../base/time/backoff.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { Neighbours } from "./neighbours.ts";
 import { notifySuspect, type Shared } from "./shared.ts";
 
 /** Number of hubs dialled in parallel at startup. */
@@ -14,11 +15,13 @@ const FIRST_BACKOFF_MS: DurationMs = 250;
 
 export class Reconnector {
   readonly #shared: Shared;
+  readonly #neighbours: Neighbours;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   /** Attempts so far. Infinity once the hub has joined, because only a first join is urgent. */
   #attempts = 0;
 
-  constructor(shared: Shared) {
+  constructor(shared: Shared, neighbours: Neighbours) {
+    this.#neighbours = neighbours;
     this.#shared = shared;
   }
 
@@ -26,8 +29,9 @@ export class Reconnector {
     return this.#nextAt;
   }
 
-  /** Dials the parent and a random sample of the other known hubs. */
+  /** Dials the parent and a random sample of the other known hubs, unless the overlay already has neighbours to dial. */
   start(ctx: Context): void {
+    if (this.#neighbours.expected().length > 0) return this.schedule(ctx.now);
     const { options } = this.#shared;
     const absent = this.#absent();
     const parent = absent.filter((id) => id === options.self.parent);
@@ -80,7 +84,8 @@ export class Reconnector {
   #absent(): HubId[] {
     const { roster, contacts } = this.#shared;
     const failed = [...roster.all()].filter(({ state }) => state === "failed").map(({ identity }) => identity.hubId);
-    return [...new Set([...failed, ...contacts.all()])].filter((id) => this.#isAbsent(id));
+    const others = this.#neighbours.expected().length > 0 ? this.#neighbours.all() : contacts.all();
+    return [...new Set([...failed, ...others])].filter((id) => this.#isAbsent(id));
   }
 
   #isAbsent(id: HubId): boolean {

@@ -7,6 +7,7 @@ import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Reply, refused } from "../../../base/problem.ts";
 import type { HubId, Millis } from "../../../base/types.ts";
 import { type HubStateRecord, isGone, recordKeys } from "../../../base/wire/catalog.ts";
+import type { Priority } from "../../../base/wire/record-kind.ts";
 import type { Uses } from "../owned/parts.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { RegistryAnswers } from "../requests/answers.ts";
@@ -127,7 +128,9 @@ export class HubStatePublisher {
       ? published.state !== state || (state !== "alive" && published.incarnation !== incarnation)
       : state !== "alive" || catalog.hub(hubId)?.parent === self.hubId;
     if (!shouldPublish) return;
-    publishHubState(log, { kind: "hub-state", hubId, incarnation, state, since: ctx.now }, ctx);
+    // A first "alive" only confirms what the others assume.
+    const priority = !published && state === "alive" ? "normal" : "urgent";
+    publishHubState(log, { kind: "hub-state", hubId, incarnation, state, since: ctx.now }, ctx, priority);
   }
 }
 
@@ -136,7 +139,7 @@ export function publishedStateOf(log: OwnLog, hubId: HubId): HubStateRecord | un
   return body?.kind === "hub-state" ? body : undefined;
 }
 
-export function publishHubState(log: OwnLog, body: HubStateRecord, ctx: Context): void {
+export function publishHubState(log: OwnLog, body: HubStateRecord, ctx: Context, priority: Priority = "urgent"): void {
   const key = recordKeys.hubState(body.hubId);
-  log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
+  log.publish({ key, body, priority, expiresAt: null, durable: true }, ctx);
 }

@@ -41,12 +41,21 @@ export class LinkTrips {
   }
 }
 
-/** True if the measurements should be published. `wakes` means that publishing would wake hibernating hubs. */
+interface Circumstances {
+  /** True if publishing would wake hibernating hubs. */
+  readonly wakes: boolean;
+  /** True for a local hub, whose links stay within its region. */
+  readonly isLocal: boolean;
+  /** True if some open links have not been measured yet. */
+  readonly isPartial: boolean;
+}
+
+/** True if the measurements should be published. */
 export function shouldPublish(
   published: LinksRecord | undefined,
   measured: readonly MeasuredLink[],
   now: Millis,
-  wakes: boolean,
+  { wakes, isLocal, isPartial }: Circumstances,
 ): boolean {
   // Storage does not keep `areBounds`.
   if (!published || published.areBounds !== wakes) return true;
@@ -55,13 +64,16 @@ export function shouldPublish(
   if (age < SPACING_MS) return age < 0;
   if (age >= REFRESH_AFTER_MS) return measured.length > 0;
   const before = new Map(published.links.map((link) => [link.peer, link]));
-  if (measured.length !== published.links.length || measured.some(({ peer }) => !before.has(peer))) return true;
+  const kept = measured.filter(({ peer }) => before.has(peer)).length;
+  if (kept < before.size) return true;
   const driftAfterMs = wakes ? RESTING_DRIFT_AFTER_MS : DRIFT_AFTER_MS;
+  // A hibernating hub measures one link every second beat, and would publish a record for each.
+  if (kept < measured.length && (!wakes || !isPartial || age >= driftAfterMs)) return true;
   return measured.some((link) => {
     const old = before.get(link.peer);
     if (old === undefined) return false;
-    // Routes follow such a change, so it is worth waking the other hubs.
-    if (Math.abs(link.rttMs - old.rttMs) >= RTT_JUMP_MS) return true;
+    // Routes follow such a change, so it is worth waking the other hubs. Within a region, it only shows that they are busy.
+    if (Math.abs(link.rttMs - old.rttMs) >= RTT_JUMP_MS && !(wakes && isLocal)) return true;
     const isShorter = rttDiffers(old, link) && link.rttMs < old.rttMs;
     return (isShorter && !wakes) || (age >= driftAfterMs && differs(old, link));
   });

@@ -166,10 +166,11 @@ export class SelfRecords {
     this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubPublishedAt + CORRECTION_SPACING_MS));
   }
 
-  setLinks(looked: readonly MeasuredLink[], ctx: Context): void {
+  setLinks(looked: readonly MeasuredLink[], ctx: Context, isPartial = false): void {
     const measured = this.#trips.of(looked);
     const rests = this.#o.config.network.restMs > 0;
-    if (!shouldPublish(this.#links, measured, ctx.now, rests)) return;
+    const isLocal = this.#o.self.tier === "local";
+    if (!shouldPublish(this.#links, measured, ctx.now, { wakes: rests, isLocal, isPartial })) return;
     this.#links = linksRecord(measured, ctx.now, rests);
     const { log } = this.#o;
     log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
