@@ -100,7 +100,10 @@ export class Turnover {
     instance.state = "unsure";
     this.#instances.set(id, instance);
     this.#world.ask(hub, request, (reply: Reply) => {
-      if (!reply.ok && reply.problem.status === 507) throw new Violation("deployments-go-on", reply.problem.detail);
+      // A draining hub that is cut off has nowhere to put a cluster.
+      const isDraining = !reply.ok && (reply.problem.extra?.limits as { draining?: number } | undefined)?.draining;
+      if (!reply.ok && reply.problem.status === 507 && !isDraining)
+        throw new Violation("deployments-go-on", reply.problem.detail);
       if (!reply.ok) instance.state = reply.problem.status < 500 ? before : "unsure";
       else if (request.kind === "cluster-remove") this.removed += Number(this.#instances.delete(id));
       else instance.state = request.kind === "cluster-drain" ? "drained" : "registered";
