@@ -2,6 +2,8 @@
  * A bounded cache of recent rumors, with each one's sender, hop count and known holders. At the limit the oldest is
  * evicted, and only anti-entropy can repair its loss.
  */
+
+import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isDetailKey, type Rumor } from "../../base/wire/catalog.ts";
 import type { Priority } from "../../base/wire/record-kind.ts";
@@ -27,6 +29,7 @@ export interface RecentRumor extends RumorId {
 const REMEMBER_MS: DurationMs = 75_000;
 
 export class RecentRumors {
+  readonly #drops: Drops | undefined;
   readonly #limit: number;
   readonly #byKey = new Map<RumorKey, RecentRumor>();
   /** The next rumors to forget, oldest last. Finding the first entry of a `Map` is slow after many deletions. */
@@ -34,7 +37,8 @@ export class RecentRumors {
   readonly #unsettled = new Set<RecentRumor>();
   #unsettledBulk = 0;
 
-  constructor(limit: number) {
+  constructor(limit: number, drops?: Drops) {
+    this.#drops = drops;
     this.#limit = limit;
   }
 
@@ -73,6 +77,7 @@ export class RecentRumors {
     this.#byKey.set(key, entry);
     if (spreading) this.#unsettled.add(entry);
     if (spreading && entry.priority === "bulk") this.#unsettledBulk += 1;
+    this.#drops?.dropped("gossip_tracking", this.#byKey.size - this.#limit);
     if (this.#byKey.size > this.#limit) this.#forgetOldest();
     return entry;
   }

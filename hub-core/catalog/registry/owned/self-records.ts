@@ -170,8 +170,10 @@ export class SelfRecords {
     const measured = this.#trips.of(looked);
     const rests = this.#o.config.network.restMs > 0;
     const isLocal = this.#o.self.tier === "local";
-    if (!shouldPublish(this.#links, measured, ctx.now, { wakes: rests, isLocal, isPartial })) return;
-    this.#links = linksRecord(measured, ctx.now, rests);
+    const record = linksRecord(measured, ctx.now, rests);
+    if (!shouldPublish(this.#links, record.links, ctx.now, { wakes: rests, isLocal, isPartial })) return;
+    this.#o.metrics.dropped("measured_links", measured.length - record.links.length);
+    this.#links = record;
     const { log } = this.#o;
     log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
   }
@@ -266,7 +268,7 @@ export class SelfRecords {
           spilling: this.#o.owned.overflow.hashes(ctx.now),
         }
       : null;
-    const body = { ...summaryOf(catalog, self.region, ctx.now), catalog: figures };
+    const body = { ...summaryOf(catalog, self.region, ctx.now, this.#o.metrics), catalog: figures };
     const published = log.newest(recordKeys.summary)?.body;
     if (published?.kind === "summary" && sameSummary(published satisfies SummaryRecord, body)) return;
     log.publish({ key: recordKeys.summary, body, priority: "bulk", expiresAt: null, durable: false }, ctx);
