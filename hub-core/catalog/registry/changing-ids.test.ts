@@ -225,3 +225,17 @@ test("REG-102: a removed hub's last contact counts while another hub is failed, 
   world.run(120_000);
   expect(waiting()).toBeGreaterThan(ids.length);
 });
+
+test("REG-60: a drain waits for its next instance, however many others wait", () => {
+  const { world, ask, add, decide, catalogs } = fleet({ limits: { maxClusters: 1 } });
+  for (let i = 0; i < 20; i++) {
+    add("r1", `c${i}`);
+    decide("r1", "cluster-drain", `c${i}`);
+    ask("r1", { kind: "cluster-remove", clusterId: `c${i}`, byAgent: true });
+  }
+  world.run(120_000);
+  expect(world.registry("g").status().limits.catalog_space.used).toBe(20 * 384);
+  add("r1", "c0");
+  world.run(1_000);
+  expect(catalogs()).toEqual(["c0 drained"]);
+});

@@ -137,7 +137,7 @@ export class Registry {
     };
     this.regions = new RememberedRegions(shared);
     this.audits = new AuditRecords(store, log);
-    this.pastDeletions = isNode(config) ? new StoredDeletions(self.hubId, options.storedRecords) : null;
+    this.pastDeletions = isNode(config) ? new StoredDeletions(self.hubId, options.storedRecords, metrics) : null;
     const run = { self: self.hubId, hasRunBefore: options.seqCeiling > 0 };
     this.absences = new Absences(
       { ...run, goneSince: (hub) => catalog.directory.goneSince(hub) },

@@ -13,6 +13,7 @@ import {
   recordKeys,
 } from "../../../base/wire/catalog.ts";
 import { OCCUPANCY_SINCE } from "../../../base/wire/versions.ts";
+import { heldUntil } from "../conversion/records.ts";
 import { CATALOG_BYTES, LEAST_CLUSTER_BYTES, MAX_UNCONFIRMED } from "../limits.ts";
 import { recordSize } from "../records/own-log.ts";
 import { withoutLoad } from "./owned-cluster.ts";
@@ -66,9 +67,11 @@ export class Occupancy {
       const expired = Number(hasExpired(body, this.#o.config.registry.deregisterAfterMs));
       after = { namespace, homeHub, definition, ...NOTHING, clusters: 1, expired, bytes };
       if (expired) this.#expired.set(key, body);
-    } else if (body?.kind === "tombstone" && rumor?.expiresAt === null) {
+    } else if (body?.kind === "tombstone" && (rumor?.expiresAt === null || heldUntil(body) > 0)) {
       const namespace = body.removal?.namespace ?? DEFAULT_NAMESPACE;
-      after = { namespace, homeHub: this.#o.self.hubId, definition: "", ...NOTHING, removals: 1 };
+      // A drain or a window that waits for the next instance is never evicted, so it takes space like a cluster.
+      const [bytes, removals] = [heldUntil(body) > 0 ? LEAST_CLUSTER_BYTES : 0, Number(rumor?.expiresAt === null)];
+      after = { namespace, homeHub: this.#o.self.hubId, definition: "", ...NOTHING, bytes, removals };
     }
     if (!after?.expired) this.#expired.delete(key);
     if (JSON.stringify(before) === JSON.stringify(after)) return;
@@ -83,7 +86,7 @@ export class Occupancy {
     const { namespace, homeHub } = one;
     const name = `${homeHub} ${namespace}`;
     const sum = add(this.#sums.get(name) ?? { namespace, homeHub, ...NOTHING }, one, sign);
-    if (sum.clusters + sum.removals > 0) this.#sums.set(name, sum);
+    if (sum.bytes + sum.removals > 0) this.#sums.set(name, sum);
     else this.#sums.delete(name);
     this.#own = null;
   }

@@ -4,7 +4,7 @@ import type { Ejection } from "../../../base/checks/endpoints.ts";
 import { type CheckOutcome, type Context, MAX_CHECKS_AT_ONCE, MAX_HUNG_CHECKS } from "../../../base/machine/outbox.ts";
 import { type ClusterId, invariant, type Millis } from "../../../base/types.ts";
 import { type ClusterRecord, isGone, recordKeys } from "../../../base/wire/catalog.ts";
-import type { Decisions } from "../../../base/wire/decisions.ts";
+import { type Decisions, MAX_OTHER_NAMESPACES } from "../../../base/wire/decisions.ts";
 import { decisionsOf, withDecisions } from "../conversion/records.ts";
 import type { HeartbeatReport } from "../health/cluster-load.ts";
 import { LoadPacer } from "../health/load-pacer.ts";
@@ -331,6 +331,7 @@ export class OwnedClusters {
 
   #withAllDecisions(record: ClusterRecord): ClusterRecord {
     const entry = this.#o.catalog.claims.entry(record.clusterId, record);
+    this.#o.metrics.dropped("other_namespaces", entry.size - 1 - MAX_OTHER_NAMESPACES);
     const heldSince = Math.min(entry.get(record.namespace)?.heldSince ?? 0, record.registeredAt);
     const usedSince = this.#o.catalog.claims.usedSince(record.clusterId, record.usedSince);
     return withDecisions({ ...record, heldSince, usedSince }, decisionsIn(entry, record.namespace));

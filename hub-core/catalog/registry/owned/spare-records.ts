@@ -161,6 +161,7 @@ export class SpareRecords {
       this.#current.delete(name);
       log.forget([before.row], ctx);
     }
+    if (rumor && !this.#current.has(name)) this.#o.metrics.dropped("spares");
   }
 
   #latest({ origin, key }: Place): Rumor | undefined {
@@ -195,7 +196,7 @@ export class SpareRecords {
     }
     if (best?.kind === "withdrawn" && best.incarnation >= spare.incarnation) return;
     if (declaredIn > 0 && declaredIn < declared.stamp && !declared.refusal(clusterId)) return;
-    if (!owned.has(clusterId) && !owned.canHoldMore) return;
+    if (!owned.has(clusterId) && !owned.canHoldMore) return this.#o.metrics.dropped("spares");
     // Without a rival, the incarnation stays, so that a later owner's record still wins.
     const incarnation = Math.max(spare.incarnation, claims.highestIncarnation(clusterId) + 1);
     const verified = spare.healthCheck === null && spare.ttlMs === null;

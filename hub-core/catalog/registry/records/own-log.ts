@@ -250,6 +250,7 @@ export class OwnLog {
     // Nothing else has an acknowledged decision, so none is evicted. `DecisionPublisher` refuses requests instead.
     if (kind === "latency" || kind === "decision") return kind === "decision";
     const oldest = this.#firstToExpire(keys, ctx.now);
+    if (oldest === undefined) return true;
     this.#o.store.drop(this.#o.self, oldest, ctx.now);
     this.forget([oldest], ctx);
     this.#o.metrics.count("registry_records_displaced_total", 1, { kind });
@@ -257,14 +258,13 @@ export class OwnLog {
     return true;
   }
 
-  /** Returns the oldest key. A tombstone that keeps a drain or a window goes last. */
-  #firstToExpire(keys: ReadonlySet<string>, now: Millis): string {
-    const [oldest = ""] = keys;
+  /** Returns the oldest key. A tombstone that keeps a drain or a window is never evicted. */
+  #firstToExpire(keys: ReadonlySet<string>, now: Millis): string | undefined {
     for (const key of keys) {
       const body = this.newest(key)?.body;
       if (body?.kind !== "tombstone" || heldUntil(body) <= now) return key;
     }
-    return oldest;
+    return undefined;
   }
 
   #limitOf(kind: RecordBody["kind"]): number | null {
@@ -289,10 +289,12 @@ export function numberAt(now: Millis): number {
   return Math.floor(now);
 }
 
-/** Returns null for a tombstone that is unconfirmed or about to expire, and for callers' times, which have their own limit. */
+/** Returns null for a tombstone that stays no longer than it must, and for callers' times, which have their own limit. */
 function limitedKindOf({ body, expiresAt }: Rumor, now: Millis): RecordBody["kind"] | null {
   if (body.kind === "latency" && body.callers > 0) return null;
-  return body.kind === "tombstone" && (expiresAt ?? 0) <= now + BRIEFLY_MS ? null : body.kind;
+  return body.kind === "tombstone" && (expiresAt ?? 0) <= Math.max(now + BRIEFLY_MS, heldUntil(body))
+    ? null
+    : body.kind;
 }
 
 /**

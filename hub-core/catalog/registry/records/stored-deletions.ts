@@ -1,6 +1,7 @@
 /** Stores the latest deletions of eventual keys and clusters for this hub alone. Gossip never sees them (FENCE-4). */
 import type { Context, StoredRecord } from "../../../base/machine/outbox.ts";
 import type { PastDeletions } from "../../../base/machine/tombstones.ts";
+import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { ClusterId, HubId } from "../../../base/types.ts";
 import { type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { DecodeError } from "../../../base/wire/codec.ts";
@@ -13,12 +14,14 @@ const MAX_BYTES = 4 * 1_024 * 1_024;
 
 export class StoredDeletions implements PastDeletions {
   readonly #self: HubId;
+  readonly #metrics: Metrics;
   /** By record key, oldest first. They stay encoded, because few are ever read. */
   readonly #all = new Map<string, { readonly row: string; readonly bytes: Uint8Array }>();
   #bytes = 0;
   #lastRow = 0;
 
-  constructor(self: HubId, stored: ReadonlyMap<string, StoredRecord>) {
+  constructor(self: HubId, stored: ReadonlyMap<string, StoredRecord>, metrics: Metrics) {
+    this.#metrics = metrics;
     this.#self = self;
     const numberOf = (row: string): number => Number(row.slice(DELETION_PREFIX.length));
     const rows = [...stored.keys()].filter((row) => row.startsWith(DELETION_PREFIX));
@@ -68,6 +71,7 @@ export class StoredDeletions implements PastDeletions {
     for (const oldest of this.#all.keys()) {
       if (this.#all.size <= MAX_DELETIONS && this.#bytes <= MAX_BYTES) return;
       this.#forget(oldest, ctx);
+      this.#metrics.dropped("past_deletions");
     }
   }
 
