@@ -55,3 +55,27 @@ test("GOSSIP-38: a peer that cannot supply a log is not asked for it", () => {
   group.run(100);
   expect(group.hub(4).store.completeTo("hub-00")).toBe(RUMORS);
 });
+
+test.each([false, true])("GOSSIP-38: peers abroad share many backlogs (the first falls silent: %s)", (fallsSilent) => {
+  const [origins, each] = [Array.from({ length: 60 }, (_, n) => `far-${n}`), 12];
+  const traffic: Traffic[] = [];
+  const lost = (from: string): boolean => fallsSilent && from === "hub-01" && rumorsTo("hub-00", traffic) > 0;
+  const group = new VirtualGroup({ size: 4, config, conditions: { lost }, onSent: (sent) => traffic.push(sent) });
+  for (const { store } of group.hubs.slice(1))
+    for (const origin of origins)
+      for (let seq = 1; seq <= each; seq++) {
+        const body = { kind: "withdrawn", incarnation: 0 } as const;
+        store.apply({ origin, seq, key: `key/${seq}`, priority: "normal", expiresAt: null, body });
+      }
+  for (const other of [1, 2, 3]) group.link(0, other);
+  group.run(3_000);
+  expect(origins.filter((origin) => group.hub(0).store.completeTo(origin) < each)).toEqual([]);
+  for (const peer of ["hub-02", "hub-03"])
+    expect(
+      rumorsTo(
+        "hub-00",
+        traffic.filter(({ from }) => from === peer),
+      ),
+    ).toBeGreaterThanOrEqual(16 * each);
+  if (!fallsSilent) expect(rumorsTo("hub-00", traffic)).toBe(origins.length * each);
+});

@@ -9,6 +9,8 @@ import { MAX_RANGES } from "./range-requests.ts";
 
 /** A source that has sent no range for this long is replaced. */
 const STALLED_MS: DurationMs = 2_000;
+/** A link to another region carries one window in a round trip, so the logs are divided among such peers. */
+const MAX_FETCHES_ABROAD = 16;
 
 export interface Offer {
   readonly peer: Peer;
@@ -28,6 +30,8 @@ interface Fetch extends Offer {
 export class Backlogs {
   readonly #state: GroupState;
   readonly #fetches = new Map<HubId, Fetch>();
+  /** The offers of the peers that are busy with other logs. */
+  readonly #deferred = new Map<Peer, Map<HubId, Offer>>();
   #reviewAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(state: GroupState) {
@@ -56,8 +60,16 @@ export class Backlogs {
       return false;
     }
     this.#fetches.delete(origin);
-    if (upTo - store.completeTo(origin) > config.batchSize && this.#fetches.size < MAX_RANGES)
-      this.#fetches.set(origin, { ...offer, askedAt: now, isLong: false, next: null });
+    if (upTo - store.completeTo(origin) <= config.batchSize || this.#fetches.size >= MAX_RANGES) return true;
+    // A peer's own log never waits, because it has the clusters that the peer has adopted from this region.
+    if (peer.region !== self.region && origin !== peer.hubId && this.#fetchesFrom(peer) >= MAX_FETCHES_ABROAD) {
+      const offers = this.#deferred.get(peer) ?? new Map<HubId, Offer>();
+      if (offers.size >= MAX_RANGES) return true;
+      this.#deferred.set(peer, offers.set(origin, offer));
+      this.#reviewAt = Math.min(this.#reviewAt, now + STALLED_MS);
+      return false;
+    }
+    this.#fetches.set(origin, { ...offer, askedAt: now, isLong: false, next: null });
     return true;
   }
 
@@ -70,14 +82,16 @@ export class Backlogs {
     return fetch.isLong;
   }
 
-  /** Call after a range was applied. Returns the offer that continues the log, if the fetch has ended. */
+  /** Call after a range was applied. Returns the offers to consider again, if the fetch has ended. */
   received(peer: Peer, origin: HubId, wasRejected: boolean, now: Millis): Offer[] {
     const fetch = this.#fetches.get(origin);
-    return fetch?.peer === peer && (wasRejected || this.#isOver(fetch, now)) ? this.#end(fetch) : [];
+    return fetch?.peer === peer && (wasRejected || this.#isOver(fetch, now))
+      ? [...this.#end(fetch), ...this.#resume(peer)]
+      : [];
   }
 
   peerLeft(now: Millis): void {
-    if (this.#fetches.size > 0) this.#reviewAt = now;
+    if (this.#fetches.size + this.#deferred.size > 0) this.#reviewAt = now;
   }
 
   /** Returns the offers that replace stalled sources. */
@@ -85,12 +99,28 @@ export class Backlogs {
     if (now < this.#reviewAt) return [];
     const offers = [...this.#fetches.values()].flatMap((fetch) => (this.#isOver(fetch, now) ? this.#end(fetch) : []));
     this.#reviewAt = Math.min(...[...this.#fetches.values()].filter(({ next }) => next).map(stallsAt));
+    for (const peer of this.#deferred.keys()) offers.push(...this.#resume(peer));
+    if (this.#deferred.size > 0) this.#reviewAt = Math.min(this.#reviewAt, now + STALLED_MS);
     return offers;
+  }
+
+  /** Returns the peer's deferred offers once half of its fetches have ended. */
+  #resume(peer: Peer): Offer[] {
+    const offers = this.#deferred.get(peer);
+    if (!offers || this.#fetchesFrom(peer) > MAX_FETCHES_ABROAD / 2) return [];
+    this.#deferred.delete(peer);
+    return [...offers.values()].filter((offer) => this.#isOpen(offer));
+  }
+
+  #fetchesFrom(peer: Peer): number {
+    let count = 0;
+    for (const fetch of this.#fetches.values()) if (fetch.peer === peer) count += 1;
+    return count;
   }
 
   #end({ origin, next }: Fetch): Offer[] {
     this.#fetches.delete(origin);
-    if (this.#fetches.size === 0) this.#reviewAt = Number.POSITIVE_INFINITY;
+    if (this.#fetches.size + this.#deferred.size === 0) this.#reviewAt = Number.POSITIVE_INFINITY;
     return next && this.#isOpen(next) ? [next] : [];
   }
 
