@@ -9,7 +9,7 @@ import type { Context } from "../../base/machine/outbox.ts";
 import { type Refusal, refused } from "../../base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
-import { LEAN_SINCE } from "../../base/wire/versions.ts";
+import { DECISIONS_SINCE, LEAN_SINCE } from "../../base/wire/versions.ts";
 import type { Relayable } from "../../protocols/links/index.ts";
 import type { StepContext } from "../effects.ts";
 import type { Group } from "../group.ts";
@@ -151,14 +151,18 @@ export class LeanRole {
   }
 
   /**
-   * Sends a message through other hubs if necessary, because a full hub has too few links for all lean ones. Returns false
-   * unless both hubs are in this region and one is lean, which shows that no older hub is on the way.
+   * Sends a message through other members of a group if necessary, because a hub has too few links for all of them.
+   * Returns false unless the recipient is known to read it: by its version, or because one of the two hubs is lean.
    */
   relay(to: HubId, message: Relayable, ctx: Context): boolean {
-    const { agreement, links, registry } = this.#hub;
-    const { group } = this;
-    if (!group || registry.outlines.isAbroad(to)) return false;
-    if (message.kind !== "claims" && !registry.outlines.lacksDetails && !isLean(registry.catalog.hub(to))) return false;
+    const { agreement, groups, links, registry } = this.#hub;
+    const other = registry.catalog.hub(to);
+    const hasLeanEnd = message.kind === "claims" || registry.outlines.lacksDetails || isLean(other);
+    const needsDetour = !links.connected(to) && (other?.record?.protocol ?? 0) >= DECISIONS_SINCE;
+    const group =
+      (hasLeanEnd && !registry.outlines.isAbroad(to) && this.group) ||
+      (needsDetour && groups.find(({ membership }) => membership.backbone().has(to)));
+    if (!group) return false;
     return agreement.relay.send(group.id, to, message, {
       now: ctx.now,
       send: (peer, sent) => ctx.send(peer, sent),

@@ -1,5 +1,5 @@
 /**
- * Relays the messages of consensus and of lean hubs between group members that have no working link. Links are limited
+ * Relays the messages of consensus, assignments and claims between group members that have no working link. Links are limited
  * (`max_connections_per_node`) and can fail, but members can communicate as long as the group's graph stays connected.
  */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
@@ -15,7 +15,7 @@ import { DECISIONS_SINCE, LEAN_SINCE } from "../../base/wire/versions.ts";
  * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
  */
 const RELAYED_VERSION = 2;
-/** The messages between a lean hub and a full one are an exception, because both have at least `LEAN_SINCE`. */
+/** Claims and assignments are an exception, because they are relayed only to hubs with at least `LEAN_SINCE`. */
 const LEAN_MESSAGES = { ...claimMessages, ...registryMessages };
 const LEAN_TAGS: readonly number[] = Object.values(LEAN_MESSAGES).map(({ tag }) => tag);
 /** No message has this tag. It says that the message after it has the version `DECISIONS_SINCE`. */

@@ -378,3 +378,16 @@ test("REG-2: after a region dies and returns all hubs hold the same view and idl
   world.run(60_000);
   expect(published()).toBe(before);
 });
+
+test("REG-46: clusters that fill their home hub return at the full rate", () => {
+  const world = new World({ hubs: planet(1, 2) });
+  world.run(100);
+  const clusters = ids("c", world.registry("r1-l1").status().limits.clusters.max);
+  for (const id of clusters) world.register("r1-l1", id);
+  world.run(1_000);
+  world.kill("r1-l1");
+  world.run(10_000);
+  world.start("r1-l1");
+  world.run(6_000 + 100 * clusters.length);
+  expect(clusters.filter((id) => world.registry("g").catalog.cluster(id)?.owner !== "r1-l1")).toEqual([]);
+});

@@ -27,6 +27,7 @@ export class HandBack {
   #seenHubs = -1;
   #seenRoom = -1;
   #seenOwned = -1;
+  #seenOffers = -1;
   /** True if a cluster here belongs to another hub. Only then does it matter who has room. */
   #hasGuests = false;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
@@ -41,11 +42,13 @@ export class HandBack {
   }
 
   review(now: Millis): void {
-    const { catalog, owned } = this.#o;
+    const { assignments, catalog, owned } = this.#o;
+    assignments.settle((id) => !owned.has(id));
     const hasSameHubs = this.#hasGuests
       ? catalog.changes.room === this.#seenRoom
       : catalog.changes.hubs === this.#seenHubs;
-    if (hasSameHubs && owned.changes === this.#seenOwned) return;
+    if (hasSameHubs && owned.changes === this.#seenOwned && assignments.room === this.#seenOffers) return;
+    this.#seenOffers = assignments.room;
     this.#seenHubs = catalog.changes.hubs;
     this.#seenRoom = catalog.changes.room;
     this.#seenOwned = owned.changes;

@@ -16,7 +16,7 @@ import { recordSize } from "../records/own-log.ts";
 export type Assign = MessageOf<"assign">;
 export type Assigned = MessageOf<"assigned">;
 
-/** Sends a message to a hub of the region, through others if necessary. Returns false if that is not possible. */
+/** Sends a message to a member of one of our groups, through others if necessary. Returns false if that is not possible. */
 export type Relayed = (to: HubId, message: Assign | Assigned, ctx: Context) => boolean;
 
 interface Offer {
@@ -48,7 +48,10 @@ export class Assignments {
   readonly #relay: Relayed | undefined;
   readonly #offers = new Map<number, Offer>();
   /** The clusters that were offered, or accepted so recently that the new owner's record may not have arrived. */
-  readonly #pending = new Map<ClusterId, { readonly to: HubId; readonly until: Millis }>();
+  readonly #pending = new Map<
+    ClusterId,
+    { readonly to: HubId; readonly until: Millis; readonly isHandedBack?: boolean }
+  >();
   /** Until when the record of each declared cluster that was accepted is expected. These take no room. */
   readonly #arriving = new BoundedMap<ClusterId, Millis>(MAX_ARRIVING);
   readonly #avoided = new Map<HubId, Millis>();
@@ -109,12 +112,18 @@ export class Assignments {
     this.#close(message.assignment, offer);
     const offered = new Set(offer.clusterIds);
     const taken = message.taken.filter((id) => offered.has(id));
+    const isHandedBack = offer.message.purpose === "hand-back";
     // Thousands of declared clusters cannot wait for each other, and a repeated offer goes to the same hub.
     if (offer.message.purpose !== "declaration")
-      for (const id of taken) this.#pending.set(id, { to: message.from, until: now + SETTLE_MS });
+      for (const id of taken) this.#pending.set(id, { to: message.from, until: now + SETTLE_MS, isHandedBack });
     else for (const id of taken) this.#arriving.set(id, now + RETRY_MS);
     if (message.refused.length > 0) this.#avoided.set(message.from, now + AVOID_MS);
     return taken;
+  }
+
+  /** Ends the wait for the clusters that were handed back, and whose new record has arrived. They would count twice. */
+  settle(hasArrived: (id: ClusterId) => boolean): void {
+    for (const [id, { isHandedBack }] of this.#pending) if (isHandedBack && hasArrived(id)) this.#pending.delete(id);
   }
 
   /** Sends the message to the next hop. Without a link or a relay, it dials a link for the sender's retry. */
