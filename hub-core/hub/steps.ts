@@ -179,6 +179,8 @@ export class Steps {
     hub.actingCoordinator.tick(ctx);
     if (hub.lean.review(ctx)) this.#overlayStale = true;
     hub.claims.review(ctx);
+    hub.decided.review();
+    hub.router.review();
     followDecisions(hub, ctx);
     hub.features.run("readLogs", ctx);
     if (hub.catchUp.done(now)) hub.registry.synced(ctx);

@@ -8,8 +8,7 @@ import { Random } from "../../hub-core/base/random.ts";
 import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import { invariant } from "../../hub-core/base/types.ts";
 import type { OfferedService } from "../../hub-core/base/wire/catalog.ts";
-import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
-import { Follower, Mirror, type MirrorAnswer, MirrorSource } from "../../hub-core/catalog/mirror/index.ts";
+import { Follower, type MirrorAnswer, MirrorSource } from "../../hub-core/catalog/mirror/index.ts";
 import { Router } from "../../hub-core/catalog/routing/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
@@ -92,11 +91,7 @@ function measure(clusters: number): (string | number)[] {
   invariant(mirror !== null, "it has followed");
   for (let i = 0; i < CHANGES; i++) catalog.putCluster(cluster(i, 0.5));
   const change = source.since(follower.request).changes.length / CHANGES;
-  const whole = source.since({ standing: null, protocolVersion: NEWEST_VERSION });
-  const beforeObjects = memory();
-  const objects = new Mirror(whole);
-  const asObjects = memory() - beforeObjects;
-  invariant(objects.version === catalog.version, "it is the same catalog");
+  const beforeRouting = memory();
   const self = mirror.hub("hub-0");
   invariant(self !== undefined, "a hub is in its own catalog");
   const options = {
@@ -110,7 +105,7 @@ function measure(clusters: number): (string | number)[] {
   const question = plainQuestion("service-7", { latitude: 48.85, longitude: 2.35 });
   const { value: reply, ms: deciding } = timed(() => router.route(question, NOW));
   invariant(reply.ok, "there is a cluster");
-  const routing = memory() - beforeObjects - asObjects;
+  const routing = memory() - beforeRouting;
   const mega = (n: number): string => `${(n / 1e6).toFixed(2)} MB`;
   return [
     clusters.toLocaleString("en"),
@@ -118,7 +113,6 @@ function measure(clusters: number): (string | number)[] {
     Math.round(change),
     mega(held),
     Math.round(held / clusters),
-    mega(asObjects),
     span(quantile(asking, MOST)),
     span(quantile(taking, MOST)),
     span(deciding),
@@ -138,7 +132,6 @@ printReport(
       "bytes a change",
       "in memory",
       "bytes each",
-      "as objects",
       "hub, a part",
       "edge, a part",
       "first decision",

@@ -1,6 +1,6 @@
 /**
  * Estimates long-lived memory, because the platform does not expose the heap size. The weights of clusters and audit
- * records were measured on workerd, with `npm run bench -- scale --only=heap`. Those of keys come from Node, whose
+ * records were measured on workerd, with `npm run bench -- scale --only=heap,workerd`. Those of keys come from Node, whose
  * pointers are twice as large, and from `npm run bench -- region-memory`. Both print the estimate next to the heap.
  */
 
@@ -20,8 +20,10 @@ const HUB_BYTES = 700_000;
 
 /** Memory overhead of one item in addition to its encoded size, by the name of the limit that counts it. */
 export const WEIGHTS = {
-  records: { own: 80, shared: 1_150 },
-  clusters: { own: 1_000, shared: 0 },
+  records: { own: 45, shared: 480 },
+  /** One service of one cluster, with its row in the routing tables of the edge. */
+  offers: { own: 5, shared: 160 },
+  clusters: { own: 2_500, shared: 0 },
   audit_records: { own: 10, shared: 200 },
   state_records: { own: 450, shared: 1_000 },
   keys: { own: 160, shared: 300 },

@@ -57,10 +57,27 @@ export class SharedValues<T extends object> {
     if (this.#held.get(hash & SMALL_INTEGER) === value) this.#drop(hash & SMALL_INTEGER);
   }
 
+  forgetAll(isOutdated: (held: T) => boolean): void {
+    for (const [key, held] of this.#held) if (isOutdated(held)) this.#drop(key);
+  }
+
   #drop(key: number): void {
     const dropped = this.#held.get(key);
     if (dropped === undefined) return;
     this.#held.delete(key);
     this.#bytes -= this.#o.sizeOf(dropped);
   }
+}
+
+/** Deep equality that includes key order, because users' JSON is returned in the order in which it was written. */
+export function isSame(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b)) return true;
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
+  if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
+  const names = Object.keys(a);
+  const others = Object.keys(b);
+  return (
+    names.length === others.length &&
+    names.every((name, i) => name === others[i] && isSame(a[name as keyof typeof a], b[name as keyof typeof b]))
+  );
 }

@@ -81,9 +81,13 @@ export interface CatalogView {
   cluster(id: ClusterId): ClusterView | undefined;
   services(): Iterable<string>;
   clustersOffering(service: string): Iterable<ClusterView>;
+  /** The same clusters in a cheaper form, in which only the fields that routing reads are reliable. */
+  readonly forRouting?: ClusterSource;
   /** Returns the link measurements that each hub has published. */
   links(): Iterable<{ readonly origin: HubId; readonly record: LinksRecord }>;
   latencies(): Iterable<{ readonly origin: HubId; readonly record: LatencyRecord }>;
   summaries(): Iterable<SummaryRecord>;
   regions(): Iterable<RegionId>;
 }
+
+export type ClusterSource = Pick<CatalogView, "cluster" | "clustersOffering">;

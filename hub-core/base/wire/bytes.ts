@@ -78,6 +78,16 @@ export class Writer {
     this.#length += value.length;
   }
 
+  /** Writes one byte for each character. */
+  latin1(value: string): void {
+    const { length } = value;
+    this.#reserve(length);
+    const bytes = this.#bytes;
+    const at = this.#length;
+    for (let i = 0; i < length; i++) bytes[at + i] = value.charCodeAt(i);
+    this.#length += length;
+  }
+
   /** Writes a UTF-8 string, prefixed with its length in bytes. */
   text(value: string, maxBytes: number): void {
     const start = this.#length;
@@ -141,7 +151,7 @@ export class Writer {
   }
 }
 
-/** Size of the string interning cache. The same ids are decoded repeatedly, and interning keeps one copy of each. */
+/** Size of the cache of recent texts. The same ids are decoded repeatedly. */
 const TEXT_SLOTS = 8_192;
 const LONGEST_SHARED_TEXT = 128;
 const texts: (string | undefined)[] = new Array(TEXT_SLOTS).fill(undefined);
@@ -206,10 +216,14 @@ export class Reader {
     return value;
   }
 
-  /** Like `raw`, but without a copy. */
-  view(length: number): Uint8Array {
+  advance(length: number): void {
     this.#need(length);
     this.#at += length;
+  }
+
+  /** Like `raw`, but without a copy. */
+  view(length: number): Uint8Array {
+    this.advance(length);
     return this.#bytes.subarray(this.#at - length, this.#at);
   }
 
@@ -221,7 +235,7 @@ export class Reader {
     const slot = hashBytes(this.#bytes, start, length) % TEXT_SLOTS;
     const known = texts[slot];
     if (known !== undefined && isAscii(known, this.#bytes, start, length)) return known;
-    const text = asciiText(this.#bytes, start, length) ?? decodeText(this.#bytes.subarray(start, this.#at));
+    const text = interned(asciiText(this.#bytes, start, length) ?? decodeText(this.#bytes.subarray(start, this.#at)));
     texts[slot] = text;
     return text;
   }
@@ -255,6 +269,16 @@ export class Reader {
   #need(length: number): void {
     if (length > this.remaining) throw new DecodeError(`ends ${length - this.remaining} bytes early`);
   }
+}
+
+/**
+ * V8 keeps one copy of each string that was a property key, and frees it with its last user. Equal texts therefore
+ * take their memory once in an isolate, without a pool that could leak.
+ */
+export function interned(text: string): string {
+  const keyed: Record<string, boolean> = Object.create(null);
+  keyed[text] = true;
+  return Object.keys(keyed)[0] as string;
 }
 
 function decodeText(bytes: Uint8Array): string {

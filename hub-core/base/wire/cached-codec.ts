@@ -7,20 +7,22 @@ import type { Codec, Reader } from "./codec.ts";
 import { NEWEST_VERSION } from "./versions.ts";
 
 /** Entries share buffers of this size, because allocating a buffer takes longer than encoding a record. */
-const SLAB_BYTES = 8_192;
+const SLAB_BYTES = 32_768;
+/** Only the entries in the newest buffers stay, because a single entry keeps its whole buffer alive. */
+const MAX_SLABS = 16;
 
 interface CacheEntry<T> {
   readonly version: number;
+  readonly slab: ArrayBuffer;
   readonly bytes: Uint8Array;
   readonly value: T;
 }
 
-/** A value's cache slot and encoded length. Another value may have taken the slot since. */
-interface Place {
-  readonly slot: number;
-  readonly version: number;
-  readonly length: number;
-}
+/**
+ * A value's length in the newest version, times the number of slots, plus its slot. Another value may have taken the
+ * slot since. Every stored value has a place, and a small number needs no object.
+ */
+type Place = number;
 
 export interface CachedCodec<T> extends Codec<T> {
   /** How many bytes `value` takes in that version. */
@@ -41,40 +43,37 @@ export function cachedCodec<T extends object>(
   const kept: (CacheEntry<T> | undefined)[] = new Array(slots).fill(undefined);
   const places = new WeakMap<T, Place>();
   let free = new Uint8Array(0);
-  const keep = (slot: number, version: number, given: Uint8Array, value: T): Place => {
-    if (free.length < given.length) free = new Uint8Array(Math.max(SLAB_BYTES, given.length));
+  const slabs: ArrayBuffer[] = [];
+  const addSlab = (least: number): void => {
+    free = new Uint8Array(Math.max(SLAB_BYTES, least));
+    if (slabs.push(free.buffer) <= MAX_SLABS) return;
+    const oldest = slabs.shift();
+    for (let slot = 0; slot < slots; slot++) if (kept[slot]?.slab === oldest) kept[slot] = undefined;
+  };
+  const keep = (slot: number, version: number, given: Uint8Array, value: T): void => {
+    if (free.length < given.length) addSlab(given.length);
     const bytes = free.subarray(0, given.length);
     bytes.set(given);
     free = free.subarray(given.length);
-    const place = { slot, version, length: bytes.length };
-    kept[slot] = { version, bytes, value };
-    places.set(value, place);
-    return place;
+    kept[slot] = { version, slab: free.buffer, bytes, value };
+    if (version === NEWEST_VERSION) places.set(value, bytes.length * slots + slot);
   };
-  const writeUncached = (w: Writer, value: T): Place => {
-    const start = w.length;
-    codec.write(w, value);
-    return { slot: -1, version: w.version, length: w.length - start };
-  };
-  const write = (w: Writer, value: T): Place => {
+  const write = (w: Writer, value: T): void => {
     // Do not cache older versions. They omit fields, so decoding their bytes must not return the full value.
-    if (w.version !== NEWEST_VERSION) return writeUncached(w, value);
-    const place = places.get(value);
-    const memory = place && kept[place.slot];
-    if (place && memory?.value === value && memory.version === w.version) {
-      w.raw(memory.bytes);
-      return place;
-    }
+    if (w.version !== NEWEST_VERSION) return codec.write(w, value);
+    const memory = kept[(places.get(value) ?? 0) % slots];
+    if (memory?.value === value && memory.version === w.version) return w.raw(memory.bytes);
     const start = w.length;
     codec.write(w, value);
     const bytes = w.since(start);
-    return keep(hashBytes(bytes, 0, keyLength(bytes[0] ?? 0)) % slots, w.version, bytes, value);
+    keep(hashBytes(bytes, 0, keyLength(bytes[0] ?? 0)) % slots, w.version, bytes, value);
   };
   const size = (value: T, version: number): number => {
-    const place = places.get(value);
-    if (place?.version === version) return place.length;
+    const place = version === NEWEST_VERSION ? places.get(value) : undefined;
+    if (place !== undefined) return Math.floor(place / slots);
     const writer = Writer.borrow(version);
-    const { length } = write(writer, value);
+    write(writer, value);
+    const { length } = writer;
     writer.giveBack();
     return length;
   };

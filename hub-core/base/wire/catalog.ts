@@ -18,6 +18,7 @@ import { checkOptions } from "./check-options.ts";
 import {
   bool,
   type Codec,
+  constant,
   type Decoded,
   DecodeError,
   inSteps,
@@ -33,7 +34,8 @@ import {
 } from "./codec.ts";
 import { decisions, period } from "./decisions.ts";
 import { startOfLifetime } from "./lifetime.ts";
-import { type Carried, coreKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
+import { packedStruct } from "./packed.ts";
+import { type Carried, coreKind, hubsKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 import {
   AGENT_TOKENS_SINCE,
@@ -234,6 +236,101 @@ export const hubRecord = coreKind({
   },
 });
 
+const clusterFields = {
+  clusterId: id,
+  /** Increases when the cluster changes owner or is registered again after a deletion. */
+  incarnation: uint,
+  /** The hub with which the cluster registered. An adopted cluster is handed back to this hub. */
+  homeHub: id,
+  region: id,
+  coordinates,
+  endpoints: list(endpoint, MAX_ENDPOINTS),
+  services: list(offeredService, MAX_SERVICES),
+  healthCheck: nullable(healthCheck),
+  ttlMs: nullable(uint),
+  namespace: id,
+  jurisdiction: nullable(id),
+  metadata: nullable(json(METADATA_BYTES)),
+  state: oneOf(CLUSTER_STATES),
+  /** Human-readable reason for the current state. */
+  reason: text(REASON_BYTES),
+  stateSince: uint,
+  /** End of the traffic ramp-up after a recovery, or null if the cluster gets its full share. */
+  rampUntil: nullable(uint),
+  load,
+  inFlight: uint,
+  /** Round-trip time from the owner hub to the cluster, measured by health checks. */
+  checkRttMs: nullable(rtt),
+  /** This field, `draining` and `directedAt` follow from `decisions`. */
+  maintenance: nullable(period),
+  /** True if draining was requested, even while `state` shows `maintenance`. */
+  draining: since(2, bool, false),
+  /** The stamp of the last registration, drain or maintenance request. */
+  directedAt: since(2, uint, 0),
+  updatedAt: uint,
+  /** False after an adoption, until the new owner has checked the cluster or received its heartbeat. */
+  verified: since(2, bool, true),
+  /** The stamp of the registration, which is also its identity. 0 means unknown. */
+  registeredAt: since(7, uint, 0),
+  /** The cluster's own `deregister_after`, where 0 means never. Null if the hub's setting applies. */
+  deregisterAfterMs: since(7, nullable(uint), null),
+  /** The downtime that counts towards `deregister_after`, updated every few minutes. */
+  downMs: since(7, uint, 0),
+  /** Null if `healthCheck` is a plain GET, or absent. */
+  checkOptions: since(CHECK_OPTIONS_SINCE, nullable(checkOptions), null),
+  /** While the check fails, the views of the owner and of the hub that was asked to confirm it. Otherwise null. */
+  checkViews: since(CHECK_OPTIONS_SINCE, nullable(list(checkView, 2)), null),
+  /** The stamp of the declaration from which the record was made, or 0 if the cluster was registered. */
+  declaredIn: since(DECLARATIONS_SINCE, uint, 0),
+  /** Whether the cluster's agent reports that it is ready before a promotion. Null if no agent is known. */
+  reportsReadiness: since(READINESS_SINCE, nullable(bool), null),
+  /** The token of the cluster's agent, if it is about to expire. The fingerprint tells tokens apart. */
+  expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
+  /** The positions in `endpoints` that get no clients. Empty while the cluster is critical. */
+  failingEndpoints: since(ENDPOINT_HEALTH_SINCE, list(failingEndpoint, MAX_ENDPOINTS), []),
+  /** Null if an older hub has written or forwarded the record. */
+  decisions: since(DECISIONS_SINCE, nullable(decisions), null),
+  /** The stamp of the first registration of this id in this namespace. */
+  heldSince: since(DECISIONS_SINCE, uint, 0),
+  /** Why the cluster is unhealthy. It is `heartbeat` whenever the TTL has run out, even during a drain or a window. */
+  cause: since(DECISIONS_SINCE, nullable(oneOf(CAUSES)), null),
+  /** Set while the cluster is critical and fails its check or its probes. */
+  checkFailure: since(DECISIONS_SINCE, nullable(oneOf(CHECK_FAILURES)), null),
+  /** Whether an agent's socket has made this registration. After a failure, the agent is `awaited` until it reports. */
+  agent: since(DECISIONS_SINCE, oneOf(["none", "known", "awaited"]), "none"),
+  /** The time of the id's earliest known record, even if that was removed or in another namespace. 0 means unknown. */
+  usedSince: since(OCCUPANCY_SINCE, uint, 0),
+};
+
+/** Routing reads the services of every candidate, but the endpoints only of those that it chooses. */
+export const packedCluster = packedStruct({ kind: constant("cluster"), ...clusterFields }, [
+  "endpoints",
+  "healthCheck",
+  "metadata",
+]);
+
+type Cluster = Decoded<typeof packedCluster>;
+
+/** Returns the metadata, or null if its bytes show that it lacks this key. That is much faster than decoding it. */
+export function metadataWith(record: Cluster, key: '"routing"' | '"consul"'): Json {
+  return packedCluster.peek(record, "metadata")?.includes(key) === false ? null : record.metadata;
+}
+
+/** Returns the same record if it has no other metadata than routing needs. */
+function withRankingMetadata(given: Cluster): Cluster {
+  return isReducible(given)
+    ? packedCluster.pack(given, { metadata: rankingMetadata(metadataWith(given, '"routing"')) })
+    : given;
+}
+
+/** True for a cluster with metadata that the local hubs of other regions do not get. */
+export function isReducible(record: Cluster): boolean {
+  const metadata = metadataWith(record, '"routing"');
+  // Null takes one byte.
+  if (metadata === null) return (packedCluster.peek(record, "metadata")?.length ?? 1) > 1;
+  return rankingMetadata(metadata) === null || Object.keys(metadata).length > 1;
+}
+
 export const clusterRecord = coreKind({
   tag: 2,
   since: 1,
@@ -242,80 +339,17 @@ export const clusterRecord = coreKind({
   isCompacted: true,
   storage: "whole",
   quota: "catalog",
-  reach: { abroad: (body) => (body.metadata === null ? body : { ...body, metadata: rankingMetadata(body.metadata) }) },
+  reach: { abroad: (body) => withRankingMetadata(body as Cluster) },
   // The hub registers the cluster again instead, if it has room.
   recovery: "withdraw",
-  older: { below: DECISIONS_SINCE, complete: (record): unknown => withCausesInText(record) },
-  fields: {
-    clusterId: id,
-    /** Increases when the cluster changes owner or is registered again after a deletion. */
-    incarnation: uint,
-    /** The hub with which the cluster registered. An adopted cluster is handed back to this hub. */
-    homeHub: id,
-    region: id,
-    coordinates,
-    endpoints: list(endpoint, MAX_ENDPOINTS),
-    services: list(offeredService, MAX_SERVICES),
-    healthCheck: nullable(healthCheck),
-    ttlMs: nullable(uint),
-    namespace: id,
-    jurisdiction: nullable(id),
-    metadata: nullable(json(METADATA_BYTES)),
-    state: oneOf(CLUSTER_STATES),
-    /** Human-readable reason for the current state. */
-    reason: text(REASON_BYTES),
-    stateSince: uint,
-    /** End of the traffic ramp-up after a recovery, or null if the cluster gets its full share. */
-    rampUntil: nullable(uint),
-    load,
-    inFlight: uint,
-    /** Round-trip time from the owner hub to the cluster, measured by health checks. */
-    checkRttMs: nullable(rtt),
-    /** This field, `draining` and `directedAt` follow from `decisions`. */
-    maintenance: nullable(period),
-    /** True if draining was requested, even while `state` shows `maintenance`. */
-    draining: since(2, bool, false),
-    /** The stamp of the last registration, drain or maintenance request. */
-    directedAt: since(2, uint, 0),
-    updatedAt: uint,
-    /** False after an adoption, until the new owner has checked the cluster or received its heartbeat. */
-    verified: since(2, bool, true),
-    /** The stamp of the registration, which is also its identity. 0 means unknown. */
-    registeredAt: since(7, uint, 0),
-    /** The cluster's own `deregister_after`, where 0 means never. Null if the hub's setting applies. */
-    deregisterAfterMs: since(7, nullable(uint), null),
-    /** The downtime that counts towards `deregister_after`, updated every few minutes. */
-    downMs: since(7, uint, 0),
-    /** Null if `healthCheck` is a plain GET, or absent. */
-    checkOptions: since(CHECK_OPTIONS_SINCE, nullable(checkOptions), null),
-    /** While the check fails, the views of the owner and of the hub that was asked to confirm it. Otherwise null. */
-    checkViews: since(CHECK_OPTIONS_SINCE, nullable(list(checkView, 2)), null),
-    /** The stamp of the declaration from which the record was made, or 0 if the cluster was registered. */
-    declaredIn: since(DECLARATIONS_SINCE, uint, 0),
-    /** Whether the cluster's agent reports that it is ready before a promotion. Null if no agent is known. */
-    reportsReadiness: since(READINESS_SINCE, nullable(bool), null),
-    /** The token of the cluster's agent, if it is about to expire. The fingerprint tells tokens apart. */
-    expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
-    /** The positions in `endpoints` that get no clients. Empty while the cluster is critical. */
-    failingEndpoints: since(ENDPOINT_HEALTH_SINCE, list(failingEndpoint, MAX_ENDPOINTS), []),
-    /** Null if an older hub has written or forwarded the record. */
-    decisions: since(DECISIONS_SINCE, nullable(decisions), null),
-    /** The stamp of the first registration of this id in this namespace. */
-    heldSince: since(DECISIONS_SINCE, uint, 0),
-    /** Why the cluster is unhealthy. It is `heartbeat` whenever the TTL has run out, even during a drain or a window. */
-    cause: since(DECISIONS_SINCE, nullable(oneOf(CAUSES)), null),
-    /** Set while the cluster is critical and fails its check or its probes. */
-    checkFailure: since(DECISIONS_SINCE, nullable(oneOf(CHECK_FAILURES)), null),
-    /** Whether an agent's socket has made this registration. After a failure, the agent is `awaited` until it reports. */
-    agent: since(DECISIONS_SINCE, oneOf(["none", "known", "awaited"]), "none"),
-    /** The time of the id's earliest known record, even if that was removed or in another namespace. 0 means unknown. */
-    usedSince: since(OCCUPANCY_SINCE, uint, 0),
-  },
+  older: { below: DECISIONS_SINCE, complete: (record): unknown => packedCluster.pack(withCausesInText(record)) },
+  fields: clusterFields,
+  layout: packedCluster,
 });
 
 export const OFFER_CHARS = 512;
 
-const tombstone = coreKind({
+const tombstone = /* @__PURE__ */ hubsKind(() => ({
   tag: 3,
   since: 1,
   key: { prefix: "cluster/", fits: (key, { clusterId }) => key === recordKeys.cluster(clusterId) },
@@ -350,10 +384,10 @@ const tombstone = coreKind({
     /** See the cluster's field. A hub that has been away since before this time does not need the tombstone. */
     usedSince: since(OCCUPANCY_SINCE, uint, 0),
   },
-});
+}));
 
 /** Carries decisions from a hub that does not own the cluster, until the owner's record has them. */
-const decisionRecord = coreKind({
+const decisionRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 41,
   since: DECISIONS_SINCE,
   key: { prefix: "cluster/", fits: (key, { clusterId }) => key === recordKeys.cluster(clusterId) },
@@ -372,13 +406,13 @@ const decisionRecord = coreKind({
     registration: uint,
     decisions,
   },
-});
+}));
 
 /**
  * A hub's membership state, published for hubs outside its group. The writer is the group's coordinator, or the hub
  * that probes a region without one.
  */
-const hubStateRecord = coreKind({
+const hubStateRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 4,
   since: 1,
   key: { prefix: "hub-state/", fits: (key, { hubId }) => key === recordKeys.hubState(hubId) },
@@ -389,7 +423,7 @@ const hubStateRecord = coreKind({
   reach: "everywhere",
   recovery: "republish",
   fields: { hubId: id, incarnation: uint, state: memberState, since: uint },
-});
+}));
 
 /** Round trips measured by the origin over its own links. */
 export const linksRecord = coreKind({
@@ -435,7 +469,7 @@ export const latencyRecord = coreKind({
 
 export const MAX_SPILLING = 512;
 
-const summaryRecord = coreKind({
+const summaryRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 7,
   since: 1,
   key: recordKeys.summary,
@@ -462,10 +496,10 @@ const summaryRecord = coreKind({
       null,
     ),
   },
-});
+}));
 
 /** A test message that measures propagation. Each receiver returns a receipt along the reverse path. */
-const testRecord = coreKind({
+const testRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 8,
   since: 1,
   key: { prefix: "test/", fits: (key, { messageId }) => key === recordKeys.test(messageId) },
@@ -476,10 +510,10 @@ const testRecord = coreKind({
   reach: "everywhere",
   recovery: "withdraw",
   fields: { messageId: id, payload: json(METADATA_BYTES), startedAt: uint },
-});
+}));
 
 /** Marks that the origin has withdrawn its record under this key. */
-const withdrawn = coreKind({
+const withdrawn = /* @__PURE__ */ hubsKind(() => ({
   tag: 9,
   since: 1,
   // It takes the key of any withdrawable record, and the rules of that key.
@@ -497,10 +531,10 @@ const withdrawn = coreKind({
      */
     incarnation: since(2, uint, 0),
   },
-});
+}));
 
 /** The origin's contribution to an eventual key. A null contribution means that the origin has retired it. */
-const stateRecord = coreKind({
+const stateRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 10,
   since: STATE_SINCE,
   key: { prefix: "state/", fits: (key) => readStateKey(key) !== undefined },
@@ -519,10 +553,10 @@ const stateRecord = coreKind({
      */
     saidIn: uint,
   },
-});
+}));
 
 /** Lists the fingerprints of the tombstones that the origin confirms, of eventual keys and of clusters (REG-100). */
-const stateGraves = coreKind({
+const stateGraves = /* @__PURE__ */ hubsKind(() => ({
   tag: 11,
   since: STATE_SINCE,
   key: recordKeys.stateGraves,
@@ -541,10 +575,10 @@ const stateGraves = coreKind({
     /** The latest times at which the origin may have sent a record to a hub that is now failed, or has left. 0 means none. */
     lastContact: since(OCCUPANCY_SINCE, struct({ failed: uint, left: uint }), { failed: 0, left: 0 }),
   },
-});
+}));
 
 /** Declares the origin's records with sequence numbers in this range void, if their kinds are compacted. */
-const compactionRecord = coreKind({
+const compactionRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 13,
   since: COMPACTION_SINCE,
   key: recordKeys.compaction,
@@ -555,12 +589,12 @@ const compactionRecord = coreKind({
   reach: "everywhere",
   recovery: "ignore",
   fields: { from: uint, upTo: uint, at: uint },
-});
+}));
 
 export const MAX_REMEMBERED_REGIONS = 256;
 
 /** The regions that must not be forgotten while none of their hubs runs (REG-103). */
-const regionsRecord = coreKind({
+const regionsRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 40,
   since: REGIONS_SINCE,
   key: recordKeys.regions,
@@ -571,12 +605,12 @@ const regionsRecord = coreKind({
   reach: "everywhere",
   recovery: "republish",
   fields: { regions: list(id, MAX_REMEMBERED_REGIONS) },
-});
+}));
 
 export const MAX_NAMED_SHARES = 16;
 
 /** How much of the catalog the origin's own records take (REG-105). Most local hubs could not count that themselves. */
-const occupancyRecord = coreKind({
+const occupancyRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 42,
   since: OCCUPANCY_SINCE,
   key: recordKeys.occupancy,
@@ -599,7 +633,7 @@ const occupancyRecord = coreKind({
     /** True while the origin's store is too full for records that it was sent. */
     lacksRecords: bool,
   },
-});
+}));
 
 /** The kinds that every hub has. Features add theirs as `RecordKind`. */
 export const CORE_KINDS = {

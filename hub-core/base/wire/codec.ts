@@ -136,6 +136,8 @@ export function nullable<T>(codec: Codec<T>): Codec<T | null> {
   };
 }
 
+const NO_ITEMS: readonly never[] = [];
+
 export function list<T>(codec: Codec<T>, maxItems: number): Codec<readonly T[]> {
   return {
     write: (w, items) => {
@@ -145,6 +147,7 @@ export function list<T>(codec: Codec<T>, maxItems: number): Codec<readonly T[]> 
     },
     read: (r) => {
       const length = boundedLength(r, maxItems);
+      if (length === 0) return NO_ITEMS;
       // Preallocate, because a growing array reserves 16 spare slots. Each item takes at least one byte, so the
       // remaining input bounds the allocation.
       const items = new Array<T>(Math.min(length, r.remaining));
@@ -157,11 +160,17 @@ export function list<T>(codec: Codec<T>, maxItems: number): Codec<readonly T[]> 
 export type Fields = Readonly<Record<string, Codec<unknown>>>;
 export type StructOf<F> = { readonly [K in keyof F]: Decoded<F[K]> };
 
+/**
+ * V8 switches an object to dictionary mode after about a dozen computed property additions, which is slow and triples
+ * its memory. Copies of a template from `JSON.parse` stay in fast mode.
+ */
+export function blankOf(names: readonly string[]): object {
+  return JSON.parse(JSON.stringify(Object.fromEntries(names.map((name) => [name, null])))) as object;
+}
+
 export function struct<F extends Fields>(fields: F): Codec<StructOf<F>> {
   const entries = Object.entries(fields).map(([name, codec]) => ({ name, codec }));
-  // V8 switches an object to dictionary mode after about a dozen computed property additions, which is slow and triples
-  // its memory. Copies of a template from `JSON.parse` stay in fast mode.
-  const blank = JSON.parse(JSON.stringify(fields, (name, value) => (name === "" ? value : null))) as object;
+  const blank = blankOf(Object.keys(fields));
   return {
     write: (w, value) => {
       for (const { name, codec } of entries) codec.write(w, (value as Record<string, unknown>)[name]);
@@ -188,6 +197,8 @@ export function since<T>(version: number, codec: Codec<T>, absent: T): Codec<T> 
 export interface Variant<F> {
   readonly tag: number;
   readonly fields: F;
+  /** Replaces the plain struct of `kind` and the fields. */
+  readonly layout?: Codec<unknown>;
   /** Derives the fields that a value lacks if it was written in a version `below` this one. */
   readonly older?: { readonly below: number; complete(value: never): unknown };
 }
@@ -201,7 +212,7 @@ type UnionOf<V> = {
 }[keyof V];
 
 /** A field that takes no bytes, because the union's tag implies its value. */
-function constant(value: string): Codec<unknown> {
+export function constant<const T extends string>(value: T): Codec<T> {
   return { write: () => undefined, read: () => value };
 }
 
@@ -209,9 +220,9 @@ function constant(value: string): Codec<unknown> {
 export function union<V extends Readonly<Record<string, Variant<Fields>>>>(variants: V): Codec<UnionOf<V>> {
   const byKind = new Map<string, { readonly tag: number; readonly body: Codec<unknown> }>();
   const byTag = new Map<number, Codec<unknown>["read"]>();
-  for (const [kind, { tag, fields, older }] of Object.entries(variants)) {
+  for (const [kind, { tag, fields, layout, older }] of Object.entries(variants)) {
     if (byTag.has(tag)) throw new Error(`tag ${tag} is used twice`);
-    const body: Codec<unknown> = struct({ kind: constant(kind), ...fields });
+    const body: Codec<unknown> = layout ?? struct({ kind: constant(kind), ...fields });
     byKind.set(kind, { tag, body });
     byTag.set(tag, (r) => (older && r.version < older.below ? older.complete(body.read(r) as never) : body.read(r)));
   }

@@ -69,6 +69,13 @@ export function coreKind<F extends Fields>(
   return declaration;
 }
 
+/** Like `coreKind`, for a kind that only hubs read. A bundler can then leave its fields out of a proxy's script. */
+export function hubsKind<F extends Fields>(
+  declare: () => Variant<F> & NoInfer<RecordRules<StructOf<F>>>,
+): Variant<F> & RecordRules<StructOf<F>> {
+  return declare();
+}
+
 export interface FeatureRecord {
   readonly kind: string;
 }

@@ -1,18 +1,23 @@
 /** Keeps an edge's mirror in sync with a hub. It fetches a snapshot in parts, then incremental changes. */
 import type { HubId } from "../../base/types.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { BorrowedClusters, type Lender } from "./borrowed-clusters.ts";
 import { Mirror } from "./mirror.ts";
 import type { MirrorAnswer, MirrorRequest, SnapshotPart } from "./mirror-source.ts";
-import { PackedClusters } from "./packed-clusters.ts";
 
 const FIRST: SnapshotPart = { version: 0, number: 0 };
 
 export class Follower {
+  readonly #lender: Lender;
   #mirror: Mirror | null = null;
   /**
    * The mirror being loaded and the next snapshot part it needs. `lacks` is null when only recent changes are missing.
    */
   #coming: { readonly mirror: Mirror; readonly lacks: SnapshotPart | null } | null = null;
+
+  constructor(lender: Lender = () => undefined) {
+    this.#lender = lender;
+  }
 
   /** The catalog as of the last completed sync, or null before the first one. */
   get mirror(): Mirror | null {
@@ -61,7 +66,7 @@ export class Follower {
     }
     // A small snapshot comes in one piece, and so does any snapshot from an older build.
     if (!part) {
-      this.#mirror = new Mirror(answer, new PackedClusters());
+      this.#mirror = new Mirror(answer, new BorrowedClusters(this.#lender));
       return true;
     }
     const isNext =
@@ -70,7 +75,7 @@ export class Follower {
       coming.lacks.number === part.number;
     // This part belongs to a different snapshot, whose first part we do not have.
     if (!isNext && part.number > 0) return false;
-    const mirror = isNext ? coming.mirror : new Mirror(answer, new PackedClusters());
+    const mirror = isNext ? coming.mirror : new Mirror(answer, new BorrowedClusters(this.#lender));
     if (isNext) mirror.add(answer);
     this.#coming = { mirror, lacks: part.isLast ? null : { version: part.version, number: part.number + 1 } };
     return false;

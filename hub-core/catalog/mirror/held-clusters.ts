@@ -1,22 +1,17 @@
-/** Stores a mirror's clusters as plain objects. `PackedClusters` is the compact alternative. */
-import type { ClusterView } from "../../base/machine/catalog-view.ts";
+/** A mirror's clusters, by id and by service. */
+import type { ClusterSource, ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { ServiceIndex } from "../view/service-index.ts";
 
-export interface ClusterStore {
-  get(id: ClusterId): ClusterView | undefined;
-  values(): Iterable<ClusterView>;
-  /** All clusters or those of `service` as they are now, however late the result is iterated. */
-  snapshot(service?: string): Iterable<ClusterView>;
-  services(): Iterable<string>;
-  offering(service: string): Iterable<ClusterView>;
-  put(view: ClusterView): void;
-  delete(id: ClusterId): void;
-}
-
-export class HeldClusters implements ClusterStore {
+export class HeldClusters {
   readonly #services = new ServiceIndex();
   readonly #clusters = new Map<ClusterId, ClusterView>();
+
+  /** The clusters as they are stored. */
+  readonly stored: ClusterSource = {
+    cluster: (id) => this.#clusters.get(id),
+    clustersOffering: (service) => this.#services.offering(service).map((id) => this.#clusters.get(id) as ClusterView),
+  };
 
   get(id: ClusterId): ClusterView | undefined {
     return this.#clusters.get(id);
@@ -26,16 +21,17 @@ export class HeldClusters implements ClusterStore {
     return this.#clusters.values();
   }
 
+  /** All clusters or those of `service` as they are now, however late the result is iterated. */
   snapshot(service?: string): Iterable<ClusterView> {
-    return [...(service === undefined ? this.values() : this.offering(service))];
+    return service === undefined ? [...this.#clusters.values()] : this.stored.clustersOffering(service);
   }
 
   services(): Iterable<string> {
     return this.#services.names();
   }
 
-  *offering(service: string): Iterable<ClusterView> {
-    for (const id of this.#services.offering(service)) yield this.#clusters.get(id) as ClusterView;
+  offering(service: string): Iterable<ClusterView> {
+    return this.snapshot(service);
   }
 
   put(view: ClusterView): void {

@@ -2,10 +2,16 @@
 
 export { Follower } from "./follower.ts";
 export { HeldClusters } from "./held-clusters.ts";
-export { decodeItems, type Item } from "./items.ts";
+export { decodeItems, encodeItems, type Item } from "./items.ts";
 export { Majority } from "./minority.ts";
 export { Mirror } from "./mirror.ts";
-export { type MirrorAnswer, type MirrorPosition, type MirrorRequest, MirrorSource } from "./mirror-source.ts";
+export {
+  type Delta,
+  type MirrorAnswer,
+  type MirrorPosition,
+  type MirrorRequest,
+  MirrorSource,
+} from "./mirror-source.ts";
 export { MirrorWaits } from "./mirror-waits.ts";
 export { Pacer } from "./pacer.ts";
 export { CELL_BYTES, MAX_CELLS } from "./sketch.ts";

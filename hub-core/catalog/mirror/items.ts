@@ -3,7 +3,6 @@ import { rankingMetadata } from "../../base/input/ranking-metadata.ts";
 import type { ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { type HubId, type Json, TIERS } from "../../base/types.ts";
 import {
-  type ClusterRecord,
   clusterRecord,
   coordinates,
   type HubRecord,
@@ -14,6 +13,8 @@ import {
   latencyRecord,
   linksRecord,
   memberState,
+  metadataWith,
+  packedCluster,
   URL_BYTES,
 } from "../../base/wire/catalog.ts";
 import {
@@ -32,7 +33,7 @@ import {
 import { EVIDENCE_SINCE } from "../../base/wire/versions.ts";
 import { measuringPlace } from "../view/position-of.ts";
 
-export const clusterBody = union({ cluster: clusterRecord });
+const clusterBody = union({ cluster: clusterRecord });
 
 const { isLean: _, dataCentre: __, ...routedFields } = hubRecord.fields;
 const routedHub = union({ hub: variant(hubRecord.tag, routedFields) });
@@ -120,14 +121,13 @@ function withoutVolatileFields(record: HubRecord): HubRecord {
 }
 
 export function clusterItem({ owner, vouched, record }: ClusterView): Extract<Item, { kind: "cluster" }> {
-  const { healthCheck, metadata } = record;
-  const slim: ClusterRecord = {
-    ...record,
+  const { healthCheck } = record;
+  const slim = packedCluster.pack(record, {
     healthCheck: healthCheck && { ...healthCheck, url: "" },
     // Viewers can read these items, and the options contain secrets.
     checkOptions: null,
     checkViews: null,
-    metadata: rankingMetadata(metadata),
+    metadata: rankingMetadata(metadataWith(record, '"routing"')),
     // Watchers need the reason only for clusters that are not passing.
     reason: record.state === "passing" ? "" : record.reason,
     inFlight: 0,
@@ -141,17 +141,17 @@ export function clusterItem({ owner, vouched, record }: ClusterView): Extract<It
     heldSince: 0,
     usedSince: 0,
     agent: "none",
-  };
+  });
   return { kind: "cluster", owner, vouched, record: slim };
 }
 
 /** Like `clusterItem`, but keeps `metadata.consul`, from which an edge answers Consul's look-ups. */
-export function consulClusterItem(view: ClusterView): Item {
+export function consulClusterItem(view: ClusterView): Extract<Item, { kind: "cluster" }> {
   const item = clusterItem(view);
-  const consul = (view.record.metadata as { readonly consul?: Json } | null)?.consul;
+  const consul = (metadataWith(view.record, '"consul"') as { readonly consul?: Json } | null)?.consul;
   if (consul === undefined) return item;
   const metadata = { ...(item.record.metadata as object | null), consul };
-  return { ...item, record: { ...item.record, metadata } };
+  return { ...item, record: packedCluster.pack(item.record, { metadata }) };
 }
 
 export const linksItem = (origin: HubId, record: LinksRecord): Item => ({ kind: "links", origin, record });

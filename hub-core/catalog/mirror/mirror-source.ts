@@ -4,6 +4,7 @@ import type { ClusterId, HubId, Millis } from "../../base/types.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { ChangeJournal } from "../view/change-journal.ts";
 import { measuringPlace } from "../view/position-of.ts";
+import { sizeOf } from "../view/size-of.ts";
 import {
   clusterItem,
   consulClusterItem,
@@ -71,16 +72,26 @@ export interface MirrorAnswer {
   readonly only?: { readonly services: readonly string[]; readonly sums: readonly never[] };
 }
 
+/** Changes as the catalog's own objects. A cluster without a view was removed. */
+export interface Delta {
+  readonly about: Pick<MirrorAnswer, "hub_id" | "version" | "network_version" | "changed_at">;
+  readonly clusters: readonly (readonly [ClusterId, ClusterView | undefined])[];
+  readonly others: readonly (readonly [key: string, Item])[];
+}
+
 const JOURNAL_ENTRIES = 4_096;
 /** A cached snapshot is reused until the changes since then exceed this fraction of its size. */
 const STALE_PART = 1 / 8;
-/** A snapshot in parts has no known size, so it is reused until the changes exceed this many bytes per cluster. */
-const STALE_BYTES_EACH = 20;
 
-/** Clusters per snapshot part, which is about 200 kB. */
+/** A snapshot part ends at either limit. */
 export const PART_CLUSTERS = 1_024;
+const PART_BYTES = 2 * 1_048_576;
 /** A partial mirror comes in one piece, so it needs a limit. */
 const MAX_PARTIAL_CLUSTERS = 4 * PART_CLUSTERS;
+/** A snapshot in parts replaces a larger list of clusters. Both sides hold an answer, and a call carries 32 MiB. */
+const MAX_PIECE_BYTES = 4 * PART_BYTES;
+/** All parts together would be a second copy of the catalog. */
+const MAX_CACHED_BYTES = 2 * PART_BYTES;
 
 type Content = Pick<MirrorAnswer, "whole" | "changes" | "only">;
 
@@ -93,9 +104,11 @@ interface Form {
 interface Parts {
   readonly version: number;
   readonly form: Form;
-  readonly clusters: readonly ClusterId[];
-  /** The encoded parts, each cached on its first request. */
-  readonly encoded: Uint8Array<ArrayBuffer>[];
+  /** The clusters of each part. */
+  readonly clusters: readonly (readonly ClusterId[])[];
+  /** The parts that a second edge has asked for. Null after the first request. */
+  readonly encoded: (Uint8Array<ArrayBuffer> | null)[];
+  cachedBytes: number;
 }
 
 /** A catalog item tracked for changes. Clusters are not tracked here, because the catalog journals them itself. */
@@ -125,12 +138,33 @@ export class MirrorSource {
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, catalog.version);
   }
 
+  get version(): number {
+    return this.#catalog.version;
+  }
+
+  all(): Delta {
+    this.#review();
+    const clusters = Array.from(this.#catalog.clusters(), (view) => [view.record.clusterId, view] as const);
+    return { about: this.#about(), clusters, others: Array.from(this.#held, ([key, { item }]) => [key, item]) };
+  }
+
+  /** Returns null if the journal does not reach back to `version`. */
+  deltaSince(version: number): Delta | null {
+    this.#review();
+    const clusters = this.#catalog.changedSince(version)?.map((id) => [id, this.#catalog.cluster(id)] as const);
+    const others = this.#journal.since(version)?.map((key) => [key, this.#other(key)] as const);
+    return clusters && others ? { about: this.#about(), clusters, others } : null;
+  }
+
+  #about(): Delta["about"] {
+    const { version, networkVersion, changedAt } = this.#catalog;
+    return { hub_id: this.#self, version, network_version: networkVersion, changed_at: changedAt };
+  }
+
   since({ standing, protocolVersion: wanted, part, withConsul = false, only }: MirrorRequest): MirrorAnswer {
     this.#review();
-    const { version, networkVersion, changedAt } = this.#catalog;
     const form = { protocol: Math.min(wanted, NEWEST_VERSION), withConsul };
-    const about = { version, network_version: networkVersion, changed_at: changedAt };
-    const answer = { hub_id: this.#self, protocol_version: form.protocol, with_consul: withConsul, ...about };
+    const answer = { ...this.#about(), protocol_version: form.protocol, with_consul: withConsul };
     const partial = only && (this.#partialChanges(only, form) ?? this.#partialSnapshot(only, form));
     if (partial) return { ...answer, ...partial };
     const known = this.#isFollowedAt(standing) ? this.#changes(standing.version, form) : null;
@@ -141,8 +175,9 @@ export class MirrorSource {
     const later = whole && this.#changes(whole.version, form);
     if (whole && later && later.length <= whole.bytes.length * STALE_PART)
       return { ...answer, whole: whole.bytes, changes: later };
-    this.#whole = { version, form, bytes: encodeItems(this.#all(form), form.protocol) };
-    return { ...answer, whole: this.#whole.bytes, changes: new Uint8Array() };
+    const bytes = encodeItems(this.#all(form), form.protocol);
+    this.#whole = bytes.length <= MAX_CACHED_BYTES ? { version: answer.version, form, bytes } : null;
+    return { ...answer, whole: bytes, changes: new Uint8Array() };
   }
 
   #isFollowedAt(standing: MirrorPosition | null): standing is MirrorPosition {
@@ -158,19 +193,13 @@ export class MirrorSource {
 
   #partialChanges({ services, standing, added }: PartialRequest, form: Form): Content | null {
     if (!this.#isFollowedAt(standing)) return null;
-    const changed = this.#catalog.changedSince(standing.version);
-    const others = this.#journal.since(standing.version)?.map((key) => this.#other(key));
-    if (!changed || !others) return null;
-    const fresh = this.#clustersFor(added, form);
-    if (!fresh) return null;
     const wanted = new Set(services);
     // The hub does not know which clusters the edge has, and any of them may have dropped its service.
-    const clusters = changed.map((id): Item => {
-      const view = this.#catalog.cluster(id);
-      const isWanted = view?.record.services.some(({ name }) => wanted.has(name));
-      return view && isWanted ? itemOf(view, form) : { kind: "gone", what: "cluster", name: id };
-    });
-    const changes = encodeItems([...others, ...clusters, ...fresh], form.protocol);
+    const isWanted = ({ record }: ClusterView): boolean => record.services.some(({ name }) => wanted.has(name));
+    const changed = this.#changedItems(standing.version, form, isWanted);
+    const fresh = changed && this.#clustersFor(added, form);
+    if (!changed || !fresh) return null;
+    const changes = encodeItems([...changed, ...fresh], form.protocol);
     return { whole: null, changes, only: { services, sums: [] } };
   }
 
@@ -180,13 +209,12 @@ export class MirrorSource {
     for (const name of services)
       for (const view of this.#catalog.clustersOffering(name))
         if (views.set(view.record.clusterId, view).size > MAX_PARTIAL_CLUSTERS) return null;
-    return Array.from(views.values(), (view) => itemOf(view, form));
+    return inOnePiece(Array.from(views.values(), (view) => itemOf(view, form)));
   }
 
   #needsParts(): boolean {
-    let clusters = 0;
-    for (const _ of this.#catalog.clusters()) if (++clusters > PART_CLUSTERS) return true;
-    return false;
+    const [, second] = inParts(this.#catalog.clusters());
+    return second !== undefined;
   }
 
   /**
@@ -197,44 +225,47 @@ export class MirrorSource {
     const number = wanted.version === this.#parts?.version ? wanted.number : 0;
     const parts = (number > 0 && inForm(this.#parts, form)) || this.#firstOfParts(form);
     const { version, clusters, encoded } = parts;
-    const isLast = (number + 1) * PART_CLUSTERS >= clusters.length;
-    encoded[number] ??= encodeItems(this.#itemsOf(parts, number), form.protocol);
-    return { version, whole: encoded[number], changes: new Uint8Array(), part: { version, number, isLast } };
+    const whole = encoded[number] ?? encodeItems(this.#itemsOf(parts, number), form.protocol);
+    if (encoded[number] === null && parts.cachedBytes + whole.length <= MAX_CACHED_BYTES) {
+      encoded[number] = whole;
+      parts.cachedBytes += whole.length;
+    }
+    encoded[number] ??= null;
+    const isLast = number + 1 >= clusters.length;
+    return { version, whole, changes: new Uint8Array(), part: { version, number, isLast } };
   }
 
   /** Starts a snapshot, or reuses a recent one so that edges that start together share the work. */
   #firstOfParts(form: Form): Parts {
     const held = inForm(this.#parts, form);
-    const later = held && this.#changes(held.version, form);
-    if (held && later && later.length <= held.clusters.length * STALE_BYTES_EACH) return held;
-    const { version } = this.#catalog;
-    const clusters = Array.from(this.#catalog.clusters(), ({ record }) => record.clusterId);
-    this.#parts = { version, form, clusters, encoded: [] };
+    const later = held && this.#changedItems(held.version, form);
+    if (held && later && later.length <= held.clusters.flat().length * STALE_PART) return held;
+    const clusters = [...inParts(this.#catalog.clusters())];
+    this.#parts = { version: this.version, form, clusters, encoded: [], cachedBytes: 0 };
     return this.#parts;
   }
 
   *#itemsOf({ clusters, form }: Parts, number: number): Iterable<Item> {
     if (number === 0) for (const { item } of this.#held.values()) yield item;
-    for (const id of clusters.slice(number * PART_CLUSTERS, (number + 1) * PART_CLUSTERS)) {
+    for (const id of clusters[number] ?? []) {
       const view = this.#catalog.cluster(id);
       if (view) yield itemOf(view, form);
     }
   }
 
-  /** Returns the changes since `version`, or null if the journal does not reach back that far. */
   #changes(version: number, form: Form): Uint8Array<ArrayBuffer> | null {
-    const clusters = this.#catalog.changedSince(version);
-    const others = this.#journal.since(version);
-    if (!clusters || !others) return null;
-    return encodeItems(
-      [...others.map((key) => this.#other(key)), ...clusters.map((id) => this.#cluster(id, form))],
-      form.protocol,
-    );
+    const items = this.#changedItems(version, form);
+    return items && encodeItems(items, form.protocol);
   }
 
-  #cluster(id: ClusterId, form: Form): Item {
-    const view = this.#catalog.cluster(id);
-    return view ? itemOf(view, form) : { kind: "gone", what: "cluster", name: id };
+  /** Returns null if the journal does not reach back to `version`, or if the changes are too large. */
+  #changedItems(version: number, form: Form, isWanted: (view: ClusterView) => boolean = () => true): Item[] | null {
+    const delta = this.deltaSince(version);
+    if (!delta) return null;
+    const clusters = delta.clusters.map(
+      ([name, view]): Item => (view && isWanted(view) ? itemOf(view, form) : { kind: "gone", what: "cluster", name }),
+    );
+    return inOnePiece([...delta.others.map(([, item]) => item), ...clusters]);
   }
 
   #other(key: string): Item {
@@ -286,6 +317,25 @@ export class MirrorSource {
     for (const { origin, record } of catalog.latencies())
       yield { kind: "latency", name: latencyName(origin, record), mark: record, item: latencyItem(origin, record) };
   }
+}
+
+function inOnePiece(items: Item[]): Item[] | null {
+  const bytes = items.reduce((sum, item) => sum + (item.kind === "cluster" ? sizeOf(item) : 0), 0);
+  return bytes <= MAX_PIECE_BYTES ? items : null;
+}
+
+function* inParts(views: Iterable<ClusterView>): Iterable<ClusterId[]> {
+  let part: ClusterId[] = [];
+  let bytes = 0;
+  for (const view of views) {
+    if (part.length === PART_CLUSTERS || bytes >= PART_BYTES) {
+      yield part;
+      [part, bytes] = [[], 0];
+    }
+    part.push(view.record.clusterId);
+    bytes += sizeOf(view);
+  }
+  yield part;
 }
 
 function inForm<Cached extends { readonly form: Form }>(cached: Cached | null, form: Form): Cached | null {

@@ -1,9 +1,9 @@
 /** The edge's copy of one hub's catalog, from which routes, watches and Consul's look-ups are answered. */
-import type { CatalogView, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
+import type { CatalogView, ClusterSource, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
 import { type ClusterId, type HubId, type Millis, type RegionId, unreachable } from "../../base/types.ts";
 import type { LatencyRecord, LinksRecord, SummaryRecord } from "../../base/wire/catalog.ts";
 import { ChangeJournal } from "../view/change-journal.ts";
-import { type ClusterStore, HeldClusters } from "./held-clusters.ts";
+import { HeldClusters } from "./held-clusters.ts";
 import { decodeItems, type Item, latencyName } from "./items.ts";
 import type { MirrorAnswer, MirrorPosition } from "./mirror-source.ts";
 
@@ -21,14 +21,14 @@ export class Mirror implements CatalogView {
   #networkVersion: number;
   #changedAt: Millis;
   readonly #journal: ChangeJournal<ClusterId>;
-  readonly #clusters: ClusterStore;
+  readonly #clusters: HeldClusters;
   readonly #hubs = new Map<HubId, { readonly view: HubView; readonly since: Millis }>();
   readonly #coordinators = new Map<HubId, HubId>();
   readonly #links = new Map<HubId, { readonly origin: HubId; readonly record: LinksRecord }>();
   readonly #latencies = new Map<string, { readonly origin: HubId; readonly record: LatencyRecord }>();
 
   /** Creates a mirror from a snapshot or its first part. Throws `DecodeError` on malformed input. */
-  constructor(answer: MirrorAnswer, clusters: ClusterStore = new HeldClusters()) {
+  constructor(answer: MirrorAnswer, clusters: HeldClusters = new HeldClusters()) {
     this.#clusters = clusters;
     this.hubId = answer.hub_id;
     this.#cover(answer.only);
@@ -124,6 +124,10 @@ export class Mirror implements CatalogView {
 
   clustersOffering(service: string): Iterable<ClusterView> {
     return this.#clusters.offering(service);
+  }
+
+  get forRouting(): ClusterSource {
+    return this.#clusters.stored;
   }
 
   links(): Iterable<{ readonly origin: HubId; readonly record: LinksRecord }> {

@@ -1,11 +1,14 @@
 /** Public API of the registry. */
 
 export { LoadPacer } from "./health/load-pacer.ts";
+export { CATALOG_BYTES } from "./limits.ts";
 export { type DeclaredSet, definitionOf } from "./owned/declared-clusters.ts";
+export { footprintOf } from "./owned/footprint.ts";
 export { newsOf } from "./owned/heartbeat-news.ts";
 export type { Readiness } from "./owned/owned-cluster.ts";
-export type { ClusterRegistration } from "./owned/registration.ts";
+export { type ClusterRegistration, recordOf } from "./owned/registration.ts";
 export { readStored } from "./records/own-log.ts";
+export { sharedCluster } from "./records/shared-rumors.ts";
 export { Registry } from "./registry.ts";
 export { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "./requests/agent-sessions.ts";
 export { clusterAnswer, type RegistryAnswers } from "./requests/answers.ts";

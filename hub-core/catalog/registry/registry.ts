@@ -190,6 +190,7 @@ export class Registry {
   }
 
   get catalog(): CatalogView & {
+    readonly offerCount: number;
     readonly contested: ReadonlySet<ClusterId>;
     readonly changes: Readonly<Catalog["changes"]>;
   } {
@@ -198,7 +199,7 @@ export class Registry {
 
   /** Returns the view of the store for gossip in `group`. */
   storeFor(group: GroupId | null): RumorStore {
-    return storeFor(group, this.#o.self, this.#store, this.#catalog);
+    return storeFor(group, this.#o.self, this.#store, this.#catalog, this.#o.config.hasLeanHubs);
   }
 
   isSource(peer: HubId, origin: HubId, group: GroupId): boolean {

@@ -49,6 +49,11 @@ export class DecisionLog {
     this.#history.mark();
   }
 
+  /** Call after the catalog has changed. */
+  review(): void {
+    this.#history.review();
+  }
+
   add(decisions: readonly MadeDecision[]): void {
     for (const decision of decisions) {
       this.#made.set(decision.question.decisionId, decision);

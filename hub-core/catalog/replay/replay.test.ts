@@ -10,7 +10,7 @@ const PARIS = { latitude: 48.85, longitude: 2.35 };
 
 function world() {
   const hub = hubView({ hubId: "h0", at: PARIS });
-  const catalog = new MemoryCatalog().putHub(hub);
+  const catalog = new MemoryCatalog(4_096).putHub(hub);
   const log = new DecisionLog(new MirrorSource("h0", catalog));
   const router = routerOver(catalog, hub);
   let made = 0;
@@ -65,4 +65,16 @@ test("ROUTE-55: retained decisions and catalog history are bounded", () => {
   for (let i = 0; i < 4_096; i++) decide();
   expect(log.size).toBe(4_096);
   expect(log.replay(first)).toMatchObject({ problem: { status: 404, code: "decision_unknown" } });
+});
+
+test("ROUTE-55: a hub that decides nothing more drops its history when the catalog has moved on", () => {
+  const { catalog, log, decide, replay } = world();
+  const metadata = { text: "x".repeat(2_000) };
+  const [id, answer] = decide();
+  for (let i = 0; i < 1_500; i++) {
+    catalog.putCluster(clusterView(`c${i}`, { record: { metadata } })).removeCluster(`c${i - 1_000}`);
+    log.review();
+    if (i === 600) expect(replay(id)).toBe(answer);
+  }
+  expect(log.get(id)).toMatchObject({ value: { replayable: false } });
 });

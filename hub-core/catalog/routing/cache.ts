@@ -58,6 +58,10 @@ export class BoundedCache<V, K = string> {
       this.#drop(this.#oldest.key);
   }
 
+  *values(): Iterable<V> {
+    for (const { value } of this.#entries.values()) yield value;
+  }
+
   clear(): void {
     this.#entries.clear();
     this.#oldest = null;

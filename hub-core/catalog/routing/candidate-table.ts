@@ -4,7 +4,7 @@
  */
 
 import { healthyPart } from "../../base/checks/endpoints.ts";
-import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
+import type { ClusterSource, ClusterView } from "../../base/machine/catalog-view.ts";
 import { isTunnelled } from "../../base/network/endpoint-address.ts";
 import { hash32 } from "../../base/random.ts";
 import type { ClusterId, Coordinates, Millis } from "../../base/types.ts";
@@ -20,26 +20,21 @@ export interface Candidate {
   readonly offered: OfferedService;
 }
 
-/** Attributes on which a route request can filter. Clusters that run the same release usually share them. */
-export interface Traits {
-  readonly version: string | null;
-  readonly tags: readonly string[];
-  readonly namespace: string;
-  readonly jurisdiction: string | null;
-  readonly region: string;
-  readonly isTunnelled: boolean;
-}
-
 export interface CandidateTable {
   readonly service: string;
   readonly size: number;
   readonly candidates: Candidate[];
-  readonly rowOf: ReadonlyMap<ClusterId, number>;
   readonly idHash: Uint32Array;
   /** Distinct locations. Clusters in the same grid cell share one entry. */
   readonly locations: readonly Coordinates[];
   readonly locationOf: Int32Array;
-  readonly traits: readonly Traits[];
+  /**
+   * One candidate for each combination of traits, which are the attributes on which a request can filter (`traitsKey`).
+   * Clusters that run the same release usually share them.
+   */
+  readonly traits: Candidate[];
+  /** Per entry of `traits`: 1 behind a tunnel. Reading that from the record would decode its endpoints. */
+  readonly tunnelled: Uint8Array;
   readonly traitsOf: Int32Array;
   /**
    * Per row: 0 if the cluster's state is usable, otherwise 1 + the index of the rule that removes it. Ignores
@@ -64,9 +59,6 @@ export interface CandidateTable {
   readonly keeps: Float64Array;
   /** Rows of clusters that spill clients because they are nearly full, ramping up or unavailable. */
   readonly strained: Set<number>;
-  /** Start and end of the cluster's ramp-up; 0 if there is none. */
-  readonly rampFrom: Float64Array;
-  readonly rampUntil: Float64Array;
 }
 
 /**
@@ -85,7 +77,7 @@ const UNLIMITED = 2 ** 30;
 const LEAST_FREE = 0.25;
 
 /** Builds the table of the clusters that offer `service`. Returns null if there are none. */
-export function buildCandidateTable(view: CatalogView, service: string): CandidateTable | null {
+export function buildCandidateTable(view: ClusterSource, service: string): CandidateTable | null {
   const candidates: Candidate[] = [];
   for (const cluster of view.clustersOffering(service)) {
     const candidate = candidateOf(cluster, service);
@@ -99,7 +91,6 @@ export function buildCandidateTable(view: CatalogView, service: string): Candida
     service,
     size,
     candidates,
-    rowOf: new Map(candidates.map(({ cluster }, row) => [cluster.record.clusterId, row])),
     idHash: Uint32Array.from(candidates, ({ cluster }) => hash32(cluster.record.clusterId)),
     ...groupByLocation(candidates),
     ...groupByTraits(candidates),
@@ -116,8 +107,6 @@ export function buildCandidateTable(view: CatalogView, service: string): Candida
     room: new Float64Array(size),
     keeps: new Float64Array(size),
     strained: new Set(),
-    rampFrom: new Float64Array(size),
-    rampUntil: new Float64Array(size),
   };
   for (let row = 0; row < size; row++) writeRow(table, row, candidates[row] as Candidate);
   return table;
@@ -130,6 +119,17 @@ export function buildCandidateTable(view: CatalogView, service: string): Candida
 export function candidateOf(cluster: ClusterView, service: string): Candidate | null {
   const offered = cluster.record.services.find(({ name }) => name === service);
   return offered ? { cluster, offered } : null;
+}
+
+/** Searches the sorted rows, because a `Map` would add a fifth to the table's memory. */
+export function rowOf({ candidates }: CandidateTable, id: ClusterId): number | undefined {
+  let [low, high] = [0, candidates.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((candidates[middle] as Candidate).cluster.record.clusterId < id) low = middle + 1;
+    else high = middle;
+  }
+  return candidates[low]?.cluster.record.clusterId === id ? low : undefined;
 }
 
 /** True if `b` can overwrite the row of `a` without rebuilding the table. */
@@ -158,6 +158,7 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   // If no demand was published, assume that it equals the load.
   const demand = offered.demand || effectiveLoad(cluster, offered);
   table.candidates[row] = candidate;
+  table.traits[table.traitsOf[row] as number] = candidate;
   table.stateRule[row] = stateRule(candidate);
   for (const strategy of STRATEGIES) table.fixed[strategy][row] = sum(weigh(terms, STRATEGY_WEIGHTS[strategy]));
   table.share[row] = share;
@@ -169,8 +170,6 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   const isUnlimited = offered.capacity === null && demand === 0;
   table.room[row] = isUnlimited ? UNLIMITED : inFlight(Math.max(0, capacity * OVERFLOW_UP_TO - declared * demand));
   table.keeps[row] = partKept(demand);
-  table.rampFrom[row] = record.rampUntil ? record.stateSince : 0;
-  table.rampUntil[row] = record.rampUntil ?? 0;
   if (serves && table.keeps[row] === 1 && record.rampUntil === null) table.strained.delete(row);
   else table.strained.add(row);
 }
@@ -195,8 +194,6 @@ export function copyTable(table: CandidateTable): CandidateTable {
     room: table.room.slice(),
     keeps: table.keeps.slice(),
     strained: new Set(table.strained),
-    rampFrom: table.rampFrom.slice(),
-    rampUntil: table.rampUntil.slice(),
   };
 }
 
@@ -224,16 +221,17 @@ function groupByLocation(candidates: readonly Candidate[]): Pick<CandidateTable,
   return { locations, locationOf };
 }
 
-function groupByTraits(candidates: readonly Candidate[]): Pick<CandidateTable, "traits" | "traitsOf"> {
-  const traits: Traits[] = [];
+function groupByTraits(candidates: readonly Candidate[]): Pick<CandidateTable, "traits" | "tunnelled" | "traitsOf"> {
+  const traits: Candidate[] = [];
+  const tunnelled: number[] = [];
   const indexOf = new Map<string, number>();
-  const traitsOf = Int32Array.from(candidates, (candidate) => {
-    const { namespace, jurisdiction, region } = candidate.cluster.record;
-    const { version, tags } = candidate.offered;
-    const own = { version, tags, namespace, jurisdiction, region, isTunnelled: isTunnelled(candidate.cluster.record) };
-    return interned(indexOf, traitsKey(candidate), () => traits.push(own) - 1);
-  });
-  return { traits, traitsOf };
+  const traitsOf = Int32Array.from(candidates, (candidate) =>
+    interned(indexOf, traitsKey(candidate), () => {
+      tunnelled.push(Number(isTunnelled(candidate.cluster.record)));
+      return traits.push(candidate) - 1;
+    }),
+  );
+  return { traits, tunnelled: Uint8Array.from(tunnelled), traitsOf };
 }
 
 function traitsKey({ cluster: { record }, offered }: Candidate): string {

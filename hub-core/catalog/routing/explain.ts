@@ -3,7 +3,7 @@
  * as `decide`.
  */
 import { isoTime } from "../../base/time/iso-time.ts";
-import { type CandidateTable, termsAt } from "./candidate-table.ts";
+import { type CandidateTable, rowOf, termsAt } from "./candidate-table.ts";
 import type { Evidence, EvidenceKind } from "./evidence.ts";
 import { type LatencyColumn, slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
@@ -85,9 +85,9 @@ function explained({ table, verdicts, latency, strategy }: DecisionInputs, row: 
   };
 }
 
-function explainedEvidence(evidence: Evidence, { candidates, rowOf }: CandidateTable): ExplainedEvidence {
+function explainedEvidence(evidence: Evidence, table: CandidateTable): ExplainedEvidence {
   const { kind, source, to, rttMs, observedAt } = evidence;
   // A check's time is part of the cluster's record, which is renewed more often than the column.
-  const checked = kind === "check" ? candidates[rowOf.get(to) as number]?.cluster.record.updatedAt : undefined;
+  const checked = kind === "check" ? table.candidates[rowOf(table, to) as number]?.cluster.record.updatedAt : undefined;
   return { kind, source, to, rtt_ms: rttMs, observed_at: isoTime(checked ?? observedAt) };
 }

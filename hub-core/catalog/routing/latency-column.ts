@@ -6,7 +6,7 @@
 import type { Coordinates, DurationMs } from "../../base/types.ts";
 import { cellKey, cellOf } from "../view/great-circle.ts";
 import { mapMs } from "./cable-distance.ts";
-import type { Candidate, CandidateTable } from "./candidate-table.ts";
+import { type Candidate, type CandidateTable, rowOf } from "./candidate-table.ts";
 import {
   CLEARLY_MS,
   EVIDENCE_KINDS,
@@ -95,7 +95,7 @@ function evidenceByRow(
   const best = new Map<number, Reported>();
   const offer = (evidence: Reported): void => {
     const { kind, to, rttMs } = evidence;
-    const row = table.rowOf.get(to);
+    const row = rowOf(table, to);
     if (row === undefined || !isPossible(table, row, evidence)) return;
     if ((kind === "response" || kind === "check") && !undercuts(rttMs, estimateOf(row))) return;
     const known = best.get(row);
@@ -205,7 +205,7 @@ function accessDelayMs(table: CandidateTable, excesses: readonly Excess[]): Dura
 /** Without its access delay, a cluster that the caller has not measured would always look nearer. */
 function accessOf(table: CandidateTable, { at, paths }: OwnPaths): Evidence | null {
   const excesses = paths.flatMap(({ to, kind, rttMs }) => {
-    const row = table.rowOf.get(to);
+    const row = rowOf(table, to);
     return row === undefined || kind !== "connection" ? [] : excessOf(table, row, at, rttMs);
   });
   const rttMs = Math.round(10 * accessDelayMs(table, excesses)) / 10;

@@ -14,7 +14,7 @@ import {
   unreachable,
 } from "../../base/types.ts";
 import type { ActiveAnswer } from "./active.ts";
-import type { CandidateTable } from "./candidate-table.ts";
+import { type CandidateTable, rowOf } from "./candidate-table.ts";
 import { orOtherSide } from "./choices.ts";
 import { asOf } from "./data-age.ts";
 import { type Decision, decide } from "./decide.ts";
@@ -136,7 +136,7 @@ export function routeLevels(
 /** Returns the expected round trip to a cluster of the question's service, whether or not it is eligible. */
 export function expectedMs(router: Router, question: RouteQuestion, to: ClusterId, now: Millis): DurationMs {
   const basis = router.basis(question, now);
-  const row = basis?.table.rowOf.get(to);
+  const row = basis ? rowOf(basis.table, to) : undefined;
   invariant(basis !== null && row !== undefined, "the cluster offers the service");
   return basis.latency.expected[slotAt(basis.table, basis.latency, row)] as number;
 }
@@ -156,6 +156,11 @@ export class Router {
   /** Cache statistics. The cache holds at most `maxGraphCacheSize` entries. */
   get cached(): RoutingTables["cached"] {
     return this.#tables.cached;
+  }
+
+  /** Call after the catalog has changed, even if no route is asked for. */
+  review(): void {
+    this.#tables.review();
   }
 
   /** Frees the tables, with the clusters that they hold. */

@@ -30,6 +30,7 @@ const MAX_LOCATIONS = 4_096;
 /** Bounds of the cached explanations. Each keeps its table alive, and an edge keeps its JSON text. */
 const MAX_EXPLANATIONS = 256;
 const MAX_EXPLAINED_ROWS = 4_096;
+const REVIEW_EVERY_VERSIONS = 1_024;
 
 /** The inputs of a decision, with the ranking derived from them. */
 export interface Basis extends DecisionInputs {
@@ -68,6 +69,7 @@ export class RoutingTables {
   #latest: Latest | null = null;
   #model: LatencyModel | null = null;
   #modelVersion = -1;
+  #reviewed = 0;
   #revisions = 0;
   #rankings = 0;
   #graph: HubGraph | null = null;
@@ -87,6 +89,15 @@ export class RoutingTables {
 
   clear(): void {
     this.#cache.clear();
+    this.#latest = null;
+  }
+
+  /** Keeps the tables that nobody asks for from holding the records of long replaced clusters. */
+  review(): void {
+    const { version } = this.#view;
+    if (Math.abs(version - this.#reviewed) < REVIEW_EVERY_VERSIONS) return;
+    for (const cached of this.#cache.values()) if (cached.kind === "table") cached.table.releaseBefore(this.#reviewed);
+    this.#reviewed = version;
     this.#latest = null;
   }
 

@@ -6,7 +6,7 @@
 import { standingOf } from "../../base/checks/endpoints.ts";
 import { versionMatcher } from "../../base/input/version-range.ts";
 import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../base/types.ts";
-import type { Candidate, CandidateTable, Traits } from "./candidate-table.ts";
+import { type Candidate, type CandidateTable, rowOf } from "./candidate-table.ts";
 import type { RouteQuestion } from "./question.ts";
 import { effectiveLoad } from "./score.ts";
 import { isOn } from "./splits.ts";
@@ -58,7 +58,7 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
   const next = boundaries.findIndex((at) => at > now);
   const last = next < 0 ? boundaries.length - 1 : next - 1;
   const untouched = windowed.length === 0 && constraints.exclude.length === 0 && constraints.active === undefined;
-  const byTraits = Uint8Array.from(traits, traitsRule(constraints));
+  const byTraits = Uint8Array.from(traits, traitsRule(constraints, table));
   const byState = untouched ? table.stateRule : statesWith(table.stateRule.slice(), table, constraints, now);
   const isOpen = (rule: Verdict, row: number): boolean =>
     rule === ELIGIBLE && byTraits[table.traitsOf[row] as number] === ELIGIBLE;
@@ -124,20 +124,23 @@ function isFull(cluster: Candidate["cluster"], offered: Candidate["offered"]): b
   return offered.capacity === 0 || effectiveLoad(cluster, offered) >= 1;
 }
 
-function traitsRule(constraints: Constraints): (traits: Traits) => Verdict {
+function traitsRule(
+  constraints: Constraints,
+  { tunnelled }: CandidateTable,
+): (traits: Candidate, index: number) => Verdict {
   const { version } = constraints;
   const matches = version === null ? () => true : (versionMatcher(version) ?? (() => false));
   const namespace = constraints.namespace ?? DEFAULT_NAMESPACE;
-  return (traits) => {
-    if (!matches(traits.version)) return verdict("version");
-    if (constraints.tags.some((tag) => !traits.tags.includes(tag))) return verdict("tags");
-    if (traits.namespace !== namespace) return verdict("namespace");
+  return ({ cluster: { record }, offered }, index) => {
+    if (!matches(offered.version)) return verdict("version");
+    if (constraints.tags.some((tag) => !offered.tags.includes(tag))) return verdict("tags");
+    if (record.namespace !== namespace) return verdict("namespace");
     // Fail closed: a cluster that declares no jurisdiction matches none.
-    const elsewhere = constraints.jurisdiction !== null && traits.jurisdiction !== constraints.jurisdiction;
+    const elsewhere = constraints.jurisdiction !== null && record.jurisdiction !== constraints.jurisdiction;
     if (elsewhere) return verdict("jurisdiction");
-    if (constraints.region && traits.region.toLowerCase() !== constraints.region) return EXCLUDED;
-    if (traits.isTunnelled && !constraints.tunnels) return verdict("tunnel");
-    return constraints.side && !isOn(constraints.side, traits) ? verdict("split") : ELIGIBLE;
+    if (constraints.region && record.region.toLowerCase() !== constraints.region) return EXCLUDED;
+    if (tunnelled[index] && !constraints.tunnels) return verdict("tunnel");
+    return constraints.side && !isOn(constraints.side, offered) ? verdict("split") : ELIGIBLE;
   };
 }
 
@@ -162,13 +165,13 @@ function statesWith(
   }
   if (active !== undefined) {
     // Only the hubs may move clients, so the active cluster keeps them while it drains or is full.
-    const row = active === null ? undefined : table.rowOf.get(active);
+    const row = active === null ? undefined : rowOf(table, active);
     const isFailing = row !== undefined && states[row] === HEALTH;
     states.fill(STANDBY);
     if (row !== undefined) states[row] = isFailing ? HEALTH : ELIGIBLE;
   }
   for (const id of exclude) {
-    const row = table.rowOf.get(id);
+    const row = rowOf(table, id);
     if (row !== undefined && states[row] === ELIGIBLE) states[row] = EXCLUDED;
   }
   return states;

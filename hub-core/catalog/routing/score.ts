@@ -7,7 +7,7 @@
 import { LAST_TIER } from "../../base/input/ranking-metadata.ts";
 import { plainNumber } from "../../base/json/exact-json.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
-import type { OfferedService } from "../../base/wire/catalog.ts";
+import { metadataWith, type OfferedService } from "../../base/wire/catalog.ts";
 import type { Strategy } from "./question.ts";
 
 const STEPS_PER_MS = 64;
@@ -129,7 +129,8 @@ export function fixedTerms(cluster: ClusterView, offered: OfferedService): Fixed
   };
 }
 
-function declared({ record: { metadata } }: ClusterView, name: "cost_ms" | "policy_ms" | "priority"): number {
+function declared({ record }: ClusterView, name: "cost_ms" | "policy_ms" | "priority"): number {
+  const metadata = metadataWith(record, '"routing"');
   if (metadata === null || typeof metadata !== "object" || Array.isArray(metadata)) return 0;
   const routing = (metadata as Readonly<Record<string, unknown>>).routing;
   if (routing === null || typeof routing !== "object") return 0;

@@ -4,6 +4,7 @@ import { Metrics } from "../../base/telemetry/metrics.ts";
 import type { Explanation } from "./explain.ts";
 import type { RouteQuestion } from "./question.ts";
 import { Router } from "./router.ts";
+import { RoutingTables } from "./routing-tables.ts";
 import { type ClusterSpec, clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
 import { plainQuestion } from "./testing/question.ts";
 
@@ -161,4 +162,19 @@ describe("following the catalog", () => {
     expect(late.candidates).toEqual(early);
     expect(JSON.parse(JSON.stringify(late))).toEqual({ candidates: early, rules: read.rules });
   });
+});
+
+test("a table that is not used during many changes releases its clusters, and a used one stays", () => {
+  const catalog = catalogOf();
+  const tables = new RoutingTables(catalog, 100, new Metrics());
+  // Without a journal that reaches back, both would be built again anyway.
+  catalog.changedSince = () => [];
+  const [used, idle] = ["api", "other"].map((service) => tables.table(service).current());
+  for (let i = 0; i < 2_100; i++) {
+    catalog.putCluster(clusterView("third", { service: { name: "third" } }));
+    tables.review();
+    expect(tables.table("api").current()).toBe(used);
+  }
+  expect(tables.table("other").current() === idle).toBe(false);
+  expect(tables.table("other").current()?.size).toBe(CLUSTERS);
 });

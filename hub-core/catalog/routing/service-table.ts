@@ -1,5 +1,5 @@
 /** Keeps one service's candidate table in sync with the catalog by rewriting only the changed rows. */
-import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
+import type { CatalogView, ClusterSource, ClusterView } from "../../base/machine/catalog-view.ts";
 import type { Counters } from "../../base/telemetry/metrics.ts";
 import {
   buildCandidateTable,
@@ -7,6 +7,7 @@ import {
   type CandidateTable,
   candidateOf,
   copyTable,
+  rowOf,
   sameShape,
   writeRow,
 } from "./candidate-table.ts";
@@ -14,6 +15,7 @@ import type { Location } from "./latency-model.ts";
 
 export class ServiceTable {
   readonly #view: CatalogView;
+  readonly #clusters: ClusterSource;
   readonly #service: string;
   readonly #metrics: Counters;
   readonly #nextRevision: () => number;
@@ -27,6 +29,7 @@ export class ServiceTable {
   constructor(view: CatalogView, service: string, metrics: Counters, nextRevision: () => number) {
     this.#nextRevision = nextRevision;
     this.#view = view;
+    this.#clusters = view.forRouting ?? view;
     this.#service = service;
     this.#metrics = metrics;
   }
@@ -40,6 +43,11 @@ export class ServiceTable {
     else if (changed.size > 0) this.#write(changed);
     this.#version = version;
     return this.#table;
+  }
+
+  /** Frees the table if it was last used before that catalog version. The next use builds it again. */
+  releaseBefore(version: number): void {
+    if (this.#version < version) this.#table = null;
   }
 
   /** Changes whenever a row changes. Unique across all tables of a router. */
@@ -73,8 +81,8 @@ export class ServiceTable {
     if (!ids) return null;
     const changed = new Map<number, Candidate>();
     for (const id of ids) {
-      const row = table.rowOf.get(id);
-      const cluster = this.#view.cluster(id);
+      const row = rowOf(table, id);
+      const cluster = this.#clusters.cluster(id);
       const candidate = cluster ? candidateOf(cluster, this.#service) : null;
       if (row === undefined && candidate === null) continue;
       if (row === undefined || candidate === null) return null;
@@ -100,7 +108,7 @@ export class ServiceTable {
   }
 
   #rebuild(): void {
-    this.#table = buildCandidateTable(this.#view, this.#service);
+    this.#table = buildCandidateTable(this.#clusters, this.#service);
     this.#locations = null;
     this.#lent = false;
     this.#metrics.count("routing_rebuilds_total", 1, { of: "table" });

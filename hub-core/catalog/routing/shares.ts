@@ -130,7 +130,10 @@ export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean)
     marginMs: Math.max(tieCutoff(best.score, strategy), highest) - best.score,
     lost,
     strained,
-    rampsUntil: strained.reduce((last, row) => Math.max(last, table.rampUntil[row] as number), 0),
+    rampsUntil: strained.reduce(
+      (last, row) => Math.max(last, (table.candidates[row] as Candidate).cluster.record.rampUntil ?? 0),
+      0,
+    ),
     shares: null,
   };
 }
@@ -279,10 +282,10 @@ function poolOf(table: CandidateTable, weights: Float64Array, rows: Level, at: M
   return { rows, weights: rows.map((row) => (weights[row] as number) * rampAt(table, row, at)), asHomes: null };
 }
 
-function rampAt({ rampFrom, rampUntil }: CandidateTable, row: number, at: Millis): number {
-  if (at >= (rampUntil[row] as number)) return 1;
-  const from = rampFrom[row] as number;
-  return Math.max(LEAST_RAMP, (at - from) / Math.max(1, (rampUntil[row] as number) - from));
+function rampAt({ candidates }: CandidateTable, row: number, at: Millis): number {
+  const { rampUntil, stateSince: from } = (candidates[row] as Candidate).cluster.record;
+  if (rampUntil === null || at >= rampUntil) return 1;
+  return Math.max(LEAST_RAMP, (at - from) / Math.max(1, rampUntil - from));
 }
 
 /** Returns the scores that the unavailable and excluded clusters had. */

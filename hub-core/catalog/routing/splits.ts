@@ -7,7 +7,7 @@ import { versionRange } from "../../base/input/version-range.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { hash32 } from "../../base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
-import type { Traits } from "./candidate-table.ts";
+import type { OfferedService } from "../../base/wire/catalog.ts";
 import type { RouteQuestion } from "./question.ts";
 
 /**
@@ -70,7 +70,7 @@ export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestio
 }
 
 /** True if a cluster's version and tags match the part of the traffic split that the client was assigned to. */
-export function isOn({ arms, arm }: Side, traits: Pick<Traits, "version" | "tags">): boolean {
+export function isOn({ arms, arm }: Side, traits: Pick<OfferedService, "version" | "tags">): boolean {
   const found = arms.findIndex(({ version, tags }) => {
     if (version !== null && !hasVersion(version, traits.version)) return false;
     return tags.every((tag) => traits.tags.includes(tag));

@@ -57,8 +57,9 @@ function endpointUrl(
   if (endpoints.length < 2) return endpoints[0]?.url ?? null;
   let chosen: string | null = null;
   let least = Infinity;
+  const salt = hash32(key);
   for (const { url, weight } of endpoints) {
-    const draw = -Math.log((hash32(url, hash32(key)) + 0.5) / 0x1_0000_0000) / Math.max(weight, 1e-12);
+    const draw = -Math.log((hash32(url, salt) + 0.5) / 0x1_0000_0000) / Math.max(weight, 1e-12);
     if (draw >= least) continue;
     least = draw;
     chosen = url;

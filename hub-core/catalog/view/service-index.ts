@@ -8,6 +8,12 @@ import { IdLists } from "./id-lists.ts";
 
 export class ServiceIndex {
   readonly #offering = new IdLists();
+  #offers = 0;
+
+  /** The sum of the services of all clusters. */
+  get offers(): number {
+    return this.#offers;
+  }
 
   get size(): number {
     return this.#offering.size;
@@ -23,6 +29,7 @@ export class ServiceIndex {
 
   replace(clusterId: ClusterId, before: ClusterRecord | undefined, after: ClusterRecord | undefined): void {
     if (before && after && sameNames(before, after)) return;
+    this.#offers += (after?.services.length ?? 0) - (before?.services.length ?? 0);
     for (const name of namesOf(before)) this.#offering.remove(name, clusterId);
     for (const name of namesOf(after)) this.#offering.add(name, clusterId);
   }

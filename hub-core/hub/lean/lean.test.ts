@@ -5,6 +5,7 @@ import { type ClusterRecord, isDetailKey, recordKeys } from "../../base/wire/cat
 import { DecodeError } from "../../base/wire/codec.ts";
 import { decodeFrame } from "../../base/wire/frame.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { sharedCluster } from "../../catalog/registry/index.ts";
 import { COMPACT_EVERY_MS } from "../../catalog/registry/limits.ts";
 import type { Catalog } from "../../catalog/registry/merged/catalog.ts";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
@@ -624,4 +625,28 @@ test("LEAN-5: a window finds the spare capacity of services whose clusters do no
   world.run(3_000);
   const window = { kind: "cluster-maintenance", clusterId: "near", startsAt: 0, endsAt: world.now + 1e6 } as const;
   expect(api.ask("w4", window)).toMatchObject({ value: { state: "maintenance" } });
+});
+
+test("REG-10: the full hubs of a large region share one record, which stays shared when another hub becomes lean", () => {
+  const { world, hub, register } = planet();
+  register("east", "shared", { metadata: { team: "blue" } });
+  world.run(2_000);
+  const record = hub("west").registry.catalog.cluster("shared")?.record;
+  expect(record?.metadata).toEqual({ team: "blue" });
+  expect(hub("w1").registry.catalog.cluster("shared")?.record).toBe(record);
+  hub("w2").registry.outlines.setLean(true, world.now);
+  expect(sharedCluster("east", "shared")).toBe(record);
+});
+
+test("REG-47: an assignment reaches a regional hub to which the sender has no link", () => {
+  const regional = (n: number): WorldHub => ({ id: `r${n}`, region: `r${n}`, tier: "regional", parent: "g" });
+  const world = new HubWorld([...EAST, ...Array.from({ length: 9 }, (_, n) => regional(n))]);
+  world.run(6_000);
+  const sender = world.hubs.get("r0") as Hub;
+  const to = [...world.hubs.keys()].find((id) => id !== "r0" && !sender.links.connected(id)) as string;
+  const message = { kind: "assigned", assignment: 1, from: "r0", to, hops: 0, taken: [], refused: [] } as const;
+  const received = vi.spyOn((world.hubs.get(to) as Hub).registry, "receive");
+  vi.spyOn(sender.claims, "review").mockImplementationOnce((ctx) => sender.registry.receive("r0", message, ctx));
+  world.run(2_000);
+  expect(received.mock.calls.map(([, { kind }]) => kind)).toEqual(["assigned"]);
 });

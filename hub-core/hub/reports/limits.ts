@@ -42,7 +42,8 @@ export function limitsOf(hub: LimitsParts, now: Millis): Record<string, Usage> {
 }
 
 export function memoryOf(hub: Pick<Hub, "agreement" | "eventual" | "registry">): MemoryEstimate {
-  return estimateMemory({ ...hub.registry.status().limits, ...hub.eventual.limits(), ...agreedOf(hub) });
+  const offers = { used: hub.registry.catalog.offerCount };
+  return estimateMemory({ offers, ...hub.registry.status().limits, ...hub.eventual.limits(), ...agreedOf(hub) });
 }
 
 export function childrenOf(hub: Pick<Hub, "groups" | "self">): HubId[] {

@@ -3,7 +3,13 @@
  * the endpoints, tags and metadata, which can be a hundred times as large.
  */
 import { hashBytes } from "../../base/wire/bytes.ts";
-import { type Rumor, type RumorStore, recordKeys, rumor as rumorCodec } from "../../base/wire/catalog.ts";
+import {
+  packedCluster,
+  type Rumor,
+  type RumorStore,
+  recordKeys,
+  rumor as rumorCodec,
+} from "../../base/wire/catalog.ts";
 import { encode } from "../../base/wire/codec.ts";
 import type { LoadUpdate } from "../../base/wire/gossip-messages.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
@@ -23,7 +29,7 @@ export function fromLoadUpdate(update: LoadUpdate, store: Pick<RumorStore, "newe
   const stored = store.newest(update.origin, recordKeys.cluster(update.clusterId));
   if (stored?.body.kind !== "cluster") return null;
   const services = stored.body.services.map((service, i) => ({ ...service, ...update.services[i] }));
-  const body = { ...stored.body, ...update.measured, services };
+  const body = packedCluster.pack(stored.body, { ...update.measured, services });
   const rumor: Rumor = { ...stored, seq: update.seq, priority: "bulk", body };
   return checksumOf(rumor) === update.checksum ? rumor : null;
 }

@@ -104,6 +104,11 @@ export class RecentRumors {
 
   settle(entry: RecentRumor): void {
     if (this.#unsettled.delete(entry) && entry.priority === "bulk") this.#unsettledBulk -= 1;
+    // The store recognizes a late duplicate. Thousands of these entries in each hub would crowd a region's isolate.
+    if (entry.isDetail && this.#byKey.get(entry.key) === entry) {
+      this.#byKey.delete(entry.key);
+      this.#evictable = [];
+    }
   }
 
   #expire(now: Millis): void {

@@ -94,6 +94,8 @@ async function compile(entry: string, { external = [], plugins = [], ...options 
     conditions: ["workerd", "worker", "browser"],
     external: ["cloudflare:*", "node:*", ...external],
     loader: { ".sql": "text" },
+    // An isolate keeps its script as one string, whose size a single comment beyond Latin-1 would double.
+    ...(entry === WORKER_ENTRY && options.minify === undefined && { minifyWhitespace: true, lineLimit: 120 }),
     logLevel: "silent",
     ...(entry === NODE_SITE_ENTRY && FOR_NODE),
   }).catch((error: Error) => {
@@ -102,7 +104,10 @@ async function compile(entry: string, { external = [], plugins = [], ...options 
   const output = result.outputFiles[0];
   if (!output) throw new Error(`${entry} bundled to nothing`);
   const inputs = Object.keys(result.metafile.inputs).map((path) => resolve(ROOT, path));
-  return { code: output.contents, sources: [...inputs, import.meta.filename, join(ROOT, "package.json")] };
+  return {
+    code: output.contents,
+    sources: [...inputs, import.meta.filename, join(ROOT, "package.json")],
+  };
 }
 
 function hashOf(data: string | Uint8Array): string {

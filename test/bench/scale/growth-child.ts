@@ -1,7 +1,6 @@
 /** Measures a few hubs of one region and an edge beside a planet of the given size, and prints the rows as JSON. */
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { Mirror } from "../../../hub-core/catalog/mirror/index.ts";
-import { PackedClusters } from "../../../hub-core/catalog/mirror/packed-clusters.ts";
 import type { Hub } from "../../../hub-core/hub/index.ts";
 import { cellsOf, ROLES, roleOf, type Work } from "./meter.ts";
 import type { Size } from "./population.ts";
@@ -22,7 +21,7 @@ const inMiB = (bytes: number): string => (bytes / 2 ** 20).toFixed(1);
 /** Follows the regional hub with one call a second, while the loads change. Returns the edge's row. */
 function follow(region: Region): string[] {
   const { mirror: source } = region.running[1] as Hub;
-  const held = [new Mirror(source.since({ standing: null, protocolVersion: NEWEST_VERSION }), new PackedClusters())];
+  const held = [new Mirror(source.since({ standing: null, protocolVersion: NEWEST_VERSION }))];
   const work: Work = { frames: 1, bytes: 0, ms: 0 };
   region.meter.reset();
   for (let second = 0; second < SECONDS; second++) {

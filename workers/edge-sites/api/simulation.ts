@@ -3,6 +3,7 @@ import { largestCitiesOf } from "../../../hub-core/base/config/index.ts";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import { type Coordinates, type DurationMs, invariant, type RegionId } from "../../../hub-core/base/types.ts";
 import { Follower, type Mirror } from "../../../hub-core/catalog/mirror/index.ts";
+import { sharedCluster } from "../../../hub-core/catalog/registry/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { isListed } from "../../../hub-core/sites/namespace-filter.ts";
 import { countryOf } from "../../../hub-core/sites/traffic/figures.ts";
@@ -103,7 +104,7 @@ function onCopy<T>(
 
 /** The isolate's own mirror would change during the simulation. */
 async function copyOf(c: HubContext): Promise<Reply<AnswerTo<"mirror"> & { readonly catalog: Mirror }>> {
-  const follower = new Follower();
+  const follower = new Follower(sharedCluster);
   for (let calls = 0; calls < MOST_CALLS; calls++) {
     const reply = await askBroadest(c, { kind: "mirror", ...follower.request, forSimulation: true });
     if (!reply.ok) return reply;

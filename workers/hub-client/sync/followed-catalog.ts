@@ -10,6 +10,7 @@ import {
   type MirrorAnswer,
   type MirrorRequest,
 } from "../../../hub-core/catalog/mirror/index.ts";
+import { sharedCluster } from "../../../hub-core/catalog/registry/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { isolateLog } from "../../base/telemetry/index.ts";
 
@@ -31,7 +32,7 @@ export interface CatalogObserver {
 }
 
 export class FollowedCatalog {
-  readonly #follower = new Follower();
+  readonly #follower = new Follower(sharedCluster);
   /** Counts the steps of loading snapshots. An answer to a request from before such a step is of no use. */
   #step = 0;
   /** The services that callers have needed. Null once one of them has needed the whole catalog. */

@@ -41,6 +41,7 @@ export class HeldCatalog {
   noteSync(heardAt: Millis, splits: Splits): void {
     const { mirror, synced, hasConsul } = this.#catalog;
     const known = this.#held?.mirror === mirror ? this.#held.router : null;
+    known?.review();
     this.#held = mirror && { mirror, router: known ?? this.#routerOver(mirror), heardAt, synced, hasConsul, splits };
   }
 

@@ -122,6 +122,10 @@ export class Catalog implements CatalogView {
     return this.#views.size;
   }
 
+  get offerCount(): number {
+    return this.#services.offers;
+  }
+
   get serviceCount(): number {
     return this.#services.size;
   }

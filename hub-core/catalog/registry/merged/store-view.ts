@@ -24,9 +24,13 @@ export function provenanceOf(origin: HubId, hub: HubIdentity | undefined, self: 
 
 type Classify = (origin: HubId) => Provenance;
 
-/** A regional hub's view for its local hubs. It sends the records of other regions in routing form, and accepts none. */
-export function downwardView(store: RecordStore, region: string, provenance: Classify): RumorStore {
-  const formOf = (rumor: Rumor): Rumor => (provenance(rumor.origin) === "foreign" ? routingForm(rumor) : rumor);
+/**
+ * A regional hub's view for its local hubs. It sends the records of other regions in routing form, and accepts none. In a
+ * large region, clusters stay whole. Only two hubs get them, and a second form would fill the isolate that they share.
+ */
+export function downwardView(store: RecordStore, region: string, provenance: Classify, isLarge = false): RumorStore {
+  const formOf = (rumor: Rumor): Rumor =>
+    (isLarge && rumor.body.kind === "cluster") || provenance(rumor.origin) !== "foreign" ? rumor : routingForm(rumor);
   return {
     ...unfiltered(store),
     get(origin, seq) {
@@ -100,10 +104,17 @@ export function routingForm(rumor: Rumor): Rumor {
 }
 
 /** Returns the unfiltered store if `group` is null. */
-export function storeFor(group: GroupId | null, self: HubIdentity, store: RecordStore, catalog: Catalog): RumorStore {
+export function storeFor(
+  group: GroupId | null,
+  self: HubIdentity,
+  store: RecordStore,
+  catalog: Catalog,
+  isLarge = false,
+): RumorStore {
   const provenance = (origin: HubId) => provenanceOf(origin, catalog.hub(origin), self);
   if (group === null) return store;
-  if (self.tier === "regional" && group === downGroupOf(self)) return downwardView(store, self.region, provenance);
+  if (self.tier === "regional" && group === downGroupOf(self))
+    return downwardView(store, self.region, provenance, isLarge);
   return self.tier === "local" && group !== upGroupOf(self) ? upwardView(store, provenance) : store;
 }
 

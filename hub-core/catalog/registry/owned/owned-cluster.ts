@@ -9,7 +9,12 @@ import type { Random } from "../../../base/random.ts";
 import { AGENT_LEAVES } from "../../../base/time/agent-silence.ts";
 import { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
-import type { ClusterRecord, ClusterState, OfferedService } from "../../../base/wire/catalog.ts";
+import {
+  type ClusterRecord,
+  type ClusterState,
+  type OfferedService,
+  packedCluster,
+} from "../../../base/wire/catalog.ts";
 import { REASONS } from "../../../base/wire/causes.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import type { Priority } from "../../../base/wire/record-kind.ts";
@@ -453,8 +458,7 @@ export class OwnedCluster {
     if (rttMoved) this.#rttPublishedAt = now;
     // Store a changed round-trip time too, because the first measurements after a restart are too high.
     const durable = priority !== "bulk" || rttMoved || (isLoaded(loaded) ? !this.#isLoadStored : this.#isLoadUnknown);
-    this.record = {
-      ...withDecisions(loaded, this.#decisions),
+    this.record = packedCluster.pack(withDecisions(loaded, this.#decisions), {
       checkRttMs,
       verified: this.#verified,
       agent: record.agent === "none" ? "none" : this.#awaitsAgent ? "awaited" : "known",
@@ -462,7 +466,7 @@ export class OwnedCluster {
       checkViews: this.#views(),
       // An adopted cluster keeps the previous owner's timestamp until it is verified.
       updatedAt: this.#verified ? now : record.updatedAt,
-    };
+    });
     this.#publishedAt = now;
     this.#hasNewDecisions = false;
     this.#isLoadUnknown = false;

@@ -313,7 +313,8 @@ export class RecordStore implements RumorStore {
     const dropped = this.#logs.get(origin)?.drop(key);
     if (!dropped) return false;
     this.quotaOf(this.kinds.at(key)).dropped(dropped);
-    releaseRumor(dropped);
+    // The full hubs of this isolate keep the details that a hub drops when it becomes lean.
+    if (!(this.#logs.get(origin)?.isOutline && isDetailKey(key))) releaseRumor(dropped);
     this.#changed(origin);
     this.#o.listener.changed(origin, key, null, now);
     return true;

@@ -5,12 +5,14 @@ import { type Rumor, recordKeys, rumor as rumorCodec } from "../../../base/wire/
 import { decode, encode } from "../../../base/wire/codec.ts";
 import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
 import { clusterRecord } from "./records.test-helper.ts";
-import { sharedRumor } from "./shared-rumors.ts";
+import { sharedCluster, sharedRumor } from "./shared-rumors.ts";
 
 function rumor(metadata: Json, seq = 1): Rumor {
   const body = clusterRecord({ metadata });
   return { origin: "h", seq, key: recordKeys.cluster("c"), priority: "normal", expiresAt: null, body };
 }
+
+const metadataText = ({ body }: Rumor): string => JSON.stringify(body.kind === "cluster" && body.metadata);
 
 test("hubs that read the same record one after the other hold one copy of it", () => {
   const bytes = encode(rumorCodec, rumor({ a: [1, { b: null }] }), NEWEST_VERSION);
@@ -27,7 +29,11 @@ test.each([
   ["more digits than JavaScript keeps", rumor(parseExactly("[2.10]")), rumor(parseExactly("[2.1]"))],
   ["a list for an object", rumor(["x"]), rumor({ 0: "x" })],
 ])("a record that differs is never replaced by the one that is shared: %s", (_, one, other) => {
-  for (const each of [one, other, one]) expect(JSON.stringify(sharedRumor(each))).toBe(JSON.stringify(each));
+  for (const each of [one, other, one]) {
+    const held = sharedRumor(each);
+    expect(held).toEqual(each);
+    expect(metadataText(held)).toBe(metadataText(each));
+  }
 });
 
 test("a hub that catches up after another one shares the 47,000 cluster and audit records of the largest federation", () => {
@@ -40,4 +46,12 @@ test("a hub that catches up after another one shares the 47,000 cluster and audi
   const copies = read().filter((each, i) => sharedRumor(each) !== first[i]);
   // Only records with the same hash displace each other.
   expect(copies.length).toBeLessThan(10);
+});
+
+test("a compaction frees the records that no hub has released", () => {
+  sharedRumor({ ...rumor({ a: 1 }), origin: "evicted" });
+  expect(sharedCluster("evicted", "c")).toBeDefined();
+  const body = { kind: "compaction", from: 0, upTo: 5, at: 0 } as const;
+  sharedRumor({ ...rumor(null), origin: "evicted", key: "compaction", seq: 9, body });
+  expect(sharedCluster("evicted", "c")).toBeUndefined();
 });

@@ -1,8 +1,16 @@
 /** Lets the hubs of one isolate share identical record objects, because each of them holds the whole catalog. */
-import { rankingMetadata } from "../../../base/input/ranking-metadata.ts";
-import { SharedValues } from "../../../base/json/shared-values.ts";
+import { isSame, SharedValues } from "../../../base/json/shared-values.ts";
 import { hash32 } from "../../../base/random.ts";
-import { type Rumor, rumor as rumorCodec } from "../../../base/wire/catalog.ts";
+import type { ClusterId, HubId } from "../../../base/types.ts";
+import {
+  type ClusterRecord,
+  isClusterKey,
+  isReducible,
+  packedCluster,
+  type Rumor,
+  recordKeys,
+  rumor as rumorCodec,
+} from "../../../base/wire/catalog.ts";
 import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
 import { MAX_AUDIT_BYTES, MAX_RECORD_BYTES_KEPT, MAX_RECORDS, MAX_STATE_BYTES } from "../limits.ts";
 
@@ -12,7 +20,7 @@ import { MAX_AUDIT_BYTES, MAX_RECORD_BYTES_KEPT, MAX_RECORDS, MAX_STATE_BYTES } 
  */
 const shared = new SharedValues<Rumor>({
   maxValues: 2 * MAX_RECORDS,
-  maxBytes: MAX_RECORD_BYTES_KEPT + MAX_STATE_BYTES + MAX_AUDIT_BYTES,
+  maxBytes: 2 * MAX_RECORD_BYTES_KEPT + MAX_STATE_BYTES + MAX_AUDIT_BYTES,
   sizeOf: (rumor) => rumorCodec.size(rumor, NEWEST_VERSION),
 });
 
@@ -20,9 +28,31 @@ const shared = new SharedValues<Rumor>({
 const REDUCED = 0;
 const WHOLE = 1;
 
-export function sharedRumor(rumor: Rumor): Rumor {
-  const hash = hashOf(rumor) + (isReducible(rumor) ? WHOLE : REDUCED);
-  return shared.find(hash, (held) => held.seq === rumor.seq && isSame(held, rumor)) ?? shared.keep(hash, rumor);
+export function sharedRumor(given: Rumor): Rumor {
+  const rumor = packed(given);
+  const { origin, seq, body } = rumor;
+  const hash = hashOf(rumor);
+  const isIt = (held: Rumor): boolean => held === rumor || (held.seq === seq && isSameRumor(held, rumor));
+  const found = shared.find(hash + REDUCED, isIt) ?? shared.find(hash + WHOLE, isIt);
+  if (found) return found;
+  // An evicted hub releases nothing, and may never learn of a cluster's removal.
+  if (body.kind === "compaction")
+    shared.forgetAll((held) => held.origin === origin && held.seq <= body.upTo && isClusterKey(held.key));
+  return shared.keep(hash + (body.kind === "cluster" && isReducible(body) ? WHOLE : REDUCED), rumor);
+}
+
+function packed(given: Rumor): Rumor {
+  const body = given.body.kind === "cluster" ? packedCluster.pack(given.body) : given.body;
+  return body === given.body ? given : { ...given, body };
+}
+
+/** Returns the owner's record of a cluster, if a hub of this isolate holds one. */
+export function sharedCluster(origin: HubId, id: ClusterId): ClusterRecord | undefined {
+  const key = recordKeys.cluster(id);
+  const hash = hashOf({ origin, key });
+  const isIt = (held: Rumor): boolean => held.key === key;
+  const held = (shared.find(hash + WHOLE, isIt) ?? shared.find(hash + REDUCED, isIt))?.body;
+  return held?.kind === "cluster" ? held : undefined;
 }
 
 /** Call when a hub drops or replaces a record. The other hubs will soon do the same, and keep their copy until then. */
@@ -34,24 +64,11 @@ export function releaseRumor(rumor: Rumor): void {
   }
 }
 
-function hashOf({ origin, key }: Rumor): number {
+function hashOf({ origin, key }: Pick<Rumor, "origin" | "key">): number {
   return hash32(key, hash32(origin));
 }
 
-/** True for a cluster with metadata that the local hubs of other regions do not get. */
-function isReducible({ body }: Rumor): boolean {
-  return body.kind === "cluster" && !isSame(body.metadata, rankingMetadata(body.metadata));
-}
-
-/** Deep equality that includes key order, because metadata is returned in the order in which it was written. */
-function isSame(a: unknown, b: unknown): boolean {
-  if (Object.is(a, b)) return true;
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
-  const names = Object.keys(a);
-  const others = Object.keys(b);
-  return (
-    names.length === others.length &&
-    names.every((name, i) => name === others[i] && isSame(a[name as keyof typeof a], b[name as keyof typeof b]))
-  );
+function isSameRumor(a: Rumor, b: Rumor): boolean {
+  if (a.body.kind !== "cluster" || b.body.kind !== "cluster") return isSame(a, b);
+  return isSame({ ...a, body: null }, { ...b, body: null }) && packedCluster.equals(a.body, b.body);
 }

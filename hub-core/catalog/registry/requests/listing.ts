@@ -1,9 +1,11 @@
 /** Filtering and pagination. The cursor is an id, so it stays valid while clusters are added and removed. */
+import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import { covers } from "../../../base/namespaces.ts";
 import { MAX_PAGE, pageSize } from "../../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../../base/problem.ts";
 import type { HubIdentity, Millis } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import { sizeOf } from "../../view/size-of.ts";
 import { countLeading } from "../../view/sorted-list.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
@@ -16,6 +18,9 @@ import {
   withSecrets,
 } from "./answers.ts";
 import type { ClusterFilter } from "./registry-requests.ts";
+
+/** A page of large records ends early. As JSON it is several times as large, and a call carries 32 MiB. */
+const MAX_PAGE_BYTES = 4 * 1_048_576;
 
 export function listClusters(
   catalog: Catalog,
@@ -32,6 +37,7 @@ export function listClusters(
       const record = catalog.cluster(id)?.record;
       return record !== undefined && matches(record, filter);
     },
+    (id) => sizeOf(catalog.cluster(id) as ClusterView),
   );
   const clusters = ids.flatMap((id) => {
     const view = catalog.cluster(id);
@@ -61,14 +67,17 @@ function page(
   sorted: readonly string[],
   { cursor, limit }: Pick<ClusterFilter, "cursor" | "limit">,
   wanted: (id: string) => boolean,
+  bytesOf: (id: string) => number = () => 0,
 ): { ids: string[]; next: string | null } {
   const size = pageSize(limit);
   const ids: string[] = [];
+  let bytes = 0;
   for (let at = cursor === undefined ? 0 : countLeading(sorted, (id) => id <= cursor); at < sorted.length; at++) {
     const id = sorted[at] as string;
     if (!wanted(id)) continue;
-    if (ids.length === size) return { ids, next: ids.at(-1) ?? null };
+    if (ids.length === size || bytes >= MAX_PAGE_BYTES) return { ids, next: ids.at(-1) ?? null };
     ids.push(id);
+    bytes += bytesOf(id);
   }
   return { ids, next: null };
 }

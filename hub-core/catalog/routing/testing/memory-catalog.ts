@@ -25,12 +25,16 @@ export class MemoryCatalog implements CatalogView {
   readonly since = new Map<HubId, Millis>();
   /** Elected coordinators, by the id of the group's parent. */
   readonly coordinators = new Map<HubId, Coordinator>();
-  readonly #journal = new ChangeJournal<ClusterId>(JOURNAL_ENTRIES, 0);
+  readonly #journal: ChangeJournal<ClusterId>;
   readonly #hubs = new Map<HubId, HubView>();
   readonly #clusters = new Map<ClusterId, ClusterView>();
   readonly #byService = new Map<string, Set<ClusterId>>();
   readonly #links = new Map<HubId, LinksRecord>();
   readonly #latencies: { origin: HubId; record: LatencyRecord }[] = [];
+
+  constructor(journalEntries = JOURNAL_ENTRIES) {
+    this.#journal = new ChangeJournal(journalEntries, 0);
+  }
 
   putHub(hub: HubView): this {
     this.#hubs.set(hub.hubId, hub);
