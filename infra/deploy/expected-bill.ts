@@ -12,6 +12,7 @@ import {
   type Usage,
 } from "../../hub-core/base/config/index.ts";
 import { profileValues } from "../../hub-core/base/config/profiles.ts";
+import type { ClusterShape } from "../../hub-core/sites/files/cluster-shape.ts";
 import { OBJECTS } from "../../lib/tunnel/limits.ts";
 import { withAgents } from "./agent-work.ts";
 import { type Checks, checkUsage } from "./check-usage.ts";
@@ -61,6 +62,7 @@ export interface Traffic extends ClientTraffic, Checks {
   readonly scrapeInterval: number;
   /** Checked clusters, spread evenly over the hubs. They replace those of the federation file. */
   readonly clusters?: number | undefined;
+  readonly like?: ClusterShape | undefined;
   /** Clusters whose agents report over their sockets, spread evenly over the lowest hubs. */
   readonly agents?: number;
   /** Clusters behind tunnels. If there are any, they share all of `siteRps`. */
@@ -93,7 +95,7 @@ export function expectedUsage(federation: Federation, profile: BilledProfile, tr
   const allCalls = hubCalls(federation, traffic);
   const clustersEach = traffic.clusters === undefined ? undefined : traffic.clusters / hubs.length;
   for (const hub of hubs) {
-    const idle = idleWork(federation, hub, profile, clustersEach);
+    const idle = idleWork(federation, hub, profile, clustersEach, traffic.like);
     const fromApi = calls.get(hub.id) ?? 0;
     const fromSites = Math.max(0, (allCalls.find((each) => each.hub === hub.id)?.calls_per_second ?? 0) - fromApi);
     const reporting = withAgents(idle, federation, hub, profile, traffic.agents ?? 0);

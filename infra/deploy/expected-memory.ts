@@ -7,6 +7,7 @@ import {
   MAX_ISOLATE_BYTES,
   type MemoryEstimate,
 } from "../../hub-core/base/config/memory.ts";
+import { CATALOG_BYTES, ORDINARY } from "../../hub-core/sites/files/cluster-shape.ts";
 
 export interface ExpectedMemory {
   readonly region: string;
@@ -14,25 +15,24 @@ export interface ExpectedMemory {
   readonly bytes: number;
 }
 
-/** An assumption: the encoded size of a cluster with one endpoint, two services and a little metadata. */
-const CLUSTER_BYTES = 280;
 /** A hub's ring of audit records is full after some time in use. */
 const AUDIT = { records: 128, bytes: 140 } as const;
 /** A hub publishes its own record, its links and its confirmations, and its coordinator publishes its state. */
-const RECORDS_PER_HUB = 4;
+const OF_HUB = { records: 4, bytes: 150 } as const;
 /** The alert `RegionMemoryHigh` has the same threshold. The rest is for keys, requests and garbage. */
 const SAFE_BYTES = 0.75 * MAX_ISOLATE_BYTES;
 
 /** Assumes that all hubs own equally many clusters, and that a region's hubs share one isolate. */
-export function expectedMemory(federation: Federation, clusters: number): ExpectedMemory[] {
+export function expectedMemory(federation: Federation, clusters: number, like = ORDINARY): ExpectedMemory[] {
   const { regions, hubs: all } = federation;
   const each = clusters / all.length;
   const withDetailsOf = (origins: number): MemoryEstimate => {
-    const records = origins * each + RECORDS_PER_HUB * all.length;
+    const [held, others] = [origins * each, OF_HUB.records * all.length];
     return estimateMemory({
       clusters: { used: each },
-      records: { used: records },
-      record_bytes: { used: records * CLUSTER_BYTES },
+      records: { used: held + others },
+      offers: { used: held * like.services },
+      record_bytes: { used: held * like.bytes + others * OF_HUB.bytes },
       audit_records: { used: origins * AUDIT.records },
       audit_bytes: { used: origins * AUDIT.records * AUDIT.bytes },
     });
@@ -47,10 +47,10 @@ export function expectedMemory(federation: Federation, clusters: number): Expect
 }
 
 /** Names the fullest region if it is short of memory. Without `clusters`, all hubs are as full as their limit allows. */
-export function memoryWarnings(federation: Federation, clusters: number | undefined): string[] {
+export function memoryWarnings(federation: Federation, clusters: number | undefined, like = ORDINARY): string[] {
   const count = clusters ?? federation.hubs.length * federation.settings.limits.maxClusters;
   const fullestAt = (clusters: number): ExpectedMemory =>
-    expectedMemory(federation, clusters).reduce((most, next) => (next.bytes > most.bytes ? next : most));
+    expectedMemory(federation, clusters, like).reduce((most, next) => (next.bytes > most.bytes ? next : most));
   const { region, bytes } = fullestAt(count);
   if (bytes <= SAFE_BYTES) return [];
   const empty = fullestAt(0).bytes;
@@ -58,6 +58,13 @@ export function memoryWarnings(federation: Federation, clusters: number | undefi
   const size = clusters === undefined ? `the ${count} clusters that max_clusters allows` : `${count} clusters`;
   return [
     `region ${region} needs about ${inMiB(bytes)} of memory with ${size}. Its hubs may share an isolate of ${inMiB(MAX_ISOLATE_BYTES)}, and should stay below ${inMiB(SAFE_BYTES)}. Keep the federation below ${room} clusters, or give the region fewer hubs.`,
+  ];
+}
+
+export function spaceWarnings(clusters: number, { space } = ORDINARY): string[] {
+  if (clusters * space <= CATALOG_BYTES) return [];
+  return [
+    `${clusters} such clusters need ${inMiB(clusters * space)} of the catalog, whose limit is ${inMiB(CATALOG_BYTES)}. Hubs refuse registrations beyond about ${Math.floor(CATALOG_BYTES / space)} of them. Register fewer clusters, or shorten their metadata and lists.`,
   ];
 }
 

@@ -7,6 +7,7 @@ import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import { roundTripMs } from "../../hub-core/base/config/round-trips.ts";
 import { KEEP_COUNTS_EVERY_MS, MAX_CHECKS_AT_ONCE } from "../../hub-core/base/machine/outbox.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
+import { ORDINARY } from "../../hub-core/sites/files/cluster-shape.ts";
 
 export type BilledProfile = "responsive" | "economy";
 type FederationHub = Federation["hubs"][number];
@@ -29,23 +30,28 @@ const CHECK_MS: DurationMs = 50;
 /** Round trips per request to another region: one to reopen the idle connection, and one for the request. */
 const TRIPS = 2;
 
-/**
- * Estimates an idle hub's billable work per hour. `clusters` is the number of clusters that the hub health-checks, at
- * the profile's interval.
- */
+/** Estimates an idle hub's billable work per hour. `clusters` is the number of clusters that the hub owns. */
 export function idleWork(
   federation: Federation,
   hub: FederationHub,
   profile: BilledProfile,
   clusters = clustersOf(federation, hub),
+  like = ORDINARY,
 ): HubWork {
   const groups = groupsOf(federation, hub);
   const { network, registry } = profileValues(profile);
   if (network.restMs === 0) return awake(groups, profile);
   const work = resting(federation, hub, groups, profile);
-  // Health checks run when the hub wakes up anyway, so they need no extra alarm.
-  const checks = Math.ceil(clusters / MAX_CHECKS_AT_ONCE) * CHECK_MS * (HOUR_MS / registry.healthCheckIntervalMs);
-  return { ...work, awakeMs: Math.round(work.awakeMs + checks) };
+  const [urls, everyMs] = [clusters * like.checks, like.checkEveryMs ?? registry.healthCheckIntervalMs];
+  // Health checks run when the hub wakes up anyway. Only those that are due more often need alarms of their own.
+  const alarms = everyMs < network.restMs ? Math.round(Math.min(urls / everyMs, 1 / CHECK_MS) * HOUR_MS) : 0;
+  const rounds = alarms || Math.ceil(urls / MAX_CHECKS_AT_ONCE) * (HOUR_MS / everyMs);
+  return {
+    ...work,
+    awakeMs: Math.min(HOUR_MS, Math.round(work.awakeMs + rounds * CHECK_MS)),
+    alarmsRung: work.alarmsRung + alarms,
+    alarmsSet: work.alarmsSet + alarms,
+  };
 }
 
 /** Average number of clusters per hub in the hub's region. */

@@ -6,6 +6,7 @@ import {
   scriptOf,
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
+import { ORDINARY } from "../../hub-core/sites/files/cluster-shape.ts";
 import { checksOf } from "./check-usage.ts";
 import type { Deployable } from "./deployable.ts";
 import { type DeployableSites, deployableSites, isRouted, isWildcardHost } from "./deployable-sites.ts";
@@ -58,6 +59,8 @@ export interface Plan {
   readonly limits: readonly PlannedLimit[];
   /** The clusters that the limits, the memory and the bills assume. */
   readonly clusters: number;
+  /** The encoded size of each cluster's record. */
+  readonly cluster_bytes: number;
   readonly memory: readonly ExpectedMemory[];
   readonly obstacles: readonly string[];
   /** Client requests per second that the bills assume. They also assume `scrape_interval` (seconds, 0 for none). */
@@ -107,7 +110,7 @@ export function planOf(
     jurisdiction,
   }));
   const updates = regions.map(({ region: id, hubs }) => ({ id, hubs, change: "update" as const }));
-  const { clusters = federation.clusters.length } = expected;
+  const { clusters = federation.clusters.length, like = ORDINARY } = expected;
   const isolates = isolatesOf(federation, traffic);
   const calls = hubCalls(federation, traffic);
   return {
@@ -131,7 +134,8 @@ export function planOf(
     secrets: secretStates(secrets, keys, env),
     limits: limitsOf(federation, clusters),
     clusters,
-    memory: expectedMemory(federation, clusters),
+    cluster_bytes: like.bytes,
+    memory: expectedMemory(federation, clusters, like),
     obstacles: [...obstacles, ...(sites?.obstacles ?? [])],
     rps: traffic.rps,
     site_rps: expected.siteRps ?? 0,

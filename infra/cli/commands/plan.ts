@@ -7,7 +7,7 @@ import { counted } from "../../base/plural.ts";
 import { quoted } from "../../base/quoted.ts";
 import { type Deployable, readDeployable } from "../../deploy/deployable.ts";
 import { type DeployableSites, readDeployableSites } from "../../deploy/deployable-sites.ts";
-import { inMiB, memoryWarnings } from "../../deploy/expected-memory.ts";
+import { inMiB, memoryWarnings, spaceWarnings } from "../../deploy/expected-memory.ts";
 import type { BilledProfile } from "../../deploy/idle-work.ts";
 import { openPathWarnings } from "../../deploy/open-paths.ts";
 import { paidPlanLines } from "../../deploy/paid-plan.ts";
@@ -22,6 +22,7 @@ import { table, wrapped } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { billTable, siteBillLines } from "./bill-table.ts";
 import { hubCallLines } from "./hub-calls-table.ts";
+import { shapeIn } from "./plan-like.ts";
 import { privateLines, siteLines } from "./plan-sites.ts";
 import { summaryLines } from "./plan-summary.ts";
 import { survivalLines, survivesOfFederation } from "./survives.ts";
@@ -33,6 +34,7 @@ export const TOPOLOGY_ARGUMENT = `federation file (default: ${FEDERATION_FILE}, 
 interface PlanOptions {
   readonly profile?: BilledProfile;
   readonly clusters?: string;
+  readonly like?: string;
   readonly agents: string;
   readonly heartbeatRps: string;
   readonly rps: string;
@@ -51,6 +53,7 @@ export function planCommand(command: Command): Command {
     .argument("[topology]", TOPOLOGY_ARGUMENT)
     .addOption(new Option("--profile <profile>", "show the bill for this profile only").choices(PROFILES))
     .option("--clusters <n>", "predict each region's memory, and the bill, for this many checked clusters")
+    .option("--like <file>", "a cluster file that those clusters resemble (default: records of 1,400 bytes)")
     .option(
       "--agents <n>",
       "how many of the clusters have an agent that reports every 5 s (--clusters defaults to this)",
@@ -81,6 +84,8 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
       : wholeNumber(options.clusters, "--clusters", { least: 0, most: 1e6 });
   if (agents > (clusters ?? 0))
     throw usageError(`--agents is a part of --clusters, so give --clusters ${agents} or more`);
+  if (options.like !== undefined && clusters === undefined)
+    throw usageError("--like needs --clusters, the number of such clusters");
   const heartbeatRps = decimal(options.heartbeatRps, "--heartbeat-rps", { least: 0, most: 1e6 });
   const rps = decimal(options.rps, "--rps", { least: 0, most: 1e6 });
   const hubRps = decimal(options.hubRps, "--hub-rps", { least: 0, most: 1e6 });
@@ -102,10 +107,24 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
   );
   const { tunnels: typed = deployable.federation.gateway ? "2" : "0" } = options;
   const tunnels = wholeNumber(typed, "--tunnels", { least: 0, most: 1e6 });
+  const like = options.like === undefined ? undefined : await shapeIn(options.like, deployable.federation);
+  const reporting = like?.sendsHeartbeats && agents + heartbeatRps === 0 ? (clusters ?? 0) : agents;
   const planned = planOf(
     deployable,
     process.env,
-    { profiles, clusters, agents, heartbeatRps, rps, hubRps, siteRps, tunnels, isolates, scrapeInterval },
+    {
+      profiles,
+      clusters,
+      like,
+      agents: reporting,
+      heartbeatRps,
+      rps,
+      hubRps,
+      siteRps,
+      tunnels,
+      isolates,
+      scrapeInterval,
+    },
     sites,
   );
   const survives = survivesOfFederation(deployable.federation);
@@ -114,7 +133,8 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     ...exposure,
     ...survives.warnings,
     ...missingHintWarnings(deployable.federation.regions),
-    ...memoryWarnings(deployable.federation, clusters),
+    ...memoryWarnings(deployable.federation, clusters, like),
+    ...spaceWarnings(clusters ?? 0, like),
   ];
   if (options.write) for (const file of await writeRepositoryFiles(deployable)) progress(`wrote ${file}`);
   print(options.json, { ...planned, survives: survives.survives, warnings }, () =>
@@ -198,9 +218,9 @@ function placeLines({ federation, topology, regions, limits, profile }: Plan): s
   ];
 }
 
-function memoryLines({ clusters, memory }: Plan): string[] {
+function memoryLines({ clusters, cluster_bytes, memory }: Plan): string[] {
   const width = terminalWidth();
-  const head = `Memory with ${counted(clusters, "cluster")} and no keys, if the hubs of a region share one isolate:`;
+  const head = `Memory with ${counted(clusters, "cluster")} of ${cluster_bytes} bytes and no keys, if the hubs of a region share one isolate:`;
   return [
     "",
     wrapped(head, width, "  "),

@@ -14,7 +14,10 @@ import pLimit from "p-limit";
 import { stringify } from "yaml";
 import { hash32 } from "../../../hub-core/base/random.ts";
 import type { Coordinates } from "../../../hub-core/base/types.ts";
-import { inMiB } from "../../../infra/deploy/expected-memory.ts";
+import type { ClusterRegistration } from "../../../hub-core/catalog/registry/index.ts";
+import { shapeIn } from "../../../infra/cli/commands/plan-like.ts";
+import { readDeployable } from "../../../infra/deploy/deployable.ts";
+import { expectedMemory, inMiB } from "../../../infra/deploy/expected-memory.ts";
 import { LocalPlanet, until } from "../../planet/local-planet.ts";
 import { reservePorts } from "../../ports.ts";
 import { processUse } from "../process-use.ts";
@@ -108,6 +111,7 @@ async function* measure(planet: LocalPlanet, size: Size, inspector: number): Asy
   yield ["heap after new ids for a tenth, a listing, and routes to all services", await heap(snapshot)];
   const status = (await ask(planet, FULL, "/api/status")) as { region_memory: { used: number } };
   yield ["estimate of /api/status", inMiB(status.region_memory.used)];
+  yield ["prediction of plan --like", await predicted(planet, all, SHAPES[shape](clusterOf(all, inFull(0))))];
 
   await planet.kill(FULL);
   const killedAt = performance.now();
@@ -116,6 +120,19 @@ async function* measure(planet: LocalPlanet, size: Size, inspector: number): Asy
   yield ["after a kill, every hub has all clusters", span(performance.now() - killedAt)];
   yield ["CPU time until then", span(cpuMs())];
   yield ["heap then", await heap()];
+}
+
+async function predicted(
+  { topology, stateDir }: LocalPlanet,
+  clusters: number,
+  like: ClusterRegistration,
+): Promise<string> {
+  const file = join(stateDir, "like.json");
+  await writeFile(file, JSON.stringify(bodyOf(like)));
+  const { federation } = await readDeployable(topology);
+  const shape = await shapeIn(file, federation);
+  const bytes = expectedMemory(federation, clusters, shape).find(({ region }) => region === FULL)?.bytes ?? 0;
+  return `${inMiB(bytes)} for records of ${shape.bytes} bytes`;
 }
 
 /** Consul's list of services makes the edge mirror the whole catalog. */
