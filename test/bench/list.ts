@@ -6,6 +6,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   "call-chains": "the deepest chain of calls between hubs in ten regions",
   canary: "how soon a canary stops a worse version, and how rarely an equal one, simulated",
   "changing-ids": "memory and storage over a million registrations and removals while a region is down, simulated",
+  changes: "what one change costs hubs, local routers and watchers in a full catalog, and the cost of a restore",
   comparison: "keys, look-ups and the proxy next to etcd, Consul, nginx, HAProxy and Traefik",
   consensus: "latency, throughput and failover of strong keys",
   console: "the time until the console has drawn its map",
