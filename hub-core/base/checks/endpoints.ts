@@ -74,10 +74,12 @@ export function standingOf(
   { name, healthy }: OfferedService,
   hasSession = false,
 ): "usable" | "failing" | "ejected" | "draining" | "maintenance" {
-  const { state, endpoints, failingEndpoints } = record;
+  const { state, failingEndpoints } = record;
   if (state === "critical" || !healthy) return "failing";
   if (state === "maintenance" || (state === "draining" && !hasSession)) return state;
   if (failingEndpoints.length === 0) return "usable";
+  // Reading the endpoints decodes them.
+  const { endpoints } = record;
   if (state === "draining" && checkFaults(record).length === endpoints.length) return "failing";
   const passing = endpoints.filter(({ url }) => (isHttp(url) || isTunnel(url)) && endpointFault(record, url) === null);
   return passing.length > 0 && passing.every(({ url }) => endpointFault(record, url, name)) ? "ejected" : "usable";
@@ -110,11 +112,11 @@ export function healthyPart(record: Checked, service: string): number {
 export function shownFaults(record: Checked): {
   readonly failing_endpoints?: readonly FailingEndpoint[];
 } {
-  const { endpoints, failingEndpoints } = record;
+  const { failingEndpoints } = record;
   if (failingEndpoints.length === 0) return {};
   return {
     failing_endpoints: failingEndpoints.map(({ index, reason, cause, ejected }) => {
-      const url = endpoints[index]?.url ?? "";
+      const url = record.endpoints[index]?.url ?? "";
       if (cause !== "ejection") return { url, reason };
       const services = namesAt(record.services, ejected);
       return { url, reason: REASONS.ejection + services.join(", "), services };

@@ -2,9 +2,11 @@
  * Simulates the distribution of traffic. Each round routes all client groups with the same load figures, as independent
  * edges would, and then updates the loads. The loads converge after a few rounds.
  */
+
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
 import type { ClusterRecord, OfferedService } from "../../base/wire/catalog.ts";
+import { packedCluster } from "../../base/wire/catalog.ts";
 import type { Share } from "../../catalog/routing/index.ts";
 import { LEAST_DEMAND, partKept } from "../../catalog/view/fullness.ts";
 import type { CatalogCopy } from "./copy.ts";
@@ -140,7 +142,7 @@ function* updateLoads(
       largestChange = Math.max(largestChange, Math.abs(load - service.load), Math.abs(demand - service.demand));
       return { ...service, load, demand };
     });
-    view.putCluster({ ...cluster, record: { ...record, load: 0, rampUntil: null, services } });
+    view.putCluster({ ...cluster, record: packedCluster.pack(record, { load: 0, rampUntil: null, services }) });
     yield* pace.did(services.length);
   }
   return largestChange;

@@ -2,6 +2,7 @@
 
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId } from "../../base/types.ts";
+import { packedCluster } from "../../base/wire/catalog.ts";
 import { namesAt, positionsOf } from "../../base/wire/causes.ts";
 import { armsOf } from "../../catalog/routing/index.ts";
 import { OVERFLOW_UP_TO } from "../../catalog/view/fullness.ts";
@@ -80,7 +81,7 @@ export class Losses {
         ...each,
         ejected: positionsOf(services, namesAt(record.services, each.ejected)),
       }));
-      return { ...view, record: { ...record, services, failingEndpoints } };
+      return { ...view, record: packedCluster.pack(record, { services, failingEndpoints }) };
     });
     const byNamespace = Map.groupBy(clusters, ({ record }) => record.namespace);
     return [...byNamespace].map(([namespace, own]) => ({ namespace, service, clusters: own }));
@@ -140,7 +141,8 @@ export class Losses {
     let worst: WeakSpot | null = null;
     for (const loss of busiest(doubtful, (cluster) => past.carried.get(keyOf(cluster)) ?? 0)) {
       copy.hold(clusters);
-      for (const lost of loss.lost) copy.putCluster({ ...lost, record: { ...lost.record, state: "critical" } });
+      for (const lost of loss.lost)
+        copy.putCluster({ ...lost, record: packedCluster.pack(lost.record, { state: "critical" }) });
       const { carried } = yield* flow(copy, policy, groups, past, pace, now);
       for (const cluster of serving) {
         const load = Math.round((1_000 * (carried.get(keyOf(cluster)) ?? 0)) / capacityOf(cluster)) / 1_000;

@@ -5,7 +5,7 @@ import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { greatCircleKm } from "../../base/network/great-circle.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import { type ClusterId, type Coordinates, DEFAULT_NAMESPACE, type HubId, type Json } from "../../base/types.ts";
-import { CLUSTER_DEFAULTS, type ClusterRecord, type ClusterState } from "../../base/wire/catalog.ts";
+import { CLUSTER_DEFAULTS, type ClusterRecord, type ClusterState, packedCluster } from "../../base/wire/catalog.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { ServiceName } from "../active/lease.ts";
 import { serviceKey } from "../active/lease.ts";
@@ -70,7 +70,7 @@ export function suppose(view: CatalogCopy, policy: Policy, supposition: Supposit
   }
   for (const id of remove) {
     const cluster = view.cluster(id);
-    if (cluster) view.putCluster({ ...cluster, record: { ...cluster.record, state: "draining" } });
+    if (cluster) view.putCluster({ ...cluster, record: packedCluster.pack(cluster.record, { state: "draining" }) });
   }
   for (const record of put) view.putCluster(replaced(view, record));
   // A canary is listed with its namespace, and does not depend on the setting.
@@ -110,7 +110,8 @@ function take(view: CatalogCopy, id: string, state: ClusterState): boolean {
   const hubs = [...view.hubs()].filter(({ hubId, region }) => hubId === id || region === id);
   const clusters = [...view.clusters()].filter(({ record }) => record.clusterId === id || record.region === id);
   if (state === "critical") for (const hub of hubs) view.putHub({ ...hub, state: "failed" });
-  for (const cluster of clusters) view.putCluster({ ...cluster, record: { ...cluster.record, state } });
+  for (const cluster of clusters)
+    view.putCluster({ ...cluster, record: packedCluster.pack(cluster.record, { state }) });
   return hubs.length + clusters.length > 0;
 }
 
@@ -119,7 +120,7 @@ function giveBack(view: CatalogCopy, id: ClusterId): boolean {
   if (!cluster) return false;
   const { record } = cluster;
   if (record.state === "draining" || record.state === "maintenance")
-    view.putCluster({ ...cluster, record: { ...record, state: "passing", maintenance: null } });
+    view.putCluster({ ...cluster, record: packedCluster.pack(record, { state: "passing", maintenance: null }) });
   return true;
 }
 

@@ -2,6 +2,7 @@
  * Keeps asking what a loss would do, and announces a service that would no longer survive one. One hub does this for
  * the federation. It sets no timer, and works a few milliseconds at a time in steps that happen anyway.
  */
+
 import type { RegistryConfig } from "../../base/config/hub-config.ts";
 import type { Announcement } from "../../base/machine/announcement.ts";
 import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
@@ -9,6 +10,7 @@ import type { Context } from "../../base/machine/outbox.ts";
 import { hash32 } from "../../base/random.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
+import { packedCluster } from "../../base/wire/catalog.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
 import { isHealthy } from "../../catalog/view/service-health.ts";
 import { serviceKey } from "../active/lease.ts";
@@ -231,7 +233,7 @@ function recovered(cluster: ClusterView, { service }: Subject, now: Millis): Clu
   if (isLeftDrained || record.state === "maintenance") return cluster;
   if (vouched && isHealthy(cluster, service)) return cluster;
   const services = record.services.map((offered) => ({ ...offered, healthy: true }));
-  return { owner, vouched: true, record: { ...record, state: "passing", draining: false, services } };
+  return { owner, vouched: true, record: packedCluster.pack(record, { state: "passing", draining: false, services }) };
 }
 
 function announcementOf([{ spot, standing }, ...others]: readonly [Decline, ...Decline[]]): Announcement {
