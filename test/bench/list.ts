@@ -24,7 +24,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   "hub-hours": "the billable work of idle hubs, next to the estimate of mpreg plan",
   isolates: "the load that 1,000 edge isolates put on hubs",
   "large-catalog": "an edge's first route, a simulation and the overview, with 211 hubs",
-  "large-planet": "the commands and the console with 20,000 clusters",
+  "large-planet": "the commands and the console with 20,000 clusters, and 211 hubs on workerd",
   leaders: "how long three workers have no leader while regions fail, with PostgreSQL and next to etcd",
   linearizability: "the speed of the linearizability checker",
   load: "where traffic goes after a region fails, simulated",
