@@ -21,6 +21,8 @@ const during: Record<"start" | "settling" | "join" | "idle", HubEvent[]> = {
   join: [],
   idle: [],
 };
+/** The events of their regional hub. */
+const atParent: HubEvent[] = [];
 let knownAfterJoin: number[] = [];
 
 const messagesIn = (event: HubEvent): Message[] =>
@@ -30,23 +32,27 @@ const rumorsIn = (event: HubEvent): Rumor[] =>
 const isForeign = ({ origin }: Rumor): boolean => origin.includes(ABROAD);
 const perHub = ({ length }: readonly unknown[]): number => length / lean.length;
 
-function start(region: string): void {
-  for (const hub of hubsOf(region)) world.start(hub);
+function start(region: string, spacingMs = 0): void {
+  for (const hub of hubsOf(region)) {
+    world.start(hub);
+    world.run(spacingMs);
+  }
   world.run(10_000);
 }
 
 beforeAll(() => {
   let events = during.start;
   world.watchers.push((hub, event) => void (lean.includes(hub) && events.push(event)));
+  world.watchers.push((hub, event) => void (hub.id === lean[0]?.identity.parent && atParent.push(event)));
   start(HOME);
   events = during.settling;
   world.run(200_000);
   events = during.join;
-  start(ABROAD);
+  start(ABROAD, 100);
   knownAfterJoin = lean.map((hub) => [...(world.inspect(hub)?.catalog.hubs() ?? [])].length);
-  world.run(50_000);
+  world.run(110_000);
   events = during.idle;
-  world.run(150_000);
+  world.run(90_000);
 });
 
 test("RING-4: the hubs of a region that starts open no more links than they keep", () => {
@@ -57,7 +63,7 @@ test("REG-25: a hibernating hub publishes the links of its start together", () =
   const records = during.settling
     .flatMap(rumorsIn)
     .filter(({ origin, key }) => origin === lean[0]?.id && key === "links");
-  expect(new Set(records.map(({ seq }) => seq)).size).toBeLessThanOrEqual(2);
+  expect(new Set(records.map(({ seq }) => seq)).size).toBe(1);
   expect(records.at(-1)?.body).toHaveProperty("links.4");
 });
 
@@ -68,8 +74,15 @@ test("LEAN-12: a lean hub learns of a whole region in a few frames, and gets few
   expect(perHub(rumors) / new Set(rumors.map(({ origin, seq }) => `${origin} ${seq}`)).size).toBeLessThan(1.5);
 });
 
+test("LEAN-12: the records of lean hubs leave their region in batches", () => {
+  const isOfLeanHub = (rumor: Rumor): boolean => isForeign(rumor) && rumor.body.kind === "hub" && rumor.body.isLean;
+  expect(atParent.filter((event) => rumorsIn(event).some(isOfLeanHub)).length).toBeLessThan(12);
+});
+
 test("LEAN-2: the measurements of another region's links reach the full hubs, and wake no lean hub", () => {
   const measured = [...(world.inspect(hubsOf(HOME)[2] as SimHub)?.catalog.links() ?? [])];
   expect(measured.filter(({ record }) => record.links.length > 0)).toHaveLength(world.hubs.length);
+  const kinds = during.join.flatMap(rumorsIn).flatMap((rumor) => (isForeign(rumor) ? rumor.body.kind : []));
+  expect(new Set(kinds)).toEqual(new Set(["hub", "hub-state"]));
   expect(during.idle.flatMap(rumorsIn).filter(isForeign)).toHaveLength(0);
 });

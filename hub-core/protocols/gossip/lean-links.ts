@@ -29,6 +29,7 @@ const OUTLINES_TREE = "*";
 
 export class LeanLinks {
   readonly #store: RumorStore;
+  /** Absent in the global group. */
   readonly #outlines: Outlines | undefined;
 
   constructor(store: RumorStore, outlines: Outlines | undefined) {
@@ -49,8 +50,14 @@ export class LeanLinks {
     return this.isOutline(origin, peer) ? OUTLINES_TREE : origin;
   }
 
-  paceOf({ origin, priority, isRoutine }: RecentRumor, peer: Peer): Pace {
-    return isRoutine && this.isOutline(origin, peer) ? "background" : priority;
+  paceOf({ origin, priority, routineFor }: RecentRumor, peer: Peer): Pace {
+    if (routineFor === "none") return priority;
+    return (this.#outlines ? this.isOutline(origin, peer) : routineFor === "all") ? "background" : priority;
+  }
+
+  /** A background rumor waits only where it enters the global group or the lean hubs, so that the delays do not add up. */
+  holdsBack(rumor: RecentRumor, peer: Peer): boolean {
+    return this.paceOf(rumor, peer) === "background" && (this.#outlines ? !this.isLean : rumor.from === null);
   }
 
   /**

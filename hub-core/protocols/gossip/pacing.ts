@@ -5,16 +5,28 @@
 import type { GossipConfig } from "../../base/config/hub-config.ts";
 import type { Beat } from "../../base/time/beat.ts";
 import type { DurationMs, GroupId, Millis, Tier } from "../../base/types.ts";
+import type { Rumor } from "../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { Priority } from "../../base/wire/record-kind.ts";
 
-/** A lean hub routes no client, so the routine records of other regions' hubs reach it in the background (LEAN-12). */
+/** Routine records about hubs reach other regions in the background (LEAN-12). */
 export type Pace = Priority | "background";
+
+/** The hubs of other regions that can wait for a record. Lean ones can wait for more, because they route no client. */
+export type RoutineFor = "all" | "lean" | "none";
+
+export function routineFor({ body, priority }: Rumor): RoutineFor {
+  if (body.kind === "hub") return body.isLean && !body.draining && priority !== "urgent" ? "all" : "lean";
+  if (body.kind !== "hub-state" || body.state !== "alive") return "none";
+  return priority === "urgent" ? "lean" : "all";
+}
 
 /** Minimum time between two pushes of background rumors, however many hubs the federation has. */
 export const BACKGROUND_PUSH_MS: DurationMs = 2_000;
 /** By this time, every full hub has pushed the rumor. */
-const BACKGROUND_ANNOUNCE_MS: DurationMs = 2 * BACKGROUND_PUSH_MS;
+const BACKGROUND_HEAD_START_MS: DurationMs = 2 * BACKGROUND_PUSH_MS;
+/** Most links are lazy, so a round of announcements takes several times as many frames as a push. */
+const BACKGROUND_ANNOUNCE_MS: DurationMs = 10_000;
 
 /**
  * A leaky bucket detects busy gossip. Its level rises by one when new rumors appear, and falls by one per `LEAK_MS`.
@@ -86,7 +98,7 @@ export class Pacing {
 
   /** The age below which a rumor is not announced, because the peer would request it while it waits in a batch. */
   headStartMs(priority: Pace): DurationMs {
-    if (priority === "background") return BACKGROUND_ANNOUNCE_MS;
+    if (priority === "background") return BACKGROUND_HEAD_START_MS;
     return this.#isRelaxed(priority) ? BULK_ANNOUNCE_MS : 0;
   }
 

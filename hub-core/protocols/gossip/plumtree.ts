@@ -124,9 +124,7 @@ export class Plumtree {
     for (const peer of peers.values()) {
       if (holders.includes(peer.hubId) || !lean.spreads(entry, peer)) continue;
       if (trees.isChild(lean.treeOf(rumor.origin, peer), peer.hubId)) {
-        // Only the full hubs wait, so that the delays do not add up along the tree.
-        const mayWait = !lean.isLean && lean.paceOf(entry, peer) === "background";
-        this.#queue(peer, { rumor, hops: hops + 1, previous, bytes }, now, mayWait);
+        this.#queue(peer, { rumor, hops: hops + 1, previous, bytes }, now, lean.holdsBack(entry, peer));
       } else this.#announceLater(peer, entry, now);
     }
   }
@@ -154,9 +152,10 @@ export class Plumtree {
    */
   #claimFor({ origin, seq }: RumorId): number | null {
     const { order, self, store } = this.#state;
+    const completeTo = store.completeTo(origin);
     // A relayed log may begin with this rumor. Our own must leave a gap, which reveals an older copy of it (REG-12).
-    if (origin !== self.hubId) order.passed(origin, 0);
-    const previous = order.previousOf(origin, seq, store.completeTo(origin));
+    const mayBeFirst = origin !== self.hubId && completeTo >= seq;
+    const previous = order.previousOf(origin, seq, completeTo) ?? (mayBeFirst ? 0 : null);
     if (previous === null) return null;
     const next = store.changesSince(origin, previous, 1).rumors[0];
     return next === undefined || next.seq >= seq ? previous : null;

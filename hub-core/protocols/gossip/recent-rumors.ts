@@ -7,14 +7,14 @@ import type { Drops } from "../../base/telemetry/drops.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isDetailKey, type Rumor } from "../../base/wire/catalog.ts";
 import type { Priority } from "../../base/wire/record-kind.ts";
+import { type RoutineFor, routineFor } from "./pacing.ts";
 import { keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 
 export interface RecentRumor extends RumorId {
   readonly key: RumorKey;
   readonly priority: Priority;
   readonly isDetail: boolean;
-  /** True if the rumor only describes a hub that runs. */
-  readonly isRoutine: boolean;
+  readonly routineFor: RoutineFor;
   readonly hops: number;
   /** The sender, or null if the rumor is our own or was relayed from this hub's other group. */
   readonly from: HubId | null;
@@ -67,7 +67,7 @@ export class RecentRumors {
       seq: rumor.seq,
       priority: rumor.priority,
       isDetail: isDetailKey(rumor.key),
-      isRoutine: rumor.body.kind === "hub" || (rumor.body.kind === "hub-state" && rumor.body.state === "alive"),
+      routineFor: routineFor(rumor),
       hops,
       from,
       at: now,

@@ -87,7 +87,12 @@ export class SelfRecords {
     if (links?.kind === "links") {
       this.#links = links;
       this.#trips.know(links.links);
+    } else if (this.#beat.rests) {
+      // An empty record says no more than none, so it is not worth waking the other hubs.
+      this.#links = linksRecord([], ctx.now, true);
     }
+    // The first record changes no role, so it is not urgent.
+    if (!hub) this.#publishedIsLean = this.#o.outlines.lacksDetails;
     this.#publishHub(ctx);
   }
 
