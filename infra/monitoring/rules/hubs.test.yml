@@ -190,9 +190,15 @@ tests:
   - name: a catalog at 80 % raises one alert, however many hubs report it
     interval: 1m
     input_series:
-      - { series: 'federation_limit_used{region="eu-west", hub="local-lon", limit="catalog_space"}', values: 79+0x14 80+0x20 }
+      - {
+          series: 'federation_limit_used{region="eu-west", hub="local-lon", limit="catalog_space"}',
+          values: 79+0x14 80+0x20,
+        }
       - { series: 'federation_limit_max{region="eu-west", hub="local-lon", limit="catalog_space"}', values: 100+0x35 }
-      - { series: 'federation_limit_used{region="us-east", hub="local-nyc", limit="catalog_space"}', values: 79+0x14 80+0x20 }
+      - {
+          series: 'federation_limit_used{region="us-east", hub="local-nyc", limit="catalog_space"}',
+          values: 79+0x14 80+0x20,
+        }
       - { series: 'federation_limit_max{region="us-east", hub="local-nyc", limit="catalog_space"}', values: 100+0x35 }
     alert_rule_test:
       - { eval_time: 14m, alertname: CatalogNearlyFull, exp_alerts: [] }

@@ -362,8 +362,12 @@ export class RecordStore implements RumorStore {
   /** Returns the origin's latest compaction, once all the records that it published again have arrived. */
   compactionOf(origin: HubId): CompactionRecord | undefined {
     const rumor = this.newest(origin, recordKeys.compaction);
-    const completeTo = this.#givenUp.get(origin) ?? this.completeTo(origin);
-    return rumor?.body.kind === "compaction" && completeTo >= rumor.seq ? rumor.body : undefined;
+    return rumor?.body.kind === "compaction" && this.receivedTo(origin) >= rumor.seq ? rumor.body : undefined;
+  }
+
+  /** Like `completeTo`, but ends at a gap that was given up. */
+  receivedTo(origin: HubId): number {
+    return this.#givenUp.get(origin) ?? this.completeTo(origin);
   }
 
   /** Treats a dead origin's log as complete, because no live hub can fill its gaps. */

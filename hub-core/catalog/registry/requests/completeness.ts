@@ -26,9 +26,9 @@ export function logsAnswer({ self, catalog, store, configured, hasLogOf }: Parts
     // Nobody fills a gap in the log of a hub that is gone.
     .map(({ hubId, state }) => [
       hubId,
-      Math.min(endOf(hubId, store), isGone(state) ? store.completeTo(hubId) : Infinity),
+      Math.min(endOf(hubId, store), isGone(state) ? store.receivedTo(hubId) : Infinity),
     ]);
-  const isWhole = (hub: HubId): boolean => hasLogOf(hub) && store.completeTo(hub) >= endOf(hub, store);
+  const isWhole = (hub: HubId): boolean => hasLogOf(hub) && store.receivedTo(hub) >= endOf(hub, store);
   const missing = [...catalog.directory.census(configured)].filter(
     ([hub, state]) => state === "failed" && !isWhole(hub),
   );
