@@ -19,6 +19,7 @@ import {
   unreachable,
 } from "../../base/types.ts";
 import {
+  type HubRecord,
   isClusterKey,
   isGone,
   isStateKey,
@@ -346,7 +347,7 @@ export class Registry {
 
   /** Call when a peer addresses the replica that this hub was before it lost its storage. */
   mistakenForFormerReplica(now: Millis): void {
-    this.selfRecords.correctReplicaId(now);
+    this.selfRecords.correct(now);
     this.#recovery.mistaken(now);
   }
 
@@ -619,6 +620,8 @@ export class Registry {
     const of = this.#store.kinds.at(key);
     if ("codec" in of)
       return this.#o.recordChanged?.({ of, origin, key, body: body?.kind === "carried" ? body.record : null });
+    if (body?.kind === "hub" && origin !== this.#o.self.hubId)
+      this.#noteUpdate(this.#catalog.hub(origin)?.record, body, now);
     if (key === recordKeys.stateGraves) this.confirmations.receive(origin, body, now);
     else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
     if (key === recordKeys.hub && body) this.outlines.hubChanged(origin, now);
@@ -632,6 +635,12 @@ export class Registry {
     this.#tombstones.changed(origin, key, rumor, now);
     if (origin === this.#o.self.hubId) this.#o.occupancy.changed(key, rumor);
     if (body?.kind === "cluster") this.absences.holds(body.usedSince);
+  }
+
+  /** Until its update, a hub has forwarded this hub's records without the fields that it did not know. */
+  #noteUpdate(before: HubRecord | null | undefined, after: HubRecord, now: Millis): void {
+    if (!before || after.protocol <= before.protocol || after.startedAt === before.startedAt) return;
+    this.#o.occupancy.repeat(this.selfRecords.correct(now));
   }
 
   /** Lets all components react after a change. Each skips its work if its inputs are unchanged. */

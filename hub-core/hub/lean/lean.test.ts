@@ -505,6 +505,20 @@ test.each(["east", "w2"])("LEAN-10: every hub is full while %s speaks an older v
   expect([lean(), clustersAt("w4")]).toEqual([["w3", "w4"], []]);
 });
 
+test("LEAN-10: after a hub's update, the others repeat the records that it could not forward whole", () => {
+  const { world, restart, register, hub } = planet();
+  const space = () => hub("w4").registry.status().limits.catalog_space.used;
+  restart("w2", { protocolVersion: 12 });
+  register("east", "far");
+  world.run(20_000);
+  const numbers = () => ["hub", "occupancy"].map((key) => hub("w4").registry.storeFor(null).newest("east", key)?.seq);
+  const before = numbers();
+  restart("w2");
+  world.run(20_000);
+  expect(numbers().filter((seq) => before.includes(seq))).toEqual([]);
+  expect(space()).toBeGreaterThan(0);
+});
+
 test("LEAN-10: a hub that becomes full logs the reason, and the hub that has caused it", () => {
   const { world, restart } = planet();
   world.kill("w1");

@@ -156,10 +156,10 @@ export class Occupancy {
   }
 
   /** Publishes the counts again, because a hub that is too old for them may have forwarded the last ones. */
-  repeat(now: Millis): void {
+  repeat(at: Millis): void {
     if (this.#published === UNUSED) return;
     this.#published = null;
-    this.#dueAt = now;
+    this.#dueAt = Math.min(this.#dueAt, at);
   }
 
   nextDeadline(): Millis {

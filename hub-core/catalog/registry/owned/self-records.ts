@@ -35,7 +35,7 @@ const COALESCE_MS = 500;
 const COUNT_SPACING_MS = 5_000;
 const NEARLY_FULL = 0.9;
 const SUMMARY_SPACING_MS = 5_000;
-/** Minimum interval between republications that correct a peer's outdated replica id for this hub. */
+/** Minimum interval between republications that correct a peer's copy of the hub record. */
 const CORRECTION_SPACING_MS = 5_000;
 
 export class SelfRecords {
@@ -164,11 +164,12 @@ export class SelfRecords {
   }
 
   /**
-   * Republishes the hub record because a peer has an outdated replica id for us. The record may have reached that peer
-   * through an older hub, which drops fields that it does not know.
+   * Schedules the hub record again, and returns the time. It may have reached a peer through an older hub, which drops
+   * fields that it does not know.
    */
-  correctReplicaId(now: Millis): void {
+  correct(now: Millis): Millis {
     this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubPublishedAt + CORRECTION_SPACING_MS));
+    return this.#hubAt;
   }
 
   setLinks(looked: readonly MeasuredLink[], ctx: Context, isPartial = false): void {
