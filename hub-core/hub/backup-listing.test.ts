@@ -71,3 +71,18 @@ test("a failed hub is missing only if the others do not have its records, and un
   ask("g", { kind: "hub-remove", hubId: "l-west-1" });
   expect(logs("g").missing).toEqual([]);
 });
+
+test("a page of a backup waits if an owner's withdrawal overtakes the new owner's record", () => {
+  const { world, ask, register, list } = planet();
+  register();
+  world.run(1_000);
+  world.act("l-west-1", ({ registry, config }, ctx) => {
+    // This is the incarnation with which a hub yields a cluster that has never been removed.
+    const body = { kind: "withdrawn", incarnation: 0 } as const;
+    registry.publish(recordKeys.cluster("c"), body, "urgent", ctx.now + config.registry.tombstoneTtlMs, ctx);
+  });
+  world.run(500);
+  expect(ask("g", { kind: "cluster-list" })).toMatchObject({ value: { clusters: [] } });
+  expect(list()).toMatchObject(INCOMPLETE);
+  expect(list({}, "c").ok).toBe(true);
+});

@@ -179,11 +179,6 @@ export class ClusterIndex {
     return this.#ownedBy.of(hub);
   }
 
-  /** The ids that have records, but no view. */
-  unlisted(): ClusterId[] {
-    return [...this.#disputed.keys()].filter((id) => !this.#views.has(id));
-  }
-
   owners(): IterableIterator<HubId> {
     return this.#ownedBy.names();
   }

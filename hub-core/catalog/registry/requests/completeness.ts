@@ -4,7 +4,7 @@
  */
 import { type Refusal, refused } from "../../../base/problem.ts";
 import type { HubId, Millis } from "../../../base/types.ts";
-import { isClusterKey, isGone, isStateKey } from "../../../base/wire/catalog.ts";
+import { isClusterKey, isGone, isStateKey, recordKeys } from "../../../base/wire/catalog.ts";
 import { isChangingOwner } from "../merged/owner-change.ts";
 import type { Uses } from "../owned/parts.ts";
 
@@ -51,9 +51,15 @@ export function lacksLogs(ends: LogEnds, { self, catalog, store }: Parts): Refus
 
 /** Returns 503 if a listing of these ids leaves out a cluster that is between two owners (REG-98). */
 export function lacksMoving(after: string, upTo: string | null, parts: Parts, now: Millis): Refusal | null {
-  for (const id of parts.catalog.claims.unlisted())
-    if (id > after && (upTo === null || id <= upTo) && isChangingOwner(id, parts, now))
-      return incomplete(parts.self.hubId, `awaits the record of ${id} from its new owner`);
+  const { self, catalog, store } = parts;
+  // The catalog keeps no trace of an ordinary withdrawal.
+  for (const hub of store.hubs())
+    for (const { key, body } of store.rumorsOf(hub)) {
+      if (body.kind !== "withdrawn" || !isClusterKey(key)) continue;
+      const id = key.slice(recordKeys.cluster("").length);
+      if (id > after && (upTo === null || id <= upTo) && !catalog.cluster(id) && isChangingOwner(id, parts, now))
+        return incomplete(self.hubId, `awaits the record of ${id} from its new owner`);
+    }
   return null;
 }
 
