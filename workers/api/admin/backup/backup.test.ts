@@ -136,3 +136,14 @@ test("a restore fails if one cluster finds no room", async () => {
       : answered(EMPTY);
   expect(await (await restoreInEurope(5)).json()).toMatchObject({ status: 507, code: "capacity_exhausted" });
 });
+
+test("a backup asks an overloaded hub again where its log ends, and fails without the answer", async () => {
+  let refusals = 1;
+  world.says = (hub, { kind }) => {
+    if (hub !== "local-us" || kind !== "registry-logs") return answered(EMPTY);
+    return refusals-- > 0 ? refused(503, "overloaded", "") : answered({ ...EMPTY, ends: { "local-us": 9 } });
+  };
+  expect(await (await backup({ groups: ["us-east"] })).json()).toMatchObject({ log_ends: { "local-us": 9 } });
+  refusals = Number.POSITIVE_INFINITY;
+  expect(await (await backup({ groups: ["us-east"] })).json()).toMatchObject({ status: 503, code: "overloaded" });
+});

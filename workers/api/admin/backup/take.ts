@@ -1,6 +1,7 @@
 /** Takes a backup at an edge that has a hub of the global group. Other regions' edges read their own groups. */
 
 import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
+import { OVERLOADED } from "../../../../hub-core/base/load/priorities.ts";
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import type { GroupId, HubId } from "../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
@@ -9,6 +10,7 @@ import type { HubContext } from "../../../hub-client/index.ts";
 import { jsonBytes, MAX_BACKUP_BYTES } from "../../../pipeline/http/index.ts";
 import { proposalBackup, proposalsOf } from "./proposals.ts";
 import { askElsewhere, audited, failedRegions, isHere } from "./reach.ts";
+import { withRetries } from "./retries.ts";
 import {
   type Asked,
   type Backup,
@@ -78,9 +80,11 @@ function latestOf(all: readonly LogEnds[]): LogEnds {
   return Object.fromEntries(all.flatMap((ends) => Object.entries(ends)).sort(([, a], [, b]) => a - b));
 }
 
-async function endsHere({ env: { hubs, deployment } }: HubContext): Promise<LogEnds> {
+/** An overloaded hub must answer too, because it is the most likely to have records that it has not passed on. */
+async function endsHere({ env: { hubs, deployment } }: HubContext): Promise<Reply<LogEnds>> {
   const replies = await hubs.among(deployment.hosted).askEach({ kind: "registry-logs" });
-  return latestOf(replies.flatMap(({ reply }) => (reply.ok ? [reply.value.ends] : [])));
+  for (const { reply } of replies) if (!reply.ok && reply.problem.code === OVERLOADED) return reply;
+  return answered(latestOf(replies.flatMap(({ reply }) => (reply.ok ? [reply.value.ends] : []))));
 }
 
 async function takeGroup(
@@ -116,7 +120,8 @@ async function takeGroup(
     proposals: pending.value.toReversed().map((proposal) => proposalBackup(proposal, versions)),
     ...added?.value,
   };
-  return answered({ saved, ends: await endsHere(c) });
+  const ends = await withRetries(() => endsHere(c));
+  return ends.ok ? answered({ saved, ends: ends.value }) : ends;
 }
 
 function tooLarge(groups: readonly GroupId[]): Reply<never> {
