@@ -165,7 +165,6 @@ async function* documentsOf(target: Target, unreachable: Map<string, string>): A
   // An older build rejects `sections`. A backup of its strong keys is still worth having before an update.
   const current = await nullOn("invalid_request", take({ groups: [], sections: [] }));
   const { federation_groups: groups } = current ?? (await take({ groups: [] }));
-  // An older build reports no ends, and would reject them.
   let log_ends: BackupDocument["log_ends"];
   for (const [i, group] of groups.entries()) {
     step(`group ${i + 1} of ${groups.length}: ${group}`);
@@ -180,6 +179,9 @@ async function* documentsOf(target: Target, unreachable: Map<string, string>): A
       unreachable.set(group, (error as Error).message);
     }
   }
+  // An edge of version 0.3 rejects the ends, even if it has passed them on from an updated one.
+  if (log_ends && !(await nullOn("invalid_request", take({ groups: [], sections: [], log_ends }))))
+    log_ends = undefined;
   const without = unreachable.size > 0 ? [...unreachable.keys()] : undefined;
   for (const name of current ? SECTION_NAMES : []) {
     let cursor: string | undefined;
