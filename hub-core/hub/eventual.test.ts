@@ -83,14 +83,21 @@ test("STATE-20: a removed key leaves nothing behind at any hub, once all have he
   expect(PLANET.map(({ id }) => hub(id).eventual.status(world.now).removed_keys)).toEqual(PLANET.map(() => 0));
 });
 
-test("STATE-24: a retry is not counted again after a burst of writes has evicted its outcome", () => {
-  count("g", "first", "k");
-  const asked = Array.from({ length: MAX_IDEMPOTENCY_KEYS }, (_, i) => ({
-    id: `${i}`,
-    request: { kind: "state-eventual-delete", key: "none", idempotencyKey: `${i}` } as const,
-  }));
-  world.tell("g", { kind: "requests", asked });
-  const retry = count("g", "retry", "k");
-  expect(everywhere("hits")).toEqual(PLANET.map(() => 1));
-  expect(retry).toMatchObject({ problem: { status: 409, code: "already_applied" } });
-});
+test.each([false, true])(
+  "STATE-24: a retry whose outcome is evicted is not counted again (restart: %s)",
+  (restarts) => {
+    count("g", "first", "k");
+    if (restarts) {
+      world.restart("g");
+      world.run(5_000);
+    }
+    const asked = Array.from({ length: MAX_IDEMPOTENCY_KEYS }, (_, i) => ({
+      id: `${i}`,
+      request: { kind: "state-eventual-delete", key: "none", idempotencyKey: `${i}` } as const,
+    }));
+    world.tell("g", { kind: "requests", asked });
+    const retry = count("g", "retry", "k");
+    expect(everywhere("hits")).toEqual(PLANET.map(() => 1));
+    expect(retry).toMatchObject({ problem: { status: 409, code: "already_applied" } });
+  },
+);

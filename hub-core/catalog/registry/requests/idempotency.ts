@@ -26,6 +26,8 @@ export class IdempotentWrites {
     this.#drops = drops;
     this.#isGone = isGone;
     this.#outcomes = new Map([...stored].sort(([, a], [, b]) => a.at - b.at));
+    // Storage does not say which writes were strict.
+    for (const [key, { reply }] of stored) if (reply.ok) this.#strict.add(key);
   }
 
   /** Number of stored idempotency keys. */
