@@ -85,6 +85,8 @@ test("DECIDE-8: a region that only an earlier decision names is known, too", () 
   hub("g")
     .agreement.of("global")
     ?.propose({ kind: "put", ...decided }, world.now + 10_000, () => undefined);
+  // An idle group works only when it is asked, so a read carries the proposal along.
+  ask("g", { kind: "state-get", group: "global", key: decided.key });
   world.run(5_000);
   expect(decide("mpreg/regions/mars", { state: "active" })).toMatchObject({ state: "committed" });
 });

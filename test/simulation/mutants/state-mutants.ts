@@ -28,7 +28,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   {
     name: "forgets a removed key before all have heard of it",
     file: "hub-core/protocols/state/eventual/deleted-keys.ts",
-    find: "this.#options.confirmer.isConfirmed(key.fingerprint) && isSettled(key);",
+    find: "this.#options.confirmer.isConfirmed({ fingerprint: key.fingerprint }) && isSettled(key);",
     replace: "isSettled(key);",
     scenario: written("isolation,partition", "--minutes", "4"),
     withinSeeds: 12,
