@@ -144,7 +144,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "gossip.mode":
     "Whether a repair round announces single updates (`push`), lets peers request ranges of updates (`pull`), or does both.",
   "gossip.max_message_size": "The maximum size of a frame between hubs.",
-  "gossip.compression_enabled": "Whether large frames are compressed.",
+  "gossip.compression_enabled": "Whether large frames between regions are compressed.",
   "gossip.batch_size": "The maximum number of updates per message.",
   "gossip.hop_limit":
     "An update is forwarded over at most this many links. Anti-entropy delivers it to more distant hubs.",

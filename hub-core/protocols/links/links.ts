@@ -467,16 +467,14 @@ export class Links {
 }
 
 /** Encodes and sends a link's queued messages in the negotiated version. The hello uses the oldest version. */
-function sendQueued(
-  link: Link,
-  { instance, frames, metrics, countBytes }: Pick<LinksOptions, "instance" | "frames" | "metrics" | "countBytes">,
-  out: LinkOutbox,
-): void {
+function sendQueued(link: Link, { self, instance, frames, metrics, countBytes }: LinksOptions, out: LinkOutbox): void {
   if (link.queue.length === 0) return;
   const version = link.greeting?.version ?? OLDEST_VERSION;
   // Offset the ids by our instance id, so that the peer never combines parts from before and after a restart.
   const firstPartedId = instance + link.messagesParted;
-  const encoded = encodeFrames(link.queue, { version, ...frames, firstPartedId });
+  // The hubs of one region often share a thread, which compression would keep busy to save bytes that cost nothing.
+  const compression = frames.compression && link.greeting?.hub.region !== self.region;
+  const encoded = encodeFrames(link.queue, { version, ...frames, compression, firstPartedId });
   link.queue = [];
   link.messagesParted += encoded.parted.length;
   let sent = 0;
