@@ -105,10 +105,8 @@ export class RecentRumors {
   settle(entry: RecentRumor): void {
     if (this.#unsettled.delete(entry) && entry.priority === "bulk") this.#unsettledBulk -= 1;
     // The store recognizes a late duplicate. Thousands of these entries in each hub would crowd a region's isolate.
-    if (entry.isDetail && this.#byKey.get(entry.key) === entry) {
-      this.#byKey.delete(entry.key);
-      this.#evictable = [];
-    }
+    if (entry.isDetail && this.#byKey.get(entry.key) === entry) this.#byKey.delete(entry.key);
+    if (this.#evictable.length > 2 * this.#byKey.size) this.#evictable = [];
   }
 
   #expire(now: Millis): void {
@@ -116,6 +114,8 @@ export class RecentRumors {
   }
 
   #oldest(): RecentRumor | undefined {
+    const isKept = (entry: RecentRumor): boolean => this.#byKey.get(entry.key) === entry;
+    this.#evictable.length = this.#evictable.findLastIndex(isKept) + 1;
     if (this.#evictable.length === 0) this.#evictable = [...this.#byKey.values()].reverse();
     return this.#evictable.at(-1);
   }
