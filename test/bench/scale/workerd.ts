@@ -111,7 +111,7 @@ async function* measure(planet: LocalPlanet, size: Size, inspector: number): Asy
   yield ["heap after new ids for a tenth, a listing, and routes to all services", await heap(snapshot)];
   const status = (await ask(planet, FULL, "/api/status")) as { region_memory: { used: number } };
   yield ["estimate of /api/status", inMiB(status.region_memory.used)];
-  yield ["prediction of plan --like", await predicted(planet, all, SHAPES[shape](clusterOf(all, inFull(0))))];
+  yield ["prediction of plan --like", await predicted(planet, size, SHAPES[shape](clusterOf(all, inFull(0))))];
 
   await planet.kill(FULL);
   const killedAt = performance.now();
@@ -122,11 +122,11 @@ async function* measure(planet: LocalPlanet, size: Size, inspector: number): Asy
   yield ["heap then", await heap()];
 }
 
-async function predicted(
-  { topology, stateDir }: LocalPlanet,
-  clusters: number,
-  like: ClusterRegistration,
-): Promise<string> {
+/** `plan` assumes that all hubs own equally many clusters, so it gets the planet whose records the second region holds. */
+async function predicted({ stateDir }: LocalPlanet, size: Size, like: ClusterRegistration): Promise<string> {
+  const clusters = size.regions * size.locals * size.each;
+  const topology = join(stateDir, "planned.yaml");
+  await writeFile(topology, stringify(topologyOf(size, size.regions - 1)));
   const file = join(stateDir, "like.json");
   await writeFile(file, JSON.stringify(bodyOf(like)));
   const { federation } = await readDeployable(topology);
@@ -152,7 +152,7 @@ async function listAll(planet: LocalPlanet, expected: number): Promise<void> {
   if (listed !== expected) throw new Error(`The listing has ${listed} of ${expected} clusters.`);
 }
 
-function topologyOf({ locals }: Size): object {
+function topologyOf({ locals }: Size, moreRegions = 0): object {
   const hub = (
     id: string,
     region: string,
@@ -162,18 +162,18 @@ function topologyOf({ locals }: Size): object {
   ): object => ({
     ...{ id, region, hub_tier, coordinates, parent_hub },
   });
+  const large = [FULL, ...numbers(0, moreRegions).map((number) => `region-${number}`)];
   return {
     federation: { name: "scale", profile: "responsive" },
     limits: { max_clusters: 10_000, max_writes_per_second: 100_000 },
-    regions: [
-      { id: REST, coordinates: inRest(0) },
-      { id: FULL, coordinates: inFull(0) },
-    ],
+    regions: [{ id: REST, coordinates: inRest(0) }, ...large.map((id) => ({ id, coordinates: inFull(0) }))],
     hubs: [
       hub("global", REST, "global", inRest(0)),
       hub("rest", REST, "regional", inRest(1), "global"),
-      hub("regional", FULL, "regional", inFull(-1), "global"),
-      ...numbers(0, locals).map((number) => hub(`local-${number}`, FULL, "local", inFull(number), "regional")),
+      ...large.flatMap((region) => [
+        hub(`regional-${region}`, region, "regional", inFull(-1), "global"),
+        ...numbers(0, locals).map((i) => hub(`local-${region}-${i}`, region, "local", inFull(i), `regional-${region}`)),
+      ]),
     ],
   };
 }
