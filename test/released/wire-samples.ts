@@ -218,10 +218,10 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
   occupancy: {
     sample: {
       shares: [{ namespace: "a", clusters: 1, adopted: 6, expired: 2, bytes: 3, removals: 4 }],
-      adoptedBytes: 5,
+      heldFor: [{ homeHub: "b", bytes: 5 }],
       lacksRecords: true,
     },
-    bytes: { 1: "09", 2: "0900", 15: "2a01016101060203040501" },
+    bytes: { 1: "09", 2: "0900", 15: "2a01016101060203040101620501" },
   },
   incident: {
     sample: {

@@ -607,6 +607,7 @@ const regionsRecord = /* @__PURE__ */ hubsKind(() => ({
   fields: { regions: list(id, MAX_REMEMBERED_REGIONS) },
 }));
 
+export const MAX_NAMED_HOMES = 64;
 export const MAX_NAMED_SHARES = 16;
 
 /** How much of the catalog the origin's own records take (REG-105). Most local hubs could not count that themselves. */
@@ -622,14 +623,15 @@ const occupancyRecord = /* @__PURE__ */ hubsKind(() => ({
   recovery: "withdraw",
   fields: {
     /**
-     * The largest namespaces, and under the empty name the sum of the others. Clusters whose home hub is gone count as
+     * The largest namespaces, and under the empty name the sum of the others. Clusters of other home hubs count as
      * `adopted` instead of `clusters`. `removals` are the unconfirmed ones.
      */
     shares: list(
       struct({ namespace: id, clusters: uint, adopted: uint, expired: uint, bytes: uint, removals: uint }),
       MAX_NAMED_SHARES + 1,
     ),
-    adoptedBytes: uint,
+    /** The bytes of the adopted clusters, for the home hubs with the most. */
+    heldFor: list(struct({ homeHub: id, bytes: uint }), MAX_NAMED_HOMES),
     /** True while the origin's store is too full for records that it was sent. */
     lacksRecords: bool,
   },

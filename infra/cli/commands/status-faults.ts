@@ -97,7 +97,11 @@ export function nearlyFullLines(limits: readonly NearlyFull[]): string[] {
     const use = limit === "catalog_space" ? `${inMiB(used)} of ${inMiB(max)} MiB` : `${used} of ${max}`;
     return `${limit}: ${Math.round((100 * used) / max)} % used (${use}). ${remedy}`;
   });
-  return section("warning: the catalog is nearly full, and refuses registrations at its limit", lines);
+  const isFull = limits.some(({ used, max }) => used >= max);
+  const state = isFull
+    ? "full, and only smaller namespaces can use its reserve"
+    : "nearly full, and refuses registrations at its limit";
+  return section(`warning: the catalog is ${state}`, lines);
 }
 
 interface ExpiringToken {

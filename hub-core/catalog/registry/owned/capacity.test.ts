@@ -58,7 +58,7 @@ test("REG-105: an accepted cluster can register again in a full catalog, but can
   fill("r1-l1", "second", LARGE);
   expect(add("r2", "big-r1-l1-0", { namespace: "big", ...LARGE }).ok).toBe(true);
   const grown = add("r2", "big-r1-l1-0", { namespace: "big", metadata: { notes: "n".repeat(8_000) } });
-  expect(grown).toMatchObject({ problem: { status: 507 } });
+  expect(grown).toMatchObject({ problem: { status: 507, detail: expect.stringContaining("it can have 0.2 MiB") } });
   expect(world.registry("r2").catalog.cluster("big-r1-l1-0")?.record.metadata).toEqual(LARGE.metadata);
 });
 
@@ -97,6 +97,22 @@ test("REG-105: adopted clusters count once", () => {
   world.start("r2-l1");
   world.run(20_000);
   expect([world.owners("g", ["c0"]), space("g").used]).toEqual([{ c0: "r2-l1" }, used]);
+});
+
+test("REG-105: the return of a region never counts its clusters twice", () => {
+  const { world, add, space } = fleet();
+  for (let i = 0; i < 40; i++) add("r2-l1", `c${i}`, LARGE);
+  world.run(2_000);
+  const { used } = space("g");
+  for (const hub of ["r2", "r2-l1"]) world.kill(hub);
+  world.run(60_000);
+  expect(space("g").used).toBe(used);
+  for (const hub of ["r2", "r2-l1"]) world.start(hub);
+  const counted = Array.from({ length: 4_000 }, () => {
+    world.run(5);
+    return space("g").used;
+  });
+  expect([Math.max(...counted), counted.at(-1)]).toEqual([used, used]);
 });
 
 test("REG-106: one namespace gets exactly the hubs' slots, and others keep theirs even after a lost disk", () => {

@@ -128,7 +128,10 @@ export function noSpace(counts: Counts, { namespace, by }: Applicant, growth: nu
     max < CATALOG_BYTES
       ? ` The limit is ${inMiB(CATALOG_BYTES)} again once the failed hubs are back, or were removed with "mpreg hubs remove".`
       : "";
-  const detail = `${use} Remove clusters, or shorten their metadata and endpoints.${lowered}`;
+  const others = Math.max(0, counted - Math.min(own.bytes, max));
+  const share =
+    others > 0 ? ` Beside the other namespaces, it can have ${inMiB(Math.max(0, max - others / (1 + RESERVE)))}.` : "";
+  const detail = `${use}${share} Remove clusters, or shorten their metadata and endpoints.${lowered}`;
   return refused(507, "capacity_exhausted", detail, { limits: { catalog_space: { used: all.bytes, max } } });
 }
 

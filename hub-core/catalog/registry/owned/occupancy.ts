@@ -7,6 +7,7 @@ import {
   CLUSTER_DEFAULTS,
   type ClusterRecord,
   isGone,
+  MAX_NAMED_HOMES,
   MAX_NAMED_SHARES,
   type OccupancyRecord,
   type Rumor,
@@ -29,7 +30,7 @@ interface Counted extends Amounts {
 }
 
 const NOTHING: Readonly<Amounts> = { clusters: 0, adopted: 0, expired: 0, bytes: 0, removals: 0 };
-const UNUSED: OccupancyRecord = { kind: "occupancy", shares: [], adoptedBytes: 0, lacksRecords: false };
+const UNUSED: OccupancyRecord = { kind: "occupancy", shares: [], heldFor: [], lacksRecords: false };
 /** All hubs together may have accepted this many bytes that they have not published. */
 const UNPUBLISHED_BYTES = CATALOG_BYTES / 16;
 /** Every hub gets each record, so smaller changes wait longer in a larger federation. */
@@ -93,20 +94,22 @@ export class Occupancy {
 
   /** This hub's present counts, with every namespace. */
   get own(): OccupancyRecord {
-    const { catalog, store } = this.#o;
+    const { self, catalog, store } = this.#o;
     const { lacksRecords } = store;
     if (this.#own?.lacksRecords === lacksRecords && this.#seenPresence === catalog.changes.presence) return this.#own;
     this.#seenPresence = catalog.changes.presence;
     const shares = new Map<string, Amounts & { readonly namespace: string }>();
-    let adoptedBytes = 0;
+    const held = new Map<HubId, number>();
     for (const { namespace, homeHub, ...amounts } of this.#sums.values()) {
       const share = shares.get(namespace) ?? { namespace, ...NOTHING };
       shares.set(namespace, share);
-      const isAdopted = catalog.directory.isGone(homeHub);
-      add(share, isAdopted ? { ...NOTHING, adopted: amounts.clusters, bytes: amounts.bytes } : amounts);
-      if (isAdopted) adoptedBytes += amounts.bytes;
+      const expired = catalog.directory.isGone(homeHub) ? 0 : amounts.expired;
+      const isAdopted = homeHub !== self.hubId;
+      add(share, isAdopted ? { ...amounts, clusters: 0, adopted: amounts.clusters, expired } : amounts);
+      if (isAdopted) held.set(homeHub, (held.get(homeHub) ?? 0) + amounts.bytes);
     }
-    this.#own = { kind: "occupancy", shares: [...shares.values()], adoptedBytes, lacksRecords };
+    const heldFor = [...held].map(([homeHub, bytes]) => ({ homeHub, bytes }));
+    this.#own = { kind: "occupancy", shares: [...shares.values()], heldFor, lacksRecords };
     return this.#own;
   }
 
@@ -118,9 +121,18 @@ export class Occupancy {
     return body?.kind === "occupancy" && (record?.protocol ?? 0) >= OCCUPANCY_SINCE ? body : undefined;
   }
 
-  /** The counts of the hubs that run. The clusters of the others count once they are adopted. */
+  /**
+   * The counts of the hubs that run. The clusters of the others count once they are adopted. A hub that has returned
+   * still counts them too, so what others hold for it is deducted.
+   */
   #ofPresent(): OccupancyRecord[] {
-    return [...this.#o.catalog.hubs()].flatMap((hub) => (!isGone(hub.state) && this.of(hub)) || []);
+    const present = new Map<HubId, OccupancyRecord>();
+    for (const hub of this.#o.catalog.hubs()) if (!isGone(hub.state)) present.set(hub.hubId, this.of(hub) ?? UNUSED);
+    for (const { homeHub, bytes } of [...present.values()].flatMap(({ heldFor }) => heldFor)) {
+      const counts = present.get(homeHub);
+      if (counts) present.set(homeHub, without(counts, bytes));
+    }
+    return [...present.values()];
   }
 
   /** Adds up the hubs' counts, for one namespace or for all. */
@@ -130,10 +142,12 @@ export class Occupancy {
 
   /** Returns the bytes that the failed hubs had at last, and how many the others have adopted. */
   ofFailed(): { readonly bytes: number; readonly adoptedBytes: number } {
-    const failed = [...this.#o.catalog.hubs()].filter(({ state }) => state === "failed");
+    const { catalog } = this.#o;
+    const failed = [...catalog.hubs()].filter(({ state }) => state === "failed");
+    const held = this.#ofPresent().flatMap(({ heldFor }) => heldFor);
     return {
       bytes: failed.reduce((sum, hub) => sum + amountsIn(this.of(hub) ?? UNUSED).bytes, 0),
-      adoptedBytes: this.#ofPresent().reduce((sum, { adoptedBytes }) => sum + adoptedBytes, 0),
+      adoptedBytes: held.reduce((sum, { homeHub, bytes }) => sum + (catalog.directory.isGone(homeHub) ? bytes : 0), 0),
     };
   }
 
@@ -227,7 +241,19 @@ function reduced(occupancy: OccupancyRecord, isFull: boolean): OccupancyRecord {
     .sort((a, b) => weightOf(b) - weightOf(a));
   const others = shares.splice(MAX_NAMED_SHARES);
   if (others.length > 0) shares.push({ namespace: "", ...amountsIn({ ...occupancy, shares: others }) });
-  return { ...occupancy, shares };
+  const heldFor = occupancy.heldFor.toSorted((a, b) => b.bytes - a.bytes).slice(0, MAX_NAMED_HOMES);
+  return { ...occupancy, shares, heldFor };
+}
+
+/** Deducts bytes from all namespaces in proportion. What the hub has adopted itself always counts. */
+function without(occupancy: OccupancyRecord, bytes: number): OccupancyRecord {
+  const all = amountsIn(occupancy).bytes;
+  const adopted = occupancy.heldFor.reduce((sum, held) => sum + held.bytes, 0);
+  const kept = Math.max(adopted, all - bytes) / Math.max(1, all);
+  return {
+    ...occupancy,
+    shares: occupancy.shares.map((share) => ({ ...share, bytes: Math.round(share.bytes * kept) })),
+  };
 }
 
 function add<Sum extends Amounts>(sum: Sum, amounts: Readonly<Amounts>, sign: 1 | -1 = 1): Sum {
