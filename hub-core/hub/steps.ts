@@ -114,6 +114,7 @@ export class Steps {
         }
         return;
       case "timer":
+        for (const { gossip } of hub.groups) gossip.nextTurn(ctx);
         return;
       case "checked":
         if (!hub.features.offer(event, ctx)) hub.registry.checked(event.clusterId, event.token, event.outcome, ctx);

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { type GroupOptions, type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
+import { RANGE_BYTES_PER_TURN } from "./transmitter.ts";
 
 const RUMORS = 300;
 /** No periodic exchange repairs what these tests leave undone. */
@@ -78,4 +79,26 @@ test.each([false, true])("GOSSIP-38: peers abroad share many backlogs (the first
       ),
     ).toBeGreaterThanOrEqual(16 * each);
   if (!fallsSilent) expect(rumorsTo("hub-00", traffic)).toBe(origins.length * each);
+});
+
+test("GOSSIP-39: within a region, backlogs wait for timers, and the peers take turns", () => {
+  const sent: (Traffic & { at: number })[] = [];
+  const onSent = (one: Traffic) => one.message.kind === "gossip-range" && sent.push({ ...one, at: group.now });
+  const group: VirtualGroup = new VirtualGroup({ size: 11, conditions: { delay: () => 0 }, onSent });
+  for (let n = 0; n < RUMORS; n++) group.hub(0).publish(`key/${n}`, { padding: 1_400 });
+  for (const other of [5, 10]) group.link(0, other);
+  group.run(100);
+  expect([5, 10].map((other) => group.hub(other).store.completeTo("hub-00"))).toEqual([RUMORS, RUMORS]);
+  const turns = [...Map.groupBy(sent, ({ at }) => at).values()];
+  for (const turn of turns)
+    expect(turn.reduce((sum, { bytes }) => sum + bytes, 0)).toBeLessThan(1.25 * RANGE_BYTES_PER_TURN);
+  expect(new Set(turns[1]?.map(({ to }) => to)).size).toBe(2);
+});
+
+test("GOSSIP-40: records keep flowing after only their sender has seen the link go down", () => {
+  const { group } = withBacklog({ size: 4 });
+  group.replace(0, 1);
+  for (let n = 0; n < RUMORS; n++) group.hub(0).publish(`later/${n}`, { padding: 1_000 });
+  group.run(20_000);
+  expect(group.hub(1).store.completeTo("hub-00")).toBe(2 * RUMORS);
 });

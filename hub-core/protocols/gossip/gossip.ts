@@ -126,6 +126,11 @@ export class Gossip {
     this.#repair.arm(ctx.now);
   }
 
+  /** Call when a timer has fired, which shows that the runtime has had time for other work. `tick` may run in any step. */
+  nextTurn(ctx: Context): void {
+    this.#transmitter.nextTurn(ctx);
+  }
+
   /** Sends the rumors that wait for a batch. Call it before leaving the group. */
   flush(ctx: Context): void {
     this.#plumtree.flush(ctx);
@@ -147,6 +152,7 @@ export class Gossip {
       this.#repair.nextDeadline(),
       this.#antiEntropy.nextDeadline(),
       this.#transmitter.nextDeadline(),
+      this.#transmitter.turnAt,
     );
   }
 

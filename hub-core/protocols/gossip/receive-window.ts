@@ -21,8 +21,12 @@ export class ReceiveWindow {
     if (behind < ACK_SPAN) this.#mask = (this.#mask | (1 << behind)) >>> 0;
   }
 
-  /** Handles the peer's report that it has sent all messages up to `number`. */
+  /**
+   * Handles the peer's report that it has sent all messages up to `number`. A lower number than ours means that only the
+   * peer has seen the link go down, and counts anew. It would ignore our acknowledgements, and stop at a full window.
+   */
   sent(number: number): void {
+    if (number < this.#upTo) [this.#upTo, this.#mask] = [0, 0];
     this.#advance(number);
   }
 

@@ -29,6 +29,11 @@ const LOAD_UPDATE_BYTES = 64;
 const ACK_MESSAGES = 16;
 /** The same holds once bulk rumors fill this part of the sender's window, so that they never block other traffic. */
 const ACK_WINDOW_PART = 1 / 4;
+/**
+ * The ranges that a hub sends within its region between two timers. Hubs that share a thread would otherwise answer each
+ * other without a break until the whole catalog is copied, and the runtime would read no request in the meantime.
+ */
+export const RANGE_BYTES_PER_TURN = 64 * 1_024;
 
 type Numbered = GossipMessageOf<"gossip-push" | "gossip-loads" | "gossip-have" | "gossip-range">;
 
@@ -36,6 +41,10 @@ export class Transmitter {
   readonly #state: GroupState;
   /** Cached `nextDeadline`; null when something has changed since. */
   #wakeAt: Millis | null = null;
+  #turnBytes = 0;
+  /** The peers of this region that wait for ranges, in the order in which they get one. */
+  readonly #inLine = new Set<Peer>();
+  #turnAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(state: GroupState) {
     this.#state = state;
@@ -64,7 +73,36 @@ export class Transmitter {
   }
 
   #sendRanges(peer: Peer, ctx: Context): void {
-    while (peer.sending.admits("range") && this.#rangeNext(peer, ctx)) {}
+    if (peer.region !== this.#state.self.region) {
+      while (peer.sending.admits("range") && this.#rangeNext(peer, ctx)) {}
+    } else if (peer.ranges.next()) {
+      this.#inLine.add(peer);
+      this.#serveLine(ctx);
+    }
+  }
+
+  #serveLine(ctx: Context): void {
+    for (const peer of this.#inLine) {
+      if (this.#turnBytes >= RANGE_BYTES_PER_TURN) {
+        this.#turnAt = Math.min(this.#turnAt, ctx.now + 1);
+        return;
+      }
+      this.#inLine.delete(peer);
+      if (this.#state.peers.get(peer.hubId) !== peer || !peer.sending.admits("range")) continue;
+      const before = peer.sending.inFlightBytes;
+      if (this.#rangeNext(peer, ctx)) this.#inLine.add(peer);
+      this.#turnBytes += peer.sending.inFlightBytes - before;
+    }
+  }
+
+  get turnAt(): Millis {
+    return this.#turnAt;
+  }
+
+  nextTurn(ctx: Context): void {
+    this.#turnBytes = 0;
+    this.#turnAt = Number.POSITIVE_INFINITY;
+    this.#serveLine(ctx);
   }
 
   /** Announces rumor ids until the peer's window is full. Repair rounds or anti-entropy cover the rest. */

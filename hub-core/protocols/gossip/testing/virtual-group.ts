@@ -224,6 +224,14 @@ export class VirtualGroup {
     }
   }
 
+  /** Only `a` sees the link go down, because `b` gets its replacement first. */
+  replace(a: number, b: number): void {
+    const [one, { hubId, region }] = [this.hub(a), this.hub(b).self];
+    one.gossip.peerDown(hubId, contextAt(this.now, one));
+    one.gossip.peerUp({ hubId, region, rttMs: null }, contextAt(this.now, one));
+    this.settle(one);
+  }
+
   cut(a: number, b: number): void {
     const [x, y] = [this.hub(a), this.hub(b)];
     if (!this.linked(x.id, y.id)) return;
@@ -294,6 +302,7 @@ export class VirtualGroup {
     this.#schedule(next, () => {
       if (!hub.alive || this.#timers.get(hub.id) !== next) return;
       this.#timers.delete(hub.id);
+      hub.gossip.nextTurn(contextAt(this.now, hub));
       this.settle(hub);
     });
   }
