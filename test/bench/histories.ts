@@ -108,7 +108,11 @@ async function playRound(callers: Callers, round: number): Promise<Tally> {
     const deadline = Date.now() + AGREED_WITHIN_MS;
     await until("all hubs are alive", AGREED_WITHIN_MS, async () => {
       const seen = await Promise.all(regions.map((region) => planet.registry(region)));
-      return seen.every(({ hubs }) => hubs.every(({ state }) => state === "alive"));
+      const doubts = seen.flatMap(({ hubs }, index) =>
+        hubs.flatMap(({ hub_id, state }) => (state === "alive" ? [] : `${regions[index]} sees ${hub_id} as ${state}`)),
+      );
+      if (doubts.length > 0) throw new Error(doubts.join(", "));
+      return true;
     });
     for (let waitMs = SPREAD_MS; ; waitMs *= 2) {
       await sleep(Math.max(SPREAD_MS, Math.min(waitMs, deadline - Date.now())));
