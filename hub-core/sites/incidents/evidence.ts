@@ -73,16 +73,26 @@ export function servingIn({ registry, canaries, active, passiveHealth }: Sources
   return { catalog: registry.catalog, splits: canaries.splits, activeOf, sick: passiveHealth.sick };
 }
 
-export function withRemaining(
+/** Reads the clusters of each service only when it is asked for, because few services fit into a report. */
+export function* withRemainingOf(
+  services: readonly Service[],
+  faults: readonly Fault[],
+  sources: Sources,
+  serving: Serving,
+): Iterable<AffectedService> {
+  for (const service of services) yield withRemaining(service, faults, sources, serving);
+}
+
+function withRemaining(
   { namespace, name }: Service,
   faults: readonly Fault[],
   sources: Sources,
+  serving: Serving,
 ): AffectedService {
   if (sources.dns.isPaused(namespace, name)) return { namespace, name, remaining: [] };
   const isAutomatic = sources.active.of(namespace, name)?.automatic_failover;
   // Without a quorum, no lease for an active cluster is renewed.
   if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };
-  const serving = servingIn(sources);
   const lasting = faults.filter(({ kind, end }) => kind !== "endpoint" && !end);
   // A failover follows failed checks, and errors do not cause one.
   const hasErrors = lasting.some(

@@ -18,6 +18,7 @@ import { addResponse, noFigures } from "../traffic/figures.ts";
 import { INCIDENTS_SINCE } from "../versions.ts";
 import { countedOf } from "./feature.ts";
 import type { IncidentAnswer } from "./index.ts";
+import { Recorder } from "./recorder.ts";
 
 const TWO: readonly WorldHub[] = [
   { id: "east", region: "east", tier: "global", parent: null },
@@ -883,4 +884,22 @@ test.each([
   lab.serve(12, "east", { "web-east": failed });
   expect(lab.list("east")).toMatchObject([{ severity }]);
   expect(faultsOf(lab.list("east")[0])?.includes("service web")).toBe(failed > 0);
+});
+
+test("INC-19: a large catalog is searched for faults less often", () => {
+  const lab = new Lab();
+  const review = vi.spyOn(Recorder.prototype, "review");
+  const reviewsOfFailures = (prefix: string): number => {
+    review.mockClear();
+    for (let i = 0; i < 30; i++) {
+      lab.dead.add(`${prefix}-${i}`);
+      lab.register("west", `${prefix}-${i}`);
+      lab.world.run(300);
+    }
+    return review.mock.calls.length;
+  };
+  expect(reviewsOfFailures("few")).toBeGreaterThan(20);
+  vi.spyOn((lab.world.hubs.get("east") as Hub).registry.catalog, "clusterCount", "get").mockReturnValue(100_000);
+  expect(reviewsOfFailures("many")).toBe(3);
+  review.mockRestore();
 });

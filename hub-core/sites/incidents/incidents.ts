@@ -1,5 +1,6 @@
 /** The state machine of incidents. Every hub raises alarms, counts requests and answers. One hub also records. */
 
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { Context, Notice } from "../../base/machine/outbox.ts";
 import { covers } from "../../base/namespaces.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
@@ -42,6 +43,8 @@ export interface MachineState {
 
 /** A review reads the whole catalog, so a burst of records causes only one. */
 const REVIEW_EVERY_MS: DurationMs = 200;
+/** About ten times what reading a cluster takes, so that reviews of a large catalog leave the hub time for its work. */
+const PAUSE_MS_PER_READ: DurationMs = 0.03;
 const SYNC_POLL_MS: DurationMs = 1_000;
 /** The results of checks from outside fill the record of alarms up to this size, so that it fits into a frame. */
 const ALARMS_BYTES = 22_000;
@@ -234,13 +237,19 @@ export class Incidents {
     const recorders = bySeniority(catalog.hubs(), INCIDENTS_SINCE);
     this.#isRecorder = recorders[0]?.hubId === self.hubId;
     if (!this.#isRecorder) this.#recorder.rest();
+    let reads = catalog.clusterCount;
+    const clustersOffering = (service: string): ClusterView[] => {
+      const clusters = [...catalog.clustersOffering(service)];
+      reads += clusters.length;
+      return clusters;
+    };
     const scene: Scene = {
       self,
       startedAt,
       absence: this.#absence,
       now,
       catalog,
-      serving: servingIn(this.#hub),
+      serving: { ...servingIn(this.#hub), catalog: { clustersOffering } },
       alarms: this.#ledger.alarms,
       isSettled,
       targets: this.#targets,
@@ -256,6 +265,7 @@ export class Incidents {
     this.tallies.review(ctx);
     for (const revision of revisions) this.#announce(revision, ctx);
     this.#copyEnded(recorders, ctx);
+    this.#nextReviewAt = Math.max(this.#nextReviewAt, now + Math.floor(reads * PAUSE_MS_PER_READ));
   }
 
   get #hasOldHub(): boolean {

@@ -10,7 +10,7 @@ import { type Codec, encode } from "../../base/wire/codec.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import type { Host } from "../../hub/feature.ts";
 import { returnNear } from "./absence.ts";
-import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemaining } from "./evidence.ts";
+import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemainingOf } from "./evidence.ts";
 import { causesFirst, findFaults, hurtsVisitors, outcomeOf, subjectOf } from "./faults.ts";
 import { incidentFor } from "./grouping.ts";
 import { keepDecisions } from "./kept-decisions.ts";
@@ -203,8 +203,11 @@ export class Recorder {
     const hasGrown = all.length > (before?.faults.length ?? 0);
     const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(faults, sources) : [])];
     const distinct = [...new Map(named.map((service) => [`${service.namespace}/${service.name}`, service])).values()];
-    const affected = distinct.slice(0, MAX_DRAFTED).map((service) => withRemaining(service, faults, sources));
-    const services = fitting(affected, affectedService, BYTES.services);
+    const services = fitting(
+      withRemainingOf(distinct, faults, sources, scene.serving),
+      affectedService,
+      BYTES.services,
+    );
 
     this.#hub.metrics.dropped("incident_details", all.length - faults.length + distinct.length - services.length);
     const isFaultless = current.size === 0 && faults.every(({ end }) => end !== null);
@@ -269,12 +272,13 @@ function weightiestFirst(faults: readonly Fault[]): (a: Fault, b: Fault) => numb
   return (a, b) => isLater(a) - isLater(b) || causesFirst(a, b);
 }
 
-/** Returns the longest start of the list that takes at most `bytes`. */
-export function fitting<T>(items: readonly T[], codec: Codec<T>, bytes: number): T[] {
+/** Returns the longest start of the list that takes at most `bytes`, and reads no further. */
+export function fitting<T>(items: Iterable<T>, codec: Codec<T>, bytes: number): T[] {
+  const kept: T[] = [];
   let room = bytes;
-  const count = items.findIndex((item) => {
+  for (const item of items) {
     room -= encode(codec, item, NEWEST_VERSION).length;
-    return room < 0;
-  });
-  return items.slice(0, count < 0 ? MAX_DRAFTED : Math.min(count, MAX_DRAFTED));
+    if (room < 0 || kept.push(item) === MAX_DRAFTED) break;
+  }
+  return kept;
 }
