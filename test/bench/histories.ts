@@ -2,7 +2,8 @@
  * Judges the requests about clusters on workerd, while one region after another is cut off, paused or killed. It exits
  * with 1 if a history is wrong. test/histories/README.md explains the checker.
  *   npm run bench -- histories [--histories N] [--seed N] [--no-instances] [--full] [--quick] [--json]
- * With `--full`, another namespace fills the catalog meanwhile. One more round follows, and then a backup and a restore.
+ * With `--full`, another namespace fills the catalog meanwhile, and only us-east is paused and killed. One more round
+ * follows, and then a backup and a restore.
  */
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -27,7 +28,7 @@ import {
 import { LocalPlanet, until } from "../planet/local-planet.ts";
 import { freePort } from "../ports.ts";
 import { Callers } from "./histories/callers.ts";
-import { backUpAndRestore, fill } from "./histories/full-catalog.ts";
+import { backUpAndRestore, fill, LARGE_REGION } from "./histories/full-catalog.ts";
 import { printReport, thisMachine } from "./table.ts";
 
 const { values } = parseArgs({
@@ -43,7 +44,7 @@ const { values } = parseArgs({
 const WANTED = values.quick ? 1 : Number(values.histories);
 const IDS_PER_ROUND = values.quick ? 80 : 500;
 /** The faults of one round, and how long each lasts. Hubs adopt a region's clusters only after about 10 s. */
-const FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])[] = values.quick
+const ALL_FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])[] = values.quick
   ? [
       ["partition", 14_000],
       ["pause", 3_000],
@@ -54,6 +55,8 @@ const FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])[] =
       ["pause", 15_000],
       ["kill", 15_000],
     ];
+/** With room for a whole planet at each hub, a region that is cut off would adopt more than two cores can carry. */
+const FAULTS = ALL_FAULTS.filter(([kind]) => !values.full || kind !== "partition");
 const SPREAD_MS = 3_000;
 /** The time that hubs may need to agree after the last fault. */
 const AGREED_WITHIN_MS = 90_000;
@@ -142,7 +145,7 @@ async function playRound(callers: Callers, round: number): Promise<Tally> {
   for (let index = 0; index < FAULTS.length; index++) {
     const turn = (round + index) % FAULTS.length;
     const [kind, spanMs] = FAULTS[turn] as (typeof FAULTS)[number];
-    const region = regions[(1 + round + turn) % regions.length] ?? "";
+    const region = values.full ? LARGE_REGION : (regions[(1 + round + turn) % regions.length] ?? "");
     const end = await strike(kind, region);
     const start = Date.now();
     stopped = kind === "partition" ? null : region;
@@ -191,7 +194,7 @@ function report(tallies: readonly Tally[], tookMs: number): void {
       ],
       notes: [
         totals,
-        `${tallies.length} rounds of a partition, a pause and a kill, in ${Math.round(tookMs / 1_000)} s`,
+        `${tallies.length} rounds of the faults ${FAULTS.map(([kind]) => kind).join(", ")}, in ${Math.round(tookMs / 1_000)} s`,
       ],
     },
     values.json,

@@ -9,6 +9,8 @@ import { bodyOf, clusterOf } from "../scale/population.ts";
 const AT_ONCE = 8;
 const WITHIN_MS = 120_000;
 const NAMESPACE = "filler";
+/** It owns a tenth of the clusters, like a region of the largest topology. The others stand for the rest of the planet. */
+export const LARGE_REGION = "us-east";
 
 interface Page {
   readonly clusters: readonly Readonly<Record<string, unknown>>[];
@@ -21,10 +23,13 @@ export async function fill(planet: LocalPlanet, checkedAt: string): Promise<{ id
     hubs: { region: string; coordinates: { latitude: number; longitude: number } }[];
   };
   const filled = { ids: [] as string[], refusal: "" };
+  const inside = hubs.filter(({ region }) => region === LARGE_REGION);
+  const outside = hubs.filter(({ region }) => region !== LARGE_REGION);
   let next = 0;
   const register = async (): Promise<void> => {
     for (let number = next++; ; ) {
-      const { region, coordinates } = hubs[number % hubs.length] as (typeof hubs)[number];
+      const owners = number % 10 === 0 ? inside : outside;
+      const { region, coordinates } = owners[Math.floor(number / 10) % owners.length] as (typeof hubs)[number];
       const cluster = clusterOf(number, coordinates, checkedAt);
       const body = { ...bodyOf(cluster), region, namespace: NAMESPACE };
       const answer = await planet

@@ -1,7 +1,7 @@
 # Three regions, of which us-east has lean hubs: us-3 to us-9.
 federation: { name: histories, profile: responsive }
 
-limits: { max_clusters: 2000, max_requests_per_client: 1000000 }
+limits: { max_clusters: 10000, max_requests_per_client: 1000000 }
 
 regions:
   - { id: eu-west, coordinates: { latitude: 53.35, longitude: -6.26 } }
