@@ -191,6 +191,7 @@ export class Registry {
   }
 
   get catalog(): CatalogView & {
+    readonly clusterCount: number;
     readonly offerCount: number;
     readonly contested: ReadonlySet<ClusterId>;
     readonly changes: Readonly<Catalog["changes"]>;
