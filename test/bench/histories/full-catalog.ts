@@ -69,7 +69,9 @@ export async function backUpAndRestore(planet: LocalPlanet, ids: readonly string
     for (const { region } of fresh.state.regions)
       await until(`${region} has all restored clusters`, WITHIN_MS, async () => {
         const after = await definitionsAt(fresh, region);
-        return after.size === before.size && [...before].every(([id, definition]) => after.get(id) === definition);
+        const wrong = [...before.keys(), ...after.keys()].filter((id) => after.get(id) !== before.get(id));
+        if (wrong.length > 0) throw new Error(`${new Set(wrong).size} clusters differ, such as ${wrong[0]}`);
+        return true;
       });
   } finally {
     await fresh.remove();
@@ -85,7 +87,8 @@ async function definitionsAt(planet: LocalPlanet, region: string): Promise<Map<u
       role: "admin",
     });
     const { clusters, next_cursor: cursor } = body as Page;
-    for (const { cluster_id, namespace, endpoints, metadata } of clusters)
+    // A backup leaves out the clusters that send heartbeats, because they register again by themselves.
+    for (const { cluster_id, namespace, endpoints, metadata } of clusters.filter(({ ttl_ms }) => !ttl_ms))
       definitions.set(
         cluster_id,
         JSON.stringify([namespace, (endpoints as { url: string }[]).map(({ url }) => url), metadata]),
