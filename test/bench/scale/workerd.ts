@@ -165,7 +165,7 @@ function topologyOf({ locals }: Size, moreRegions = 0): object {
   const large = [FULL, ...numbers(0, moreRegions).map((number) => `region-${number}`)];
   return {
     federation: { name: "scale", profile: "responsive" },
-    limits: { max_clusters: 10_000, max_writes_per_second: 100_000 },
+    limits: { max_clusters: 10_000, max_regional_hubs: moreRegions + 10, max_writes_per_second: 100_000 },
     regions: [{ id: REST, coordinates: inRest(0) }, ...large.map((id) => ({ id, coordinates: inFull(0) }))],
     hubs: [
       hub("global", REST, "global", inRest(0)),
