@@ -1,4 +1,4 @@
-# As large as the default limits allow: 1 global, 10 regional and 200 local hubs. On two cores it takes minutes to start.
+# As large as the default limits allow: 1 global, 10 regional and 200 local hubs. On two cores it takes over a minute to start.
 federation: { name: largest, profile: economy }
 
 regions:
