@@ -1,5 +1,5 @@
 /**
- * What one change costs in a full catalog of ordinary records: for hubs, local routers, watchers and a restore.
+ * Measures CPU time and bytes in a full catalog: of a registration, a local router's update, watch events and a restore.
  *   node test/bench/changes.ts [--quick] [--json] [--only=writes,router,watchers,restore] [--clusters=N] [--command=PATH]
  * `--command` names the mpreg.js of another version.
  */

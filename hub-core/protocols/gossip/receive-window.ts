@@ -22,8 +22,9 @@ export class ReceiveWindow {
   }
 
   /**
-   * Handles the peer's report that it has sent all messages up to `number`. A lower number than ours means that only the
-   * peer has seen the link go down, and counts anew. It would ignore our acknowledgements, and stop at a full window.
+   * Handles the peer's report that it has sent all messages up to `number`. If that is lower than ours, the peer has
+   * reconnected and restarted its message numbers. We restart ours too. Otherwise the peer would ignore our
+   * acknowledgements, and stop sending once its window is full.
    */
   sent(number: number): void {
     if (number < this.#upTo) [this.#upTo, this.#mask] = [0, 0];
