@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
-import { rumor as rumorCodec } from "../../base/wire/catalog.ts";
+import { recordKeys, rumor as rumorCodec } from "../../base/wire/catalog.ts";
 import { encode } from "../../base/wire/codec.ts";
 import type { World } from "./federation.test-helper.ts";
 import { federation } from "./requests/requests.test-helper.ts";
@@ -208,6 +208,19 @@ test("REG-101: a hub that missed a withdrawal drops the outdated record", () => 
   world.thaw("r2-l2");
   world.run(10_000);
   expect(recordsOf(world, "r2-l2", "a")).toEqual(["cluster"]);
+});
+
+test("REG-101: hubs that started together compact at different times within the day's last hour", () => {
+  const { world } = federation();
+  const store = world.registry("g").storeFor(null);
+  const compacted: number[] = [];
+  for (const hours of [22.9, 0.6, 0.5]) {
+    world.leap((hours * DAY) / 24);
+    world.run(5_000);
+    compacted.push([...world.nodes.keys()].filter((hub) => store.newest(hub, recordKeys.compaction)).length);
+  }
+  expect([compacted[0], compacted[2]]).toEqual([0, world.nodes.size]);
+  expect(new Set(compacted).size).toBe(3);
 });
 
 test("REG-8: a hub that has left is forgotten after a day and restores its log when it returns, and a failed one stays", () => {

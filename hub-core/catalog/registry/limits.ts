@@ -69,7 +69,7 @@ export const MAX_UNCONFIRMED = 50_000;
 export const MAX_CONFIRMED = 4_000;
 /** Time for a confirmation to reach every hub, including 10 s of clock skew. */
 export const BRIEFLY_MS: DurationMs = 30_000;
-/** Interval at which a hub publishes its whole log again (REG-101). */
+/** Longest interval at which a hub publishes its whole log again (REG-101). */
 export const COMPACT_EVERY_MS: DurationMs = 24 * 3_600_000;
 
 /** Maximum confirmed tombstones that a hub keeps for longer than `BRIEFLY_MS`. At the limit the oldest is evicted. */

@@ -4,6 +4,7 @@
  */
 
 import type { Context } from "../../../base/machine/outbox.ts";
+import { hash32 } from "../../../base/random.ts";
 import type { DurationMs, Millis } from "../../../base/types.ts";
 import { isStateKey, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import type { RecordRules } from "../../../base/wire/record-kind.ts";
@@ -15,9 +16,12 @@ type Options = Uses<"log" | "owned" | "firstStartedAt">;
 /** This pace keeps gossip's queues short. */
 const RECORDS_PER_ROUND = 20;
 const ROUND_MS: DurationMs = 100;
+/** Hubs that were deployed together would otherwise publish the whole catalog within a second, every day. */
+const SPREAD_MS: DurationMs = 3_600_000;
 
 export class Compaction {
   readonly #o: Options;
+  readonly #everyMs: DurationMs;
   #isHeld = false;
   #toRepeat: string[] = [];
   #repeatAt: Millis = Number.POSITIVE_INFINITY;
@@ -27,12 +31,13 @@ export class Compaction {
 
   constructor(options: Options) {
     this.#o = options;
+    this.#everyMs = COMPACT_EVERY_MS - (hash32(options.self.hubId) % SPREAD_MS);
   }
 
   start(now: Millis): void {
     const last = this.#o.log.newest(recordKeys.compaction)?.body;
     const lastAt = last?.kind === "compaction" ? last.at : this.#o.firstStartedAt;
-    this.#dueAt = Math.min(lastAt, now) + COMPACT_EVERY_MS;
+    this.#dueAt = Math.min(lastAt, now) + this.#everyMs;
     this.#isHeld = last?.kind === "compaction" && last.upTo === 0;
   }
 
@@ -89,7 +94,7 @@ export class Compaction {
     };
     const { keys, upTo } = this.#running;
     for (const key of keys.splice(0, RECORDS_PER_ROUND)) this.#republish(key, ctx);
-    this.#dueAt = now + (keys.length > 0 ? ROUND_MS : COMPACT_EVERY_MS);
+    this.#dueAt = now + (keys.length > 0 ? ROUND_MS : this.#everyMs);
     if (keys.length > 0) return false;
     this.#running = null;
     this.#declareVoid(upTo, ctx);
