@@ -198,6 +198,21 @@ test("LEAN-3: a replacement counts as lean for as long as its details keep arriv
   expect(lean()).toEqual(["w4"]);
 });
 
+test("LEAN-3: a replacement that is no longer needed does not finish fetching the details", () => {
+  const { world, hub, restart } = planet();
+  const store = hub("w3").registry.storeFor(null);
+  const { completeUpTo } = store;
+  store.completeUpTo = (origin, upTo) => {
+    if (origin !== "east") completeUpTo.call(store, origin, upTo);
+  };
+  world.kill("w1");
+  world.run(14_000);
+  expect(hub("w3").registry.outlines.isLean).toBe(false);
+  restart("w1");
+  world.run(3_000);
+  expect(hub("w3").registry.outlines.isLean).toBe(true);
+});
+
 test("LEAN-3: a replacement counts as lean while it has no link to the live full hubs", () => {
   const { world, hub, register, clustersAt, lean } = planet();
   register("east", "far");

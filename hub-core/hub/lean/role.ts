@@ -92,7 +92,9 @@ export class LeanRole {
     const need = this.#need();
     const isToBeLean = need === null;
     const isReplacement = need?.reason === "replacement";
-    const waitMs = isToBeLean ? STAY_FULL_MS : isReplacement ? REPLACE_AFTER_MS : 0;
+    // When a region starts, a lean hub is often its coordinator for a few seconds. It has nothing yet that is worth keeping.
+    const hasDetails = catchUp.done(ctx.now) && !registry.outlines.lacksDetails;
+    const waitMs = isToBeLean && hasDetails ? STAY_FULL_MS : isReplacement ? REPLACE_AFTER_MS : 0;
     this.#changeAt =
       isToBeLean === registry.outlines.isLean ? Number.POSITIVE_INFINITY : Math.min(this.#changeAt, ctx.now + waitMs);
     // A hub that lags loses its links, and so takes all others for failed. Fetching the details would add to its load.
