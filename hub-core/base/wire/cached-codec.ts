@@ -9,7 +9,7 @@ import { NEWEST_VERSION } from "./versions.ts";
 /** Entries share buffers of this size, because allocating a buffer takes longer than encoding a record. */
 const SLAB_BYTES = 32_768;
 /** Only the entries in the newest buffers stay, because a single entry keeps its whole buffer alive. */
-const MAX_SLABS = 16;
+const MAX_SLABS = 32;
 
 interface CacheEntry<T> {
   readonly version: number;

@@ -715,7 +715,7 @@ const wholeRumor = () =>
   });
 
 /** Size of the codec cache for recent rumors, which typically arrive on several links and are forwarded on others. */
-const RUMOR_CACHE_SLOTS = 1_024;
+const RUMOR_CACHE_SLOTS = 4_096;
 /**
  * The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. The annotations in
  * this file keep what a proxy does not need out of its script.

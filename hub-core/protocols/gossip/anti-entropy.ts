@@ -7,25 +7,38 @@ import type { Context, Outbox } from "../../base/machine/outbox.ts";
 import type { HubId, Millis } from "../../base/types.ts";
 import { isDetailKey, type Rumor } from "../../base/wire/catalog.ts";
 import { Backlogs } from "./backlogs.ts";
+import { Congestion } from "./congestion.ts";
 import type { GroupState } from "./group-state.ts";
 import type { Sent } from "./lean-links.ts";
 import type { GossipMessageOf } from "./messages.ts";
 import { IDS_PER_MESSAGE } from "./pages.ts";
 import type { Peer } from "./peer.ts";
 import type { Plumtree } from "./plumtree.ts";
+import { NOTHING_MORE } from "./range-requests.ts";
 import type { Transmitter } from "./transmitter.ts";
 import { compare, compareToPage, type Difference, pageOf, type VectorEntry } from "./version-vectors.ts";
 
 const JITTER = 0.1;
+/** A fetch can end without a new record, for example if its source stalls. */
+const TELL_AGAIN_MS = 500;
+/** An offer ends at a gap, so it is repeated until a peer has filled that. */
+const GAP_PATIENCE_MS = 10_000;
 const CORRECTION_SPACING_MS = 1_000;
+
+interface Growth {
+  readonly upTo: number;
+  readonly at: Millis;
+  readonly isInOutline: boolean;
+}
 
 export class AntiEntropy {
   readonly #state: GroupState;
   readonly #transmitter: Transmitter;
   readonly #plumtree: Plumtree;
   readonly #backlogs: Backlogs;
-  /** The logs that have grown by a backlog since the peers were last told. The value is true if the outline has too. */
-  readonly #grown = new Map<HubId, boolean>();
+  readonly #congestion: Congestion;
+  /** The logs that have grown since the peers were last told, by rumors that were not pushed. */
+  readonly #grown = new Map<HubId, Growth>();
   #tellAt: Millis = Number.POSITIVE_INFINITY;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #lastAt: Millis | null = null;
@@ -35,6 +48,7 @@ export class AntiEntropy {
     this.#transmitter = transmitter;
     this.#plumtree = plumtree;
     this.#backlogs = new Backlogs(state);
+    this.#congestion = new Congestion(state);
   }
 
   /** Time of the last anti-entropy exchange with a peer, or null if there was none. */
@@ -61,9 +75,19 @@ export class AntiEntropy {
   }
 
   /** Call when a log has grown by a backlog. The peers fetch it if they lack it. */
-  grown({ origin, key }: Rumor, now: Millis): void {
-    this.#grown.set(origin, this.#grown.get(origin) || !isDetailKey(key));
+  grown({ origin, key, seq }: Rumor, now: Millis): void {
+    const { upTo = 0, isInOutline = false } = this.#grown.get(origin) ?? {};
+    this.#grown.set(origin, { upTo: Math.max(upTo, seq), at: now, isInOutline: isInOutline || !isDetailKey(key) });
     this.#tellAt = Math.min(this.#tellAt, now + this.#state.pacing.backlogDelayMs);
+  }
+
+  /** Call for each new rumor. Returns true if it will be offered like a backlog, and must not be pushed. */
+  defers(rumor: Rumor, ctx: Context): boolean {
+    if (!this.#congestion.concerns(rumor)) return false;
+    if (this.#congestion.admits(rumor, this.#transmitter.hasLine || this.#backlogs.isReceiving(ctx.now), ctx))
+      return false;
+    this.grown(rumor, ctx.now);
+    return true;
   }
 
   tick(ctx: Context): void {
@@ -75,16 +99,19 @@ export class AntiEntropy {
     this.compare(ctx);
   }
 
-  #tell(out: Outbox): void {
-    const { lean, peers } = this.#state;
+  /** A log is offered when its fetch has ended. Each peer that is a little ahead would otherwise send the next records. */
+  #tell(ctx: Context): void {
+    const { lean, peers, store } = this.#state;
+    const fetched = [...this.#grown.keys()].filter((origin) => !this.#backlogs.isFetching(origin, ctx.now));
     for (const peer of peers.values()) {
-      const origins = [...this.#grown.keys()].filter(
-        (origin) => this.#grown.get(origin) || !lean.isOutline(origin, peer),
-      );
-      this.#transmitter.sendPositions(peer, "gossip-advance", origins, out);
+      const origins = fetched.filter((origin) => this.#grown.get(origin)?.isInOutline || !lean.isOutline(origin, peer));
+      this.#transmitter.sendPositions(peer, "gossip-advance", origins, ctx);
     }
-    this.#grown.clear();
-    this.#tellAt = Number.POSITIVE_INFINITY;
+    for (const origin of fetched) {
+      const { upTo, at } = this.#grown.get(origin) as Growth;
+      if (store.completeTo(origin) >= upTo || ctx.now >= at + GAP_PATIENCE_MS) this.#grown.delete(origin);
+    }
+    this.#tellAt = this.#grown.size > 0 ? ctx.now + TELL_AGAIN_MS : Number.POSITIVE_INFINITY;
   }
 
   /** Starts an exchange with the preferred hub if it is a peer, and otherwise with a random peer. */
@@ -137,7 +164,10 @@ export class AntiEntropy {
   }
 
   receiveWant(peer: Peer, { entries }: GossipMessageOf<"gossip-want">, ctx: Context): void {
-    for (const { origin, upTo } of entries) peer.ranges.add(origin, upTo);
+    for (const { origin, upTo } of entries) {
+      if (upTo === NOTHING_MORE) peer.ranges.abandon(origin);
+      else peer.ranges.add(origin, upTo, this.#state.store.completeTo(origin));
+    }
     this.#transmitter.pump(peer, ctx);
   }
 
@@ -180,7 +210,7 @@ export class AntiEntropy {
     const offered: HubId[] = [];
     for (const entry of theyLack) {
       if (entry.origin !== peer.hubId && this.#transmitter.isBacklog(peer, entry)) offered.push(entry.origin);
-      else peer.ranges.add(entry.origin, entry.upTo);
+      else peer.ranges.add(entry.origin, entry.upTo, this.#state.store.completeTo(entry.origin));
     }
     this.#transmitter.sendPositions(peer, "gossip-advance", offered, ctx);
     this.#want(peer, weLack, ctx);
@@ -191,5 +221,10 @@ export class AntiEntropy {
     const wanted = offers.filter(({ origin, upTo }) => this.#backlogs.accepts({ peer, origin, upTo }, ctx.now));
     const origins = wanted.map(({ origin }) => origin);
     this.#transmitter.sendPositions(peer, "gossip-want", origins, ctx);
+    for (const { origin, upTo } of wanted) {
+      const former = this.#backlogs.requested({ peer, origin, upTo });
+      if (former)
+        this.#transmitter.send(former, { kind: "gossip-want", entries: [{ origin, upTo: NOTHING_MORE }] }, ctx);
+    }
   }
 }

@@ -47,6 +47,21 @@ test.each(["falls silent", "closes its link"])("GOSSIP-38: another peer continue
   expect(rumorsTo("hub-04", traffic)).toBeLessThan(1.3 * RUMORS);
 });
 
+test("GOSSIP-38: a source that was only slow stops sending when it is replaced", () => {
+  let isSlow = false;
+  const delay = (from: string): number => (isSlow && from === "hub-01" ? 3_000 : 1);
+  const { group, traffic } = withBacklog({ size: 5, conditions: { delay } });
+  group.link(4, 1);
+  group.run(6);
+  group.link(4, 2);
+  isSlow = true;
+  group.run(2_500);
+  isSlow = false;
+  group.run(10_000);
+  expect(group.hub(4).store.completeTo("hub-00")).toBe(RUMORS);
+  expect(rumorsTo("hub-04", traffic)).toBeLessThan(1.2 * RUMORS);
+});
+
 test("GOSSIP-38: a peer that cannot supply a log is not asked for it", () => {
   const { group, traffic } = withBacklog({ size: 5, isSource: (peer) => peer !== "hub-01" });
   group.link(4, 1);
@@ -92,7 +107,19 @@ test("GOSSIP-39: within a region, backlogs wait for timers, and the peers take t
   const turns = [...Map.groupBy(sent, ({ at }) => at).values()];
   for (const turn of turns)
     expect(turn.reduce((sum, { bytes }) => sum + bytes, 0)).toBeLessThan(1.25 * RANGE_BYTES_PER_TURN);
-  expect(new Set(turns[1]?.map(({ to }) => to)).size).toBe(2);
+  expect(new Set(turns.slice(1, 3).flatMap((turn) => turn.map(({ to }) => to))).size).toBe(2);
+});
+
+test("GOSSIP-39: a turn of lean hubs is shorter", () => {
+  const sent: Traffic[] = [];
+  const onSent = (one: Traffic) => one.message.kind === "gossip-range" && sent.push(one);
+  const group = new VirtualGroup({ size: 2, isLargeRegion: true, conditions: { delay: () => 0 }, onSent });
+  for (let n = 0; n < RUMORS; n++) group.hub(0).publish(`key/${n}`, { padding: 1_400 });
+  group.link(0, 1);
+  group.run(100);
+  expect(group.hub(1).store.completeTo("hub-00")).toBe(RUMORS);
+  for (const turn of Map.groupBy(sent, ({ at }) => at).values())
+    expect(turn.reduce((sum, { bytes }) => sum + bytes, 0)).toBeLessThan(RANGE_BYTES_PER_TURN / 2);
 });
 
 test("GOSSIP-40: records keep flowing after only their sender has seen the link go down", () => {

@@ -2,6 +2,7 @@
  * Lets a hub fetch each long backlog from one peer (GOSSIP-38). A hub that starts lacks every log, and all its peers offer
  * them at once.
  */
+import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { GroupState } from "./group-state.ts";
 import type { Peer } from "./peer.ts";
@@ -23,8 +24,10 @@ interface Fetch extends Offer {
   readonly askedAt: Millis;
   /** True once the source has sent a full batch. */
   isLong: boolean;
-  /** The best offer that has arrived meanwhile. */
+  /** The best offer of another peer that has arrived meanwhile. */
   next: Offer | null;
+  /** A later offer of the source. */
+  more: Offer | null;
 }
 
 export class Backlogs {
@@ -32,6 +35,8 @@ export class Backlogs {
   readonly #fetches = new Map<HubId, Fetch>();
   /** The offers of the peers that are busy with other logs. */
   readonly #deferred = new Map<Peer, Map<HubId, Offer>>();
+  /** The peer that was last asked for each backlog. It sends all that it has, even after its fetch has ended. */
+  readonly #sources = new BoundedMap<HubId, HubId>(MAX_RANGES);
   #reviewAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(state: GroupState) {
@@ -53,9 +58,8 @@ export class Backlogs {
     // An outline does not complete a full hub's log.
     if (lean.isOutline(origin, peer) && !lean.isLean) return !fetch || this.#isOver(fetch, now);
     if (fetch && !this.#isOver(fetch, now)) {
-      // The source itself is no replacement if it stalls.
-      const { next } = fetch;
-      if (!next || next.peer === fetch.peer || (peer !== fetch.peer && upTo >= next.upTo)) fetch.next = offer;
+      if (peer === fetch.peer) fetch.more = offer;
+      else if (upTo >= (fetch.next?.upTo ?? 0)) fetch.next = offer;
       this.#reviewAt = Math.min(this.#reviewAt, stallsAt(fetch));
       return false;
     }
@@ -69,8 +73,27 @@ export class Backlogs {
       this.#reviewAt = Math.min(this.#reviewAt, now + STALLED_MS);
       return false;
     }
-    this.#fetches.set(origin, { ...offer, askedAt: now, isLong: false, next: null });
+    this.#fetches.set(origin, { ...offer, askedAt: now, isLong: false, next: null, more: null });
     return true;
+  }
+
+  /** Call when an accepted offer is requested. Returns the former source, which must stop sending. */
+  requested({ peer, origin }: Offer): Peer | undefined {
+    const former = this.#sources.get(origin);
+    if (former === peer.hubId || this.#fetches.get(origin)?.peer !== peer) return undefined;
+    this.#sources.set(origin, peer.hubId);
+    return former === undefined ? undefined : this.#state.peers.get(former);
+  }
+
+  /** True while some backlog is on its way. */
+  isReceiving(now: Millis): boolean {
+    for (const fetch of this.#fetches.values()) if (!this.#isOver(fetch, now)) return true;
+    return false;
+  }
+
+  isFetching(origin: HubId, now: Millis): boolean {
+    const fetch = this.#fetches.get(origin);
+    return fetch !== undefined && !this.#isOver(fetch, now);
   }
 
   /** Notes the arrival of a range, and returns true if it belongs to a long backlog. */
@@ -98,7 +121,7 @@ export class Backlogs {
   tick(now: Millis): Offer[] {
     if (now < this.#reviewAt) return [];
     const offers = [...this.#fetches.values()].flatMap((fetch) => (this.#isOver(fetch, now) ? this.#end(fetch) : []));
-    this.#reviewAt = Math.min(...[...this.#fetches.values()].filter(({ next }) => next).map(stallsAt));
+    this.#reviewAt = Math.min(...[...this.#fetches.values()].filter(({ next, more }) => next ?? more).map(stallsAt));
     for (const peer of this.#deferred.keys()) offers.push(...this.#resume(peer));
     if (this.#deferred.size > 0) this.#reviewAt = Math.min(this.#reviewAt, now + STALLED_MS);
     return offers;
@@ -118,10 +141,13 @@ export class Backlogs {
     return count;
   }
 
-  #end({ origin, next }: Fetch): Offer[] {
+  /** A source that has delivered stays, because its next ranges may be on their way. */
+  #end(fetch: Fetch): Offer[] {
+    const { origin, next, more } = fetch;
     this.#fetches.delete(origin);
     if (this.#fetches.size + this.#deferred.size === 0) this.#reviewAt = Number.POSITIVE_INFINITY;
-    return next && this.#isOpen(next) ? [next] : [];
+    const offers = this.#isOpen(fetch) ? [next, more] : [more, next];
+    return offers.flatMap((offer) => (offer && this.#isOpen(offer) ? offer : []));
   }
 
   #isOver(fetch: Fetch, now: Millis): boolean {

@@ -24,7 +24,7 @@ export class Gossip {
   constructor(options: GossipOptions) {
     this.#state = createGroupState(options);
     this.#transmitter = new Transmitter(this.#state);
-    this.#plumtree = new Plumtree(this.#state, this.#transmitter);
+    this.#plumtree = new Plumtree(this.#state, this.#transmitter, (rumor, ctx) => this.#antiEntropy.defers(rumor, ctx));
     this.#repair = new Repair(this.#state, this.#transmitter);
     this.#antiEntropy = new AntiEntropy(this.#state, this.#transmitter, this.#plumtree);
   }
@@ -89,7 +89,7 @@ export class Gossip {
         this.#plumtree.receiveLoads(peer, message, ctx);
         return this.#transmitter.arrived(peer, message, ctx);
       case "gossip-have":
-        this.#plumtree.receiveHave(peer, message, ctx.now);
+        this.#plumtree.receiveHave(peer, message, ctx);
         return this.#transmitter.arrived(peer, message, ctx);
       case "gossip-graft":
         return this.#plumtree.receiveGraft(peer, message, ctx.now);

@@ -28,6 +28,9 @@ export interface Arrival extends Pick<Queued, "rumor" | "hops" | "previous"> {
   readonly isOutline: boolean;
 }
 
+/** Returns true if anti-entropy takes over the spreading of this rumor. */
+type Defers = (rumor: Rumor, ctx: Context) => boolean;
+
 const MIN_GRAFT_WAIT_MS: DurationMs = 20;
 const MAX_GRAFT_WAIT_MS: DurationMs = 2_000;
 /** Sequence numbers start at 1, so a graft for 0 makes the link eager without requesting a rumor. */
@@ -38,13 +41,15 @@ const WAITING_PART = 1 / 4;
 export class Plumtree {
   readonly #state: GroupState;
   readonly #transmitter: Transmitter;
+  readonly #defers: Defers;
   #flushAt: Millis = Number.POSITIVE_INFINITY;
   #flushedAt: Millis = Number.NEGATIVE_INFINITY;
   #backgroundAt: Millis = Number.POSITIVE_INFINITY;
   #backgroundFlushedAt: Millis = Number.NEGATIVE_INFINITY;
   #announceAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(state: GroupState, transmitter: Transmitter) {
+  constructor(state: GroupState, transmitter: Transmitter, defers: Defers) {
+    this.#defers = defers;
     this.#state = state;
     this.#transmitter = transmitter;
   }
@@ -60,6 +65,7 @@ export class Plumtree {
     if (except !== null) holders.push(except);
     const previous = this.#claimFor(rumor);
     order.passed(rumor.origin, rumor.seq);
+    if (this.#defers(rumor, ctx)) return;
     const entry = recent.add(rumor, hops, null, holders, ctx.now, hops < this.#state.config.hopLimit);
     this.#forward(rumor, entry, previous, ctx);
   }
@@ -97,7 +103,8 @@ export class Plumtree {
     // Peers learn of a backlog from our version vector, which does not show a rumor beyond a gap.
     const isBacklog = by === "backlog" && store.completeTo(rumor.origin) >= rumor.seq;
     const holders = [peer.hubId].concat(announcers);
-    const entry = isBacklog ? null : (known ?? recent.add(rumor, hops, peer.hubId, holders, now, spreads));
+    const isOffered = isBacklog || (spreads && this.#defers(rumor, ctx));
+    const entry = isOffered ? null : (known ?? recent.add(rumor, hops, peer.hubId, holders, now, spreads));
     if (outcome === "stale") {
       counters.add("duplicates");
       return held ? "duplicate" : "stale";
@@ -194,7 +201,7 @@ export class Plumtree {
     this.receivePush(peer, rumors, ctx);
   }
 
-  receiveHave(peer: Peer, message: GossipMessageOf<"gossip-have">, now: Millis): void {
+  receiveHave(peer: Peer, message: GossipMessageOf<"gossip-have">, ctx: Context): void {
     const { recent, missing } = this.#state;
     // With one jitter for the whole message, its missing rumors are requested together.
     let jitter: number | undefined;
@@ -205,7 +212,7 @@ export class Plumtree {
         if (known) recent.heldBy(known.key, peer.hubId);
         if (known || this.#covered(id)) continue;
         jitter ??= 1 + this.#state.random.float();
-        missing.announced(id, peer.hubId, now + jitter * this.#graftWait(origin));
+        missing.announced(id, peer.hubId, ctx.now + jitter * this.#graftWait(origin) + unreadMs(ctx));
       }
     }
   }
@@ -325,11 +332,16 @@ export class Plumtree {
   #askForMissing(ctx: Context): void {
     const { missing, peers } = this.#state;
     const timeout = (announcer: HubId): DurationMs =>
-      Math.max(MIN_GRAFT_WAIT_MS, 2 * (peers.get(announcer)?.roundTripMs ?? 0));
+      Math.max(MIN_GRAFT_WAIT_MS, 2 * (peers.get(announcer)?.roundTripMs ?? 0)) + unreadMs(ctx);
     const due = missing.due(ctx.now, (id) => this.#covered(id), timeout);
     for (const [announcer, ids] of Map.groupBy(due, (each) => each.announcer)) {
       const peer = peers.get(announcer);
       if (peer) this.#graft(peer, ids, ctx);
     }
   }
+}
+
+/** A hub that lags has not read the rumor yet. Each request would bring one more copy, and add to the lag. */
+function unreadMs({ health, now }: Context): DurationMs {
+  return 2 * health.lagMs(now);
 }

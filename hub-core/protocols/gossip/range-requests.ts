@@ -6,6 +6,8 @@ import type { HubId } from "../../base/types.ts";
 
 interface Progress {
   after: number;
+  /** The sent ranges complete the peer's copy up to here. That is below `after` if ours had a gap. */
+  upTo: number;
   /** Number of the message that carried the end of the range, or null while more remains. */
   completedBy: number | null;
 }
@@ -17,6 +19,8 @@ export interface RangeRequest {
 
 /** Maximum number of origins with a pending range. The next anti-entropy round picks up the rest. */
 export const MAX_RANGES = 1_024;
+/** No record follows this number, so a request for those cancels an earlier request in every protocol version. */
+export const NOTHING_MORE = Number.MAX_SAFE_INTEGER;
 
 export class RangeRequests {
   readonly #byOrigin = new Map<HubId, Progress>();
@@ -25,12 +29,16 @@ export class RangeRequests {
     return this.#byOrigin.size;
   }
 
-  /** Queues a range unless a part of it is on its way. Returns false if the table is full. */
-  add(origin: HubId, after: number): boolean {
+  /**
+   * Queues a range, without the part that is on its way. Our copy of the log is complete up to `completeTo`. Returns false
+   * if the table is full.
+   */
+  add(origin: HubId, wantedAfter: number, completeTo: number): boolean {
     const pending = this.#byOrigin.get(origin);
-    if (pending && after < pending.after) return true;
+    if (pending && wantedAfter < pending.after && completeTo <= pending.upTo) return true;
     if (!pending && this.#byOrigin.size >= MAX_RANGES) return false;
-    this.#byOrigin.set(origin, { after, completedBy: null });
+    const after = Math.max(wantedAfter, pending?.upTo ?? 0);
+    this.#byOrigin.set(origin, { after, upTo: after, completedBy: null });
     return true;
   }
 
@@ -39,11 +47,12 @@ export class RangeRequests {
     return undefined;
   }
 
-  /** Records that message number `message` carried the range up to `upTo`. */
-  sent(origin: HubId, upTo: number, more: boolean, message: number): void {
+  /** Records that message number `message` carried the records up to `next`. */
+  sent(origin: HubId, { upTo, next, more }: { upTo: number; next: number; more: boolean }, message: number): void {
     const progress = this.#byOrigin.get(origin);
     if (!progress) return;
-    progress.after = upTo;
+    if (progress.upTo === progress.after) progress.upTo = Math.max(progress.upTo, upTo);
+    progress.after = next;
     if (!more) progress.completedBy = message;
   }
 

@@ -34,6 +34,8 @@ const ACK_WINDOW_PART = 1 / 4;
  * other without a break until the whole catalog is copied, and the runtime would read no request in the meantime.
  */
 export const RANGE_BYTES_PER_TURN = 64 * 1_024;
+/** Ranges to a lean hub count this many times. Most hubs of its region are lean, and only the others route clients. */
+export const LEAN_WEIGHT = 4;
 
 type Numbered = GossipMessageOf<"gossip-push" | "gossip-loads" | "gossip-have" | "gossip-range">;
 
@@ -88,11 +90,23 @@ export class Transmitter {
         return;
       }
       this.#inLine.delete(peer);
-      if (this.#state.peers.get(peer.hubId) !== peer || !peer.sending.admits("range")) continue;
-      const before = peer.sending.inFlightBytes;
-      if (this.#rangeNext(peer, ctx)) this.#inLine.add(peer);
-      this.#turnBytes += peer.sending.inFlightBytes - before;
+      if (this.#state.peers.get(peer.hubId) === peer) this.#serve(peer, ctx);
     }
+  }
+
+  /** A peer gets the rest of the turn, because its ranges then share one frame and one acknowledgement. */
+  #serve(peer: Peer, ctx: Context): void {
+    while (this.#turnBytes < RANGE_BYTES_PER_TURN) {
+      const before = peer.sending.inFlightBytes;
+      if (!peer.sending.admits("range") || !this.#rangeNext(peer, ctx)) return;
+      this.#turnBytes += (peer.sending.inFlightBytes - before) * (peer.isLean ? LEAN_WEIGHT : 1);
+    }
+    this.#inLine.add(peer);
+  }
+
+  /** True while a peer of this region waits for its turn. */
+  get hasLine(): boolean {
+    return this.#inLine.size > 0;
   }
 
   get turnAt(): Millis {
@@ -294,7 +308,7 @@ export class Transmitter {
     const header = this.#number(peer, bytes, rumors.map(keyOf), ctx.now);
     const spread = rumors.map((rumor) => ({ rumor, hops: (this.#state.recent.get(rumor)?.hops ?? 0) + 1 }));
     this.send(peer, { kind: "gossip-range", ...header, origin, after, upTo, rumors: spread, isOutline }, ctx);
-    peer.ranges.sent(origin, next, more, header.number);
+    peer.ranges.sent(origin, { upTo, next, more }, header.number);
     this.#state.counters.add("anti_entropy_bytes", bytes);
     this.#state.counters.add("rumors_sent", rumors.length);
     return true;

@@ -4,13 +4,14 @@
  */
 
 import type { GossipConfig } from "../../../base/config/hub-config.ts";
+import { LocalHealth } from "../../../base/load/local-health.ts";
 import { contextAt } from "../../../base/machine/context.test-helper.ts";
 import type { Notice, Outbox } from "../../../base/machine/outbox.ts";
 import { Random } from "../../../base/random.ts";
 import { Metrics } from "../../../base/telemetry/metrics.ts";
 import { Beat } from "../../../base/time/beat.ts";
 import type { DurationMs, HubId, HubIdentity, Json, Millis } from "../../../base/types.ts";
-import { type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
+import { type Outlines, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import { receiptMessages } from "../../../base/wire/gossip-messages.ts";
 import { type Message, message as messageCodec } from "../../../base/wire/messages.ts";
@@ -65,6 +66,8 @@ export interface GroupOptions {
   readonly conditions?: Partial<NetworkConditions>;
   readonly onSent?: (traffic: Traffic) => void;
   readonly isSource?: (peer: HubId) => boolean;
+  /** Makes the hubs the lean hubs of one region. */
+  readonly isLargeRegion?: boolean;
 }
 
 export function hubName(index: number): HubId {
@@ -87,6 +90,7 @@ export class VirtualHub implements Outbox {
   readonly self: HubIdentity;
   readonly store = new MemoryStore();
   readonly metrics = new Metrics();
+  readonly health = new LocalHealth();
   readonly gossip: Gossip;
   readonly tests: TestMessages;
   readonly notices: Notice[] = [];
@@ -99,19 +103,37 @@ export class VirtualHub implements Outbox {
     index: number,
     seed: number,
     config: GossipConfig,
-    { maxQueued = 10_000, restMs = 0, isSource = () => true }: GroupOptions,
+    { maxQueued = 10_000, restMs = 0, isSource = () => true, isLargeRegion = false }: GroupOptions,
   ) {
     this.group = group;
-    this.self = identity(hubName(index), index);
+    this.self = identity(hubName(index), isLargeRegion ? 0 : index);
     const random = new Random(seed + index);
     const { self, store, metrics } = this;
     const beat = new Beat(restMs);
-    this.gossip = new Gossip({ group: "group", self, config, beat, maxQueued, store, isSource, random, metrics });
+    const outlines = isLargeRegion ? ({ isLean: true, isAbroad: (_) => false } as Outlines) : undefined;
+    this.gossip = new Gossip({
+      group: "group",
+      self,
+      outlines,
+      config,
+      beat,
+      maxQueued,
+      store,
+      isSource,
+      random,
+      metrics,
+    });
     this.tests = new TestMessages({ self, random, limit: 100, resendMs: config.intervalMs });
   }
 
   get id(): HubId {
     return this.self.hubId;
+  }
+
+  /** Makes the hub notice that a timer has just fired this late. */
+  lag(ms: DurationMs): void {
+    this.health.expect(this.group.now - ms, this.group.now - ms);
+    this.health.notice(this.group.now);
   }
 
   /** Publishes a test record of `padding` bytes plus a few dozen bytes of overhead. */
