@@ -160,7 +160,8 @@ export class AntiEntropy {
   }
 
   receiveAdvance(peer: Peer, { entries }: GossipMessageOf<"gossip-advance">, ctx: Context): void {
-    this.#settle(peer, compare(this.#state.lean.vectorFor(peer), entries), ctx);
+    const origins = entries.map(({ origin }) => origin);
+    this.#settle(peer, compare(this.#state.lean.vectorFor(peer, origins), entries), ctx);
   }
 
   receiveWant(peer: Peer, { entries }: GossipMessageOf<"gossip-want">, ctx: Context): void {

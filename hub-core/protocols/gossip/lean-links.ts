@@ -69,11 +69,12 @@ export class LeanLinks {
   }
 
   /** An outline's entry is its last record, so that it does not move with the details, and digests stay equal. */
-  vectorFor(peer: Peer): VersionVector {
+  vectorFor(peer: Peer, needed?: readonly HubId[]): VersionVector {
     const whole = this.#store.vector();
     if (!peer.isLean && !this.isLean) return whole;
     const vector = new Map<HubId, number>();
-    for (const [origin, upTo] of whole) {
+    for (const origin of needed ?? whole.keys()) {
+      const upTo = whole.get(origin) ?? 0;
       const entry = this.isOutline(origin, peer) ? this.#outlines?.lastUpTo(origin, upTo) : upTo;
       if (entry) vector.set(origin, entry);
     }

@@ -135,7 +135,7 @@ export class Transmitter {
   /** Sends our version vector's entries for these logs, as an offer or as a request for what follows. */
   sendPositions(peer: Peer, kind: "gossip-advance" | "gossip-want", origins: readonly HubId[], out: Outbox): void {
     if (origins.length === 0) return;
-    const vector = this.#state.lean.vectorFor(peer);
+    const vector = this.#state.lean.vectorFor(peer, origins);
     const all = origins.map((origin) => ({ origin, upTo: vector.get(origin) ?? 0 }));
     for (const entries of pages(all)) this.send(peer, { kind, entries }, out);
   }

@@ -6,6 +6,7 @@ import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import { type HubId, invariant, type Millis } from "../../../base/types.ts";
 import {
   isStateKey,
+  packedCluster,
   type RecordBody,
   type Rumor,
   recordBody,
@@ -332,7 +333,11 @@ export function spareForm(self: HubId, key: string, rumor: Rumor): ReturnType<ty
 function versionFor(record: RecordBody, oldest: number, newest: number): number {
   if (oldest === newest) return newest;
   const kinds = record.kind === "carried" ? [record.of] : [];
-  const lasting = record.kind === "cluster" ? { ...record, checkViews: null } : record;
+  // Endpoints and metadata are the same in all versions, and would take most of the time.
+  const lasting =
+    record.kind === "cluster"
+      ? packedCluster.pack(record, { checkViews: null, endpoints: [], metadata: null })
+      : record;
   const whole = encode(recordBody, lasting, newest);
   for (let version = oldest; version < newest; version++) {
     const older = decode(recordBody, encode(recordBody, lasting, version), version, kinds) as RecordBody;
