@@ -90,3 +90,20 @@ test("if no edge works, the error names each one", async () => {
   const { error } = await edge.run("verify", ...urls, "--report", devNull);
   for (const url of urls) expect(error?.message).toContain(`${url} does not answer`);
 });
+
+test("a full catalog is not blamed on the cluster's page", async () => {
+  const full = { status: 507, code: "capacity_exhausted", detail: "The catalog is full." };
+  edge.says = ({ method }) => (method === "POST" ? [507, full] : [200, { role: "admin", hubs: [{ hub_id: "a" }] }]);
+  const { out } = await edge.run(
+    "verify",
+    "--only",
+    "cluster",
+    "--token",
+    "secret",
+    "--wait",
+    "0",
+    "--report",
+    devNull,
+  );
+  expect(out).toMatch(/The catalog is full.*Make room/s);
+});

@@ -1,5 +1,6 @@
 /** Runs the checks against a federation and builds the report. */
 
+import { problemIn } from "../../base/api.ts";
 import { type Check, type Finding, failed, messageOf } from "./check.ts";
 import { cluster, routing } from "./clusters.ts";
 import { brokenEdges, contact } from "./edges.ts";
@@ -91,7 +92,9 @@ async function runCheck(name: CheckResult["check"], check: Check, session: Sessi
   const { signal } = session.options;
   const startedAt = Date.now();
   const isAborted = (): boolean => signal.aborted && check !== cleanup;
-  const found = isAborted() ? [] : await check.run(session).catch((error: unknown) => [failed(messageOf(error))]);
+  const found = isAborted()
+    ? []
+    : await check.run(session).catch((error: unknown) => [failed(messageOf(error), adviceFor(error))]);
   const reason = `not finished: ${messageOf(signal.reason)}`;
   const unfinished: Finding =
     signal.reason === INTERRUPTED
@@ -104,6 +107,11 @@ async function runCheck(name: CheckResult["check"], check: Check, session: Sessi
   }));
   const status = WORST_FIRST.find((status) => findings.some((finding) => finding.status === status)) ?? "skipped";
   return { check: name, status, expected: check.expected, findings, took_ms: Date.now() - startedAt };
+}
+
+/** A check's own advice would mislead if the federation is merely full. */
+function adviceFor(error: unknown): string | undefined {
+  return problemIn(error).status === 507 ? "Make room as the message says, and run the check again." : undefined;
 }
 
 /** Redacts secrets that an error message may quote, including the query of the cluster's URL. */
