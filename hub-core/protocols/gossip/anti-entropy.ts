@@ -4,10 +4,11 @@
  * opens, and with one random peer per interval.
  */
 import type { Context, Outbox } from "../../base/machine/outbox.ts";
-import type { HubId, Millis } from "../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isDetailKey, type Rumor } from "../../base/wire/catalog.ts";
+import type { Priority } from "../../base/wire/record-kind.ts";
 import { Backlogs } from "./backlogs.ts";
-import { Congestion } from "./congestion.ts";
+import { Congestion, type Deferred } from "./congestion.ts";
 import type { GroupState } from "./group-state.ts";
 import type { Sent } from "./lean-links.ts";
 import type { GossipMessageOf } from "./messages.ts";
@@ -21,15 +22,9 @@ import { compare, compareToPage, type Difference, pageOf, type VectorEntry } fro
 const JITTER = 0.1;
 /** A fetch can end without a new record, for example if its source stalls. */
 const TELL_AGAIN_MS = 500;
-/** An offer ends at a gap, so it is repeated until a peer has filled that. */
-const GAP_PATIENCE_MS = 10_000;
+/** Deferred rumors wait this long for others, because an offer takes a frame for each peer. */
+const DEFER_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 50, normal: 250, bulk: 500 };
 const CORRECTION_SPACING_MS = 1_000;
-
-interface Growth {
-  readonly upTo: number;
-  readonly at: Millis;
-  readonly isInOutline: boolean;
-}
 
 export class AntiEntropy {
   readonly #state: GroupState;
@@ -37,8 +32,8 @@ export class AntiEntropy {
   readonly #plumtree: Plumtree;
   readonly #backlogs: Backlogs;
   readonly #congestion: Congestion;
-  /** The logs that have grown since the peers were last told, by rumors that were not pushed. */
-  readonly #grown = new Map<HubId, Growth>();
+  /** The logs that have grown without a push since the peers were last told. The value is true if the outline has too. */
+  readonly #grown = new Map<HubId, boolean>();
   #tellAt: Millis = Number.POSITIVE_INFINITY;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #lastAt: Millis | null = null;
@@ -57,7 +52,7 @@ export class AntiEntropy {
   }
 
   nextDeadline(): Millis {
-    return Math.min(this.#nextAt, this.#tellAt, this.#backlogs.nextDeadline());
+    return Math.min(this.#nextAt, this.#tellAt, this.#backlogs.nextDeadline(), this.#congestion.nextDeadline());
   }
 
   peerUp(peer: Peer, ctx: Context): void {
@@ -75,23 +70,37 @@ export class AntiEntropy {
   }
 
   /** Call when a log has grown by a backlog. The peers fetch it if they lack it. */
-  grown({ origin, key, seq }: Rumor, now: Millis): void {
-    const { upTo = 0, isInOutline = false } = this.#grown.get(origin) ?? {};
-    this.#grown.set(origin, { upTo: Math.max(upTo, seq), at: now, isInOutline: isInOutline || !isDetailKey(key) });
-    this.#tellAt = Math.min(this.#tellAt, now + this.#state.pacing.backlogDelayMs);
+  grown({ origin, key }: Rumor, now: Millis, delayMs = this.#state.pacing.backlogDelayMs): void {
+    this.#grown.set(origin, this.#grown.get(origin) || !isDetailKey(key));
+    this.#tellAt = Math.min(this.#tellAt, now + delayMs);
   }
 
   /** Call for each new rumor. Returns true if it will be offered like a backlog, and must not be pushed. */
-  defers(rumor: Rumor, ctx: Context): boolean {
+  defers(rumor: Rumor, hops: number, ctx: Context): boolean {
     if (!this.#congestion.concerns(rumor)) return false;
     if (this.#congestion.admits(rumor, this.#transmitter.hasLine || this.#backlogs.isReceiving(ctx.now), ctx))
       return false;
-    this.grown(rumor, ctx.now);
+    this.#congestion.remember({ rumor, hops }, ctx.now);
+    this.grown(rumor, ctx.now, DEFER_MS[rumor.priority]);
     return true;
+  }
+
+  /** Queues the deferred rumors for a push, because the links are about to close. */
+  flush(ctx: Context): void {
+    for (const { rumor, hops } of this.#congestion.takeDue(Number.POSITIVE_INFINITY))
+      this.#plumtree.resume(rumor, hops, ctx);
+  }
+
+  /** Offers the rumor a second time. No offer shows a rumor beyond a gap, so that is pushed unless a peer fills the gap. */
+  #followUp({ rumor, hops }: Deferred, ctx: Context): void {
+    if (this.#state.store.completeTo(rumor.origin) >= rumor.seq) this.grown(rumor, ctx.now, DEFER_MS[rumor.priority]);
+    else if (this.#backlogs.isFetching(rumor.origin, ctx.now)) this.#congestion.remember({ rumor, hops }, ctx.now);
+    else this.#plumtree.resume(rumor, hops, ctx);
   }
 
   tick(ctx: Context): void {
     for (const offer of this.#backlogs.tick(ctx.now)) this.#want(offer.peer, [offer], ctx);
+    for (const deferred of this.#congestion.takeDue(ctx.now)) this.#followUp(deferred, ctx);
     if (this.#tellAt <= ctx.now) this.#tell(ctx);
     if (this.#nextAt > ctx.now) return;
     const { random, config, beat } = this.#state;
@@ -101,16 +110,13 @@ export class AntiEntropy {
 
   /** A log is offered when its fetch has ended. Each peer that is a little ahead would otherwise send the next records. */
   #tell(ctx: Context): void {
-    const { lean, peers, store } = this.#state;
+    const { lean, peers } = this.#state;
     const fetched = [...this.#grown.keys()].filter((origin) => !this.#backlogs.isFetching(origin, ctx.now));
     for (const peer of peers.values()) {
-      const origins = fetched.filter((origin) => this.#grown.get(origin)?.isInOutline || !lean.isOutline(origin, peer));
+      const origins = fetched.filter((origin) => this.#grown.get(origin) || !lean.isOutline(origin, peer));
       this.#transmitter.sendPositions(peer, "gossip-advance", origins, ctx);
     }
-    for (const origin of fetched) {
-      const { upTo, at } = this.#grown.get(origin) as Growth;
-      if (store.completeTo(origin) >= upTo || ctx.now >= at + GAP_PATIENCE_MS) this.#grown.delete(origin);
-    }
+    for (const origin of fetched) this.#grown.delete(origin);
     this.#tellAt = this.#grown.size > 0 ? ctx.now + TELL_AGAIN_MS : Number.POSITIVE_INFINITY;
   }
 

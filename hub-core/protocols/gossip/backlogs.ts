@@ -10,6 +10,8 @@ import { MAX_RANGES } from "./range-requests.ts";
 
 /** A source that has sent no range for this long is replaced. */
 const STALLED_MS: DurationMs = 2_000;
+/** So is one that has sent only other logs for this long, because the request or a range may be lost. */
+const PASSED_OVER_MS: DurationMs = 10_000;
 /** A link to another region carries one window in a round trip, so the logs are divided among such peers. */
 const MAX_FETCHES_ABROAD = 16;
 
@@ -21,7 +23,8 @@ export interface Offer {
 }
 
 interface Fetch extends Offer {
-  readonly askedAt: Millis;
+  /** When the source was asked, or last sent a range of this log. */
+  movedAt: Millis;
   /** True once the source has sent a full batch. */
   isLong: boolean;
   /** The best offer of another peer that has arrived meanwhile. */
@@ -73,7 +76,7 @@ export class Backlogs {
       this.#reviewAt = Math.min(this.#reviewAt, now + STALLED_MS);
       return false;
     }
-    this.#fetches.set(origin, { ...offer, askedAt: now, isLong: false, next: null, more: null });
+    this.#fetches.set(origin, { ...offer, movedAt: now, isLong: false, next: null, more: null });
     return true;
   }
 
@@ -101,6 +104,7 @@ export class Backlogs {
     const fetch = this.#fetches.get(origin);
     peer.rangeAt = now;
     if (fetch?.peer !== peer) return isFullBatch;
+    fetch.movedAt = now;
     fetch.isLong ||= isFullBatch;
     return fetch.isLong;
   }
@@ -141,7 +145,7 @@ export class Backlogs {
     return count;
   }
 
-  /** A source that has delivered stays, because its next ranges may be on their way. */
+  /** A source that has delivered is asked first, because its next ranges may be on their way. */
   #end(fetch: Fetch): Offer[] {
     const { origin, next, more } = fetch;
     this.#fetches.delete(origin);
@@ -160,6 +164,6 @@ export class Backlogs {
   }
 }
 
-function stallsAt({ askedAt, peer }: Fetch): Millis {
-  return Math.max(askedAt, peer.rangeAt) + STALLED_MS;
+function stallsAt({ movedAt, peer }: Fetch): Millis {
+  return Math.min(Math.max(movedAt, peer.rangeAt) + STALLED_MS, movedAt + PASSED_OVER_MS);
 }

@@ -14,8 +14,15 @@ export const MAX_OWN_PUSHES = 20;
 /** The urgent changes of all origins that a congested hub pushes in one period. */
 export const MAX_URGENT_PUSHES = 30;
 
+export interface Deferred {
+  readonly rumor: Rumor;
+  readonly hops: number;
+}
+
 export class Congestion {
   readonly #state: GroupState;
+  /** The rumors that were not pushed lately, oldest first. */
+  readonly #deferred: (Deferred & { readonly dueAt: Millis })[] = [];
   #period: { readonly since: Millis; own: number; urgent: number } = { since: 0, own: 0, urgent: 0 };
 
   constructor(state: GroupState) {
@@ -31,9 +38,27 @@ export class Congestion {
 
   /** Counts a new rumor, and returns whether it may be pushed. `isCopying` is true while backlogs are on their way. */
   admits({ origin, priority }: Rumor, isCopying: boolean, { now, health }: Context): boolean {
-    if (Math.abs(now - this.#period.since) >= PERIOD_MS) this.#period = { since: now, own: 0, urgent: 0 };
-    const isCongested = isCopying || Math.abs(now - health.lateAt) < PERIOD_MS;
+    if (now - this.#period.since >= PERIOD_MS) this.#period = { since: now, own: 0, urgent: 0 };
+    const isCongested = isCopying || now - health.lateAt < PERIOD_MS;
     if (priority === "urgent") return ++this.#period.urgent <= MAX_URGENT_PUSHES || !isCongested;
     return !isCongested && (origin !== this.#state.self.hubId || ++this.#period.own <= MAX_OWN_PUSHES);
+  }
+
+  /** Keeps a rumor for one to two periods, so that many become due together. Beyond the limit, it has only its first offer. */
+  remember(deferred: Deferred, now: Millis): void {
+    const { metrics, queueLimit } = this.#state;
+    if (this.#deferred.length >= queueLimit) metrics.dropped("gossip_tracking");
+    else this.#deferred.push({ ...deferred, dueAt: (Math.ceil(now / PERIOD_MS) + 1) * PERIOD_MS });
+  }
+
+  nextDeadline(): Millis {
+    return this.#deferred[0]?.dueAt ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Leaves out the rumors that have been superseded. */
+  takeDue(now: Millis): Deferred[] {
+    const waiting = this.#deferred.findIndex(({ dueAt }) => dueAt > now);
+    const due = this.#deferred.splice(0, waiting < 0 ? this.#deferred.length : waiting);
+    return due.filter(({ rumor }) => this.#state.store.get(rumor.origin, rumor.seq));
   }
 }

@@ -24,7 +24,7 @@ export class Gossip {
   constructor(options: GossipOptions) {
     this.#state = createGroupState(options);
     this.#transmitter = new Transmitter(this.#state);
-    this.#plumtree = new Plumtree(this.#state, this.#transmitter, (rumor, ctx) => this.#antiEntropy.defers(rumor, ctx));
+    this.#plumtree = new Plumtree(this.#state, this.#transmitter, (...arrival) => this.#antiEntropy.defers(...arrival));
     this.#repair = new Repair(this.#state, this.#transmitter);
     this.#antiEntropy = new AntiEntropy(this.#state, this.#transmitter, this.#plumtree);
   }
@@ -133,6 +133,7 @@ export class Gossip {
 
   /** Sends the rumors that wait for a batch. Call it before leaving the group. */
   flush(ctx: Context): void {
+    this.#antiEntropy.flush(ctx);
     this.#plumtree.flush(ctx);
   }
 

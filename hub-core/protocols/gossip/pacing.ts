@@ -35,7 +35,7 @@ const LEAK_MS: DurationMs = 250;
 const BUSY_LEVEL = 12;
 const MAX_LEVEL = 20;
 
-/** Urgent rumors never wait, because a route must reflect a registration or drain at once (ROUTE-51). */
+/** Urgent rumors wait for no batch, because a route must reflect a registration or drain at once (ROUTE-51). */
 const BUSY_PUSH_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 0, normal: 80, bulk: 500 };
 /** Edges prefer the regional hub's catalog, so its local hubs can wait longer for loads. */
 const BUSY_DOWNWARD_BULK_MS: DurationMs = 1_000;

@@ -29,7 +29,7 @@ export interface Arrival extends Pick<Queued, "rumor" | "hops" | "previous"> {
 }
 
 /** Returns true if anti-entropy takes over the spreading of this rumor. */
-type Defers = (rumor: Rumor, ctx: Context) => boolean;
+type Defers = (rumor: Rumor, hops: number, ctx: Context) => boolean;
 
 const MIN_GRAFT_WAIT_MS: DurationMs = 20;
 const MAX_GRAFT_WAIT_MS: DurationMs = 2_000;
@@ -65,9 +65,15 @@ export class Plumtree {
     if (except !== null) holders.push(except);
     const previous = this.#claimFor(rumor);
     order.passed(rumor.origin, rumor.seq);
-    if (this.#defers(rumor, ctx)) return;
+    if (this.#defers(rumor, hops, ctx)) return;
     const entry = recent.add(rumor, hops, null, holders, ctx.now, hops < this.#state.config.hopLimit);
     this.#forward(rumor, entry, previous, ctx);
+  }
+
+  /** Forwards a rumor that was deferred. */
+  resume(rumor: Rumor, hops: number, ctx: Context): void {
+    const { recent } = this.#state;
+    this.#forward(rumor, recent.get(rumor) ?? recent.add(rumor, hops, null, [], ctx.now, true), null, ctx);
   }
 
   /** Applies a rumor from a peer and forwards it if it is new. */
@@ -103,7 +109,7 @@ export class Plumtree {
     // Peers learn of a backlog from our version vector, which does not show a rumor beyond a gap.
     const isBacklog = by === "backlog" && store.completeTo(rumor.origin) >= rumor.seq;
     const holders = [peer.hubId].concat(announcers);
-    const isOffered = isBacklog || (spreads && this.#defers(rumor, ctx));
+    const isOffered = isBacklog || (spreads && this.#defers(rumor, hops, ctx));
     const entry = isOffered ? null : (known ?? recent.add(rumor, hops, peer.hubId, holders, now, spreads));
     if (outcome === "stale") {
       counters.add("duplicates");
