@@ -139,8 +139,11 @@ export class Checker {
     this.#suspectCheckAt = this.#nextAt;
   }
 
-  started(token: number, now: Millis): void {
-    const patienceMs = this.#hasTimedOut ? 0 : Math.max(HUNG_AFTER_MS, 2 * (this.results?.checkRttMs ?? 0));
+  /** A hub that lags reads every response late, and more checks at once would add to its lag. */
+  started(token: number, now: Millis, health: LocalHealth): void {
+    const patienceMs = this.#hasTimedOut
+      ? 0
+      : Math.max(HUNG_AFTER_MS, 2 * (this.results?.checkRttMs ?? 0)) + 2 * health.lagMs(now);
     this.running = {
       token,
       startedAt: now,

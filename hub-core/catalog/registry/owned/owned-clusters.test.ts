@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { RegistryConfig } from "../../../base/config/hub-config.ts";
+import { LocalHealth } from "../../../base/load/local-health.ts";
 import { contextAt } from "../../../base/machine/context.test-helper.ts";
 import { type CheckOutcome, MAX_CHECKS_AT_ONCE } from "../../../base/machine/outbox.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
@@ -84,6 +85,23 @@ test("REG-34: at most one check per cluster and four per hub are under way, and 
   expect(node.checks.length).toBe(MAX_CHECKS_AT_ONCE);
   world.run(1_000);
   expect(new Set(node.checks.map(({ clusterId }) => clusterId)).size).toBe(20);
+});
+
+test.each([
+  [0, 3 * MAX_CHECKS_AT_ONCE],
+  [500, MAX_CHECKS_AT_ONCE],
+])("REG-34: with a lag of %i ms, a hub without a response for 300 ms runs %i checks", (lagMs, running) => {
+  const { world, node } = single();
+  const health = new LocalHealth();
+  health.delayed(lagMs, world.now);
+  const at = (now: number) => contextAt(now, { ...world.outbox(node), health });
+  for (let i = 0; i < 20; i++) {
+    const offer = { endpoints: [{ url: "http://a" }], services: [{ name: "web" }] };
+    const cluster = { clusterId: `c${i}`, region: "r", ...offer, ...HEALTH_CHECK };
+    node.registry.request({ kind: "cluster-register", cluster, assigned: true }, at(world.now));
+  }
+  node.registry.tick(at(world.now + 300));
+  expect(node.checks).toHaveLength(running);
 });
 
 test("REST-1: where a hub may rest, checks that are due between two beats come with the earlier one", () => {

@@ -377,7 +377,7 @@ export class OwnedClusters {
     due.sort((a, b) => a.checker.dueAt - b.checker.dueAt || (a.clusterId < b.clusterId ? -1 : 1));
     for (const { clusterId, checker } of due.slice(0, slots)) {
       this.#checkToken += 1;
-      checker.started(this.#checkToken, ctx.now);
+      checker.started(this.#checkToken, ctx.now, ctx.health);
       this.#touched(clusterId);
       ctx.check({ clusterId, token: this.#checkToken, ...checker.request });
     }
