@@ -93,7 +93,7 @@ export function openRegistry(hub: Hub, { options, records, random }: Setup): Reg
     incarnation: identity.incarnation,
     seqCeiling: identity.seqCeiling,
     firstStartedAt: identity.firstStartedAt,
-    storedRecords: stored.records,
+    storedRecords: new Map(stored.records),
     storedOutcomes: stored.outcomes,
     config,
     configured: hub.directory.all(),

@@ -293,6 +293,7 @@ export class Registry {
     this.#catalog.directory.setMember(self, incarnation, "alive", now);
     this.#log.begin(now);
     const [stored, unreadable] = readStoredLog(this.#o.storedRecords, self.hubId, this.#store.kinds);
+    this.#o.storedRecords.clear();
     const withoutLoads = stored.map((rumor) =>
       rumor.body.kind === "cluster" ? { ...rumor, body: withoutLoad(rumor.body) } : rumor,
     );

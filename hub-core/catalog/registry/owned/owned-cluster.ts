@@ -544,12 +544,8 @@ export function isLoaded({ load, inFlight, services }: ClusterRecord): boolean {
 
 /** Clears the outdated loads of a record read from storage. */
 export function withoutLoad(record: ClusterRecord): ClusterRecord {
-  return {
-    ...record,
-    load: 0,
-    inFlight: 0,
-    services: record.services.map((service) => ({ ...service, load: 0, demand: 0 })),
-  };
+  const services = record.services.map((service) => ({ ...service, load: 0, demand: 0 }));
+  return packedCluster.pack(record, { load: 0, inFlight: 0, services });
 }
 
 /** The health that the state of a drained cluster hides. */

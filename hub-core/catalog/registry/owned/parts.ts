@@ -28,8 +28,8 @@ export interface RegistryOptions {
   /** Sequence numbers below this may have been used before the restart. */
   readonly seqCeiling: number;
   readonly firstStartedAt: Millis;
-  /** This hub's stored records, by key. */
-  readonly storedRecords: ReadonlyMap<string, StoredRecord>;
+  /** This hub's stored records, by key. The start empties the map, whose rows take more memory than the records. */
+  readonly storedRecords: Map<string, StoredRecord>;
   readonly storedOutcomes: ReadonlyMap<string, StoredOutcome>;
   readonly config: HubConfig;
   /** The hubs that the configuration and storage name. */
