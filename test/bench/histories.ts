@@ -2,7 +2,7 @@
  * Judges the requests about clusters on workerd, while one region after another is cut off, paused or killed. It exits
  * with 1 if a history is wrong. test/histories/README.md explains the checker.
  *   npm run bench -- histories [--histories N] [--seed N] [--no-instances] [--full] [--quick] [--json]
- * With `--full`, another namespace fills the catalog meanwhile, and only us-east is paused and killed. One more round
+ * With `--full`, another namespace fills the catalog meanwhile, and every fault strikes us-east. One more round
  * follows, and then a backup and a restore.
  */
 import { once } from "node:events";
@@ -44,7 +44,7 @@ const { values } = parseArgs({
 const WANTED = values.quick ? 1 : Number(values.histories);
 const IDS_PER_ROUND = values.quick ? 80 : 500;
 /** The faults of one round, and how long each lasts. Hubs adopt a region's clusters only after about 10 s. */
-const ALL_FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])[] = values.quick
+const FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])[] = values.quick
   ? [
       ["partition", 14_000],
       ["pause", 3_000],
@@ -55,8 +55,6 @@ const ALL_FAULTS: readonly (readonly [kind: Separation["kind"], spanMs: number])
       ["pause", 15_000],
       ["kill", 15_000],
     ];
-/** With room for a whole planet at each hub, a region that is cut off would adopt more than two cores can carry. */
-const FAULTS = ALL_FAULTS.filter(([kind]) => !values.full || kind !== "partition");
 const SPREAD_MS = 3_000;
 /** The time that hubs may need to agree after the last fault. */
 const AGREED_WITHIN_MS = 90_000;

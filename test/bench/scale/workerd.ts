@@ -4,7 +4,7 @@
  */
 
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
@@ -14,6 +14,7 @@ import pLimit from "p-limit";
 import { stringify } from "yaml";
 import { hash32 } from "../../../hub-core/base/random.ts";
 import type { Coordinates } from "../../../hub-core/base/types.ts";
+import { LOAD_REFRESH_MS } from "../../../hub-core/catalog/registry/health/load-pacer.ts";
 import type { ClusterRegistration } from "../../../hub-core/catalog/registry/index.ts";
 import { shapeIn } from "../../../infra/cli/commands/plan-like.ts";
 import { readDeployable } from "../../../infra/deploy/deployable.ts";
@@ -36,6 +37,7 @@ const checked = createServer((_, response) => response.end());
 
 const inFull = (hub: number): Coordinates => ({ latitude: 50 + hub / 10, longitude: -6 });
 const inRest = (hub: number): Coordinates => ({ latitude: 39 + hub, longitude: -77 });
+const isRedeployed = (number: number): boolean => hash32(`${number}`) % 10 === 0;
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
 
 export async function runRegion(size: Size): Promise<Omit<Report, "machine">[]> {
@@ -99,7 +101,7 @@ async function* measure(planet: LocalPlanet, size: Size, inspector: number): Asy
   yield ["heap before the first route", await heap()];
 
   await routeToAll(planet);
-  const redeployed = numbers(0, all).filter((number) => hash32(`${number}`) % 10 === 0);
+  const redeployed = numbers(0, all).filter(isRedeployed);
   await limit.map(redeployed, async (number) => {
     const region = number < own ? FULL : REST;
     await register(region, all + number);
@@ -113,13 +115,22 @@ async function* measure(planet: LocalPlanet, size: Size, inspector: number): Asy
   yield ["estimate of /api/status", inMiB(status.region_memory.used)];
   yield ["prediction of plan --like", await predicted(planet, size, SHAPES[shape](clusterOf(all, inFull(0))))];
 
+  const failedBefore = await failuresIn(planet);
   await planet.kill(FULL);
   const killedAt = performance.now();
   await planet.revive(FULL);
   await synced(planet, all);
   yield ["after a kill, every hub has all clusters", span(performance.now() - killedAt)];
   yield ["CPU time until then", span(cpuMs())];
+  await sleep(LOAD_REFRESH_MS);
+  await sendHeartbeats(planet, own, (number) => (isRedeployed(number) ? all + number : number));
+  await synced(planet, all);
+  yield ["hubs taken for failed until all loads are published again", `${(await failuresIn(planet)) - failedBefore}`];
   yield ["heap then", await heap()];
+}
+
+async function failuresIn({ stateDir }: LocalPlanet): Promise<number> {
+  return (await readFile(join(stateDir, "logs", `${FULL}.log`), "utf8")).split('"member_failed"').length - 1;
 }
 
 /** `plan` assumes that all hubs own equally many clusters, so it gets the planet whose records the second region holds. */
@@ -178,10 +189,14 @@ function topologyOf({ locals }: Size, moreRegions = 0): object {
   };
 }
 
-async function sendHeartbeats(planet: LocalPlanet, clusters: number): Promise<void> {
+async function sendHeartbeats(
+  planet: LocalPlanet,
+  clusters: number,
+  current = (number: number): number => number,
+): Promise<void> {
   const send = async (number: number): Promise<void> => {
     await sleep((HEARTBEAT_MS * number) / clusters);
-    await limit(() => ask(planet, FULL, `/api/clusters/${idOf(number)}/heartbeat`, "PUT", { load: 0.3 }));
+    await limit(() => ask(planet, FULL, `/api/clusters/${idOf(current(number))}/heartbeat`, "PUT", { load: 0.3 }));
   };
   await Promise.all(numbers(0, clusters).map(send));
 }
