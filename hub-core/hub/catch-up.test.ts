@@ -66,6 +66,30 @@ test("ROUTE-50: the hubs of a region that returns catch up, and each knows then 
   expect(sorted(caughtUp(world, WEST, PATIENCE_MS / 3))).toEqual(sorted(everything(WEST)));
 });
 
+test.each(["arrives", "stalls"])(
+  "ROUTE-50: a hub that gave up on a log is not synced until its late copy %s",
+  (end) => {
+    const world = populated();
+    world.island = new Set(WEST);
+    const stored = new Map(WEST.map((id) => [id, storedBy(world, id)]));
+    for (const id of WEST) world.kill(id);
+    for (const id of WEST) world.boot(id, stored.get(id) as StoredState);
+    world.run(2 * PATIENCE_MS);
+    const { catchUp, registry } = world.hubs.get("r-west") as Hub;
+    const synced = [catchUp.done(world.now)];
+    const { rumors } = (world.hubs.get("l-east-1") as Hub).registry.storeFor(null).changesSince("l-east-1", 0, 1e9);
+    for (const rumor of rumors.filter(({ body }) => body.kind === "cluster").slice(0, 3)) {
+      registry.storeFor(null).completeUpTo("l-east-1", rumor.seq);
+      synced.push(catchUp.done(world.now));
+      world.run(1_500);
+    }
+    expect(synced).toEqual([true, true, true, false]);
+    if (end === "arrives") world.island = new Set();
+    world.run(end === "arrives" ? 10_000 : 20_000);
+    expect(catchUp.done(world.now)).toBe(true);
+  },
+);
+
 test("ROUTE-50: when all hubs start again none has caught up before it has the records of the last one", () => {
   const world = populated();
   const ids = PLANET.map(({ id }) => id);

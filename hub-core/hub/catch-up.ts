@@ -9,7 +9,7 @@
 import { ARRIVAL_MS } from "../admin/group-logs/founding.ts";
 import { type Reply, refused } from "../base/problem.ts";
 import { type Backoff, delayOf } from "../base/time/backoff.ts";
-import { Patience } from "../base/time/patience.ts";
+import { LONGEST_PATIENCE_MS, Patience, STALLED_AFTER_MS } from "../base/time/patience.ts";
 import type { DurationMs, HubId, Millis } from "../base/types.ts";
 import { isGone } from "../base/wire/catalog.ts";
 import type { StepContext } from "./effects.ts";
@@ -20,6 +20,8 @@ type CatchUpParts = Pick<Hub, "config" | "directory" | "groups" | "registry" | "
 export const FIRST_RUN_PATIENCE_MS: DurationMs = 3_000;
 /** Delay between anti-entropy rounds. It doubles each time, because peers may be catching up too. */
 const PAUSE: Backoff = { firstMs: 250, longestMs: 2_000 };
+/** Missed logs that arrive within this time interrupt nothing. */
+const BRIEF_REFILL_MS: DurationMs = 2_000;
 
 export class CatchUp {
   readonly #hub: CatchUpParts;
@@ -35,6 +37,11 @@ export class CatchUp {
   /** How far each log has arrived, or Infinity once it has been complete. */
   readonly #arrived = new Map<HubId, number>();
   readonly #patience: Patience;
+  /** The hubs whose logs were missing when the patience ended, and still are. */
+  #missed: HubId[] = [];
+  /** Since when those logs have been arriving, and when they last did. */
+  #refill: { readonly since: Millis; readonly at: Millis } = { since: 0, at: Number.NEGATIVE_INFINITY };
+  #seenLogs = -1;
   #nextAt: Millis = Number.NEGATIVE_INFINITY;
   #pauses = 0;
   #rounds = 0;
@@ -48,8 +55,28 @@ export class CatchUp {
 
   done(now: Millis): boolean {
     if (!this.#isDone && now >= this.#patience.endsAt) this.#noteProgress(now);
-    this.#isDone ||= now >= this.#patience.endsAt || this.#isComplete(now);
-    return this.#isDone;
+    if (!this.#isDone && now >= this.#patience.endsAt) {
+      this.#isDone = true;
+      this.#missed = [...this.#expected(now)].filter((other) => !this.#hasLogOf(other));
+    }
+    this.#isDone ||= this.#isComplete(now);
+    return this.#isDone && !this.#isRefilling(now);
+  }
+
+  /** A hub that has started during a partition may need a minute for the other regions' logs once that ends. */
+  #isRefilling(now: Millis): boolean {
+    if (this.#missed.length === 0) return false;
+    const { registry } = this.#hub;
+    if (registry.logsVersion !== this.#seenLogs) {
+      this.#seenLogs = registry.logsVersion;
+      if (this.#hasProgressed(this.#missed))
+        this.#refill = { since: now < this.#refill.at + STALLED_AFTER_MS ? this.#refill.since : now, at: now };
+      this.#missed = this.#missed.filter((other) => !this.#hasLogOf(other));
+    }
+    const { since, at } = this.#refill;
+    if (at - since < BRIEF_REFILL_MS || now >= Math.min(at + STALLED_AFTER_MS, since + LONGEST_PATIENCE_MS))
+      return false;
+    return this.#missed.some((other) => !isGone(registry.catalog.hub(other)?.state ?? "alive"));
   }
 
   nextDeadline(): Millis {
@@ -67,14 +94,20 @@ export class CatchUp {
   }
 
   #noteProgress(now: Millis): void {
+    if (this.#hasProgressed(this.#expected(now))) this.#patience.extend(now);
+  }
+
+  #hasProgressed(others: Iterable<HubId>): boolean {
+    let hasProgressed = false;
     const { registry } = this.#hub;
     const store = registry.storeFor(null);
-    for (const other of this.#expected(now)) {
+    for (const other of others) {
       const upTo = registry.hasLogOf(other) ? Number.POSITIVE_INFINITY : store.completeTo(other);
       if (upTo <= (this.#arrived.get(other) ?? 0)) continue;
       this.#arrived.set(other, upTo);
-      this.#patience.extend(now);
+      hasProgressed = true;
     }
+    return hasProgressed;
   }
 
   #isComplete(now: Millis): boolean {

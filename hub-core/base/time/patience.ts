@@ -4,7 +4,7 @@ import type { DurationMs, Millis } from "../types.ts";
 /** The wait for a log that no peer has. */
 export const PATIENCE_MS: DurationMs = 30_000;
 /** Shorter than `PATIENCE_MS`, so that logs which arrive promptly do not prolong the wait for an unreachable hub. */
-const STALLED_AFTER_MS: DurationMs = 20_000;
+export const STALLED_AFTER_MS: DurationMs = 20_000;
 /** A log may grow as fast as it arrives. */
 export const LONGEST_PATIENCE_MS: DurationMs = 300_000;
 

@@ -78,7 +78,7 @@ export class Callers {
     }
   }
 
-  /** Throws if a hub cannot answer. */
+  /** Throws if a hub cannot answer, or says that it is not synced. */
   async read(workload: Workload): Promise<Reading[]> {
     const limit = pLimit(READS_AT_ONCE);
     const readings: Reading[] = [];
@@ -90,6 +90,8 @@ export class Callers {
           if (NOTHING_THERE.includes((body as { code: string }).code)) return null;
           throw new Error(`${hub} answered ${status} to ${path}: ${JSON.stringify(body)}`);
         });
+      const health = await this.#planet.call(region, `/hubs/${hub}/health`);
+      if ((health.body as { synced?: boolean }).synced === false) throw new Error(`${hub} is not synced`);
       const clusters = new Map<string, ClusterBody>();
       for (let cursor: string | null = workload.prefix; cursor?.startsWith(workload.prefix); ) {
         const page: ClusterPage | null = await get<ClusterPage>(`clusters?limit=${MAX_PAGE}&cursor=${cursor}`);
