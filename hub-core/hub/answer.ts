@@ -36,9 +36,7 @@ export function answerWithClaims(hub: Hub, asked: Asked, ctx: StepContext): void
 function answerNow(hub: Hub, asked: Asked, ctx: StepContext): void {
   const isSynced = hub.catchUp.done(ctx.now);
   const rules = hub.requests.of(asked.request);
-  const reply = rules
-    ? (refusalOf(hub, rules, asked, isSynced) ?? accept(hub, rules, asked, isSynced, ctx))
-    : unknownTo(hub);
+  const reply = rules ? (refusalOf(hub, rules, asked, isSynced) ?? accept(hub, rules, asked, ctx)) : unknownTo(hub);
   if (reply) ctx.reply(asked.id, reply);
 }
 
@@ -104,7 +102,7 @@ function tooFast(hub: Hub, { request, caller }: Asked): Reply | null {
 }
 
 /** Returns null if the reply is sent elsewhere. */
-function accept(hub: Hub, rules: KnownRules, asked: Asked, isSynced: boolean, ctx: StepContext): Reply | null {
+function accept(hub: Hub, rules: KnownRules, asked: Asked, ctx: StepContext): Reply | null {
   const view = rules.viewOf(hub);
   const request = withOwnKey(asked);
   const isRepeated = "idempotencyKey" in request && hub.registry.idempotentWrites.isRepeated(request, ctx.now);
@@ -118,6 +116,7 @@ function accept(hub: Hub, rules: KnownRules, asked: Asked, isSynced: boolean, ct
   const isUnknown = !reply.ok && reply.problem.code === "cluster_unknown" && request.kind !== "cluster-heartbeat";
   const referral = isUnknown && hub.lean.referral();
   if (referral && hub.lean.fullHubs().length === 0) return referral;
+  const isSynced = request.kind === "cluster-heartbeat" ? hub.catchUp.done(ctx.now) : hub.catchUp.isSynced(ctx.now);
   if (isSynced || rules.reads === "this-hub") return reply;
   return reply.ok && rules.reads === "all-hubs" ? { ...reply, synced: false } : asFarAsKnown(hub.self.hubId, reply);
 }

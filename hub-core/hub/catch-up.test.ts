@@ -76,17 +76,21 @@ test.each(["arrives", "stalls"])(
     for (const id of WEST) world.boot(id, stored.get(id) as StoredState);
     world.run(2 * PATIENCE_MS);
     const { catchUp, registry } = world.hubs.get("r-west") as Hub;
-    const synced = [catchUp.done(world.now)];
+    const synced = [catchUp.isSynced(world.now)];
     const { rumors } = (world.hubs.get("l-east-1") as Hub).registry.storeFor(null).changesSince("l-east-1", 0, 1e9);
     for (const rumor of rumors.filter(({ body }) => body.kind === "cluster").slice(0, 3)) {
       registry.storeFor(null).completeUpTo("l-east-1", rumor.seq);
-      synced.push(catchUp.done(world.now));
+      synced.push(catchUp.isSynced(world.now));
       world.run(1_500);
     }
     expect(synced).toEqual([true, true, true, false]);
+    expect(catchUp.done(world.now)).toBe(true);
+    world.ask("r-west", "get", { kind: "cluster-get", clusterId: "l-east-1-19" });
+    world.run(10);
+    expect(world.replies.get("get")).toMatchObject({ problem: { status: 503, code: "hub_starting" } });
     if (end === "arrives") world.island = new Set();
     world.run(end === "arrives" ? 10_000 : 20_000);
-    expect(catchUp.done(world.now)).toBe(true);
+    expect(catchUp.isSynced(world.now)).toBe(true);
   },
 );
 

@@ -60,19 +60,26 @@ export class CatchUp {
       this.#missed = [...this.#expected(now)].filter((other) => !this.#hasLogOf(other));
     }
     this.#isDone ||= this.#isComplete(now);
-    return this.#isDone && !this.#isRefilling(now);
+    this.#noteRefill(now);
+    return this.#isDone;
+  }
+
+  /** What readers are told. Unlike `done`, it can become false again, which must not stop writes or failovers. */
+  isSynced(now: Millis): boolean {
+    return this.done(now) && !this.#isRefilling(now);
   }
 
   /** A hub that has started during a partition may need a minute for the other regions' logs once that ends. */
+  #noteRefill(now: Millis): void {
+    if (this.#missed.length === 0 || this.#hub.registry.logsVersion === this.#seenLogs) return;
+    this.#seenLogs = this.#hub.registry.logsVersion;
+    if (this.#hasProgressed(this.#missed))
+      this.#refill = { since: now < this.#refill.at + STALLED_AFTER_MS ? this.#refill.since : now, at: now };
+    this.#missed = this.#missed.filter((other) => !this.#hasLogOf(other));
+  }
+
   #isRefilling(now: Millis): boolean {
-    if (this.#missed.length === 0) return false;
     const { registry } = this.#hub;
-    if (registry.logsVersion !== this.#seenLogs) {
-      this.#seenLogs = registry.logsVersion;
-      if (this.#hasProgressed(this.#missed))
-        this.#refill = { since: now < this.#refill.at + STALLED_AFTER_MS ? this.#refill.since : now, at: now };
-      this.#missed = this.#missed.filter((other) => !this.#hasLogOf(other));
-    }
     const { since, at } = this.#refill;
     if (at - since < BRIEF_REFILL_MS || now >= Math.min(at + STALLED_AFTER_MS, since + LONGEST_PATIENCE_MS))
       return false;

@@ -75,7 +75,7 @@ export function healthOf(hub: HealthParts, now: Millis): Health {
     build: hub.build,
     uptime_ms: now - hub.startedAt,
     draining: hub.registry.draining || hub.departure.state !== "running",
-    synced: hub.catchUp.done(now),
+    synced: hub.catchUp.isSynced(now),
     checks,
   };
 }

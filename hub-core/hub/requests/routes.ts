@@ -156,7 +156,7 @@ function route(
   { now }: Context,
 ): ReplyTo<"route"> {
   const question = onItsSide(request.question, hub.features.splits);
-  const synced = hub.catchUp.done(now);
+  const synced = hub.catchUp.isSynced(now);
   const reply = hub.router.route(question, now);
   const { decisionId } = question;
   if (decisionId !== null) {
@@ -197,7 +197,7 @@ function catalogUpdate(hub: Hub, changes: MirrorAnswer): CatalogUpdate {
   decided.mark();
   const { fingerprint: revocations } = decisions.revocations;
   const since = hub.majority.lostSince;
-  const status = { synced: catchUp.done(now), ...(since !== null && { cut_off_since: since }) };
+  const status = { synced: catchUp.isSynced(now), ...(since !== null && { cut_off_since: since }) };
   return features.describeCatalog({ ...changes, ...status, splits: features.splits, revocations });
 }
 
