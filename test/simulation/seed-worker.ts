@@ -58,7 +58,8 @@ if (parentPort) {
   if (typeof options === "string") throw new Error(options);
   const say = (word: WorkerWord): void => port.postMessage(word);
   port.on("message", async (seed: number | null) => {
-    if (seed === null) return port.close();
+    // A simulated program may leave a real timer behind. In a worker, `exit` ends only that thread.
+    if (seed === null) return process.stdout.write("", () => process.exit());
     let toldAt = performance.now();
     const result = await runSeed(options, seed, (progress) => {
       const now = performance.now();
