@@ -64,7 +64,7 @@ export class CatchUp {
     return this.#isDone;
   }
 
-  /** What readers are told. Unlike `done`, it can become false again, which must not stop writes or failovers. */
+  /** The `synced` flag of answers. It can become false again, so writes and failovers use `done` instead. */
   isSynced(now: Millis): boolean {
     return this.done(now) && !this.#isRefilling(now);
   }
