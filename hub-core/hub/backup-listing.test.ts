@@ -82,7 +82,7 @@ test("a page of a backup waits if an owner's withdrawal overtakes the new owner'
     registry.publish(recordKeys.cluster("c"), body, "urgent", ctx.now + config.registry.tombstoneTtlMs, ctx);
   });
   world.run(500);
-  expect(ask("g", { kind: "cluster-list" })).toMatchObject({ value: { clusters: [] } });
+  expect(ask("g", { kind: "cluster-list" })).toMatchObject({ value: { clusters: [{ hub_id: "l-west-1" }] } });
   expect(list()).toMatchObject(INCOMPLETE);
   expect(list({}, "c").ok).toBe(true);
 });

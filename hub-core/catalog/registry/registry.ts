@@ -38,6 +38,7 @@ import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
 import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
 import { MAX_IDEMPOTENCY_KEYS, MAX_ORIGINS } from "./limits.ts";
 import { Catalog } from "./merged/catalog.ts";
+import { EarlyWithdrawals } from "./merged/early-withdrawals.ts";
 import { claimsAbroad, type Defeat, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
 import { RegionOutlines } from "./merged/outlines.ts";
 import { isChangingOwner } from "./merged/owner-change.ts";
@@ -102,6 +103,7 @@ export class Registry {
   readonly #hubStatePublisher: HubStatePublisher;
   readonly #orphanProber: OrphanRegionProber;
   readonly #upkeep: Upkeep;
+  readonly #earlyWithdrawals: EarlyWithdrawals;
   readonly #writes: ClusterWrites;
   readonly #recovery: LogRecovery;
   readonly #spares: SpareRecords;
@@ -177,6 +179,7 @@ export class Registry {
     this.#hubStatePublisher = new HubStatePublisher(parts);
     this.#orphanProber = new OrphanRegionProber(parts);
     this.#upkeep = new Upkeep(parts);
+    this.#earlyWithdrawals = new EarlyWithdrawals(self.hubId, catalog);
     this.#recovery = new LogRecovery({ ...parts, compaction: this.#compaction });
     this.#decisions = new DecisionPublisher(parts);
     this.declared = new DeclaredClusters(parts);
@@ -551,6 +554,7 @@ export class Registry {
       this.#hubStatePublisher.nextDeadline(),
       this.#orphanProber.nextDeadline(),
       this.#upkeep.nextDeadline(),
+      this.#earlyWithdrawals.nextDeadline(),
       this.#compaction.nextDeadline(),
       this.#tombstones.nextDeadline(),
       this.#o.occupancy.nextDeadline(),
@@ -624,7 +628,10 @@ export class Registry {
       return this.#o.recordChanged?.({ of, origin, key, body: body?.kind === "carried" ? body.record : null });
     if (body?.kind === "hub" && origin !== this.#o.self.hubId)
       this.#noteUpdate(this.#catalog.hub(origin)?.record, body, now);
-    if (key === recordKeys.stateGraves) this.confirmations.receive(origin, body, now);
+    // A lean hub may never get the next owner's record, and a withdrawn one must not count against a spare.
+    const mayWait = !this.outlines.lacksDetails && !this.#spares.isUndecided;
+    if (isClusterKey(key)) this.#earlyWithdrawals.changed(origin, key, body, now, mayWait);
+    else if (key === recordKeys.stateGraves) this.confirmations.receive(origin, body, now);
     else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
     if (key === recordKeys.hub && body) this.outlines.hubChanged(origin, now);
     if (key === recordKeys.regions) this.regions.received(body);
@@ -649,6 +656,7 @@ export class Registry {
   #settle(ctx: Context): void {
     const { now } = ctx;
     this.outlines.review(now);
+    this.#earlyWithdrawals.review(now);
     this.#decisions.settle(ctx);
     this.#tombstones.review(ctx);
     this.#spares.review(ctx);

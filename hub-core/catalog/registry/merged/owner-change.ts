@@ -7,7 +7,7 @@ import { recordKeys } from "../../../base/wire/catalog.ts";
 import type { UpkeepOptions } from "./upkeep.ts";
 
 /** Time allowed for the new owner's record to arrive, including 10 s of clock skew. */
-const ARRIVES_WITHIN_MS: DurationMs = 15_000;
+export const ARRIVES_WITHIN_MS: DurationMs = 15_000;
 
 /**
  * True if the cluster is probably moving between hubs: its former owner has just withdrawn its record, and it was not

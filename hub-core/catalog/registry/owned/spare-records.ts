@@ -168,7 +168,8 @@ export class SpareRecords {
     const { store, catalog } = this.#o;
     if (isStateKey(key)) return store.newest(origin, key);
     const winner = catalog.claims.winner(key.slice(CLUSTER_PREFIX.length));
-    return winner && winner.body.kind !== "withdrawn" ? store.newest(winner.origin, key) : undefined;
+    const rumor = winner && store.newest(winner.origin, key);
+    return rumor?.body.kind === "withdrawn" ? undefined : rumor;
   }
 
   #worthKeeping(place: Place, now: Millis): Rumor | undefined {

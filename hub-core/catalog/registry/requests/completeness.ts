@@ -49,7 +49,7 @@ export function lacksLogs(ends: LogEnds, { self, catalog, store }: Parts): Refus
   return hubs.size === 0 ? null : incomplete(self.hubId, `has not received all records of ${[...hubs].join(", ")}`);
 }
 
-/** Returns 503 if a listing of these ids leaves out a cluster that is between two owners (REG-98). */
+/** Returns 503 if a cluster among these ids is between two owners (REG-98). */
 export function lacksMoving(after: string, upTo: string | null, parts: Parts, now: Millis): Refusal | null {
   const { self, catalog, store } = parts;
   // The catalog keeps no trace of an ordinary withdrawal.
@@ -57,7 +57,8 @@ export function lacksMoving(after: string, upTo: string | null, parts: Parts, no
     for (const { key, body } of store.rumorsOf(hub)) {
       if (body.kind !== "withdrawn" || !isClusterKey(key)) continue;
       const id = key.slice(recordKeys.cluster("").length);
-      if (id > after && (upTo === null || id <= upTo) && !catalog.cluster(id) && isChangingOwner(id, parts, now))
+      const lacksSuccessor = (catalog.cluster(id)?.owner ?? hub) === hub;
+      if (id > after && (upTo === null || id <= upTo) && lacksSuccessor && isChangingOwner(id, parts, now))
         return incomplete(self.hubId, `awaits the record of ${id} from its new owner`);
     }
   return null;
