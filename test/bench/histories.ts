@@ -28,7 +28,7 @@ import {
 import { LocalPlanet, until } from "../planet/local-planet.ts";
 import { freePort } from "../ports.ts";
 import { Callers } from "./histories/callers.ts";
-import { backUpAndRestore, fill, LARGE_REGION } from "./histories/full-catalog.ts";
+import { backUpAndRestore, fill, LARGE_REGION, spaceUsed } from "./histories/full-catalog.ts";
 import { printReport, thisMachine } from "./table.ts";
 
 const { values } = parseArgs({
@@ -84,6 +84,7 @@ try {
   if (filling) {
     const { ids, refusal } = await filling;
     console.error(`${ids.length} ordinary records were accepted. ${refusal}`);
+    console.error(`After the faults, the regions count ${(await spaceUsed(planet)).join(", ")} bytes.`);
     console.error(`A backup has restored all ${await backUpAndRestore(planet, ids)} clusters.`);
   }
 } finally {

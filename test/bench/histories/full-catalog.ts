@@ -51,6 +51,16 @@ export async function fill(planet: LocalPlanet, checkedAt: string): Promise<{ id
   return filled;
 }
 
+/** Returns the bytes that each region counts as taken. */
+export function spaceUsed(planet: LocalPlanet): Promise<number[]> {
+  return Promise.all(
+    planet.state.regions.map(async ({ region }) => {
+      const { body } = await planet.call(region, "/api/status", { role: "admin" });
+      return (body as { limits: { catalog_space: { used: number } } }).limits.catalog_space.used;
+    }),
+  );
+}
+
 /** Throws unless every region has the accepted ids, and a new planet has the same definitions after a restore. */
 export async function backUpAndRestore(planet: LocalPlanet, ids: readonly string[]): Promise<number> {
   let before = new Map<unknown, string>();
