@@ -66,33 +66,34 @@ test("ROUTE-50: the hubs of a region that returns catch up, and each knows then 
   expect(sorted(caughtUp(world, WEST, PATIENCE_MS / 3))).toEqual(sorted(everything(WEST)));
 });
 
-test.each(["arrives", "stalls"])(
-  "ROUTE-50: a hub that gave up on a log is not synced until its late copy %s",
-  (end) => {
-    const world = populated();
-    world.island = new Set(WEST);
-    const stored = new Map(WEST.map((id) => [id, storedBy(world, id)]));
-    for (const id of WEST) world.kill(id);
-    for (const id of WEST) world.boot(id, stored.get(id) as StoredState);
-    world.run(2 * PATIENCE_MS);
-    const { catchUp, registry } = world.hubs.get("r-west") as Hub;
-    const synced = [catchUp.isSynced(world.now)];
-    const { rumors } = (world.hubs.get("l-east-1") as Hub).registry.storeFor(null).changesSince("l-east-1", 0, 1e9);
-    for (const rumor of rumors.filter(({ body }) => body.kind === "cluster").slice(0, 3)) {
-      registry.storeFor(null).completeUpTo("l-east-1", rumor.seq);
-      synced.push(catchUp.isSynced(world.now));
-      world.run(1_500);
-    }
-    expect(synced).toEqual([true, true, true, false]);
-    expect(catchUp.done(world.now)).toBe(true);
-    world.ask("r-west", "get", { kind: "cluster-get", clusterId: "l-east-1-19" });
-    world.run(10);
-    expect(world.replies.get("get")).toMatchObject({ problem: { status: 503, code: "hub_starting" } });
-    if (end === "arrives") world.island = new Set();
-    world.run(end === "arrives" ? 10_000 : 20_000);
-    expect(catchUp.isSynced(world.now)).toBe(true);
-  },
-);
+test.each([
+  ["l-east-1", "arrives"],
+  ["l-east-1", "stalls"],
+  ["r-east", "arrives"],
+])("ROUTE-50: a hub that gave up on the log of %s is not synced until its late copy %s", (origin, end) => {
+  const world = populated();
+  world.island = new Set(WEST);
+  const stored = new Map(WEST.map((id) => [id, storedBy(world, id)]));
+  for (const id of WEST) world.kill(id);
+  for (const id of WEST) world.boot(id, stored.get(id) as StoredState);
+  world.run(2 * PATIENCE_MS);
+  const { catchUp, registry } = world.hubs.get("r-west") as Hub;
+  const synced = [catchUp.isSynced(world.now)];
+  const { rumors } = (world.hubs.get(origin) as Hub).registry.storeFor(null).changesSince(origin, 0, 1e9);
+  for (const rumor of rumors.filter(({ body }) => body.kind === "cluster").slice(0, 3)) {
+    registry.storeFor(null).completeUpTo(origin, rumor.seq);
+    synced.push(catchUp.isSynced(world.now));
+    world.run(1_500);
+  }
+  expect(synced).toEqual([true, true, true, false]);
+  expect(catchUp.done(world.now)).toBe(true);
+  world.ask("r-west", "get", { kind: "cluster-get", clusterId: "l-east-1-19" });
+  world.run(10);
+  expect(world.replies.get("get")).toMatchObject({ problem: { status: 503, code: "hub_starting" } });
+  if (end === "arrives") world.island = new Set();
+  world.run(end === "arrives" ? 10_000 : 20_000);
+  expect(catchUp.isSynced(world.now)).toBe(true);
+});
 
 test("ROUTE-50: when all hubs start again none has caught up before it has the records of the last one", () => {
   const world = populated();

@@ -37,7 +37,7 @@ export class CatchUp {
   /** How far each log has arrived, or Infinity once it has been complete. */
   readonly #arrived = new Map<HubId, number>();
   readonly #patience: Patience;
-  /** The hubs whose logs were missing when the patience ended, and still are. */
+  /** The hubs whose logs have never been complete, even if they count as failed. */
   #missed: HubId[] = [];
   /** Since when those logs have been arriving, and when they last did. */
   #refill: { readonly since: Millis; readonly at: Millis } = { since: 0, at: Number.NEGATIVE_INFINITY };
@@ -55,11 +55,10 @@ export class CatchUp {
 
   done(now: Millis): boolean {
     if (!this.#isDone && now >= this.#patience.endsAt) this.#noteProgress(now);
-    if (!this.#isDone && now >= this.#patience.endsAt) {
+    if (!this.#isDone && (now >= this.#patience.endsAt || this.#isComplete(now))) {
       this.#isDone = true;
-      this.#missed = [...this.#expected(now)].filter((other) => !this.#hasLogOf(other));
+      this.#listMissed(now);
     }
-    this.#isDone ||= this.#isComplete(now);
     this.#noteRefill(now);
     return this.#isDone;
   }
@@ -73,9 +72,16 @@ export class CatchUp {
   #noteRefill(now: Millis): void {
     if (this.#missed.length === 0 || this.#hub.registry.logsVersion === this.#seenLogs) return;
     this.#seenLogs = this.#hub.registry.logsVersion;
-    if (this.#hasProgressed(this.#missed))
-      this.#refill = { since: now < this.#refill.at + STALLED_AFTER_MS ? this.#refill.since : now, at: now };
-    this.#missed = this.#missed.filter((other) => !this.#hasLogOf(other));
+    if (!this.#hasProgressed(this.#missed)) return;
+    this.#refill = { since: now < this.#refill.at + STALLED_AFTER_MS ? this.#refill.since : now, at: now };
+    // A node learns of the other regions' local hubs only from the logs that arrive.
+    this.#listMissed(now);
+  }
+
+  #listMissed(now: Millis): void {
+    const expected = this.#expected(now);
+    this.#hasProgressed(expected);
+    this.#missed = [...expected].filter((other) => this.#arrived.get(other) !== Number.POSITIVE_INFINITY);
   }
 
   #isRefilling(now: Millis): boolean {
