@@ -126,8 +126,10 @@ export class Registry {
     const outlines = new RegionOutlines(self, config.seeds, store, catalog);
     const log = new OwnLog({ ...options, self: self.hubId, store, evicted: (now) => this.#compaction.hasten(now) });
     [this.#catalog, this.#store, this.outlines, this.#log] = [catalog, store, outlines, log];
+    this.#earlyWithdrawals = new EarlyWithdrawals(self.hubId, catalog, (...place) => this.#spares.changed(...place));
     const shared = {
       ...options,
+      earlyWithdrawals: this.#earlyWithdrawals,
       catalog,
       store,
       outlines,
@@ -179,7 +181,6 @@ export class Registry {
     this.#hubStatePublisher = new HubStatePublisher(parts);
     this.#orphanProber = new OrphanRegionProber(parts);
     this.#upkeep = new Upkeep(parts);
-    this.#earlyWithdrawals = new EarlyWithdrawals(self.hubId, catalog);
     this.#recovery = new LogRecovery({ ...parts, compaction: this.#compaction });
     this.#decisions = new DecisionPublisher(parts);
     this.declared = new DeclaredClusters(parts);

@@ -3,13 +3,14 @@
  * would otherwise lack a healthy cluster. To the catalog, this is the same as a withdrawal that travels slowly.
  */
 import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
-import { type RecordBody, recordKeys, type Withdrawal } from "../../../base/wire/catalog.ts";
+import { type RecordBody, recordKeys } from "../../../base/wire/catalog.ts";
+import { hasDecisions } from "../conversion/records.ts";
 import type { Catalog } from "./catalog.ts";
 import { ARRIVES_WITHIN_MS } from "./owner-change.ts";
 
 interface Waiting {
   readonly origin: HubId;
-  readonly body: Withdrawal;
+  readonly body: RecordBody;
   readonly until: Millis;
 }
 
@@ -18,11 +19,13 @@ const CLUSTER_PREFIX = recordKeys.cluster("");
 export class EarlyWithdrawals {
   readonly #self: HubId;
   readonly #catalog: Catalog;
+  readonly #applied: (origin: HubId, key: string) => void;
   /** At most one for each cluster, in the order of their deadlines. */
   readonly #waiting = new Map<ClusterId, Waiting>();
   #seenPresence = -1;
 
-  constructor(self: HubId, catalog: Catalog) {
+  constructor(self: HubId, catalog: Catalog, applied: (origin: HubId, key: string) => void) {
+    this.#applied = applied;
     this.#self = self;
     this.#catalog = catalog;
   }
@@ -30,14 +33,27 @@ export class EarlyWithdrawals {
   /** Passes a change of a cluster's key on to the catalog, unless it is an early withdrawal that `mayWait`. */
   changed(origin: HubId, key: string, body: RecordBody | null, now: Millis, mayWait: boolean): void {
     const id = key.slice(CLUSTER_PREFIX.length);
-    if (this.#waiting.get(id)?.origin === origin) this.#waiting.delete(id);
-    if (mayWait && body?.kind === "withdrawn" && this.#isEarly(id, origin)) {
-      this.#waiting.set(id, { origin, body, until: now + ARRIVES_WITHIN_MS });
+    const waiting = this.#waiting.get(id);
+    if (mayWait && body && this.#onlyYields(id, body) && this.#isEarly(id, origin)) {
+      this.#waiting.set(id, { origin, body, until: waiting?.until ?? now + ARRIVES_WITHIN_MS });
       return;
     }
     this.#catalog.changed(origin, key, body, now);
+    if (waiting?.origin === origin) this.#waiting.delete(id);
+    else if (waiting && !this.#isEarly(id, waiting.origin)) this.apply(id, now);
+  }
+
+  has(key: string): boolean {
+    return key.startsWith(CLUSTER_PREFIX) && this.#waiting.has(key.slice(CLUSTER_PREFIX.length));
+  }
+
+  /** Ends the wait of the cluster's withdrawal, if there is one. */
+  apply(id: ClusterId, now: Millis): void {
     const waiting = this.#waiting.get(id);
-    if (waiting && !this.#isEarly(id, waiting.origin)) this.#apply(id, waiting, now);
+    if (!waiting) return;
+    this.#waiting.delete(id);
+    this.#catalog.changed(waiting.origin, recordKeys.cluster(id), waiting.body, now);
+    this.#applied(waiting.origin, recordKeys.cluster(id));
   }
 
   nextDeadline(): Millis {
@@ -50,21 +66,23 @@ export class EarlyWithdrawals {
     const hasSameHubs = presence === this.#seenPresence;
     this.#seenPresence = presence;
     for (const [id, waiting] of this.#waiting) {
-      if (now >= waiting.until || !this.#isEarly(id, waiting.origin)) this.#apply(id, waiting, now);
+      if (now >= waiting.until || !this.#isEarly(id, waiting.origin)) this.apply(id, now);
       else if (hasSameHubs) return;
     }
   }
 
-  /** True if the origin's record still wins. No hub may adopt a withdrawn record, or give up its own for one. */
+  /** An owner also yields by publishing its record's decisions alone, if the next owner lacks them (REG-17). */
+  #onlyYields(id: ClusterId, body: RecordBody): boolean {
+    if (body.kind !== "decision") return body.kind === "withdrawn";
+    const record = this.#catalog.claims.winner(id)?.body;
+    return record?.kind === "cluster" && record.namespace === body.namespace && hasDecisions(record, body.decisions);
+  }
+
+  /** True if the origin's record still wins. This hub must not adopt a withdrawn record, or give up its own for one. */
   #isEarly(id: ClusterId, origin: HubId): boolean {
     const claims = this.#catalog.claims.of(id);
     if (claims[0]?.origin !== origin || claims[0].body.kind !== "cluster") return false;
-    const hasOwn = claims.some((claim) => claim.origin === this.#self && claim.body.kind !== "withdrawn");
+    const hasOwn = claims.some((claim) => claim.origin === this.#self && "decisions" in claim.body);
     return !hasOwn && !this.#catalog.directory.isGone(origin);
-  }
-
-  #apply(id: ClusterId, { origin, body }: Waiting, now: Millis): void {
-    this.#waiting.delete(id);
-    this.#catalog.changed(origin, recordKeys.cluster(id), body, now);
   }
 }

@@ -7,6 +7,7 @@ import type { Metrics } from "../../../base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../../../base/types.ts";
 import type { RecordChange, RecordKind } from "../../../base/wire/record-kind.ts";
 import type { Catalog } from "../merged/catalog.ts";
+import type { EarlyWithdrawals } from "../merged/early-withdrawals.ts";
 import type { RegionOutlines } from "../merged/outlines.ts";
 import type { OwnLog } from "../records/own-log.ts";
 import type { RecordStore } from "../records/record-store.ts";
@@ -59,6 +60,7 @@ interface Parts extends RegistryOptions {
   readonly log: OwnLog;
   readonly catalog: Catalog;
   readonly outlines: RegionOutlines;
+  readonly earlyWithdrawals: EarlyWithdrawals;
   readonly succession: Succession;
   readonly assignments: Assignments;
   readonly confirmer: Confirmer;

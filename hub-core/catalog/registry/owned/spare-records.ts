@@ -23,6 +23,7 @@ import { withoutLoad } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
 
 type Options = Uses<
+  | "earlyWithdrawals"
   | "store"
   | "log"
   | "owned"
@@ -142,7 +143,8 @@ export class SpareRecords {
   }
 
   #store(name: string, place: Place, ctx: Context): void {
-    const { log, store, isStorageFull } = this.#o;
+    const { log, store, isStorageFull, earlyWithdrawals } = this.#o;
+    if (earlyWithdrawals.has(place.key)) return;
     const before = this.#current.get(name);
     const rumor = this.#worthKeeping(place, ctx.now);
     if (rumor && before && isAlike(rumor, before.rumor)) return;
@@ -168,8 +170,7 @@ export class SpareRecords {
     const { store, catalog } = this.#o;
     if (isStateKey(key)) return store.newest(origin, key);
     const winner = catalog.claims.winner(key.slice(CLUSTER_PREFIX.length));
-    const rumor = winner && store.newest(winner.origin, key);
-    return rumor?.body.kind === "withdrawn" ? undefined : rumor;
+    return winner && winner.body.kind !== "withdrawn" ? store.newest(winner.origin, key) : undefined;
   }
 
   #worthKeeping(place: Place, now: Millis): Rumor | undefined {

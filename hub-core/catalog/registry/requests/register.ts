@@ -18,7 +18,9 @@ import { contested, MAX_CLOCK_ERROR_MS, replacedIn } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
-export type Registrar = Uses<"owned" | "tombstones" | "draining" | "occupancy" | "configured" | "confirmer">;
+export type Registrar = Uses<
+  "owned" | "tombstones" | "draining" | "occupancy" | "configured" | "confirmer" | "earlyWithdrawals"
+>;
 export type Register = Extract<ClusterWrite, { kind: "cluster-register" }>;
 export type Restored = NonNullable<Register["restored"]>;
 
@@ -33,6 +35,8 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   // A restored cluster keeps its region, even if that has been removed.
   const mistake = validateRegistration(restored ? { ...cluster, region: undefined } : cluster, hub);
   if (mistake) return mistake;
+  // The former owner may have sent the registration here, and must not get it back.
+  if (write.redirects) hub.earlyWithdrawals.apply(clusterId, now);
   const known = owned.isOwner(clusterId) ? owned.record(clusterId) : undefined;
   const former = known ?? catalog.cluster(clusterId)?.record;
   const where = placeOf(cluster, former, hub);
