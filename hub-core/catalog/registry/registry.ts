@@ -37,14 +37,13 @@ import { HandBack } from "./handover/hand-back.ts";
 import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
 import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
 import { MAX_IDEMPOTENCY_KEYS, MAX_ORIGINS } from "./limits.ts";
-import { Catalog } from "./merged/catalog.ts";
+import { Catalog, type Contest } from "./merged/catalog.ts";
 import { EarlyWithdrawals } from "./merged/early-withdrawals.ts";
 import { claimsAbroad, type Defeat, type LentClaims, withSameServices } from "./merged/lent-claims.ts";
 import { RegionOutlines } from "./merged/outlines.ts";
 import { isChangingOwner } from "./merged/owner-change.ts";
 import { formAt, isSource, storeFor } from "./merged/store-view.ts";
 import { Upkeep } from "./merged/upkeep.ts";
-import { stampAfter } from "./model/merge.ts";
 import { type Assign, type Assigned, Assignments } from "./owned/assignments.ts";
 import { sharedLimits } from "./owned/capacity.ts";
 import { ClusterTombstones } from "./owned/cluster-tombstones.ts";
@@ -197,7 +196,7 @@ export class Registry {
   get catalog(): CatalogView & {
     readonly clusterCount: number;
     readonly offerCount: number;
-    readonly contested: ReadonlySet<ClusterId>;
+    readonly contested: ReadonlyMap<ClusterId, Contest>;
     readonly changes: Readonly<Catalog["changes"]>;
   } {
     return this.#catalog;
@@ -240,14 +239,11 @@ export class Registry {
   unseenDefeats(): Defeat[] {
     const catalog = this.#catalog;
     const isAbroad = (hub: HubId): boolean => this.outlines.isAbroad(hub);
-    return [...catalog.contested].flatMap((id) =>
-      [...catalog.claims.duties(id).keys()]
+    return [...catalog.contested].flatMap(([id, { hubs, standing }]) =>
+      hubs
         .filter((hub) => !isAbroad(hub) && isLean(catalog.hub(hub)) && !catalog.directory.isGone(hub))
         .filter(() => catalog.claims.of(id).some(({ origin }) => isAbroad(origin)))
-        .map((hub) => {
-          const key = `${hub} ${catalog.hub(hub)?.incarnation} ${id} ${catalog.claims.highestIncarnation(id)} ${stampAfter(catalog.claims.entry(id), 0)}`;
-          return { hub, id, key };
-        }),
+        .map((hub) => ({ hub, id, key: `${hub} ${catalog.hub(hub)?.incarnation} ${id} ${standing}` })),
     );
   }
 

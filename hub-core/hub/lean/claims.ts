@@ -34,6 +34,8 @@ const RETRY_MS: DurationMs = 400;
 const MAX_TRIES = 5;
 const MAX_LOOKUPS = 1_024;
 const TELL_SPACING_MS: DurationMs = 200;
+/** Each turn lists all contested clusters, so many of them need longer pauses. */
+const SPACING_PER_CONTEST_MS: DurationMs = 0.25;
 /** A lean hub that has not reacted is probably overloaded. */
 const TELL_AGAIN: Backoff = { firstMs: 2_000, longestMs: 16_000 };
 
@@ -128,9 +130,10 @@ export class Claims {
     const { now } = ctx;
     const { lean, registry } = this.#hub;
     const { changes, contested } = registry.catalog;
+    const spacingMs = Math.max(TELL_SPACING_MS, Math.floor(contested.size * SPACING_PER_CONTEST_MS));
     if (changes.contests + changes.hubs !== this.#seenDefeats) {
       this.#seenDefeats = changes.contests + changes.hubs;
-      if (contested.size > 0) this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + TELL_SPACING_MS));
+      if (contested.size > 0) this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + spacingMs));
     }
     if (this.#tellAt > now) return;
     const before = this.#told;
@@ -145,7 +148,7 @@ export class Claims {
         againAt = now + delayOf(TELL_AGAIN, times++);
       }
       this.#told.set(defeat.key, { times, againAt });
-      this.#tellAt = Math.min(this.#tellAt, Math.max(againAt, now + TELL_SPACING_MS));
+      this.#tellAt = Math.min(this.#tellAt, Math.max(againAt, now + spacingMs));
     }
     for (const [hub, lost] of Map.groupBy(due, (defeat) => defeat.hub))
       lean.relay(hub, { kind: "claims", lookup: 0, claims: registry.lend(lost.map(({ id }) => id)) }, ctx);

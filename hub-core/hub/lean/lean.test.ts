@@ -8,6 +8,7 @@ import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { sharedCluster } from "../../catalog/registry/index.ts";
 import { COMPACT_EVERY_MS } from "../../catalog/registry/limits.ts";
 import type { Catalog } from "../../catalog/registry/merged/catalog.ts";
+import { ClusterIndex } from "../../catalog/registry/merged/cluster-index.ts";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
 import { plainQuestion } from "../../catalog/routing/testing/question.ts";
 import { RECORD_KINDS } from "../../features.ts";
@@ -418,6 +419,10 @@ test("LEAN-6: a full hub sends a new defeat at once, and repeats older ones less
   }
   world.run(300);
   expect(sent().map(({ key }) => key)).toEqual(ids.map(recordKeys.cluster));
+  const merges = vi.spyOn(ClusterIndex.prototype, "entry");
+  expect(hub("w1").registry.unseenDefeats()).toHaveLength(ids.length);
+  expect(merges).not.toHaveBeenCalled();
+  merges.mockRestore();
   world.run(20_000);
   expect(sent()).toHaveLength(4 * ids.length);
 });

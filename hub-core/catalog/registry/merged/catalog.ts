@@ -29,6 +29,7 @@ import { measuringPlace } from "../../view/position-of.ts";
 import { ServiceIndex } from "../../view/service-index.ts";
 import { SortedList } from "../../view/sorted-list.ts";
 import { type Published, predatesDecisions } from "../conversion/records.ts";
+import { stampAfter } from "../model/merge.ts";
 import { ClusterIndex } from "./cluster-index.ts";
 import { HubDirectory } from "./hub-directory.ts";
 
@@ -43,11 +44,19 @@ const CLUSTER_PREFIX = recordKeys.cluster("");
 const HUB_STATE_PREFIX = recordKeys.hubState("");
 const LATENCY_PREFIX = recordKeys.latency("", "").slice(0, -1);
 
+/** It is kept, because a region's return causes thousands, and merging their records again takes too long. */
+export interface Contest {
+  /** The hubs that have a duty. */
+  readonly hubs: readonly HubId[];
+  /** Changes with a higher claim or a later decision. */
+  readonly standing: string;
+}
+
 export class Catalog implements CatalogView {
   readonly claims: ClusterIndex;
   readonly directory: HubDirectory;
   /** The clusters for which some hub has a duty. */
-  readonly contested = new Set<ClusterId>();
+  readonly contested = new Map<ClusterId, Contest>();
   /** Each counter increases with one kind of change, so that a component can skip its work after the others. */
   readonly changes = {
     /** Any change to a hub, except its number of clusters, which changes far more often. */
@@ -262,9 +271,11 @@ export class Catalog implements CatalogView {
     const duties = this.claims.duties(clusterId);
     if (duties.has(this.#self)) this.#due.add(clusterId);
     else this.#due.delete(clusterId);
-    if (duties.size > 0) this.contested.add(clusterId);
-    else this.contested.delete(clusterId);
-    if (duties.size > 0) this.changes.contests += 1;
+    if (duties.size > 0) {
+      const standing = `${this.claims.highestIncarnation(clusterId)} ${stampAfter(this.claims.entry(clusterId), 0)}`;
+      this.contested.set(clusterId, { hubs: [...duties.keys()], standing });
+      this.changes.contests += 1;
+    } else this.contested.delete(clusterId);
     if (!hasChanged) return;
     if (held && held.owner !== origin && this.#views.get(clusterId)?.owner === origin && this.directory.isGone(origin))
       this.#reclaimedAt.set(origin, now);

@@ -136,6 +136,6 @@ export function entryOf(namespace: string, { others, ...decided }: Decisions, ow
 
 export function isSame(a: Decisions, b: Decisions): boolean {
   const textOf = ({ drain, instanceDrain, window, others }: Decisions): string =>
-    canonical([drain, instanceDrain, window, others] as Json);
+    [RANKS.drain(drain), RANKS.instanceDrain(instanceDrain), RANKS.window(window), canonical(others as Json)].join();
   return a === b || textOf(a) === textOf(b);
 }
