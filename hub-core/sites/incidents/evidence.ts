@@ -23,6 +23,7 @@ const LOOK_BACK_MS: DurationMs = 30 * 60_000;
 /** A fault may show before the hub that made the change has answered, and their clocks differ. */
 const LOOK_AHEAD_MS: DurationMs = 1_000;
 const MAX_DECISIONS = 3;
+const MOST_REMAINING = 3;
 
 const OF_CLUSTER: Readonly<Record<string, string>> = {
   "cluster.drain": "was drained",
@@ -98,14 +99,22 @@ function withRemaining(
   const hasErrors = lasting.some(
     (fault) => fault.kind === "errors" && fault.clusterId && fault.namespace === namespace && fault.name === name,
   );
-  const remaining = serversOf(serving, namespace, name)
-    .filter(
-      ({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick),
-    )
-    .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || (isAutomatic && !hasErrors)))
-    .map(({ id }) => id);
-  const servers = remaining.length > 0 ? remaining : fallbacksOf({ namespace, name }, sources);
-  return { namespace, name, remaining: servers.sort().slice(0, 3) };
+  const remains = (cluster: ClusterView): boolean =>
+    serversOf({ ...serving, catalog: { clustersOffering: () => [cluster] } }, namespace, name)
+      .filter(({ isHealthy }) => isHealthy && !isTouched(cluster, lasting) && !isSick(cluster, name, serving.sick))
+      .some(({ hold }) => hold !== "stopped" && (hold !== "standby" || (isAutomatic && !hasErrors)));
+  // Judging every cluster of every service would stop a hub with a full catalog for a second.
+  let remaining: string[] = [];
+  for (const cluster of serving.catalog.clustersOffering(name)) {
+    const [id, last] = [cluster.record.clusterId, remaining[MOST_REMAINING - 1]];
+    if ((last === undefined || id < last) && remains(cluster)) remaining = firstOf([...remaining, id]);
+  }
+  if (remaining.length === 0) remaining = firstOf(fallbacksOf({ namespace, name }, sources));
+  return { namespace, name, remaining };
+}
+
+function firstOf(names: readonly string[]): string[] {
+  return names.toSorted().slice(0, MOST_REMAINING);
 }
 
 /** The fallback of another site replaces the nodes, which stay in DNS without a cluster. */

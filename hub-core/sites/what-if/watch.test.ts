@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Announcement } from "../../base/machine/announcement.ts";
 import type { ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
@@ -184,4 +184,12 @@ test("SITE-32: a copy that is missing during maintenance is announced only after
   expect(lab.put(at("virginia", {}, DRAINED)).run(5).said).toEqual([]);
   lab.closed.clear();
   expect(lab.run(5).said).toEqual([ALONE]);
+});
+
+test("WHATIF-5: the hub reads about a thousand clusters a second, however large the services are", () => {
+  const clusters = Array.from({ length: 6_000 }, (_, i) => at("london", { name: `s${i % 3}` }, { clusterId: `c${i}` }));
+  const lab = new Lab(clusters);
+  const { calls } = vi.spyOn(lab.catalog, "clustersOffering").mock;
+  const read = [1, 2, 2].map((seconds) => lab.run(seconds / 60, {}, 50) && calls.length);
+  expect(read).toEqual([1, 2, 3]);
 });

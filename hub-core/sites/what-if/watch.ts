@@ -1,6 +1,6 @@
 /**
  * Keeps asking what a loss would do, and announces a service that would no longer survive one. One hub does this for
- * the federation. It sets no timer, and works a few milliseconds at a time in steps that happen anyway.
+ * the federation. It sets no timer, and works in short slices, in steps that happen anyway.
  */
 
 import type { RegistryConfig } from "../../base/config/hub-config.ts";
@@ -59,6 +59,11 @@ const QUIET_FOR = 10;
 /** A shorter drain belongs to a release, and is no weak spot. */
 const RELEASE_MS: DurationMs = 1_800_000;
 const BETWEEN_SLICES_MS: DurationMs = 50;
+/**
+ * A slice reads at least one whole service. This is ten to twenty times what a cluster takes, because slices without a
+ * real pause keep the hub from its sockets until it counts as failed.
+ */
+const PAUSE_PER_CLUSTER_MS: DurationMs = 1;
 const MOST_NAMED = 3;
 const NEW = { revision: 0, spare: 0, isOverloadable: false } as const;
 
@@ -71,6 +76,8 @@ export class LossWatch {
   #pending = new Map<string, Millis>();
   readonly #quietUntil = new Map<string, Millis>();
   #pass: Generator<void, Finding[]> | null = null;
+  /** How many clusters the current slice has read. */
+  #read = 0;
   #nextAt: Millis = 0;
   #hasNewCopy = false;
 
@@ -112,11 +119,12 @@ export class LossWatch {
       return this.#pending.clear();
     }
     this.#pass ??= this.#findings(now);
+    this.#read = 0;
     const slice = this.#pass.next();
     if (slice.done) {
       this.#pass = null;
       this.#conclude(slice.value, ctx);
-    } else this.#nextAt = now + BETWEEN_SLICES_MS;
+    } else this.#nextAt = now + Math.max(BETWEEN_SLICES_MS, this.#read * PAUSE_PER_CLUSTER_MS);
   }
 
   get #periodMs(): DurationMs {
@@ -139,6 +147,7 @@ export class LossWatch {
     const findings = new Map<number, Finding>();
     for (const name of [...catalog.services()].sort()) {
       for (const subject of losses.subjects(name)) {
+        this.#read += subject.clusters.length;
         const key = hash32(serviceKey(subject));
         const threshold = standings.get(key)?.isOverloadable ? RECOVERED_BELOW : 1;
         const clusters = subject.clusters.map((cluster) => recovered(cluster, subject, now));

@@ -88,6 +88,21 @@ test("REG-43: a hundred clusters are adopted in batches, each once", () => {
   expect(world.node("r1").sent.filter(({ kind }) => kind === "assign").length).toBeLessThanOrEqual(6);
 });
 
+test("REG-43: a hub that has fallen behind catches up before its next batch", () => {
+  const world = new World({ hubs: planet(1, 2) });
+  world.run(100);
+  for (const id of ids("c", 100)) world.register("r1-l1", id);
+  world.run(2_000);
+  world.kill("r1-l1");
+  world.run(500 + 2_000 + 60);
+  world.leap(400);
+  const taken = [300, 2_000].map((ms) => {
+    world.run(ms);
+    return world.registry("r1-l2").clustersOwned + world.registry("r1").clustersOwned;
+  });
+  expect(taken).toEqual([20, 100]);
+});
+
 test("REG-44: without room anywhere clusters stay where they were, unvouched, until there is room", () => {
   const world = new World({ hubs: planet(1, 2), limits: { maxClusters: 2 } });
   world.run(100);

@@ -57,7 +57,8 @@ export class Adoption {
   tick(ctx: Context): void {
     const { now } = ctx;
     if (this.#wakeAt > now) return;
-    this.#wakeAt = this.#lastBatchAt + BATCH_INTERVAL_MS;
+    // A batch that takes longer than the interval would leave no time for probes.
+    this.#wakeAt = ctx.health.caughtUpAt(this.#lastBatchAt + BATCH_INTERVAL_MS);
     if (this.#wakeAt > now && this.#lastBatchAt <= now) return;
     this.#lastBatchAt = now;
     const { self, owned, assignments, metrics } = this.#o;
