@@ -116,7 +116,9 @@ export class Losses {
     const partial = losses.filter(
       ({ loss, lost }) => lost.length < serving.length && !(loss.kind === "cluster" && lost.every(isAlone)),
     );
-    return { spare, stranding, overload: yield* this.#overload(subject, clusters, serving, partial, threshold) };
+    const overload = yield* this.#overload(subject, clusters, serving, partial, threshold);
+    this.#copy.hold([]);
+    return { spare, stranding, overload };
   }
 
   *#overload(

@@ -46,6 +46,9 @@ interface Decline {
   readonly standing: Standing;
 }
 
+/** Yields the length of a pause, if the usual one is too short. */
+type Pass<Result> = Generator<DurationMs | undefined, Result>;
+
 /** A period is this many health check intervals, up to a limit. */
 const PERIOD = { checks: 15, mostMs: 150_000 };
 /** A change must last this many periods, so that it rests on more than one measurement. */
@@ -60,10 +63,11 @@ const QUIET_FOR = 10;
 const RELEASE_MS: DurationMs = 1_800_000;
 const BETWEEN_SLICES_MS: DurationMs = 50;
 /**
- * A slice reads at least one whole service. This is ten to twenty times what a cluster takes, because slices without a
- * real pause keep the hub from its sockets until it counts as failed.
+ * This is ten to twenty times what reading a cluster takes. A service is read at once, and large ones without a long
+ * pause keep the hub from its sockets until it counts as failed.
  */
 const PAUSE_PER_CLUSTER_MS: DurationMs = 1;
+const LEAST_LONG_PAUSE_MS: DurationMs = 1_000;
 const MOST_NAMED = 3;
 const NEW = { revision: 0, spare: 0, isOverloadable: false } as const;
 
@@ -75,9 +79,7 @@ export class LossWatch {
   /** Since when each difference between a finding and its standing has lasted. */
   #pending = new Map<string, Millis>();
   readonly #quietUntil = new Map<string, Millis>();
-  #pass: Generator<void, Finding[]> | null = null;
-  /** How many clusters the current slice has read. */
-  #read = 0;
+  #pass: Pass<Finding[]> | null = null;
   #nextAt: Millis = 0;
   #hasNewCopy = false;
 
@@ -119,12 +121,11 @@ export class LossWatch {
       return this.#pending.clear();
     }
     this.#pass ??= this.#findings(now);
-    this.#read = 0;
     const slice = this.#pass.next();
     if (slice.done) {
       this.#pass = null;
       this.#conclude(slice.value, ctx);
-    } else this.#nextAt = now + Math.max(BETWEEN_SLICES_MS, this.#read * PAUSE_PER_CLUSTER_MS);
+    } else this.#nextAt = now + (slice.value ?? BETWEEN_SLICES_MS);
   }
 
   get #periodMs(): DurationMs {
@@ -140,20 +141,29 @@ export class LossWatch {
     return merged;
   }
 
-  *#findings(now: Millis): Generator<void, Finding[]> {
+  *#findings(now: Millis): Pass<Finding[]> {
     const { catalog, self, policy } = this.#o;
     const losses = new Losses({ catalog, self, policy: policy(), now }, this.usages);
     const standings = this.#standings();
     const findings = new Map<number, Finding>();
-    for (const name of [...catalog.services()].sort()) {
+    let pauseMs = 0;
+    function* judge(name: string): Generator<void, void> {
       for (const subject of losses.subjects(name)) {
-        this.#read += subject.clusters.length;
+        pauseMs += subject.clusters.length * PAUSE_PER_CLUSTER_MS;
         const key = hash32(serviceKey(subject));
         const threshold = standings.get(key)?.isOverloadable ? RECOVERED_BELOW : 1;
         const clusters = subject.clusters.map((cluster) => recovered(cluster, subject, now));
         const isTroubled = clusters.some((cluster, i) => cluster !== subject.clusters[i]);
         findings.set(key, { key, isTroubled, ...(yield* losses.judge(subject, threshold, clusters)) });
       }
+    }
+    for (const name of [...catalog.services()].sort()) {
+      // The long pauses lie between two services, when no copies of clusters take memory.
+      if (pauseMs >= LEAST_LONG_PAUSE_MS) {
+        yield pauseMs;
+        pauseMs = 0;
+      }
+      for (const _ of judge(name)) yield;
     }
     // A service that is removed and later registered again begins as a new one.
     for (const key of standings.keys())
