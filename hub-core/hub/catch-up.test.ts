@@ -240,3 +240,21 @@ test("ROUTE-50: a hub that does not know its parent's address yet waits for it",
   hub.step({ kind: "start" }, 0);
   expect([0, FIRST_RUN_PATIENCE_MS].map((at) => hub.catchUp.done(at))).toEqual([false, true]);
 });
+
+test("REG-107: a local hub that loses its disk in a quick restart of its region gets its clusters back", () => {
+  const world = populated();
+  world.ask("l-west-1", "remove", { kind: "cluster-remove", clusterId: "l-west-1-0" });
+  world.run(500);
+  const stored = new Map(WEST.map((id) => [id, id === "l-west-1" ? EMPTY : storedBy(world, id)]));
+  for (const id of WEST) world.kill(id);
+  // The region's hubs find each other before they find the other region.
+  world.island = new Set(WEST);
+  for (const id of WEST) world.boot(id, stored.get(id) as StoredState, 99);
+  world.run(500);
+  world.island = new Set();
+  world.run(30_000);
+  const owned = [...world.hubs.values()].map(
+    ({ registry }) => [...registry.catalog.clusters()].filter(({ owner }) => owner === "l-west-1").length,
+  );
+  expect(owned).toEqual(PLANET.map(() => CLUSTERS_EACH - 1));
+});

@@ -264,7 +264,7 @@ test.each([
 
 test.each([
   ["the other regions", 0, "l-west-1"],
-  ["its child", 1_000, undefined],
+  ["its child", 1_000, "l-west-1"],
   ["its child, six minutes", 360_000, undefined],
 ])(
   "REG-12: all hubs agree after a whole region has lost its disks, if the parent hears %s first",
@@ -274,7 +274,7 @@ test.each([
     const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
     const manual = { clusterId: "manual", region: "west", ...offer };
     answerOf(new Applier(world).ask("l-west-1", { kind: "cluster-register", cluster: manual, assigned: true }));
-    // Hubs that drain adopt nothing, so only the owner can save the cluster.
+    // Hubs that drain adopt nothing, so only its own region can save the cluster.
     for (const { id, region } of TWO_REGIONS) if (region === "east") world.ask(id, `drain ${id}`, { kind: "drain" });
     world.run(1_000);
     const west = ["r-west", "l-west-1"];

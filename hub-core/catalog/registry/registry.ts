@@ -623,8 +623,10 @@ export class Registry {
     const of = this.#store.kinds.at(key);
     if ("codec" in of)
       return this.#o.recordChanged?.({ of, origin, key, body: body?.kind === "carried" ? body.record : null });
-    if (body?.kind === "hub" && origin !== this.#o.self.hubId)
+    if (body?.kind === "hub" && origin !== this.#o.self.hubId) {
       this.#noteUpdate(this.#catalog.hub(origin)?.record, body, now);
+      this.#adoption.noteStorage(origin, body, now);
+    }
     // A lean hub may never get the next owner's record, and a withdrawn one must not count against a spare.
     const mayWait = !this.outlines.lacksDetails && !this.#spares.isUndecided;
     if (isClusterKey(key)) this.#earlyWithdrawals.changed(origin, key, body, now, mayWait);

@@ -1,28 +1,35 @@
 /**
- * Finds new owners for the clusters of a hub that has failed or left, and for this hub's own while it drains. Clusters move
- * in small batches to avoid a burst. A cluster that fits nowhere stays where it is and is retried.
+ * Finds new owners for the clusters of a hub that has failed, left or lost them, and for this hub's own while it drains.
+ * Clusters move in small batches to avoid a burst. A cluster that fits nowhere stays where it is and is retried.
  */
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
-import type { HubId, Millis } from "../../../base/types.ts";
-import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
+import { type ClusterRecord, type HubRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import { MAX_ASSIGNED } from "../../../base/wire/registry-messages.ts";
 import { adopterOf, type Slot } from "../owned/capacity.ts";
 import type { Uses } from "../owned/parts.ts";
 import { nearestIn, slotAt, withBestSlot } from "../owned/placement.ts";
+import { numberAt } from "../records/own-log.ts";
 
-type Options = Uses<"owned" | "assignments" | "succession" | "draining" | "occupancy">;
+type Options = Uses<"owned" | "assignments" | "succession" | "draining" | "occupancy" | "store">;
 /** The clusters that the current batch offers to each hub. */
 type Offers = Map<HubId, ClusterRecord[]>;
 
 const BATCH_INTERVAL_MS = 100;
 /** Retry interval while all hubs are full or offers are still unanswered. */
 const RETRY_MS = 1_000;
+/** A hub with new storage gets this long to recover its clusters from its peers (REG-12). */
+const RECOVERY_MS = 8_000;
+/** A hub that hears of another's start later than this was cut off, and has treated that hub as failed. */
+const RECENT_START_MS = 60_000;
 
 export class Adoption {
   /** Number of orphaned clusters for which no hub had capacity in the last attempt. */
   waiting = 0;
   readonly #o: Options;
+  /** The hubs with new storage. Their records below the number `firstSeq` are from the lost one. */
+  readonly #emptied = new Map<HubId, { readonly firstSeq: number; readonly dueAt: Millis }>();
   #seenCatalog = 0;
   #seenOwned = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
@@ -42,6 +49,18 @@ export class Adoption {
 
   nextDeadline(): Millis {
     return this.#wakeAt;
+  }
+
+  /**
+   * Call before a hub's record enters the catalog. If a local hub loses its storage while its whole region restarts, only
+   * the other regions still have its clusters, and it has no link over which it could fetch them (REG-107).
+   */
+  noteStorage(hubId: HubId, { replica, startedAt }: HubRecord, now: Millis): void {
+    const { self, catalog } = this.#o;
+    const hub = catalog.hub(hubId);
+    if (self.tier === "local" || hub?.tier !== "local" || hub.parent === self.hubId) return;
+    if (hub.record?.replica && replica && hub.record.replica !== replica && now - startedAt < RECENT_START_MS)
+      this.#emptied.set(hubId, { firstSeq: numberAt(startedAt), dueAt: now + RECOVERY_MS });
   }
 
   /** Call after every catalog change. Returns quickly if no hub, and no cluster that must move, has changed. */
@@ -94,29 +113,36 @@ export class Adoption {
   /** Schedules the next tick for the time at which a hub's clusters become due. */
   #plan(now: Millis): void {
     this.#wakeAt = Number.POSITIVE_INFINITY;
-    for (const { owner, dueAt } of this.#formerOwners()) {
-      const open = this.#o.catalog.claims.ownedBy(owner.hubId).some((id) => !this.#o.assignments.isPending(id));
+    for (const { ids, dueAt } of this.#formerOwners()) {
+      const open = ids.some((id) => !this.#o.assignments.isPending(id));
       this.#wakeAt = Math.min(this.#wakeAt, Math.max(dueAt, now + (open ? 0 : RETRY_MS)));
     }
     if (this.#wakeAt === Number.POSITIVE_INFINITY) this.waiting = 0;
   }
 
   /** Yields the hubs whose clusters this hub must reassign. A hub that left on purpose gets no grace period. */
-  *#formerOwners(): IterableIterator<{ owner: HubView; dueAt: Millis }> {
-    const { self, catalog, succession, config, draining } = this.#o;
+  *#formerOwners(): IterableIterator<{ owner: HubView; ids: readonly ClusterId[]; dueAt: Millis }> {
+    const { self, catalog, store, succession, config, draining } = this.#o;
     for (const hubId of [...catalog.claims.owners()].filter((hub) => catalog.directory.isGone(hub)).sort()) {
       const owner = catalog.hub(hubId);
       if (!owner || !succession.decidesFor(owner)) continue;
-      yield { owner, dueAt: catalog.silentSince(hubId) + (owner.state === "left" ? 0 : config.registry.adoptAfterMs) };
+      const graceMs = owner.state === "left" ? 0 : config.registry.adoptAfterMs;
+      yield { owner, ids: catalog.claims.ownedBy(hubId), dueAt: catalog.silentSince(hubId) + graceMs };
+    }
+    for (const [hubId, { firstSeq, dueAt }] of this.#emptied) {
+      const isLost = (id: ClusterId): boolean => (store.newest(hubId, recordKeys.cluster(id))?.seq ?? 0) < firstSeq;
+      const [owner, ids] = [catalog.hub(hubId), catalog.claims.ownedBy(hubId).filter(isLost)];
+      if (!owner || ids.length === 0) this.#emptied.delete(hubId);
+      else if (!catalog.directory.isGone(hubId)) yield { owner, ids, dueAt };
     }
     const owner = draining() && catalog.claims.ownedBy(self.hubId).length > 0 && catalog.hub(self.hubId);
-    if (owner) yield { owner, dueAt: 0 };
+    if (owner) yield { owner, ids: catalog.claims.ownedBy(self.hubId), dueAt: 0 };
   }
 
   #due(now: Millis): { readonly owner: HubView; readonly record: ClusterRecord }[] {
     const { catalog, assignments } = this.#o;
-    return [...this.#formerOwners()].flatMap(({ owner, dueAt }) =>
-      (dueAt > now ? [] : catalog.claims.ownedBy(owner.hubId).toSorted()).flatMap((id) => {
+    return [...this.#formerOwners()].flatMap(({ owner, ids, dueAt }) =>
+      (dueAt > now ? [] : ids.toSorted()).flatMap((id) => {
         const record = catalog.cluster(id)?.record;
         return record && !assignments.isPending(id) ? [{ owner, record }] : [];
       }),

@@ -44,7 +44,7 @@ const CLUSTER_PREFIX = recordKeys.cluster("");
 const HUB_STATE_PREFIX = recordKeys.hubState("");
 const LATENCY_PREFIX = recordKeys.latency("", "").slice(0, -1);
 
-/** It is kept, because a region's return causes thousands, and merging their records again takes too long. */
+/** The result of merging a cluster's competing records. A region's return causes too many to merge them repeatedly. */
 export interface Contest {
   /** The hubs that have a duty. */
   readonly hubs: readonly HubId[];

@@ -78,7 +78,7 @@ export class EarlyWithdrawals {
     return record?.kind === "cluster" && record.namespace === body.namespace && hasDecisions(record, body.decisions);
   }
 
-  /** True if the origin's record still wins. This hub must not adopt a withdrawn record, or give up its own for one. */
+  /** True if the origin's record still wins, unless this hub might adopt that record or give up its own for it. */
   #isEarly(id: ClusterId, origin: HubId): boolean {
     const claims = this.#catalog.claims.of(id);
     if (claims[0]?.origin !== origin || claims[0].body.kind !== "cluster") return false;
