@@ -45,10 +45,10 @@ jobs:
           - npm run bench -- --quick scale --only=simulated,growth
           - npm run deploy:check
           - npm run test:processes
+          - npm run build:package
           - npm run bench -- --quick route-quality
           - npm run bench -- --quick edge sites mirror load linearizability overload
           - npm run bench -- --quick scale --only=heap,workerd
-          - npm run build:package
           - npm run test:install
           - npm run test:interop
     steps:
