@@ -241,20 +241,31 @@ test("ROUTE-50: a hub that does not know its parent's address yet waits for it",
   expect([0, FIRST_RUN_PATIENCE_MS].map((at) => hub.catchUp.done(at))).toEqual([false, true]);
 });
 
-test("REG-107: a local hub that loses its disk in a quick restart of its region gets its clusters back", () => {
+test.each([1, 2])("REG-107: a local hub gets its clusters back after %i quick starts on a new disk", (starts) => {
   const world = populated();
   world.ask("l-west-1", "remove", { kind: "cluster-remove", clusterId: "l-west-1-0" });
   world.run(500);
   const stored = new Map(WEST.map((id) => [id, id === "l-west-1" ? EMPTY : storedBy(world, id)]));
   for (const id of WEST) world.kill(id);
+  const lostSteps = world.trace.length;
   // The region's hubs find each other before they find the other region.
   world.island = new Set(WEST);
   for (const id of WEST) world.boot(id, stored.get(id) as StoredState, 99);
-  world.run(500);
+  world.run(starts === 1 ? 500 : 2_000);
+  if (starts === 2) {
+    world.kill("l-west-1");
+    const steps = world.trace.slice(lostSteps).filter(({ hub }) => hub === "l-west-1");
+    world.boot("l-west-1", storedAfter(steps.flatMap(({ effects }) => effects)));
+    world.run(200);
+  }
   world.island = new Set();
   world.run(30_000);
   const owned = [...world.hubs.values()].map(
     ({ registry }) => [...registry.catalog.clusters()].filter(({ owner }) => owner === "l-west-1").length,
   );
   expect(owned).toEqual(PLANET.map(() => CLUSTERS_EACH - 1));
+  const incarnation = () => world.hubs.get("g")?.registry.catalog.cluster("l-west-1-1")?.record.incarnation;
+  const settled = incarnation();
+  world.run(30_000);
+  expect(incarnation()).toBe(settled);
 });

@@ -263,29 +263,26 @@ test.each([
 });
 
 test.each([
-  ["the other regions", 0, "l-west-1"],
-  ["its child", 1_000, "l-west-1"],
-  ["its child, six minutes", 360_000, undefined],
-])(
-  "REG-12: all hubs agree after a whole region has lost its disks, if the parent hears %s first",
-  (_, cutMs, owner) => {
-    const world = new HubWorld(TWO_REGIONS);
-    world.run(6_000);
-    const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
-    const manual = { clusterId: "manual", region: "west", ...offer };
-    answerOf(new Applier(world).ask("l-west-1", { kind: "cluster-register", cluster: manual, assigned: true }));
-    // Hubs that drain adopt nothing, so only its own region can save the cluster.
-    for (const { id, region } of TWO_REGIONS) if (region === "east") world.ask(id, `drain ${id}`, { kind: "drain" });
-    world.run(1_000);
-    const west = ["r-west", "l-west-1"];
-    for (const id of west) world.kill(id);
-    world.run(1_000);
-    if (cutMs > 0) world.island = new Set(west);
-    for (const id of west) world.boot(id, EMPTY, 99);
-    world.run(cutMs);
-    world.island = new Set();
-    world.run(120_000);
-    const owners = [...world.hubs.values()].map(({ registry }) => registry.catalog.cluster("manual")?.owner);
-    expect(owners).toEqual(Array(6).fill(owner));
-  },
-);
+  ["the other regions", 0],
+  ["its child", 1_000],
+  ["its child, six minutes", 360_000],
+])("REG-12: all hubs agree after a whole region has lost its disks, if the parent hears %s first", (_, cutMs) => {
+  const world = new HubWorld(TWO_REGIONS);
+  world.run(6_000);
+  const offer = { endpoints: [{ url: "https://manual.example" }], services: [{ name: "manual" }] };
+  const manual = { clusterId: "manual", region: "west", ...offer };
+  answerOf(new Applier(world).ask("l-west-1", { kind: "cluster-register", cluster: manual, assigned: true }));
+  // Hubs that drain adopt nothing, so only its own region can save the cluster.
+  for (const { id, region } of TWO_REGIONS) if (region === "east") world.ask(id, `drain ${id}`, { kind: "drain" });
+  world.run(1_000);
+  const west = ["r-west", "l-west-1"];
+  for (const id of west) world.kill(id);
+  world.run(1_000);
+  if (cutMs > 0) world.island = new Set(west);
+  for (const id of west) world.boot(id, EMPTY, 99);
+  world.run(cutMs);
+  world.island = new Set();
+  world.run(120_000);
+  const owners = [...world.hubs.values()].map(({ registry }) => registry.catalog.cluster("manual")?.owner);
+  expect(owners).toEqual(Array(6).fill("l-west-1"));
+});

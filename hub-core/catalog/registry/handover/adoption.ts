@@ -19,10 +19,8 @@ type Offers = Map<HubId, ClusterRecord[]>;
 const BATCH_INTERVAL_MS = 100;
 /** Retry interval while all hubs are full or offers are still unanswered. */
 const RETRY_MS = 1_000;
-/** A hub with new storage gets this long to recover its clusters from its peers (REG-12). */
+/** A hub with new storage usually recovers its clusters from its peers within this time. Otherwise they move twice. */
 const RECOVERY_MS = 8_000;
-/** A hub that hears of another's start later than this was cut off, and has treated that hub as failed. */
-const RECENT_START_MS = 60_000;
 
 export class Adoption {
   /** Number of orphaned clusters for which no hub had capacity in the last attempt. */
@@ -56,11 +54,13 @@ export class Adoption {
    * the other regions still have its clusters, and it has no link over which it could fetch them (REG-107).
    */
   noteStorage(hubId: HubId, { replica, startedAt }: HubRecord, now: Millis): void {
-    const { self, catalog } = this.#o;
+    const { self, catalog, store } = this.#o;
     const hub = catalog.hub(hubId);
     if (self.tier === "local" || hub?.tier !== "local" || hub.parent === self.hubId) return;
-    if (hub.record?.replica && replica && hub.record.replica !== replica && now - startedAt < RECENT_START_MS)
-      this.#emptied.set(hubId, { firstSeq: numberAt(startedAt), dueAt: now + RECOVERY_MS });
+    if (!hub.record?.replica || !replica || hub.record.replica === replica) return;
+    // After a second start on the new storage, the hub's numbers lie below the time of that start.
+    const firstSeq = Math.min(numberAt(startedAt), store.newest(hubId, recordKeys.hub)?.seq ?? 0);
+    this.#emptied.set(hubId, { firstSeq, dueAt: now + RECOVERY_MS });
   }
 
   /** Call after every catalog change. Returns quickly if no hub, and no cluster that must move, has changed. */
@@ -80,7 +80,9 @@ export class Adoption {
     this.#wakeAt = ctx.health.caughtUpAt(this.#lastBatchAt + BATCH_INTERVAL_MS);
     if (this.#wakeAt > now && this.#lastBatchAt <= now) return;
     this.#lastBatchAt = now;
-    const { self, owned, assignments, metrics } = this.#o;
+    const { self, catalog, owned, assignments, metrics } = this.#o;
+    // Lost clusters cannot wait for the usual pace, because their owner's next compaction voids them.
+    if (this.#emptied.size > 0) assignments.settle((id, { to }) => catalog.claims.winner(id)?.origin === to);
     const [due, offers] = [this.#due(now), new Map() as Offers];
     const batch = Math.min(MAX_ASSIGNED, assignments.room);
     let [tried, placed, kept] = [0, 0, 0];
@@ -130,10 +132,12 @@ export class Adoption {
       yield { owner, ids: catalog.claims.ownedBy(hubId), dueAt: catalog.silentSince(hubId) + graceMs };
     }
     for (const [hubId, { firstSeq, dueAt }] of this.#emptied) {
-      const isLost = (id: ClusterId): boolean => (store.newest(hubId, recordKeys.cluster(id))?.seq ?? 0) < firstSeq;
+      const isLost = (id: ClusterId): boolean =>
+        catalog.claims.winner(id)?.origin === hubId &&
+        (store.newest(hubId, recordKeys.cluster(id))?.seq ?? 0) < firstSeq;
       const [owner, ids] = [catalog.hub(hubId), catalog.claims.ownedBy(hubId).filter(isLost)];
       if (!owner || ids.length === 0) this.#emptied.delete(hubId);
-      else if (!catalog.directory.isGone(hubId)) yield { owner, ids, dueAt };
+      else if (!catalog.directory.isGone(hubId) || !succession.decidesFor(owner)) yield { owner, ids, dueAt };
     }
     const owner = draining() && catalog.claims.ownedBy(self.hubId).length > 0 && catalog.hub(self.hubId);
     if (owner) yield { owner, ids: catalog.claims.ownedBy(self.hubId), dueAt: 0 };

@@ -43,7 +43,7 @@ export class HandBack {
 
   review(now: Millis): void {
     const { assignments, catalog, owned } = this.#o;
-    assignments.settle((id) => !owned.has(id));
+    assignments.settle((id, { isHandedBack = false }) => isHandedBack && !owned.has(id));
     const hasSameHubs = this.#hasGuests
       ? catalog.changes.room === this.#seenRoom
       : catalog.changes.hubs === this.#seenHubs;

@@ -26,6 +26,12 @@ interface Offer {
   tries: number;
 }
 
+interface Pending {
+  readonly to: HubId;
+  readonly until: Millis;
+  readonly isHandedBack?: boolean;
+}
+
 const RETRY_MS = 1_000;
 const MAX_TRIES = 4;
 /** A hub that refused or ignored an offer gets no new offers for this long. */
@@ -48,10 +54,7 @@ export class Assignments {
   readonly #relay: Relayed | undefined;
   readonly #offers = new Map<number, Offer>();
   /** The clusters that were offered, or accepted so recently that the new owner's record may not have arrived. */
-  readonly #pending = new Map<
-    ClusterId,
-    { readonly to: HubId; readonly until: Millis; readonly isHandedBack?: boolean }
-  >();
+  readonly #pending = new Map<ClusterId, Pending>();
   /** Until when the record of each declared cluster that was accepted is expected. These take no room. */
   readonly #arriving = new BoundedMap<ClusterId, Millis>(MAX_ARRIVING);
   readonly #avoided = new Map<HubId, Millis>();
@@ -121,9 +124,9 @@ export class Assignments {
     return taken;
   }
 
-  /** Ends the wait for the clusters that were handed back, and whose new record has arrived. They would count twice. */
-  settle(hasArrived: (id: ClusterId) => boolean): void {
-    for (const [id, { isHandedBack }] of this.#pending) if (isHandedBack && hasArrived(id)) this.#pending.delete(id);
+  /** Ends the wait for the clusters whose new record has arrived. They would count twice. */
+  settle(hasArrived: (id: ClusterId, pending: Pending) => boolean): void {
+    for (const [id, pending] of this.#pending) if (hasArrived(id, pending)) this.#pending.delete(id);
   }
 
   /** Sends the message to the next hop. Without a link or a relay, it dials a link for the sender's retry. */
