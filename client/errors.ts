@@ -38,6 +38,26 @@ export class UnreachableError extends Error {
   }
 }
 
+/** A forward proxy has not passed the request on, so it is safe to repeat. The message never has the proxy's password. */
+export class ProxyError extends Error {
+  override readonly name = "ProxyError";
+}
+
+/** What a Worker can use instead of the features that outlive a request. */
+const INSTEAD = {
+  "state.follow": "state.get with maxAgeMs",
+  register: "a cluster with a health check and without ttl_ms",
+  lead: "lock",
+  localRouting: "route or fetch through a service binding",
+  watch: "a new watch with the option since",
+};
+export type LongLived = keyof typeof INSTEAD;
+
+export function needsProcess(feature: LongLived): Error {
+  const remedy = `Use ${INSTEAD[feature]}, or use mpreg/client in a Durable Object`;
+  return new Error(`in a Worker, ${feature} stops when the request that began it ends. ${remedy}`);
+}
+
 interface LockDetails {
   readonly holder?: { readonly value: unknown } | undefined;
   readonly reason?: string;
@@ -85,17 +105,26 @@ export function isTemporary(error: unknown): error is Error {
   return error.status === 429 || error.status >= 500 || error.code === "no_edge";
 }
 
+export function isRefusedToken(error: unknown): error is ProblemError {
+  return error instanceof ProblemError && error.status === 401;
+}
+
 /** Reads the problem details of a response. Any other body, such as a proxy's error page, gets the code `no_edge`. */
 export async function problemOf(response: Response): Promise<Problem> {
-  const text = await response.text();
-  const { status } = response;
+  return problemIn({ status: response.status, text: await response.text() });
+}
+
+export function problemIn({ status, text }: { readonly status: number; readonly text: string }): Problem {
   try {
     const said = JSON.parse(text) as Partial<Problem> | null;
     if (typeof said?.code === "string" && typeof said.detail === "string") return { ...said, status } as Problem;
   } catch {
     // The body is not JSON, so it does not come from an edge.
   }
-  return { status, code: "no_edge", detail: "the response did not come from an MPREG edge" };
+  const detail = text.includes("error code: 1042")
+    ? "Cloudflare lets no Worker fetch another Worker of its zone (error 1042): use connect({ binding })"
+    : "the response did not come from an MPREG edge";
+  return { status, code: "no_edge", detail };
 }
 
 /** Extracts the underlying reason from a `fetch` error, whose own message is only "fetch failed". */

@@ -1,7 +1,8 @@
 /** Makes Node's `fetch` and `WebSocket` follow `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. Other runtimes do so themselves. */
+import { ProxyError } from "./errors.ts";
 import { bypassesProxy, isSecure } from "./no-proxy.ts";
 import type { NodeSocket } from "./node-builtins.ts";
-import { connectThrough, connectToProxy, ProxyError, proxyHeaders, refusalAdvice } from "./proxy-socket.ts";
+import { connectThrough, connectToProxy, proxyHeaders, refusalAdvice } from "./proxy-socket.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -1,7 +1,6 @@
 /** The client's methods for incidents. */
 import type { InferResponseType } from "hono/client";
-import type { Client } from "./connect.ts";
-import type { EdgeApi } from "./typed.ts";
+import type { Call, EdgeApi } from "./typed.ts";
 
 // The published client has no `answers.ts`.
 type Incident = InferResponseType<EdgeApi["api"]["incidents"][":id"]["$get"], 200>;
@@ -28,7 +27,7 @@ export interface IncidentMethods {
   endIncident(id: string): Promise<Incident>;
 }
 
-export function incidentMethods(call: Client["call"]): IncidentMethods {
+export function incidentMethods(call: Call): IncidentMethods {
   return {
     incidents: ({ since, clusterId, limit, ...rest } = {}) => {
       const from = since instanceof Date ? since.toISOString() : since;

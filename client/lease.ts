@@ -1,11 +1,11 @@
 /** A lease that renews itself until it is released. */
 import { pause } from "../lib/waits.ts";
 import { scoped } from "./abort-link.ts";
-import type { Client } from "./connect.ts";
 import { reasonOf, undefinedOn } from "./errors.ts";
 import { initOf, type ScopeOptions, scopeOf } from "./state.ts";
 import { steadyNow } from "./steady-clock.ts";
 import { ANSWER_WITHIN_MS } from "./timeouts.ts";
+import type { Call } from "./typed.ts";
 
 const RENEWALS_PER_TTL = 6;
 const RETRY_MS = 250;
@@ -19,12 +19,12 @@ export class Lease {
   renewedAt: number;
   /** Why the renewals since then have failed. */
   failure: string | null = null;
-  readonly #call: Client["call"];
+  readonly #call: Call;
   readonly #input: { param: { id: string }; query: { scope: string | undefined }; header: object };
   readonly #over = new AbortController();
 
   /** May return a lease shortly after the signal has aborted. The caller must release that one too. */
-  static async grant(call: Client["call"], ttlMs: number, options: ScopeOptions): Promise<Lease> {
+  static async grant(call: Call, ttlMs: number, options: ScopeOptions): Promise<Lease> {
     const { signal } = options;
     signal?.throwIfAborted();
     const requestedAt = steadyNow();
@@ -37,7 +37,7 @@ export class Lease {
     return new Lease(call, lease_id, json.scope, ttlMs, requestedAt);
   }
 
-  private constructor(call: Client["call"], id: string, scope: string | undefined, ttlMs: number, requestedAt: number) {
+  private constructor(call: Call, id: string, scope: string | undefined, ttlMs: number, requestedAt: number) {
     this.id = id;
     this.ttlMs = ttlMs;
     this.renewedAt = requestedAt;

@@ -1,7 +1,9 @@
 /** A copy of the strong keys under a prefix, which a watch keeps up to date. */
 import { linkAbort } from "./abort-link.ts";
+import { notify, reportStoppedTasks, Task, warn } from "./background.ts";
 import { type Closable, closable } from "./closable.ts";
-import type { Client } from "./connect.ts";
+import { needsProcess } from "./errors.ts";
+import type { Methods } from "./methods.ts";
 import { type Entry, type ScopeOptions, scopeOf } from "./state.ts";
 
 export type KeyChange<T = unknown> = { readonly revision: number } & (
@@ -28,7 +30,7 @@ export interface FollowOptions extends ScopeOptions {
 /** More than the differences between two full groups. */
 const MAX_UNREAD = 65_536;
 
-export function follow<T>(watch: Client["watch"], prefix: string, options: FollowOptions = {}): Promise<LiveView<T>> {
+export function follow<T>(watch: Methods["watch"], prefix: string, options: FollowOptions = {}): Promise<LiveView<T>> {
   const entries = new Map<string, Entry<T>>();
   const readers = new Set<ReadableStreamDefaultController<KeyChange<T>>>();
   const arrived: KeyChange<T>[] = [];
@@ -36,6 +38,8 @@ export function follow<T>(watch: Client["watch"], prefix: string, options: Follo
   const unlink = options.signal && linkAbort(options.signal, stop);
   let isCurrent = false;
   let failure: unknown;
+  let task: Task<void>;
+  let hasWarned = false;
 
   const apply = (): void => {
     for (const change of arrived.splice(0)) {
@@ -48,6 +52,18 @@ export function follow<T>(watch: Client["watch"], prefix: string, options: Follo
         readers.delete(reader);
       }
     }
+  };
+  const warnOfEnd = (reason: unknown): void => {
+    hasWarned = true;
+    warn(`the view of ${prefix} keeps its last values`, reason);
+  };
+  const checkTask = (): void => {
+    reportStoppedTasks();
+    if (task.hasStopped && !hasWarned) warnOfEnd(needsProcess("state.follow"));
+  };
+  const current = (): typeof entries => {
+    checkTask();
+    return entries;
   };
   const endReaders = (): void => {
     for (const reader of readers) failure === undefined ? reader.close() : reader.error(failure);
@@ -62,28 +78,29 @@ export function follow<T>(watch: Client["watch"], prefix: string, options: Follo
     const cancel = (): void => void readers.delete(own);
     const stream = new ReadableStream<KeyChange<T>>({ start, cancel }, { highWaterMark: MAX_UNREAD });
     if (stop.signal.aborted) endReaders();
-    return iterate(stream.getReader());
+    return iterate(stream.getReader(), task);
   };
 
   return new Promise((resolve, reject) => {
     let hasSnapshot = false;
     const view: LiveView<T> = {
-      get: (key) => entries.get(key) as never,
+      get: (key) => current().get(key) as never,
       get isCurrent() {
-        return isCurrent;
+        checkTask();
+        return isCurrent && !task.hasStopped;
       },
       changes,
-      [Symbol.iterator]: () => entries.values(),
-      ...closable(() => {
+      [Symbol.iterator]: () => current().values(),
+      ...closable(async () => {
         stop.abort();
-        return ended;
+        await task.result();
       }),
     };
     const onCurrent = (is: boolean): void => {
       apply();
       isCurrent = is;
       resolve(view);
-      options.onCurrent?.(is);
+      notify(options.onCurrent, is);
     };
     const interrupted = (): void => void (hasSnapshot && resolve(view));
     const run = async (): Promise<void> => {
@@ -91,7 +108,7 @@ export function follow<T>(watch: Client["watch"], prefix: string, options: Follo
       for await (const change of watch({ ...watched, kinds: ["state"], snapshot: true })) {
         if (change.kind === "complete") {
           apply();
-          if (hasSnapshot) options.onSkipped?.();
+          if (hasSnapshot) notify(options.onSkipped, undefined);
           hasSnapshot = true;
         }
         // All changes of a revision arrive before a timer can fire, so nobody sees half of a transaction.
@@ -100,19 +117,24 @@ export function follow<T>(watch: Client["watch"], prefix: string, options: Follo
     };
     const end = (error: unknown): void => {
       failure = error;
+      if (error !== undefined && hasSnapshot && readers.size === 0) warnOfEnd(error);
       reject(error ?? stop.signal.reason);
       stop.abort();
       unlink?.();
       endReaders();
     };
-    const ended = run().then(end, end);
+    task = new Task(run().then(end, end));
   });
 }
 
 /** Safari cannot iterate over streams. */
-function iterate<T>(reader: ReadableStreamDefaultReader<T>): AsyncIterableIterator<T> {
+function iterate<T>(reader: ReadableStreamDefaultReader<T>, task: Task<void>): AsyncIterableIterator<T> {
   return {
-    next: () => reader.read() as Promise<IteratorResult<T>>,
+    async next() {
+      const result = await task.unlessStopped(reader.read());
+      if (result === null) throw needsProcess("state.follow");
+      return result as IteratorResult<T>;
+    },
     return: () => reader.cancel().then(() => ({ done: true, value: undefined })),
     [Symbol.asyncIterator]() {
       return this;

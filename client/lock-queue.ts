@@ -3,17 +3,21 @@
  * that know no queue. For the order, each waiter has a key of its own, and watches only the one before it (CLIENT-3).
  */
 import { hash32 } from "../hub-core/base/random.ts";
-import { pause } from "../lib/waits.ts";
+import { pause, within } from "../lib/waits.ts";
 import { scoped } from "./abort-link.ts";
-import type { Client } from "./connect.ts";
-import { isTemporary, LockError, ProblemError, undefinedOn } from "./errors.ts";
+import { isTemporary, LockError, ProblemError, UnreachableError, undefinedOn } from "./errors.ts";
+import type { Failover } from "./failover.ts";
 import { Lease } from "./lease.ts";
+import type { Methods } from "./methods.ts";
+import { IS_BROWSER } from "./runtime.ts";
 import { type Entry, type KeyMethods, keyMethods, pages, type ScopeOptions, scopeOf } from "./state.ts";
+import type { Call } from "./typed.ts";
 
 export interface LockAccess {
+  readonly edges: Pick<Failover, "names" | "awaitsToken">;
   /** Makes calls whose deadlines follow from this TTL. */
-  within(ttlMs: number): Client["call"];
-  readonly watch: Client["watch"];
+  within(ttlMs: number): Call;
+  readonly watch: Methods["watch"];
 }
 
 export interface Wish extends ScopeOptions {
@@ -33,10 +37,14 @@ export interface Grant {
 /** A waiter that has died blocks the queue for no longer than this, whatever the lock's TTL. */
 const LONGEST_WAITER_TTL_MS = 15_000;
 const RETRY_MS = 500;
+/** The first try gets at least this long, so that a short timeout can get a free lock. */
+const FIRST_TRY_MS = 2_500;
+/** After a timeout, the caller waits this long for the release of the waiter's lease, which then goes on without it. */
+const CLEAN_UP_MS = 800;
 /** Leaves room for the rest of a waiter's key, within the 512 bytes of a name. */
 const LONGEST_NAME_BYTES = 400;
-/** Browsers and Workers allow six connections, and renewals need some of them. Further waiters poll. */
-let freeStreams = typeof navigator === "undefined" || navigator.userAgent?.startsWith("Node.js") ? Infinity : 2;
+/** Browsers allow six connections, and renewals need some of them. Further waiters poll. */
+let freeStreams = IS_BROWSER ? 2 : Infinity;
 
 export function acquire(access: LockAccess, wish: Wish): Promise<Grant> {
   return scoped(wish.signal, (scope) => new Waiter(access, wish, scope).run());
@@ -67,12 +75,24 @@ class Waiter {
   }
 
   async run(): Promise<Grant> {
+    const { timeoutMs } = this.#wish;
+    const granted = this.#wait();
+    if (timeoutMs <= 0) return granted;
+    let grant = await within(timeoutMs, granted);
+    this.#isOverdue = true;
+    if (!this.#obstacle) grant ??= await within(FIRST_TRY_MS - timeoutMs, granted);
+    if (grant) return grant;
+    const silence = new DOMException("no answer in time", "TimeoutError");
+    this.#stop.abort(this.#obstacle ?? new UnreachableError(this.#access.edges.names, silence));
+    await within(
+      CLEAN_UP_MS,
+      granted.then(({ lease }) => lease.release()).catch(() => undefined),
+    );
+    throw this.#stop.signal.reason;
+  }
+
+  async #wait(): Promise<Grant> {
     const { signal } = this.#stop;
-    // The first try always ends, so that a short timeout can get a free lock.
-    void pause(this.#wish.timeoutMs, signal).then(() => {
-      this.#isOverdue = true;
-      if (this.#obstacle) this.#stop.abort(this.#obstacle);
-    });
     try {
       for (;;) {
         signal.throwIfAborted();
@@ -134,8 +154,8 @@ class Waiter {
   async #failed(error: unknown): Promise<undefined> {
     this.#stop.signal.throwIfAborted();
     if (error instanceof ProblemError && error.code === "lease_unknown") return void (await this.#leave());
-    if (!isTemporary(error)) throw error;
-    this.#mustWait(error);
+    if (!isTemporary(error) && !this.#access.edges.awaitsToken(error)) throw error;
+    this.#mustWait(error as Error);
     await pause(RETRY_MS * (0.5 + Math.random()), this.#stop.signal);
     return undefined;
   }

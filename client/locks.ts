@@ -7,8 +7,10 @@
 import { randomUuid } from "../lib/http/random-ids.ts";
 import { pause } from "../lib/waits.ts";
 import { scoped } from "./abort-link.ts";
-import { LockError, UnreachableError } from "./errors.ts";
+import { notify, warn } from "./background.ts";
+import { isRefusedToken, LockError, UnreachableError } from "./errors.ts";
 import { acquire, type Grant, type LockAccess, type Wish } from "./lock-queue.ts";
+import { IS_WORKER } from "./runtime.ts";
 import { keyMethods, type ScopeOptions } from "./state.ts";
 import { steadyNow } from "./steady-clock.ts";
 import { DEFAULT_TTL_MS } from "./timeouts.ts";
@@ -33,7 +35,7 @@ export interface LockOptions extends ScopeOptions {
   readonly value?: unknown;
   /** Gets each new reason to wait, and may throw to give up. By default, `lock` gives up only if no edge has ever answered. */
   readonly waiting?: (obstacle: Error, isFirst: boolean) => void;
-  /** Called if the release fails. The lock is then free when its lease expires. */
+  /** Called if the release fails. The lock is then free when its lease expires. Default: `console.warn`. */
   readonly notReleased?: (error: Error) => void;
 }
 
@@ -48,11 +50,6 @@ export interface LockMethods {
    * `timeoutMs`, or if the lock was lost before the work ended.
    */
   lock<T>(name: string, work: (held: Held) => T | Promise<T>, options?: LockOptions): Promise<T>;
-  /**
-   * Runs `work` after each election that this caller wins. The term ends when the work returns. Resolves when `signal`
-   * aborts, and rejects if the work fails during its term.
-   */
-  lead(name: string, work: (held: Held) => unknown, options?: LeadOptions): Promise<void>;
   leader(name: string, options?: ScopeOptions): Promise<{ id: string; fencingToken: number } | undefined>;
 }
 
@@ -72,20 +69,12 @@ export function lockMethods(access: LockAccess): LockMethods {
       return await scoped(options.signal, (scope) => hold(access, wish, grant, scope, work));
     } finally {
       // Ends the lease instead of deleting the key, which may belong to the next holder by now.
-      await grant.lease.release().catch((error: Error) => options.notReleased?.(error));
+      const { notReleased = (error) => warn(`the lock ${key} stays taken until its lease expires`, error) } = options;
+      await grant.lease.release().catch((error: Error) => notify(notReleased, error));
     }
   };
   return {
     lock,
-    async lead(name, work, { id = randomUuid(), ...options } = {}) {
-      for (let nextAt = 0; await pause(nextAt - steadyNow(), options.signal); ) {
-        nextAt = steadyNow() + ELECTION_EVERY_MS;
-        await lock(name, work, { waiting: () => undefined, ...options, value: { id } }).catch((error: unknown) => {
-          const isLost = error instanceof LockError && error.code === "lock_lost" && error.key === name;
-          if (!isLost && !options.signal?.aborted) throw error;
-        });
-      }
-    },
     async leader(name, options) {
       const { get } = keyMethods(access.within(DEFAULT_TTL_MS));
       const holder = await get<{ id?: string } | null>(name, { ...options, consistency: "linearizable" });
@@ -94,9 +83,40 @@ export function lockMethods(access: LockAccess): LockMethods {
   };
 }
 
-/** That suggests a wrong address. */
+export async function lead(
+  lock: LockMethods["lock"],
+  name: string,
+  work: (held: Held) => unknown,
+  { id = randomUuid(), ...options }: LeadOptions = {},
+): Promise<void> {
+  for (let nextAt = 0; await pause(nextAt - steadyNow(), options.signal); ) {
+    nextAt = steadyNow() + ELECTION_EVERY_MS;
+    await lock(name, work, { waiting: warnOfToken, ...options, value: { id } }).catch((error: unknown) => {
+      const isLost = error instanceof LockError && error.code === "lock_lost" && error.key === name;
+      if (!isLost && !options.signal?.aborted) throw error;
+    });
+  }
+}
+
+/** That suggests a wrong address or a wrong token. */
 function failIfNeverReached(obstacle: Error, isFirst: boolean): void {
-  if (isFirst && obstacle instanceof UnreachableError) throw obstacle;
+  if (isFirst && (obstacle instanceof UnreachableError || isRefusedToken(obstacle))) throw obstacle;
+  warnOfToken(obstacle);
+}
+
+function warnOfToken(obstacle: Error): void {
+  if (isRefusedToken(obstacle)) warn("a lock waits for a new token", obstacle);
+}
+
+/** A Worker's timers end with their request, so a later request that looks at the signal must run the check. */
+function checkOnUse(signal: AbortSignal, check: () => void): void {
+  for (const name of ["aborted", "reason", "throwIfAborted"]) {
+    const get = (): unknown => {
+      if (!Reflect.get(AbortSignal.prototype, "aborted", signal)) check();
+      return Reflect.get(AbortSignal.prototype, name, signal);
+    };
+    Object.defineProperty(signal, name, { get });
+  }
 }
 
 async function hold<T>(
@@ -128,6 +148,7 @@ async function hold<T>(
   const repeat = async (check: () => unknown, afterMs: () => number): Promise<void> => {
     while (await pause(afterMs(), lease.ended)) await check();
   };
+  if (IS_WORKER) checkOnUse(stop.signal, checkLease);
   lease.ended.addEventListener("abort", checkLease);
   void repeat(checkLease, () => lease.msUntil(GIVE_UP_AT));
   void repeat(checkKey, () => VERIFY_EVERY_MS);

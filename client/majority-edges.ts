@@ -4,7 +4,8 @@
  */
 import { NEWEST_VERSION } from "../hub-core/base/wire/versions.ts";
 import type { Slice } from "./answers.ts";
-import type { Edges, SendOptions } from "./edges.ts";
+import type { Edges } from "./edges.ts";
+import type { SendOptions } from "./failover.ts";
 import { steadyNow } from "./steady-clock.ts";
 
 const SEARCH_EVERY_MS = 5_000;

@@ -1,15 +1,11 @@
 /** Opens connections to a forward proxy and through it. It runs only on Node. */
+import { ProxyError } from "./errors.ts";
 import { hostOf, isSecure, portOf } from "./no-proxy.ts";
 import { builtin, type NodeSocket } from "./node-builtins.ts";
 
 const CONNECT_WITHIN_MS = 10_000;
 const KEEP_ALIVE_MS = 60_000;
 const NOT_TLS = /^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/;
-
-/** The request has not reached its server, so it is safe to repeat. The message never has the proxy's password. */
-export class ProxyError extends Error {
-  override readonly name = "ProxyError";
-}
 
 export function credentialsWanted({ host, username }: URL): ProxyError {
   const reason = username ? "refuses the user name or password" : `needs credentials: use http://USER:PASSWORD@${host}`;

@@ -1,16 +1,16 @@
 /** Keeps a cluster registered for as long as this program runs. */
 import type { InferRequestType } from "hono/client";
 import { pause, within } from "../lib/waits.ts";
+import { notify, reportStoppedTasks, Task, warn } from "./background.ts";
 import { type Closable, closable } from "./closable.ts";
-import type { Client } from "./connect.ts";
-import type { SendOptions } from "./edges.ts";
-import { ProblemError, undefinedOn } from "./errors.ts";
+import { needsProcess, ProblemError, undefinedOn } from "./errors.ts";
+import type { SendOptions } from "./failover.ts";
 import { timeoutFor } from "./hedge.ts";
 import { type ClusterView, identityOf, ifMatch, NOTHING_TO_END, next, STANDBY_POLL_MS, STARTING } from "./instance.ts";
 import { initOf } from "./state.ts";
 import { steadyNow } from "./steady-clock.ts";
 import { DEFAULT_TTL_MS } from "./timeouts.ts";
-import type { EdgeApi } from "./typed.ts";
+import type { Call, EdgeApi } from "./typed.ts";
 
 type Clusters = EdgeApi["api"]["clusters"];
 export type Registration = InferRequestType<Clusters["$post"]>["json"];
@@ -19,20 +19,25 @@ export type Heartbeat = NonNullable<InferRequestType<Clusters[":id"]["heartbeat"
 export interface RegisterOptions {
   /** Returns the load and health to send with each heartbeat. If it throws or hangs for a TTL, that one is left out. */
   readonly report?: () => Heartbeat | Promise<Heartbeat>;
-  /** Called when a heartbeat has failed, or when another instance has replaced this one. The client keeps trying. */
+  /**
+   * Called when a heartbeat has failed, or when another instance has replaced this one. The client keeps trying. By
+   * default, the first failure of a series goes to `console.warn`.
+   */
   readonly failed?: (error: unknown) => void;
 }
 
 export interface RegisteredCluster extends Closable {
   readonly cluster_id: string;
+  /** True while heartbeats are being sent, and a hub has accepted one within the TTL. */
+  readonly isCurrent: boolean;
 }
 
 const HEARTBEATS_PER_TTL = 3;
 const RETRIES_PER_TTL = 10;
 
 export async function register(
-  call: Client["call"],
-  caller: (sending: SendOptions) => Client["call"],
+  call: Call,
+  caller: (sending: SendOptions) => Call,
   registration: Registration,
   { report = () => ({}), failed }: RegisterOptions = {},
 ): Promise<RegisteredCluster> {
@@ -41,12 +46,21 @@ export async function register(
   const callInTime = caller({ ttlMs: ttl_ms });
   const stop = new AbortController();
   let instance = STARTING;
+  let acceptedAt = -Infinity;
+  let warnedAt: number | undefined;
+  const fail = (error: unknown): void => {
+    if (stop.signal.aborted) return;
+    if (!failed && warnedAt !== acceptedAt) warn(`a heartbeat of ${cluster_id} has failed`, error);
+    warnedAt = acceptedAt;
+    notify(failed, error);
+  };
   const own = (): { headers: Record<string, string> } => ({ headers: ifMatch(identityOf(instance)) });
   // It goes to one edge at a time, because two hubs would both take the cluster.
-  const enter = async (through: Client["call"]): Promise<void> => {
+  const enter = async (through: Call): Promise<void> => {
     const json = { ...registration, ttl_ms };
     const entered = await through(({ api }) => api.clusters.$post({ header: {}, json }, own()));
     instance = next(instance, { type: "accepted", registration: entered.registration });
+    acceptedAt = steadyNow();
   };
   let entering = enter(call);
   let failedEntries = 0;
@@ -68,7 +82,10 @@ export async function register(
     if (instance.successor === null) {
       const options = { ...initOf(stop), ...own() };
       const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options));
-      if (await undefinedOn("cluster_unknown", sent)) return;
+      if (await undefinedOn("cluster_unknown", sent)) {
+        acceptedAt = steadyNow();
+        return;
+      }
     } else if (registration.services.every(({ name }) => json.services?.[name]?.healthy === false)) return;
     if (stop.signal.aborted) return;
     entering = enter(caller({ withinMs: timeoutFor(ttl_ms, failedEntries++) }));
@@ -83,23 +100,30 @@ export async function register(
         dueAt = Math.min(dueAt, steadyNow() + ttl_ms / RETRIES_PER_TTL);
         if (error instanceof ProblemError && error.code === "version_mismatch")
           instance = next(instance, { type: "replaced", registration: identityOf(instance) });
-        if (!stop.signal.aborted) failed?.(error);
+        fail(error);
       });
       // This has no effect unless a takeover has just been tried in vain.
       instance = next(instance, { type: "failed" });
     }
   };
   await entering;
-  void keep();
+  const task = new Task(keep(), () => fail(needsProcess("register")));
   const leave = async (): Promise<void> => {
     stop.abort();
     // A registration that is under way would otherwise bring the cluster back.
-    await entering.catch(() => undefined);
+    await task.unlessStopped(entering).catch(() => undefined);
     instance = next(instance, { type: "stopped" });
     if (instance.phase === "left") return;
     await caller({})(({ api }) => api.clusters[":id"].$delete(input, own())).catch((error: unknown) => {
       if (!(error instanceof ProblemError && NOTHING_TO_END.includes(error.code))) throw error;
     });
   };
-  return { cluster_id, ...closable(leave) };
+  return {
+    cluster_id,
+    get isCurrent() {
+      reportStoppedTasks();
+      return !stop.signal.aborted && !task.hasStopped && !instance.successor && steadyNow() - acceptedAt < ttl_ms;
+    },
+    ...closable(leave),
+  };
 }

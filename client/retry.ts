@@ -2,8 +2,7 @@
 
 import { type Backoff, delayOf } from "../hub-core/base/time/backoff.ts";
 import { parseRetryAfter } from "../lib/http/retry-after.ts";
-import type { Problem } from "./errors.ts";
-import { ProxyError } from "./proxy-socket.ts";
+import { type Problem, ProxyError } from "./errors.ts";
 
 const RETRY: Backoff = { firstMs: 100, longestMs: 5_000 };
 /** A response with a longer Retry-After is returned to the caller instead of being retried. */
@@ -28,7 +27,9 @@ export interface Sent {
   readonly method: string;
   readonly path: string;
   readonly headers: Headers;
-  readonly body: unknown;
+  body: unknown;
+  /** True for a visitor's request. Only the visitor knows whether its write may be applied twice. */
+  readonly isForwarded?: boolean | undefined;
   /** Set once an attempt may have been applied although no result arrived. */
   isInDoubt?: boolean;
 }
@@ -37,8 +38,8 @@ export interface Sent {
  * Whether the request is safe to send twice. Eventual writes are not: another hub would not know the Idempotency-Key
  * and would apply them again.
  */
-export function mayRepeat({ method, path, headers, body }: Sent): boolean {
-  if (body instanceof ReadableStream) return false;
+export function mayRepeat({ method, path, headers, body, isForwarded }: Sent): boolean {
+  if (body instanceof ReadableStream || (isForwarded && !isRead(method))) return false;
   if (path.startsWith("/api/state/") && method !== "GET" && path.includes("consistency=eventual")) return false;
   return IDEMPOTENT.has(method) || headers.has("idempotency-key");
 }
@@ -53,13 +54,17 @@ export function isGroupWrite(sent: Sent): boolean {
   return method === "POST" || method === "DELETE" || (method === "PUT" && path.startsWith("/api/state/"));
 }
 
+export function isRead(method: string): boolean {
+  return ["GET", "HEAD", "OPTIONS"].includes(method);
+}
+
 export function isRenewal({ method, path }: Sent): boolean {
   return method === "PUT" && SIGNS_OF_LIFE.test(path);
 }
 
 /** Heartbeats and renewals are left out, because their callers just send the next one. */
 export function isChange({ method, path }: Sent): boolean {
-  return !["GET", "HEAD", "OPTIONS"].includes(method) && !SIGNS_OF_LIFE.test(path);
+  return !isRead(method) && !SIGNS_OF_LIFE.test(path);
 }
 
 /** Replaces the refusal of a retry, which would wrongly state that the write was not applied. */

@@ -1,7 +1,6 @@
 /** The client's methods for sites. Each does what the command of a similar name does. */
 import type { InferRequestType, InferResponseType } from "hono/client";
-import type { Client } from "./connect.ts";
-import type { EdgeApi } from "./typed.ts";
+import type { Call, EdgeApi } from "./typed.ts";
 
 // The types are derived from the routes, because the published client contains no file of the core.
 type Routes = EdgeApi["api"]["sites"];
@@ -90,7 +89,7 @@ export interface SiteMethods {
   clearCanary(service: string, namespace?: string): Promise<Canary>;
 }
 
-export function siteMethods(call: Client["call"], callPatiently: Client["call"]): SiteMethods {
+export function siteMethods(call: Call, callPatiently: Call): SiteMethods {
   return {
     applySites: (declaration, { dryRun, force, allow, takeOver } = {}) =>
       callPatiently(({ api }) =>

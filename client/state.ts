@@ -1,10 +1,10 @@
 /** The client's methods for keys. */
 import type { InferRequestType } from "hono/client";
 import { pause } from "../lib/waits.ts";
-import type { Client } from "./connect.ts";
 import { undefinedOn } from "./errors.ts";
+import { printerFor } from "./kept-digits.ts";
 import { waitBefore } from "./retry.ts";
-import type { EdgeApi } from "./typed.ts";
+import type { Call, EdgeApi } from "./typed.ts";
 
 export interface ScopeOptions {
   /** `global`, which is the default, or a region, as `eu-west` or `region:eu-west`. */
@@ -12,9 +12,17 @@ export interface ScopeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface GetOptions extends ScopeOptions {
+export interface ListOptions extends ScopeOptions {
   readonly consistency?: "linearizable" | "stale" | "eventual" | undefined;
 }
+
+export interface GetOptions extends ListOptions {
+  /** Answers from memory if this isolate has sent the same read less than this long ago, and has not written the key since. */
+  readonly maxAgeMs?: number | undefined;
+}
+
+/** Reads the key at a path of the API. Returns undefined if there is no such key. */
+export type CachedGet = (path: string, maxAgeMs: number, signal: AbortSignal | undefined) => Promise<unknown>;
 
 export interface DeleteOptions extends ScopeOptions {
   readonly consistency?: "strong" | "eventual" | undefined;
@@ -29,6 +37,8 @@ export interface PutOptions extends DeleteOptions {
   readonly ifAbsent?: boolean | undefined;
   /** The key is deleted when this lease ends. A lock's key that is written with its own `fence` keeps its lease. */
   readonly lease?: string | undefined;
+  /** Without this or `lease`, the write detaches the key from its lease. Throws `key_unknown` if the key is gone. */
+  readonly keepLease?: boolean | undefined;
 }
 
 export interface Entry<T = unknown> {
@@ -68,7 +78,7 @@ export interface KeyMethods {
     operation: Operation,
     options?: Pick<PutOptions, "signal" | "idempotencyKey">,
   ): Promise<EventualEntry<T>>;
-  /** Compare-and-set. `change` runs again after each conflict. The key keeps its lease. */
+  /** Compare-and-set. `change` runs again after each conflict. The key keeps its lease, and unchanged numbers keep their digits. */
   update<T>(
     key: string,
     change: (value: T | undefined) => T | Promise<T>,
@@ -79,9 +89,9 @@ export interface KeyMethods {
     key: string,
     options?: DeleteOptions,
   ): Promise<{ readonly key: string; readonly revision?: number | undefined } | undefined>;
-  list<T = unknown>(prefix: string, options: GetOptions & Eventual): AsyncGenerator<EventualEntry<T>, void>;
+  list<T = unknown>(prefix: string, options: ListOptions & Eventual): AsyncGenerator<EventualEntry<T>, void>;
   /** Yields all keys by name. Each page of 1,000 is read at its own revision. */
-  list<T = unknown>(prefix?: string, options?: GetOptions): AsyncGenerator<Entry<T>, void>;
+  list<T = unknown>(prefix?: string, options?: ListOptions): AsyncGenerator<Entry<T>, void>;
   /** Applies all writes in one revision. A failed condition throws `ProblemError` with the status 412. */
   transaction(
     transaction: Transaction,
@@ -93,44 +103,76 @@ const KEY = ":key{[^]+}";
 /** Keeps the pause after a conflict below a second, so that a loser is not starved. */
 const LAST_BACKOFF_ROUND = 3;
 
-export function keyMethods(call: Client["call"]): KeyMethods {
+export function keyMethods(call: Call, cachedGet?: CachedGet): KeyMethods {
   // The casts to `never` stand for the type of the values, which only the caller knows.
-  const write = async (key: string, json: unknown, options: PutOptions): Promise<never> => {
-    const input = { ...writeOf(key, options), json };
-    return (await call(({ api }) => api.state[KEY].$put(input, initOf(options)))) as never;
+  const write = async (key: string, body: string, options: PutOptions): Promise<never> => {
+    const input = { ...writeOf(key, options), json: null };
+    return (await call(({ api }) => api.state[KEY].$put(input, { init: { ...initOf(options).init, body } }))) as never;
+  };
+  const read = (key: string, options: ListOptions, seen?: (text: string) => void): Promise<never> =>
+    call(async ({ api }) => {
+      const response = await api.state[KEY].$get({ param: keyParam(key), query: queryOf(options) }, initOf(options));
+      seen?.(await response.clone().text());
+      return response;
+    }) as never;
+  const putOnLease = (key: string, body: string, options: PutOptions): Promise<never> => {
+    const attempt = async (): Promise<never> => {
+      const { version, lease }: Entry = await read(key, { ...options, consistency: "linearizable" });
+      return write(key, body, { ...options, ifVersion: options.ifVersion ?? version, lease: lease ?? undefined });
+    };
+    // Another attempt would fail in the same way.
+    const isFinal = options.ifVersion !== undefined || options.idempotencyKey !== undefined;
+    return isFinal ? attempt() : untilWritten<never>(() => undefinedOn("version_mismatch", attempt()), options);
   };
   // Without its lease, a lock would never become free. The fence fails if the lease changes after this read.
   const leaseOf = async (key: string, options: ScopeOptions): Promise<string | undefined> =>
     (await state.get(key, { ...options, consistency: "linearizable" }))?.lease ?? undefined;
   const state: KeyMethods = {
     async get(key: string, options: GetOptions = {}) {
-      const input = { param: keyParam(key), query: { consistency: options.consistency, scope: scopeOf(options) } };
-      const read = call(({ api }) => api.state[KEY].$get(input, initOf(options)));
-      return (await undefinedOn("key_unknown", read)) as never;
+      const { maxAgeMs, consistency, signal } = options;
+      if (maxAgeMs === undefined || !cachedGet) return undefinedOn("key_unknown", read(key, options));
+      if (!(maxAgeMs >= 0)) throw new TypeError(`maxAgeMs is ${maxAgeMs}, expected 0 or more milliseconds`);
+      if (consistency === "stale")
+        throw new TypeError("a stale read has no known age: leave out maxAgeMs or consistency");
+      const query = Object.entries(queryOf(options)).flatMap(([name, value]) =>
+        value ? [`${name}=${encodeURIComponent(value)}`] : [],
+      );
+      return cachedGet(
+        `/api/state/${keyParam(key).key}${query.length > 0 ? "?" : ""}${query.join("&")}`,
+        maxAgeMs,
+        signal,
+      ) as never;
     },
     async put(key: string, value: unknown, options: PutOptions = {}) {
-      if (value === undefined) throw new TypeError(`the value for ${key} is undefined: store null, or delete the key`);
-      if (options.consistency === "eventual") return write(key, { type: "lww", op: "set", value }, options);
-      const isOwnLock = options.lease === undefined && options.fence?.replace(/@\d+$/, "") === key;
-      return write(key, value, isOwnLock ? { ...options, lease: await leaseOf(key, options) } : options);
+      checkValue(key, value);
+      const { keepLease, lease, ifAbsent, consistency } = options;
+      if (keepLease && (lease || ifAbsent || consistency === "eventual"))
+        throw new TypeError("keepLease needs an existing strong key: leave out lease, ifAbsent and consistency");
+      if (consistency === "eventual") return write(key, JSON.stringify({ type: "lww", op: "set", value }), options);
+      const body = JSON.stringify(value);
+      if (keepLease) return putOnLease(key, body, options);
+      const isOwnLock = lease === undefined && options.fence?.replace(/@\d+$/, "") === key;
+      return write(key, body, isOwnLock ? { ...options, lease: await leaseOf(key, options) } : options);
     },
-    apply: (key, operation, options) => write(key, operation, { ...options, consistency: "eventual" }),
-    async update(key, change, options = {}) {
-      for (let round = 0; ; round++) {
-        const old = await state.get<never>(key, { ...options, consistency: "linearizable" });
+    apply: async (key, operation, options) =>
+      write(key, JSON.stringify(operation), { ...options, consistency: "eventual" }),
+    update: (key, change, options = {}) =>
+      untilWritten<never>(async () => {
+        let text = "";
+        const reading = read(key, { ...options, consistency: "linearizable" }, (seen) => (text = seen));
+        const old = await undefinedOn<Entry<never>>("key_unknown", reading);
         const condition = old ? { ifVersion: old.version, lease: old.lease ?? undefined } : { ifAbsent: true };
+        const print = printerFor(old, text);
         const value = await change(old?.value);
-        const written = await undefinedOn("version_mismatch", state.put(key, value, { ...options, ...condition }));
-        if (written) return written;
-        await pause(waitBefore(Math.min(round, LAST_BACKOFF_ROUND), null, Math.random) ?? 0, options.signal);
-      }
-    },
+        checkValue(key, value);
+        return undefinedOn("version_mismatch", write(key, print(value), { ...options, ...condition }));
+      }, options),
     async delete(key, options = {}) {
       const input = writeOf(key, options);
       const deletion = call(({ api }) => api.state[KEY].$delete(input, initOf(options)));
       return undefinedOn("key_unknown", deletion);
     },
-    async *list(prefix = "", options: GetOptions = {}) {
+    async *list(prefix = "", options: ListOptions = {}) {
       for await (const { keys } of pages(call, prefix, options)) yield* keys as never[];
     },
     async transaction(transaction, options = {}) {
@@ -148,16 +190,33 @@ export function keyMethods(call: Client["call"]): KeyMethods {
   return state;
 }
 
+/** `attempt` returns undefined after a conflict. */
+async function untilWritten<T>(attempt: () => Promise<T | undefined>, { signal }: ScopeOptions): Promise<T> {
+  for (let round = 0; ; round++) {
+    const written = await attempt();
+    if (written) return written;
+    await pause(waitBefore(Math.min(round, LAST_BACKOFF_ROUND), null, Math.random) ?? 0, signal);
+  }
+}
+
+function checkValue(key: string, value: unknown): void {
+  if (value === undefined) throw new TypeError(`the value for ${key} is undefined: store null, or delete the key`);
+}
+
+function queryOf(options: ListOptions): { consistency: ListOptions["consistency"]; scope: string | undefined } {
+  return { consistency: options.consistency, scope: scopeOf(options) };
+}
+
 interface Page {
   readonly keys: readonly Entry[];
   readonly revision: number;
   readonly next_cursor: string | null;
 }
 
-export async function* pages(call: Client["call"], prefix: string, options: GetOptions): AsyncGenerator<Page, void> {
+export async function* pages(call: Call, prefix: string, options: ListOptions): AsyncGenerator<Page, void> {
   let cursor: string | undefined;
   do {
-    const query = { prefix, consistency: options.consistency, scope: scopeOf(options), limit: "1000", cursor };
+    const query = { prefix, ...queryOf(options), limit: "1000", cursor };
     const page = (await call(({ api }) => api.state.$get({ query }, initOf(options)))) as Page;
     yield page;
     cursor = page.next_cursor ?? undefined;

@@ -40,7 +40,7 @@ const PLAIN_OPTIONS = ["method", "headers", "body", "signal"];
 const PLAIN_VALUE = /^[ -~]{0,8192}$/;
 
 /** Whether the request may use a session. It must be safe to repeat, because a session can end at any time. */
-export function suitsSession(transport: Transport, sent: Sent, init: RequestInit): boolean {
+function suitsSession(transport: Transport, sent: Sent, init: RequestInit): boolean {
   const { method, path, body } = sent;
   if (transport === "http" || !SESSION_ROUTES.test(path) || !mayRepeat(sent) || !canOpenSockets()) return false;
   // Prefer HTTP for routes, because the edge answers them itself and is often nearer than the session's hub.
@@ -56,6 +56,7 @@ export function suitsSession(transport: Transport, sent: Sent, init: RequestInit
 /** Keeps at most one session to an edge. */
 export class EdgeSession {
   readonly #edge: string;
+  readonly #transport: Transport;
   readonly #fellSilent: () => void;
   readonly #queue = new SessionQueue();
   #session: Session | null = null;
@@ -65,8 +66,13 @@ export class EdgeSession {
 
   constructor(edge: string, transport: Transport, fellSilent: () => void) {
     this.#edge = edge;
+    this.#transport = transport;
     this.#fellSilent = fellSilent;
     this.#isAdvertised = transport === "session";
+  }
+
+  suits(sent: Sent, init: RequestInit): boolean {
+    return suitsSession(this.#transport, sent, init);
   }
 
   /** Learns from an HTTP response whether the edge offers sessions. */

@@ -13,3 +13,7 @@ export type Decision = InferResponseType<EdgeApi["api"]["route"]["$get"], 200>;
 type Success = 200 | 201 | 202 | 204;
 export type BodyOf<R> =
   R extends ClientResponse<infer T, infer Status, string> ? ([Status] extends [Success] ? T : never) : never;
+
+export type Call = <R extends ClientResponse<unknown, number, string>>(
+  made: (edge: EdgeApi) => Promise<R>,
+) => Promise<BodyOf<R>>;

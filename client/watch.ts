@@ -3,10 +3,12 @@
 import { pause } from "../lib/waits.ts";
 import type { WatchStatus } from "../lib/watch-status.ts";
 import { linkAbort } from "./abort-link.ts";
-import type { Edges } from "./edges.ts";
-import { type Problem, ProblemError, problemOf, reasonOf } from "./errors.ts";
+import { notify, Task, warn } from "./background.ts";
+import { isRefusedToken, needsProcess, type Problem, ProblemError, problemOf, reasonOf } from "./errors.ts";
 import { chunksOf, events } from "./event-stream.ts";
+import type { Failover } from "./failover.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
+import { IS_WORKER } from "./runtime.ts";
 import { type Change, WatchCursor, type Watched } from "./watch-cursor.ts";
 
 export interface WatchOptions extends Watched {
@@ -23,7 +25,7 @@ export interface WatchOptions extends Watched {
 }
 
 /** A caller with a single edge needs only `send`. */
-type Sender = Pick<Edges, "send"> & Partial<Pick<Edges, "count" | "edgeOf">>;
+type Sender = Pick<Failover, "send"> & Partial<Pick<Failover, "count" | "edgeOf" | "awaitsToken">>;
 
 const AGAIN_MS = 1_000;
 const SEARCH_AGAIN_MS = 5_000;
@@ -50,6 +52,7 @@ class Watch {
   /** The edges that were left since the watch was last current. */
   #left = 0;
   #isCurrent = false;
+  #hasWarned = false;
 
   constructor(edges: Sender, options: WatchOptions, exactNumber: ExactNumber | undefined) {
     this.#edges = edges;
@@ -59,7 +62,24 @@ class Watch {
     this.#cursor = new WatchCursor(options);
   }
 
-  async *changes(): AsyncGenerator<Change, void> {
+  changes(): AsyncGenerator<Change, void> {
+    const changes = this.#changes();
+    if (!IS_WORKER) return changes;
+    // A later request cannot read the stream, so the watch reconnects. A step that was left open blocks all further ones.
+    const [next, end] = [changes.next.bind(changes), changes.return.bind(changes)];
+    let step: Task<unknown> | undefined;
+    const isBlocked = async (): Promise<boolean> => (await step?.result().catch(() => undefined)) === null;
+    changes.next = async () => {
+      if (await isBlocked()) throw needsProcess("watch");
+      const result = next();
+      step = new Task(result, () => this.#report(false));
+      return result;
+    };
+    changes.return = async () => ((await isBlocked()) ? { done: true, value: undefined } : end());
+    return changes;
+  }
+
+  async *#changes(): AsyncGenerator<Change, void> {
     const { signal } = this.#o;
     while (!signal?.aborted) {
       const connection = new AbortController();
@@ -113,7 +133,7 @@ class Watch {
           search?.abort();
           search = null;
         } else if (search === null) {
-          this.#o.interrupted?.("the edge is cut off from the majority of the federation");
+          notify(this.#o.interrupted, "the edge is cut off from the majority of the federation");
           // This edge's catalog may be older than the one that the reader has.
           if (cursor.isReplacingCatalog && this.#hasUntriedEdge) return this.#leave();
           search = new AbortController();
@@ -156,9 +176,12 @@ class Watch {
       else if (!this.#cursor.startAgain(error.problem)) throw error;
       return wasOpen;
     }
-    if (this.#edge === undefined || isFinal(error, wasOpen)) throw error;
-    this.#o.interrupted?.(error instanceof ProblemError ? error.message : reasonOf(error));
-    if (error instanceof ProblemError && error.status === 401) return true;
+    const awaitsToken = !wasOpen && this.#edges.awaitsToken?.(error);
+    if (this.#edge === undefined || (isFinal(error, wasOpen) && !awaitsToken)) throw error;
+    notify(this.#o.interrupted, error instanceof ProblemError ? error.message : reasonOf(error));
+    if (awaitsToken && !this.#hasWarned) warn("a watch waits for a new token", error);
+    if (awaitsToken) this.#hasWarned = true;
+    if (isRefusedToken(error)) return true;
     this.#leave();
     return wasOpen || this.#left >= this.#count;
   }
@@ -176,7 +199,8 @@ class Watch {
     if (isCurrent === this.#isCurrent) return;
     if (isCurrent) this.#left = 0;
     this.#isCurrent = isCurrent;
-    this.#o.onCurrent?.(isCurrent);
+    this.#hasWarned = false;
+    notify(this.#o.onCurrent, isCurrent);
   }
 }
 

@@ -1,7 +1,6 @@
 /** The client's methods that predict. They change nothing, and need no quorum. */
 import type { InferRequestType, InferResponseType } from "hono/client";
-import type { Client } from "./connect.ts";
-import type { EdgeApi } from "./typed.ts";
+import type { Call, EdgeApi } from "./typed.ts";
 
 // The published client has no `answers.ts`.
 type Simulate = EdgeApi["api"]["simulate"]["$post"];
@@ -18,7 +17,7 @@ export interface WhatIfMethods {
   weakSpots(only?: InferRequestType<ListWeakSpots>["query"]): Promise<InferResponseType<ListWeakSpots, 200>>;
 }
 
-export function whatIfMethods(call: Client["call"]): WhatIfMethods {
+export function whatIfMethods(call: Call): WhatIfMethods {
   return {
     simulate: (json) => call(({ api }) => api.simulate.$post({ json })),
     weakSpots: (query = {}) => call(({ api }) => api["weak-spots"].$get({ query })),

@@ -15,7 +15,7 @@ import {
 import { ignoredAmong } from "../../lib/http/route-parameters.ts";
 import { splitTags } from "../../lib/http/tag-list.ts";
 import { measuredPathOf } from "../../lib/paths/measured-parameter.ts";
-import type { RouteQuery } from "../local-routing.ts";
+import type { RouteQuery } from "../route.ts";
 
 export interface Question {
   readonly constraints: Omit<RouteQuestion, "position" | "decisionId">;

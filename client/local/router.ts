@@ -6,12 +6,16 @@ import { holdingOf, MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.
 import type { OwnPaths } from "../../hub-core/catalog/routing/evidence.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
-import { Edges, type EdgesOptions } from "../edges.ts";
+import { notify, Task, warn } from "../background.ts";
+import type { AccessOptions } from "../edge-options.ts";
+import { Edges } from "../edges.ts";
 import { ProblemError, problemOf, UnreachableError } from "../errors.ts";
-import { type RouteQuery, withMeasured } from "../local-routing.ts";
+import { withMeasured } from "../local-routing.ts";
 import type { LocalRoutingOptions } from "../local-routing-options.ts";
 import { MajorityEdges } from "../majority-edges.ts";
 import { isTransient } from "../retry.ts";
+import type { RouteQuery } from "../route.ts";
+import { IS_WORKER } from "../runtime.ts";
 import { steadyNow } from "../steady-clock.ts";
 import type { Decision } from "../typed.ts";
 import { LocalCatalog } from "./catalog.ts";
@@ -21,6 +25,7 @@ import { UsedNames } from "./used-names.ts";
 const REFRESH_MS: DurationMs = 1_000;
 /** An edge that hangs is noticed before the copy counts as too old, so that no decision waits for it. */
 const QUICK_TIMEOUT_MS: DurationMs = 3_000;
+const LATE_MS: DurationMs = 100;
 const GRACE_MS: DurationMs = 4_000;
 /** After a failed update, the next one waits for up to this many intervals. */
 const BACK_OFF = 5;
@@ -40,10 +45,12 @@ export class LocalRouter {
   #failure: Error | null = null;
   #isCutOff = false;
   #reported: Error | null = null;
-  #updating: Promise<void> | null = null;
+  #updating: Task<void> | null = null;
+  /** When the timer should begin the next update. */
+  #dueAt = Infinity;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(edges: EdgesOptions, options: LocalRoutingOptions) {
+  constructor(edges: AccessOptions, options: LocalRoutingOptions) {
     const { services = [], refreshMs = REFRESH_MS, maxAgeMs = refreshMs + GRACE_MS } = options;
     const invalid = services.find((name) => !isId(name));
     if (invalid !== undefined) throw new TypeError(`localRouting.services: "${invalid}" is not a service name`);
@@ -51,11 +58,11 @@ export class LocalRouter {
       throw new RangeError(`localRouting.services has ${services.length} names, expected at most ${MAX_SLICE_NAMES}`);
     this.#edges = new Edges(edges);
     this.#quickEdges = new MajorityEdges(
-      new Edges({ timeoutMs: QUICK_TIMEOUT_MS, ...edges, attempts: edges.edges.length }),
+      new Edges({ timeoutMs: QUICK_TIMEOUT_MS, ...edges, attempts: this.#edges.count }),
     );
     this.#refreshMs = refreshMs;
     this.#maxAgeMs = maxAgeMs;
-    this.#onStatus = options.onStatus ?? warn;
+    this.#onStatus = options.onStatus ?? warnOfFailure;
     this.#signal = options.signal ?? null;
     this.#services = new UsedNames(services);
     if (services.length > 0) void this.update();
@@ -87,6 +94,8 @@ export class LocalRouter {
     if (this.#signal?.aborted) return askRoute(this.#edges, query);
     const question = readQuestion(given, paths);
     if (question === null) return this.#routeAtEdge(query);
+    // A Worker's timer and update may have ended with their request. This request then takes over.
+    if (IS_WORKER && (this.#updating?.hasStopped ?? steadyNow() > this.#dueAt + LATE_MS)) await this.update();
     // An update that is already running may not include this question, so it can take a second one.
     for (let round = 0; round < 2 && this.#needsUpdate(question); round++) await this.update();
     const now = steadyNow();
@@ -117,12 +126,16 @@ export class LocalRouter {
   }
 
   /** Updates the slice now and then periodically. A failure goes to `onStatus`. */
-  update(): Promise<void> {
-    this.#updating ??= this.#fetchSlice().then(
+  async update(): Promise<void> {
+    const running = this.#updating;
+    if (running && (await running.result()) !== null) return;
+    if (this.#updating !== running) return this.update();
+    const update = this.#fetchSlice().then(
       () => this.#finishUpdate(null),
       (error: unknown) => this.#finishUpdate(error instanceof Error ? error : new Error(String(error))),
     );
-    return this.#updating;
+    this.#updating = new Task(update);
+    return update;
   }
 
   /** During an outage each edge still gets one short attempt, because it may have recovered since the last update. */
@@ -178,10 +191,11 @@ export class LocalRouter {
     this.#reported = status;
     this.#failure = failure;
     const intervals = failure ? 1 + Math.random() * (BACK_OFF - 1) : 1;
+    this.#dueAt = steadyNow() + this.#refreshMs * intervals;
     this.#timer = setTimeout(() => void this.update(), this.#refreshMs * intervals);
     // In browsers a timer is a number.
     (this.#timer as { unref?: () => void }).unref?.();
-    if (hasChanged) this.#onStatus(status);
+    if (hasChanged) notify(this.#onStatus, status);
   }
 }
 
@@ -205,6 +219,6 @@ function unwrap(outcome: Decision | ProblemError): Decision {
   return outcome;
 }
 
-function warn(error: Error | null): void {
-  if (error) console.warn(`mpreg: cannot update the catalog for local routing: ${error.message}`);
+function warnOfFailure(error: Error | null): void {
+  if (error) warn("cannot update the catalog for local routing", error);
 }

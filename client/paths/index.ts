@@ -1,7 +1,8 @@
 /** Makes a client's `route` learn from the requests that follow it. The client loads this file only in Node. */
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
-import type { Route, RouteQuery } from "../local-routing.ts";
+import type { Route } from "../local-routing.ts";
+import type { RouteQuery } from "../route.ts";
 import { steadyNow } from "../steady-clock.ts";
 import type { Decision } from "../typed.ts";
 import { type LearnerOptions, PathLearner } from "./learner.ts";

@@ -14,10 +14,11 @@ import {
 } from "../../lib/paths/path-meter.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { ProbeRules } from "../answers.ts";
-import { Edges, type EdgesOptions } from "../edges.ts";
+import type { EdgesOptions } from "../edge-options.ts";
+import { Edges } from "../edges.ts";
 import { proxyFor } from "../forward-proxy.ts";
-import type { RouteQuery } from "../local-routing.ts";
 import { builtin } from "../node-builtins.ts";
+import type { RouteQuery } from "../route.ts";
 import { steadyNow } from "../steady-clock.ts";
 import type { Decision } from "../typed.ts";
 

@@ -8,8 +8,8 @@ import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { ResponseHeaders } from "../../lib/paths/relays.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
-import type { RouteQuery } from "../local-routing.ts";
 import { builtin } from "../node-builtins.ts";
+import type { RouteQuery } from "../route.ts";
 import type { Decision } from "../typed.ts";
 import type { PathLearner } from "./learner.ts";
 

@@ -21,7 +21,7 @@ export function isCausedByCluster(ending: Ending): ending is ClusterEnding {
 }
 
 /** Cloudflare's statuses for failures before the request is sent: connection, routing, TLS, DNS or tunnel. */
-const UNSENT: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
+export const UNSENT: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
 /** Standard gateway errors, and Cloudflare's statuses for an origin that disconnected or timed out. */
 const FAILED: ReadonlySet<number> = new Set([502, 503, 504, 520, 522, 524]);
 

@@ -16,6 +16,7 @@ export type Kind = (typeof KINDS)[number];
 
 const ENTRIES = [
   ["mpreg/client", "client/index.ts"],
+  ["mpreg/worker", "client/worker.ts"],
   ["mpreg/testing", "infra/local/testing/index.ts"],
 ] as const;
 

@@ -1,8 +1,8 @@
 /** Serves `/api/route` and `/proxy` to the programs of this machine. */
 
 import { LocalRouter } from "../../../client/local/router.ts";
-import type { RouteQuery } from "../../../client/local-routing.ts";
 import { PathLearner } from "../../../client/paths/learner.ts";
+import type { RouteQuery } from "../../../client/route.ts";
 import { isLoopback } from "../../../hub-core/base/config/index.ts";
 import { ROUTE_PARAMETERS } from "../../../lib/http/route-parameters.ts";
 import { joinTags, splitTags } from "../../../lib/http/tag-list.ts";

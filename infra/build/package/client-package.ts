@@ -38,7 +38,11 @@ export async function writeClientPackage(): Promise<void> {
     engines,
     bin: { "mpreg-agent": "agent.js" },
     // With `./client`, a project that installs this under the name `mpreg` keeps its imports.
-    exports: { ".": client, "./client": client },
+    exports: {
+      ".": client,
+      "./client": client,
+      "./worker": { types: "./client/worker.d.ts", default: "./client/worker.js" },
+    },
     // The client's type declarations import hono.
     dependencies: { hono: dependencies.hono },
   };

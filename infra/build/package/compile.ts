@@ -47,18 +47,32 @@ const FOR_NODE = {
   plugins: [programEntries, englishOnly],
 } satisfies BuildOptions;
 
+const FOR_ANY_RUNTIME = {
+  absWorkingDir: ROOT,
+  outdir: DIST,
+  bundle: true,
+  format: "esm",
+  platform: "neutral",
+  mainFields: ["module", "main"],
+} satisfies BuildOptions;
+
+/** It is minified here, because wrangler does not minify by default. wrangler takes over the source map. */
+export const WORKER_CLIENT = {
+  ...FOR_ANY_RUNTIME,
+  entryPoints: { "client/worker": "client/worker.ts" },
+  minify: true,
+  lineLimit: 200,
+  sourcemap: true,
+} satisfies BuildOptions;
+
 export async function compileClient(): Promise<void> {
+  await build(WORKER_CLIENT);
   await build({
-    absWorkingDir: ROOT,
+    ...FOR_ANY_RUNTIME,
     entryPoints: { client: "client/index.ts" },
-    outdir: DIST,
     // Only clients with the option `localRouting` load the router's chunk.
     splitting: true,
     chunkNames: "client/[name]-[hash]",
-    bundle: true,
-    format: "esm",
-    platform: "neutral",
-    mainFields: ["module", "main"],
   });
 }
 

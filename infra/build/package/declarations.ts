@@ -1,14 +1,18 @@
-/** Type declarations for `mpreg/client` and `mpreg/testing`. */
+/** Type declarations for `mpreg/client`, `mpreg/worker` and `mpreg/testing`. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { DIST, ROOT } from "../../base/layout.ts";
 
-/** Maps the folder of each entry point to its name in the package. */
-const FOLDERS = { client: "client", "infra/local/testing": "testing" };
-const SOURCES = [...Object.keys(FOLDERS).map((folder) => `${folder}/index.ts`), "durable-objects/text-modules.d.ts"];
+/** Maps each entry point to the folder of its types in the package. */
+const ENTRIES = {
+  "client/index.ts": "client",
+  "client/worker.ts": "client",
+  "infra/local/testing/index.ts": "testing",
+};
+const SOURCES = [...Object.keys(ENTRIES), "durable-objects/text-modules.d.ts"];
 const RELATIVE_IMPORT = /(?:from |import |import\()"(\.[^"]*)\.ts"/g;
 
 /**
@@ -36,16 +40,16 @@ export async function writeDeclarations(): Promise<void> {
       JSON.stringify({ extends: join(ROOT, "tsconfig.json"), compilerOptions, include: [], files }),
     );
     await once(spawn(join(ROOT, "node_modules/.bin/tsc"), ["-p", config], { stdio: "ignore" }), "exit");
-    for (const [folder, published] of Object.entries(FOLDERS))
-      await copyReachable(join(types, folder), join(DIST, published));
+    for (const [entry, published] of Object.entries(ENTRIES))
+      await copyReachable(join(types, dirname(entry)), basename(entry, ".ts"), join(DIST, published));
   } finally {
     await rm(types, { recursive: true });
   }
 }
 
-/** Copies `index.d.ts` and all that it imports. Throws if that leads out of the folder, because users' compilers would fail. */
-async function copyReachable(from: string, to: string): Promise<void> {
-  const files = new Set(["index.d.ts"]);
+/** Copies the types of an entry and all that they import. Throws if that leads out of the folder, because users' compilers would fail. */
+async function copyReachable(from: string, entry: string, to: string): Promise<void> {
+  const files = new Set([`${entry}.d.ts`]);
   for (const file of files) {
     for (const [, path] of (await readFile(join(from, file), "utf8")).matchAll(RELATIVE_IMPORT)) {
       const imported = join(dirname(file), `${path}.d.ts`);

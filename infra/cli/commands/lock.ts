@@ -57,7 +57,8 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
   // A job may outlive its token. No renewal waits for the next one, because finding a server can take seconds.
   setInterval(async () => (target = await resolve().catch(() => target)), TOKEN_EVERY_MS).unref();
   const edges = [...new Set([target.url, ...named, ...(target.servers ?? target.edges ?? [])])];
-  const mpreg = connect({ edges, token: () => target.token });
+  // A waiter outlasts a refused token only if another one can follow.
+  const mpreg = connect({ edges, token: flags.token ?? (() => target.token) });
   const scope = await scopeOf(target, flags.scope);
   // Standard output belongs to the command.
   const report: Report = (event, fields, text) => {

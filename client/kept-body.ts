@@ -1,0 +1,43 @@
+/** Keeps the body of a forwarded request, in case that the first edge does not take it. */
+import { within } from "../lib/waits.ts";
+
+export interface KeptBody {
+  readonly body: ReadableStream | ArrayBuffer | null;
+  /** The whole of a streamed body, or null if it is too long or too slow. */
+  again?(): Promise<Blob | null>;
+}
+
+/** The edge waits for the end of such a body too. */
+const BUFFERED_BYTES = 64 * 1_024;
+/** All requests of an isolate share 128 MB. */
+const KEPT_BYTES = 1_024 * 1_024;
+const ENDS_WITHIN_MS = 5_000;
+
+export async function keepBody(request: Request): Promise<KeptBody> {
+  const { body } = request;
+  if (request.bodyUsed) throw new TypeError("the request's body has been read: read that of request.clone() instead");
+  const length = Number(request.headers.get("content-length") ?? Number.NaN);
+  if (body === null || length > KEPT_BYTES) return { body };
+  // Firefox has no `body`.
+  if (!body || length <= BUFFERED_BYTES) {
+    const bytes = await request.arrayBuffer();
+    return { body: bytes.byteLength > 0 ? bytes : null };
+  }
+  // Unlike a stream of our own, a branch keeps its length in a Worker.
+  const [first, spare] = body.tee();
+  const kept = collect(spare.getReader()).catch(() => null);
+  return { body: first, again: () => within(ENDS_WITHIN_MS, kept) };
+}
+
+async function collect(reader: ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>): Promise<Blob | null> {
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  for (let bytes = 0; bytes <= KEPT_BYTES; ) {
+    const { done, value } = await reader.read();
+    if (done) return new Blob(chunks);
+    chunks.push(value);
+    bytes += value.byteLength;
+  }
+  // This settles only when the other branch ends.
+  reader.cancel().catch(() => undefined);
+  return null;
+}

@@ -1,0 +1,137 @@
+/**
+ * The recent reads of keys, for `maxAgeMs` (CLIENT-4). All clients of an isolate share them, because a Worker may make
+ * a client for each request, and may write through another binding than it reads.
+ */
+import { Task } from "./background.ts";
+import { steadyNow } from "./steady-clock.ts";
+
+/** Only text is kept. A response belongs to one request, and a parsed value could be changed by its reader. */
+export interface Answer {
+  readonly status: number;
+  readonly text: string;
+}
+
+interface Read {
+  readonly key: string;
+  readonly sentAt: number;
+  readonly task: Task<Answer>;
+  /** The leases that this isolate has ended while the read was under way. */
+  readonly endedLeases: string[];
+  answer?: Answer;
+  lease?: string | undefined;
+}
+
+const MAX_READS = 4_096;
+const MAX_CHARACTERS = 4 * 2 ** 20;
+const KEY_OR_LEASE = /^\/api\/(state|leases)\/([^?]+)/;
+/** These writes do not name their keys. */
+const OTHER_KEY_WRITES = /^\/(?:api\/consensus|admin\/restore|v1)\b/;
+
+/** By caller and path. The read that was sent first comes first. */
+const reads = new Map<string, Read>();
+let characters = 0;
+
+/** A script that imports both `mpreg/client` and `mpreg/worker` has two copies of this module. */
+const COPIES = Symbol.for("mpreg.readCaches");
+const isolate = globalThis as { [COPIES]?: Set<typeof forgetWritten> };
+
+/** Concurrent calls share one `send`, which throws unless its answer may be kept. */
+export async function cachedRead(
+  caller: string,
+  path: string,
+  maxAgeMs: number,
+  send: () => Promise<Answer>,
+): Promise<Answer> {
+  const id = `${caller} ${path}`;
+  const isUsable = (read: Read): boolean => {
+    const ageMs = steadyNow() - read.sentAt;
+    return reads.get(id) === read && ageMs >= 0 && ageMs < maxAgeMs;
+  };
+  let tried = reads.get(id);
+  if (tried && isUsable(tried)) {
+    const answer = tried.answer ?? (await tried.task.result());
+    if (answer && isUsable(tried)) return answer;
+  }
+  // Any other read was sent after this call began, so it is as good as one of its own.
+  for (;;) {
+    const latest = reads.get(id);
+    tried = latest && latest !== tried ? latest : begin(id, subjectOf(path).name, send);
+    const answer = await tried.task.result();
+    if (answer) return answer;
+  }
+}
+
+/** Call this when a request has ended in any way, because a write that has failed may have been applied too. */
+export function forgetWritten(path: string, init: RequestInit): void {
+  for (const forgetIn of isolate[COPIES] ?? []) forgetIn(path, init);
+}
+
+function forgetHere(path: string, { method = "GET", body }: RequestInit): void {
+  if (method === "GET") return;
+  const { kind, name } = subjectOf(path);
+  if (kind === "state") forgetIf(({ key }) => key === name);
+  else if (path.startsWith("/api/transactions")) forgetIf(writtenBy(body));
+  else if (OTHER_KEY_WRITES.test(path)) forgetIf(() => true);
+  else if (kind === "leases" && method === "DELETE") {
+    forgetIf(({ lease, task }) => lease === name || task.hasStopped);
+    for (const read of reads.values()) if (!read.answer) read.endedLeases.push(name);
+  }
+}
+
+function begin(id: string, key: string, send: () => Promise<Answer>): Read {
+  isolate[COPIES] = (isolate[COPIES] ?? new Set()).add(forgetHere);
+  const sentAt = steadyNow();
+  const keep = (answer: Answer): Answer => {
+    if (reads.get(id) !== read) return answer;
+    read.lease = (JSON.parse(answer.text) as { lease?: string }).lease;
+    read.answer = answer;
+    characters += answer.text.length;
+    if (read.lease && read.endedLeases.includes(read.lease)) forget(id);
+    trim();
+    return answer;
+  };
+  const fail = (error: unknown): never => {
+    if (reads.get(id) === read) forget(id);
+    throw error;
+  };
+  const read: Read = { key, sentAt, endedLeases: [], task: new Task(send().then(keep).catch(fail)) };
+  forget(id);
+  reads.set(id, read);
+  trim();
+  return read;
+}
+
+function trim(): void {
+  while (reads.size > MAX_READS || characters > MAX_CHARACTERS) forget(reads.keys().next().value as string);
+}
+
+function forget(id: string): void {
+  characters -= reads.get(id)?.answer?.text.length ?? 0;
+  reads.delete(id);
+}
+
+function forgetIf(isAffected: (read: Read) => boolean): void {
+  for (const [id, read] of reads) if (isAffected(read)) forget(id);
+}
+
+function subjectOf(path: string): { kind: string | undefined; name: string } {
+  const [, kind, name = ""] = KEY_OR_LEASE.exec(path) ?? [];
+  try {
+    return { kind, name: decodeURIComponent(name) };
+  } catch {
+    // `call` does not escape a percent sign in a parameter.
+    return { kind, name };
+  }
+}
+
+function writtenBy(transaction: unknown): (read: Read) => boolean {
+  try {
+    const { writes } = JSON.parse(transaction as string) as { writes: { key?: string; prefix?: string }[] };
+    const keys = new Set(writes.map(({ key }) => key));
+    const prefixes = writes.flatMap(({ prefix }) => prefix ?? []);
+    return ({ key }) => keys.has(key) || prefixes.some((prefix) => key.startsWith(prefix));
+  } catch {
+    // `call` can send a body of any kind.
+    return () => true;
+  }
+}

@@ -1,0 +1,121 @@
+/** `mpreg.fetch`, which calls a service through the proxy of an edge (CLIENT-6). */
+import type { Failover, SendOptions } from "./failover.ts";
+import { keepBody } from "./kept-body.ts";
+import { isRead } from "./retry.ts";
+import { positionOf } from "./route.ts";
+import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
+import { SERVICE_WITHIN_MS } from "./timeouts.ts";
+
+export interface ServiceFetch {
+  /**
+   * Forwards a visitor's request to the best cluster for that visitor. The request's own `x-mpreg-*` headers are
+   * dropped, so name yours in `added`.
+   */
+  (service: string, request: Request, added?: Pick<RequestInit, "headers" | "signal">): Promise<Response>;
+  /** Calls the service through the edge's proxy, which picks the best cluster and fails over. */
+  (service: string, path: string, init?: RequestInit | Request): Promise<Response>;
+}
+
+const SENDING = { isStream: true, isProxied: true, withinMs: SERVICE_WITHIN_MS };
+/** These describe the visitor's connection, or are this client's to set. */
+const NOT_FORWARDED =
+  /^(?:host|connection|keep-alive|transfer-encoding|expect|x-mpreg-(?:authorization|origin|position))$/;
+const REDIRECTS = [301, 302, 303, 307, 308];
+/** As in the Fetch standard. */
+const MAX_REDIRECTS = 20;
+
+export function serviceFetch(edges: Failover): ServiceFetch {
+  return async (service: string, target: string | Request, given: RequestInit | Request = {}) => {
+    if (typeof target === "string")
+      return isRequest(given)
+        ? forward(edges, proxyPath(service, target), given, {
+            headers: new Headers(given.headers),
+            redirect: given.redirect,
+          })
+        : callService(edges, proxyPath(service, target), given);
+    if (!isRequest(target)) throw new TypeError("the second argument of fetch must be a path or a Request");
+    const { pathname, search } = new URL(target.url);
+    // With this program's rights, a visitor could otherwise choose a namespace or a version.
+    const headers = new Headers([...target.headers].filter(([name]) => !name.startsWith("x-mpreg-")));
+    return forward(
+      edges,
+      proxyPath(service, pathname + search),
+      target,
+      { headers, redirect: "manual" },
+      given as RequestInit,
+    );
+  };
+}
+
+async function forward(
+  edges: Failover,
+  path: string,
+  request: Request,
+  { headers, redirect }: Pick<Request, "headers" | "redirect">,
+  added: RequestInit = {},
+): Promise<Response> {
+  for (const name of [...headers.keys()]) if (NOT_FORWARDED.test(name)) headers.delete(name);
+  const position = positionOf(request);
+  if (position) headers.set("x-mpreg-position", `${position.lat},${position.lon}`);
+  if (redirect === "manual") headers.set("x-mpreg-origin", new URL(request.url).origin);
+  for (const [name, value] of new Headers(added.headers)) headers.set(name, value);
+  const { body, again } = await keepBody(request);
+  const init = { method: request.method, headers, body, redirect, signal: added.signal ?? request.signal };
+  return callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again });
+}
+
+async function callService(
+  edges: Failover,
+  path: string,
+  init: RequestInit,
+  sending: Pick<SendOptions, "isForwarded" | "bodyAgain"> = {},
+): Promise<Response> {
+  // In a browser, each service would have to allow the header in its CORS preflight.
+  const separatesToken = !IS_BROWSER && (sending.isForwarded || new Headers(init.headers).has("authorization"));
+  const options = { ...SENDING, ...sending, separatesToken };
+  // A long stream can be sent only once, and workerd reports a refused connection like a broken one.
+  const hasOneChance = (IS_WORKER && !edges.isBound) || (sending.isForwarded && init.body instanceof ReadableStream);
+  if (hasOneChance && !isRead(init.method?.toUpperCase() ?? "GET")) await edges.skipDead(init.signal);
+  if ((init.redirect ?? "follow") !== "follow" || !(separatesToken || edges.isBound))
+    return edges.send(path, init, options);
+  // The runtime would take our token, or the rights of a binding, to any address that a service names.
+  const prefix = `${path.split("/", 3).join("/")}/`;
+  for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
+    const response = await edges.send(path, { ...init, redirect: "manual" }, options);
+    const location = response.headers.get("location");
+    if (location === null || !REDIRECTS.includes(response.status)) return response;
+    await response.body?.cancel();
+    const base = edges.urlOf(response);
+    const { href } = new URL(location, base + path);
+    const isSameService = href.startsWith(new URL(base + prefix).href);
+    init = redirected(init, response.status, isSameService);
+    if (init.body instanceof ReadableStream) init.body = (await sending.bodyAgain?.()) ?? init.body;
+    if (!isSameService) return edges.fetchElsewhere(href, init);
+    path = prefix + href.slice(new URL(base + prefix).href.length);
+  }
+  throw new TypeError(`${prefix} has redirected more than ${MAX_REDIRECTS} times`);
+}
+
+/** Follows "HTTP-redirect fetch" of the Fetch standard. */
+function redirected(init: RequestInit, status: number, isSameService: boolean): RequestInit {
+  const method = init.method?.toUpperCase();
+  const becomesGet = status === 303 ? method !== "HEAD" : status < 303 && method === "POST";
+  const headers = [...new Headers(init.headers)]
+    .filter(([name]) => isSameService || !/^(?:authorization$|cookie$|x-mpreg-)/.test(name))
+    .filter(([name]) => !(becomesGet && name.startsWith("content-")));
+  return { ...init, headers, ...(becomesGet && { method: "GET", body: null }) };
+}
+
+/** With `..`, a path could reach the API with this client's rights. */
+function proxyPath(service: string, path: string): string {
+  const prefix = `/proxy/${encodeURIComponent(service)}/`;
+  const whole = prefix + path.replace(/^\//, "");
+  if (!new URL(whole, "http://edge").pathname.startsWith(prefix))
+    throw new TypeError(`the path ${path} leaves the service ${service}: resolve its .. segments first`);
+  return whole;
+}
+
+/** Frameworks and miniflare have classes of their own. */
+function isRequest(given: RequestInit | Request | null | undefined): given is Request {
+  return typeof (given as Request | undefined)?.arrayBuffer === "function";
+}
