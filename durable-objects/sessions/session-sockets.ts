@@ -1,5 +1,6 @@
 /** WebSockets of client sessions. Like those of agents, they stay open while the hub hibernates. */
 
+import type { Binding } from "../../hub-core/base/caller.ts";
 import type { Reply } from "../../hub-core/base/problem.ts";
 import type { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
@@ -39,6 +40,8 @@ export interface Handshake {
   readonly network: Position;
   /** The client's address. The sessions that an older build opened lack it. */
   readonly address?: string | null;
+  /** Present if the session was opened through the entrypoint `Api`. */
+  readonly binding?: Binding | undefined;
   /** The hub named by a `/hubs/{id}` path prefix, if any. */
   readonly addressed: HubId | null;
   readonly openedAt: Millis;

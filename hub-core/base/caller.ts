@@ -23,6 +23,16 @@ export interface Caller {
   readonly trace: string | null;
 }
 
+/** The identity of a Worker that calls the entrypoint `Api` through a service binding. It takes the place of a token. */
+export interface Binding {
+  readonly subject: string;
+  readonly role: "viewer" | "operator" | "admin";
+  readonly namespaces: Namespaces;
+}
+
+/** Begins the subject of every binding, so that a binding cannot appear as a person in the audit log. */
+export const BINDING_SUBJECT = "binding:";
+
 /** Under overload, namespaces take turns, and within each of them its callers do (LOAD-2). */
 export function flowOf(caller: Caller | null | undefined): readonly [namespaces: string, name: string] {
   return [caller?.namespaces?.join(" ") ?? "", caller?.subject || caller?.tokenId || ""];

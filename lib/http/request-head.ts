@@ -1,4 +1,5 @@
 /** A copy of a request's method, URL and headers. Reading them from a `Request` calls into the runtime each time. */
+import type { Binding } from "../../hub-core/base/caller.ts";
 
 /** Reads headers by their lower-case names. Both `Headers` and `HeaderCopy` fit. */
 export type HeaderReader = Pick<Headers, "get">;
@@ -45,6 +46,8 @@ export interface RequestHead {
   readonly method: string;
   readonly url: string;
   readonly headers: HeaderCopy;
+  /** Present if the request has arrived at the entrypoint `Api`. */
+  readonly binding?: Binding | undefined;
 }
 
 export function headOf({ method, url, headers }: Request): RequestHead {

@@ -209,6 +209,7 @@ export async function handOn(
     client,
     address,
     until,
+    binding: c.env.binding,
   });
 }
 

@@ -3,6 +3,7 @@
 import type { CheckEnv } from "../../durable-objects/checks/index.ts";
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import type { DnsAccess } from "../../durable-objects/dns/index.ts";
+import type { Binding } from "../../hub-core/base/caller.ts";
 import type { Refusal } from "../../hub-core/base/problem.ts";
 import type { DurationMs, GroupId, HubId } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
@@ -20,6 +21,8 @@ export interface HubAccess {
   readonly deployment: Deployment;
   /** Anonymous until the route's middleware has verified a token. */
   caller: Caller;
+  /** Replaces the token of a caller of the entrypoint `Api`, also in its sessions, its tickets and other regions. */
+  binding?: Binding | undefined;
   /** The client's position according to IP geolocation. */
   readonly network: Position;
   /** Identifies the client for traffic splits. Null if its address is unknown. */

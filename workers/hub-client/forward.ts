@@ -5,6 +5,7 @@ import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../hub-core/base/types.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
+import { TOKEN_HEADER } from "../../lib/http/bearer-token.ts";
 import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
 import { handTraceOn, type Telemetry } from "../base/telemetry/index.ts";
 import type { Handover, Handovers } from "./handover.ts";
@@ -55,6 +56,13 @@ export async function forward(
   if (from.caller.trace !== null) handTraceOn(headers, from.caller.trace);
   await from.handovers.write(headers, to.hub, { ...said, passed: [...passed, from.edge] });
   const { pathname, search } = new URL(request.url);
+  if (!pathname.startsWith("/proxy/")) {
+    // An older edge reads only `authorization`, which may hold a visitor's credentials for a service.
+    const credential = headers.get(TOKEN_HEADER);
+    headers.delete(TOKEN_HEADER);
+    if (said.binding) headers.delete("authorization");
+    else if (credential !== null) headers.set("authorization", credential);
+  }
   const url = `${to.url}/hubs/${encodeURIComponent(to.hub)}${pathname}${search}`;
   try {
     const { method, body } = request;

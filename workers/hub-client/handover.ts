@@ -4,6 +4,7 @@
  */
 import { errors, type JWTPayload, SignJWT } from "jose";
 import { FederationKeys } from "../../durable-objects/links/index.ts";
+import type { Binding } from "../../hub-core/base/caller.ts";
 import type { Coordinates, HubId, Millis } from "../../hub-core/base/types.ts";
 
 export const HANDOVER_HEADER = "x-mpreg-handover";
@@ -25,6 +26,8 @@ export interface Handover {
   readonly address?: string | null;
   /** When the first edge stops waiting for a redirected request. Older edges omit it. */
   readonly until?: Millis | undefined;
+  /** The caller, if it has reached the first edge through the entrypoint `Api`. */
+  readonly binding?: Binding | undefined;
 }
 
 /** The value for a request that was not forwarded. */
@@ -43,7 +46,7 @@ export class Handovers {
   async write(
     headers: Headers,
     to: HubId,
-    { passed, redirects, client, address, until }: Handover,
+    { passed, redirects, client, address, until, binding }: Handover,
     now = Date.now(),
   ): Promise<void> {
     headers.delete(HANDOVER_HEADER);
@@ -51,7 +54,7 @@ export class Handovers {
     const issuedAt = Math.floor(now / 1_000);
     const at = client && { latitude: client.latitude, longitude: client.longitude };
     const token = await this.#keys.sign(
-      new SignJWT({ passed, redirects, client: at, address, until })
+      new SignJWT({ passed, redirects, client: at, address, until, binding })
         .setProtectedHeader({ alg: "HS256", typ: TYPE })
         .setIssuer(this.#federation)
         .setAudience(to)
@@ -86,12 +89,13 @@ export class Handovers {
   }
 }
 
-function handoverOf({ passed, redirects, client, address, until }: JWTPayload): Handover {
+function handoverOf({ passed, redirects, client, address, until, binding }: JWTPayload): Handover {
   return {
     passed: Array.isArray(passed) ? passed.map(String) : [],
     redirects: typeof redirects === "number" ? redirects : 0,
     client: (client as Coordinates | null | undefined) ?? null,
     ...(typeof address === "string" && { address }),
     ...(typeof until === "number" && { until }),
+    ...(binding !== undefined && { binding: binding as Binding }),
   };
 }
