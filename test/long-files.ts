@@ -3,6 +3,7 @@
 /** These start the runtime again and again, or wait for its timers. */
 export const LONG_HUB_FILES = [
   "agent",
+  "binding",
   "checks",
   "doubts",
   "drain",

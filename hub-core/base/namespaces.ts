@@ -1,4 +1,5 @@
 import { type Refusal, refused } from "./problem.ts";
+import { DEFAULT_NAMESPACE } from "./types.ts";
 
 /** The namespaces that a caller may access. A trailing `*` matches any suffix, and null means unrestricted. */
 export type Namespaces = readonly string[] | null;
@@ -6,6 +7,11 @@ export type Namespaces = readonly string[] | null;
 export function covers(limit: Namespaces, namespace: string): boolean {
   if (limit === null) return true;
   return limit.some((name) => (name.endsWith("*") ? namespace.startsWith(name.slice(0, -1)) : namespace === name));
+}
+
+/** The namespace that a caller means without naming one, if `limit` excludes the default namespace. */
+export function impliedNamespace(limit: Namespaces = null): string | undefined {
+  return covers(limit, DEFAULT_NAMESPACE) ? undefined : limit?.find((name) => !name.endsWith("*"));
 }
 
 /** True if `limit` allows the key's namespace, which is the part before its first slash. */

@@ -1,4 +1,5 @@
 /** The conventions that all endpoints of Consul's HTTP API share. */
+import { TOKEN_HEADER } from "../http/bearer-token.ts";
 
 export interface ConsulRequest {
   readonly method: string;
@@ -77,7 +78,7 @@ export function consulRequest(method: string, url: URL, body: Uint8Array): Consu
 /** The Authorization header that means the same as the token of a Consul client. Some send an empty token for none. */
 export function authorizationOf(headers: Pick<Headers, "get">, query: URLSearchParams | null): string | null {
   const token = query?.get("token")?.trim() || headers.get("x-consul-token");
-  return token ? `Bearer ${encodeURI(token)}` : headers.get("authorization");
+  return headers.get(TOKEN_HEADER) ?? (token ? `Bearer ${encodeURI(token)}` : headers.get("authorization"));
 }
 
 /** Keys have the form `GET kv/*`. The star stands for the rest of the path, which may contain slashes. */

@@ -1,6 +1,7 @@
 /** Reads a call of `/proxy`. Its `x-mpreg-*` routing headers mirror the parameters of `GET /api/route`. */
 import type { z } from "@hono/zod-openapi";
 import type { Problem } from "../../hub-core/base/problem.ts";
+import type { Coordinates } from "../../hub-core/base/types.ts";
 import { invalid } from "../http/problem.ts";
 import type { HeaderReader } from "../http/request-head.ts";
 import { routeQuerySchema } from "../http/route-query.ts";
@@ -24,6 +25,11 @@ export const CONSTRAINT_HEADERS = Object.fromEntries(
 ) as Readonly<Record<(typeof NAMES)[number], string>>;
 const CONSTRAINTS = NAMES.map((name) => ({ name, header: CONSTRAINT_HEADERS[name] }));
 
+export const POSITION_HEADER = "x-mpreg-position";
+const INVALID_POSITION = invalid([
+  { path: `header.${POSITION_HEADER}`, message: "expected a latitude and a longitude in degrees, such as 1.35,103.82" },
+]);
+
 type Query = z.output<typeof routeQuerySchema>;
 type Judged = z.ZodSafeParseResult<Query>;
 
@@ -35,7 +41,7 @@ export function readCall(
   url: URL,
   service: string,
   headers: HeaderReader,
-): Problem | { readonly path: RequestedPath; readonly query: Query } {
+): Problem | { readonly path: RequestedPath; readonly query: Query; readonly position: Coordinates | null } {
   const path = requestedPath(url, service);
   if (!path) {
     const detail = `The path escapes the service ${service}. Resolve .. segments before you send the request.`;
@@ -43,9 +49,20 @@ export function readCall(
   }
   const said = constraintsOf(service, headers);
   if (!said.success) return invalid(faultsOf(said.error.issues));
-  if (passesOf(headers) < MAX_PASSES) return { path, query: said.data };
+  const stated = headers.get(POSITION_HEADER);
+  const position = stated === null ? null : positionOf(stated);
+  if (stated !== null && !position) return INVALID_POSITION;
+  if (passesOf(headers) < MAX_PASSES) return { path, query: said.data, position };
   const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
   return { status: 508, code: "proxy_loop", detail };
+}
+
+function positionOf(text: string): Coordinates | null {
+  const degrees = text.split(",").map((part) => (part.trim() === "" ? Number.NaN : Number(part)));
+  const [latitude = Number.NaN, longitude = Number.NaN] = degrees;
+  return degrees.length === 2 && Math.abs(latitude) <= 90 && Math.abs(longitude) <= 180
+    ? { latitude, longitude }
+    : null;
 }
 
 /** Whether the caller influences which cluster it gets. With `sticky`, it can try keys until one leads to a version. */

@@ -27,6 +27,8 @@ interface Streamed {
   readonly kind: "stream";
   /** The `body` of the upload, or one of the same type. It is locked once reading has begun. */
   readonly stream: { readonly locked: boolean };
+  /** Replaces `stream` by one that starts again, unless more than `MOST_KEPT_BYTES` have been read. */
+  readonly rewind?: () => void;
   /** Aborts with a `BodyFault` if the client leaves or exceeds the limit. Null if the runtime enforces Content-Length. */
   readonly broken: AbortSignal | null;
   /** gRPC streams even the smallest request. */
@@ -48,6 +50,8 @@ export interface GrpcCall {
 
 export const NO_BODY: Payload = { kind: "none" };
 export const MOST_KEPT_BYTES = 64 * 1_024;
+/** Even a chunk of one byte can hold on to a whole buffer of the runtime. */
+const MOST_KEPT_READS = 256;
 /** Minimum upload rate. Slower uploads time out. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
@@ -57,7 +61,7 @@ export async function payloadOf(request: Upload, maxBytes: number, now = Date.no
   if (["GET", "HEAD"].includes(request.method)) return emptiness(request.body);
   const said = request.headers.get("content-length");
   const length = said === null || request.headers.get("transfer-encoding") !== null ? null : Number(said);
-  if (length === null) return counted(request.body.getReader(), maxBytes, now);
+  if (length === null) return counted(request.body.getReader(), maxBytes, now, true);
   if (length > maxBytes) return "too-large";
   if (length > MOST_KEPT_BYTES) return { kind: "stream", stream: request.body, broken: null, length, movedAt: () => 0 };
   try {
@@ -97,22 +101,56 @@ export function counted(
   reader: Pick<ReadableStreamDefaultReader<Uint8Array>, "read" | "cancel">,
   maxBytes: number,
   now: () => Millis,
+  mayRewind = false,
 ): Streamed {
   const broken = new AbortController();
   let left = maxBytes;
   let movedAt = now();
-  const stream = new ReadableStream<Uint8Array>({
-    async pull(controller) {
-      const part = await reader.read().catch(() => null);
-      movedAt = now();
-      left -= part?.value?.byteLength ?? 0;
-      if (part && left >= 0) return part.done ? controller.close() : controller.enqueue(part.value);
-      broken.abort((part ? "too-large" : "incomplete") satisfies BodyFault);
-      await new Promise<never>(() => undefined);
+  /** All reads so far, including one that still waits for the client. Null once they are too large to keep. */
+  let kept: Promise<Uint8Array | null>[] | null = mayRewind ? [] : null;
+  const read = async (): Promise<Uint8Array | null> => {
+    const part = await reader.read().catch(() => null);
+    movedAt = now();
+    left -= part?.value?.byteLength ?? 0;
+    if (maxBytes - left > MOST_KEPT_BYTES || (kept?.length ?? 0) > MOST_KEPT_READS) kept = null;
+    if (part && left >= 0) return part.done ? null : part.value;
+    broken.abort((part ? "too-large" : "incomplete") satisfies BodyFault);
+    return stall();
+  };
+  let opened = 0;
+  const open = (again: Promise<Uint8Array | null>[]): ReadableStream<Uint8Array> => {
+    const turn = ++opened;
+    return new ReadableStream({
+      async pull(controller) {
+        if (turn !== opened) return stall();
+        let next = again.shift();
+        if (!next) {
+          next = read();
+          kept?.push(next);
+        }
+        const bytes = await next;
+        if (turn !== opened) return stall();
+        // The runtime may detach the buffer of a chunk that it sends.
+        return bytes ? controller.enqueue(kept ? new Uint8Array(bytes) : bytes) : controller.close();
+      },
+      cancel: (reason) => (kept || turn !== opened ? undefined : reader.cancel(reason)),
+    });
+  };
+  const payload = {
+    kind: "stream" as const,
+    stream: open([]),
+    rewind(): void {
+      if (kept) payload.stream = open([...kept]);
     },
-    cancel: (reason) => reader.cancel(reason),
-  });
-  return { kind: "stream", stream, broken: broken.signal, length: null, movedAt: () => movedAt };
+    broken: broken.signal,
+    length: null,
+    movedAt: () => movedAt,
+  };
+  return payload;
+}
+
+function stall(): Promise<never> {
+  return new Promise(() => undefined);
 }
 
 /** Whether a delay or a broken connection may be the fault of the client's upload. */

@@ -17,8 +17,11 @@ const OF_THE_ORIGIN = [
   "strict-transport-security",
 ];
 
+/** A caller may repeat a request whose error lacks this header, because no cluster has got it. */
+export const ATTEMPTS_HEADER = "x-mpreg-attempts";
+
 export function provenanceOf({ target, attempts }: Outcome, decision: string): Record<string, string> {
-  return { "x-mpreg-cluster": target.cluster_id, "x-mpreg-attempts": String(attempts), "x-mpreg-decision": decision };
+  return { "x-mpreg-cluster": target.cluster_id, [ATTEMPTS_HEADER]: String(attempts), "x-mpreg-decision": decision };
 }
 
 export interface Mapping {
@@ -33,6 +36,8 @@ export interface Mapping {
   readonly location: string | null;
   /** Gives pages an opaque origin, so that they cannot read the console's token or call other services with cookies. */
   readonly isSandboxed: boolean;
+  /** Set if the service has this origin to itself. It then needs no prefix and no isolation. */
+  readonly ownOrigin?: URL | undefined;
 }
 
 const SANDBOX = "sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads";
@@ -46,13 +51,18 @@ export function rewriteAnswer(
 ): void {
   const given = new HeaderCopy(headers);
   const hopByHop = hopByHopOf(given);
-  for (const name of given.names) if (hopByHop.includes(name) || OF_THE_ORIGIN.includes(name)) headers.delete(name);
-  if (mapping.isSandboxed) headers.append("content-security-policy", SANDBOX);
-  const cookies = given.has("set-cookie") ? cookiesUnder(headers.getSetCookie(), mapping) : null;
+  const { ownOrigin, location, endpoint } = mapping;
+  // `alt-svc` names ports of the cluster, which no other origin has.
+  const removed = ownOrigin ? ["alt-svc"] : OF_THE_ORIGIN;
+  for (const name of given.names) if (hopByHop.includes(name) || removed.includes(name)) headers.delete(name);
+  if (mapping.isSandboxed && !ownOrigin) headers.append("content-security-policy", SANDBOX);
+  const cookies = given.has("set-cookie")
+    ? (ownOrigin ? cookiesAtRoot : cookiesUnder)(headers.getSetCookie(), mapping)
+    : null;
   if (cookies) headers.delete("set-cookie");
   for (const cookie of cookies ?? []) headers.append("set-cookie", cookie);
-  const { location } = mapping;
-  const moved = location === null ? null : relocated(location, asked, mapping);
+  const moved =
+    location && (ownOrigin ? relocatedToRoot(location, endpoint, ownOrigin) : relocated(location, asked, mapping));
   if (moved !== null && moved !== location) headers.set("location", moved);
   for (const name in provenance) headers.set(name, provenance[name] as string);
 }
@@ -91,6 +101,39 @@ export function relocated(location: string, asked: string, place: Place): string
   return origin === null || within === null
     ? location
     : `${origin}${place.under}${within}${target.search}${target.hash}`;
+}
+
+/** Removes the endpoint's own path and host from cookies. Returns null if none has them, which keeps every byte. */
+function cookiesAtRoot(cookies: readonly string[], { endpoint }: Place): string[] | null {
+  const { hostname } = new URL(endpoint);
+  const moved = (attribute: string, at: number): string | [] => {
+    if (at === 0) return attribute;
+    const value = attribute.slice(attribute.indexOf("=") + 1).trim();
+    if (named("domain")(attribute)) return value.replace(/^\./, "").toLowerCase() === hostname ? [] : attribute;
+    const path = named("path")(attribute) ? atRoot(value, endpoint) : value;
+    return path === value ? attribute : ` Path=${path}`;
+  };
+  const changed = cookies.map((cookie) => cookie.split(";").flatMap(moved).join(";"));
+  return changed.some((cookie, at) => cookie !== cookies[at]) ? changed : null;
+}
+
+/** Removes the endpoint's own address and path from a redirect. A browser resolves all others correctly. */
+function relocatedToRoot(location: string, endpoint: string, origin: URL): string {
+  if (!/^(https?:|\/)/i.test(location) || !URL.canParse(location, origin.href)) return location;
+  const target = new URL(location, origin);
+  const isPublic = target.host === origin.host;
+  const isCluster =
+    target.host === new URL(endpoint).host ||
+    originFor(target, { endpoint, under: "", publicHost: origin.host }) === "";
+  const path = atRoot(target.pathname, endpoint);
+  if (isPublic ? path === target.pathname : !isCluster) return location;
+  // Without an origin, a path that begins with two slashes would name another host.
+  return `${(isPublic ? target : origin).origin}${path}${target.search}${target.hash}`;
+}
+
+function atRoot(path: string, endpoint: string): string {
+  const base = new URL(endpoint).pathname.replace(/\/+$/, "");
+  return base !== "" && `${path}/`.startsWith(`${base}/`) ? path.slice(base.length) || "/" : path;
 }
 
 /** The origin of the rewritten redirect, which is empty for a relative one. Null if the target is not the cluster. */

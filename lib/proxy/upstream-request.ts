@@ -2,7 +2,7 @@
 import { decodeJwt } from "jose";
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import { isForFederation, isIssuer, type OidcConfig } from "../../hub-core/base/network/oidc.ts";
-import { bearerToken } from "../http/bearer-token.ts";
+import { bearerToken, TOKEN_HEADER } from "../http/bearer-token.ts";
 import { HeaderCopy, type HeaderEditor, type HeaderReader, type NamedHeaders } from "../http/request-head.ts";
 import { REQUEST_ID_HEADER } from "../http/request-id.ts";
 import { endpointOf } from "./endpoint.ts";
@@ -39,6 +39,16 @@ export function upstreamUrl(address: string, { rest, search }: Pick<RequestedPat
 
 type Received = Pick<Request, "headers" | "cf">;
 
+export const ORIGIN_HEADER = "x-mpreg-origin";
+export const ADDRESS_HEADER = "x-mpreg-client-address";
+
+/** The client of a caller that passes the response on. */
+export interface Visitor {
+  /** The visitor sees the service at the root of this origin. */
+  readonly origin: URL;
+  readonly address: string | null;
+}
+
 export interface Passing {
   /** The request id, which the client also receives. */
   readonly requestId: string;
@@ -46,8 +56,9 @@ export interface Passing {
   readonly tokens: Pick<Federation["settings"]["security"], "issuer" | "audience"> & {
     readonly oidc?: OidcConfig | null;
   };
-  /** True if the request's token is already known to be one of them. */
+  /** True if `authorization` is already known to hold one of them. */
   readonly isVerified?: boolean;
+  readonly visitor?: Visitor | null;
 }
 
 /** `given` is a copy of the request's headers, if the caller already has one. */
@@ -69,17 +80,20 @@ export function rewriteRequest(
   given: NamedHeaders,
   peer: string | null,
   url: URL,
-  { requestId, tokens, isVerified }: Passing,
+  { requestId, tokens, isVerified, visitor }: Passing,
 ): void {
   // Trust `cf-connecting-ip` only on Cloudflare. Elsewhere any client can set it.
-  const known = peer === null ? given.get("cf-connecting-ip") : null;
+  const known = visitor ? visitor.address : peer === null ? given.get("cf-connecting-ip") : null;
+  const isFirstProxy = Boolean(visitor) || known !== null;
   const hopByHop = hopByHopOf(given);
   for (const name of given.names) {
     // Services build links from these headers. On Cloudflare no trusted proxy is in front, so drop the client's values.
-    const isSpoofed = known !== null && OTHER_FORWARDED.test(name);
+    const isSpoofed = isFirstProxy && OTHER_FORWARDED.test(name);
     if (name === "host" || isSpoofed || hopByHop.includes(name) || OWN.test(name)) headers.delete(name);
   }
-  if (isVerified || isOurs(bearerToken(given.get("authorization")), tokens)) headers.delete("authorization");
+  const authorization = given.get("authorization");
+  const isRepeated = authorization !== null && authorization === given.get(TOKEN_HEADER);
+  if (isVerified || isRepeated || isOurs(bearerToken(authorization), tokens)) headers.delete("authorization");
   const kept = (name: string): string | null => (hopByHop.includes(name) ? null : given.get(name));
   const client = known ?? peer;
   const passed = kept("x-forwarded-for");
@@ -88,11 +102,13 @@ export function rewriteRequest(
     headers.set("x-forwarded-for", passed === null ? client : `${passed}, ${client}`);
   }
   // Cloudflare appends to `x-forwarded-for` on the way to a proxied host, so no position in that list is reliable.
-  if (client !== null) headers.set("x-mpreg-client-address", client);
-  const isSaid = (name: string): boolean => known === null && kept(name) !== null;
+  if (client !== null) headers.set(ADDRESS_HEADER, client);
+  else if (visitor) headers.delete("x-forwarded-for");
+  const isSaid = (name: string): boolean => !isFirstProxy && kept(name) !== null;
   headers.set(REQUEST_ID_HEADER, requestId);
-  if (!isSaid("x-forwarded-host")) headers.set("x-forwarded-host", given.get("host") ?? url.host);
-  if (!isSaid("x-forwarded-proto")) headers.set("x-forwarded-proto", url.protocol.slice(0, -1));
+  if (!isSaid("x-forwarded-host"))
+    headers.set("x-forwarded-host", visitor?.origin.host ?? given.get("host") ?? url.host);
+  if (!isSaid("x-forwarded-proto")) headers.set("x-forwarded-proto", (visitor?.origin ?? url).protocol.slice(0, -1));
   headers.append("via", PSEUDONYM);
 }
 

@@ -248,6 +248,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "security.authorization.rbac_enabled": "If false, every valid token has the role `admin`.",
   "security.authorization.require_agent_tokens":
     "If true, an operator's token cannot add a cluster or a tunnel that would receive a service's [`request_headers`](../operation/SECURITY.md#secrets-of-sites).",
+  "security.authorization.highest_binding_role":
+    "The highest role that a [service binding](../operation/SECURITY.md#service-bindings) may have. Without this key, the entrypoint `Api` refuses every call.",
   "security.authorization.admin_roles": "Role names that count as `admin`.",
   "security.authorization.operator_roles": "Role names that count as `operator`.",
   "security.authorization.roles_claim":

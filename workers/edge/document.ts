@@ -1,21 +1,23 @@
 /** The OpenAPI document, and the page that shows it. */
 import type { OpenAPIHono } from "@hono/zod-openapi";
-import { Hono } from "hono";
+import { type Context, Hono } from "hono";
 import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
 import { withExamples } from "../api/reference/examples.ts";
 import { DOCS_STYLE, renderDocs } from "../api/reference/page.ts";
-import { opens, withPermissions } from "../pipeline/auth/index.ts";
+import { type Access, opens, withPermissions } from "../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
 import { allowStyle, registerSecurity } from "../pipeline/http/index.ts";
 import { proxyRoutes } from "../proxy/routes.ts";
 import { group, loadRoutes, type RouteGroup } from "./route-group.ts";
 
 export function documentRoutes(groups: readonly RouteGroup[]): Hono<EdgeEnv> {
+  const documentFor = async ({ env }: Context<EdgeEnv>): Promise<ReturnType<typeof documentOf>> =>
+    documentOf(await describe(groups), env.deployment.federation.settings.security);
   return new Hono<EdgeEnv>()
-    .get("/openapi.json", opens("/openapi.json"), async (c) => c.json(documentOf(await describe(groups))))
+    .get("/openapi.json", opens("/openapi.json"), async (c) => c.json(await documentFor(c)))
     .get("/docs", opens("/openapi.json"), async (c) => {
       await allowStyle(c, DOCS_STYLE);
-      return c.html(renderDocs(documentOf(await describe(groups))));
+      return c.html(renderDocs(await documentFor(c)));
     });
 }
 
@@ -26,7 +28,7 @@ export async function describe(groups: readonly RouteGroup[]): Promise<OpenAPIHo
   return routes;
 }
 
-export function documentOf(described: OpenAPIHono<EdgeEnv>) {
+export function documentOf(described: OpenAPIHono<EdgeEnv>, access: Access) {
   const document = described.getOpenAPI31Document({
     openapi: "3.1.0",
     info: {
@@ -48,5 +50,5 @@ export function documentOf(described: OpenAPIHono<EdgeEnv>) {
   // OpenAPI has no catch-all path parameters, so `:key{pattern}` becomes `{key}`.
   const paths = Object.entries(document.paths ?? {});
   const named = Object.fromEntries(paths.map(([path, item]) => [path.replace(/:(\w+)\{.*\}/, "{$1}"), item]));
-  return { ...document, paths: withExamples(withPermissions(named, described.routes)) };
+  return { ...document, paths: withExamples(withPermissions(named, described.routes, access)) };
 }

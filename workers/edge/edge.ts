@@ -13,7 +13,7 @@ import { type Awaitable, andThen } from "../base/awaitable.ts";
 import { shed } from "../base/shed.ts";
 import { continued, telemetryOf } from "../base/telemetry/index.ts";
 import { addressOf, askedOf, FROM_CLIENT, type Handover } from "../hub-client/index.ts";
-import { anyone } from "../pipeline/auth/index.ts";
+import { anyone, readBinding } from "../pipeline/auth/index.ts";
 import { bindingsOf, networkOf } from "../pipeline/bindings.ts";
 import type { EdgeBindings } from "../pipeline/edge-env.ts";
 import {
@@ -30,6 +30,7 @@ import { isolateOf } from "../pipeline/isolate.ts";
 import { HttpScope } from "../pipeline/request-scope.ts";
 import { count, identifyResponse } from "../pipeline/respond.ts";
 import { hasTicket, redeem, ticketOf } from "../pipeline/tickets/redeem.ts";
+import { isGateway } from "../proxy/visitor.ts";
 import { gateReport, tooManyRequests } from "./admission.ts";
 import { Apps } from "./apps.ts";
 import { directKey } from "./direct/key.ts";
@@ -38,10 +39,15 @@ import { directRoute } from "./direct/route.ts";
 import type { EdgeFeature } from "./feature.ts";
 import { forwardTo } from "./forward.ts";
 
+export interface Bound {
+  readonly props: unknown;
+}
+
 export interface Edge {
   readonly feature: EdgeFeature | null;
   readonly apps: Apps;
-  handle(request: Request, env: Env, ctx: ExecutionContext): Awaitable<Response>;
+  /** Only the entrypoint `Api` passes `bound`. */
+  handle(request: Request, env: Env, ctx: ExecutionContext, bound?: Bound): Awaitable<Response>;
   sessionApi(host: SessionHost): SessionApi;
 }
 
@@ -50,7 +56,7 @@ export function edgeWith(feature: EdgeFeature | null): Edge {
   const edge: Edge = {
     feature,
     apps: new Apps(feature),
-    handle: (request, env, ctx) => receive(edge, request, env, ctx),
+    handle: (request, env, ctx, bound) => receive(edge, request, env, ctx, bound),
     sessionApi: (host) => sessionApi(host, feature?.stateOf),
   };
   return edge;
@@ -68,10 +74,10 @@ type Address = ReturnType<typeof addressOf>;
 type Outcome = Awaitable<Response | Problem>;
 
 /** Phase 1, receive: gives the request its id and its trace. Every outcome returns through here. */
-function receive(edge: Edge, request: Request, env: Env, ctx: ExecutionContext): Awaitable<Response> {
+function receive(edge: Edge, request: Request, env: Env, ctx: ExecutionContext, bound?: Bound): Awaitable<Response> {
   const head = headOf(request);
   const caller = anyone(requestIdOf(head.headers), continued(head.headers));
-  const incoming = { edge, request, head, target: askedOf(head.url) };
+  let incoming: Incoming = { edge, request, head, target: askedOf(head.url) };
   let scope: HttpScope | undefined;
   const send = (outcome: Response | Problem): Response => {
     const response = outcome instanceof Response ? outcome : earlyResponse(caller, outcome);
@@ -81,6 +87,11 @@ function receive(edge: Edge, request: Request, env: Env, ctx: ExecutionContext):
   const fail = (error: unknown): Response => send(failure(error, incoming, env, caller));
   try {
     scope = new HttpScope(env, isolateOf(env, edge.feature?.stateOf), ctx, caller, request);
+    if (bound) {
+      const binding = readBinding(bound.props, scope.isolate.deployment.federation.settings.security);
+      if (!binding.ok) return send(counted(binding.problem, incoming, scope));
+      incoming = { ...incoming, head: { ...head, binding: binding.value } };
+    }
     const outcome = select(incoming, scope);
     return outcome instanceof Promise ? outcome.then(send, fail) : send(outcome);
   } catch (error) {
@@ -95,6 +106,8 @@ function receive(edge: Edge, request: Request, env: Env, ctx: ExecutionContext):
 function select(incoming: Incoming, scope: HttpScope): Outcome {
   if (!hasValidHost(incoming.head.url)) return counted(INVALID_HOST, incoming, scope);
   const { edge, request, head } = incoming;
+  // A Worker may pass on its visitor's headers, which must not select a site or count as those of another edge.
+  if (head.binding) return admit(incoming, addressOf(incoming.target.pathname), FROM_CLIENT, scope);
   const report = incoming.target.pathname === GATE_REPORT_PATH ? gateReport(request) : null;
   if (report) return report;
   const selected = edge.feature?.select(request, head, scope);
@@ -126,11 +139,14 @@ function dispatch(incoming: Incoming, { hub, path }: Address, handover: Handover
   const { apps } = incoming.edge;
   const { isolate, ctx } = scope;
   const network = (): Position => networkOf(request, isolate, handover.client);
+  const binding = head.binding ?? handover.binding;
   const address = (): string | null =>
-    handover.address ?? clientAddressOf(head.headers, request.cf, scope.env.MPREG_TRUSTED_PROXIES);
-  const bindings = bindingsOf(scope, { addressed: hub, handover, network, address }, target.search);
+    handover.address ??
+    clientAddressOf(head.headers, head.binding ? undefined : request.cf, scope.env.MPREG_TRUSTED_PROXIES);
+  const bindings = bindingsOf(scope, { addressed: hub, binding, handover, network, address }, target.search);
   const addressed = hub === null ? request : new Request(withPath(head.url, path), request);
-  if (hasTicket(target.search)) return dispatchTicket(apps, addressed, bindings, scope);
+  if (hasTicket(target.search) && !isGateway(head.headers, bindings))
+    return dispatchTicket(apps, addressed, bindings, scope);
   if (hub === null)
     return (
       directRoute(head, target, bindings) ??
@@ -154,7 +170,9 @@ async function dispatchTicket(
   const { hub } = ticket.value;
   if (!bindings.deployment.hosted.includes(hub)) return forwardTo(hub, request, bindings, scope);
   const authorized = await redeem(request, ticket.value, scope);
-  return authorized.ok ? apps.fetch(authorized.value, bindings, scope.ctx) : authorized.problem;
+  if (!authorized.ok) return authorized.problem;
+  bindings.binding = ticket.value.binding;
+  return apps.fetch(authorized.value, bindings, scope.ctx);
 }
 
 /**

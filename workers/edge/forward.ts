@@ -1,10 +1,15 @@
 import type { Problem } from "../../hub-core/base/problem.ts";
 import type { HubId } from "../../hub-core/base/types.ts";
+import { endingOf } from "../../lib/proxy/ending.ts";
+import { ATTEMPTS_HEADER } from "../../lib/proxy/upstream-answer.ts";
+import { ADDRESS_HEADER } from "../../lib/proxy/upstream-request.ts";
 import { edgeName, forward, forwardedWithin, Hubs, locateHub, namespaceStubs } from "../hub-client/index.ts";
 import { refuseRemoteWhenAuthIsOff } from "../pipeline/auth/index.ts";
 import type { EdgeBindings } from "../pipeline/edge-env.ts";
+import type { HttpProblem } from "../pipeline/http/index.ts";
 import type { RequestScope } from "../pipeline/request-scope.ts";
 import { count } from "../pipeline/respond.ts";
+import { isGateway, visitorAddress } from "../proxy/visitor.ts";
 
 /** Forwards a request to the edge that hosts `hub`. The request lists the edges it has passed, which prevents loops. */
 export async function forwardTo(
@@ -15,7 +20,7 @@ export async function forwardTo(
 ): Promise<Response | Problem> {
   const startedAt = Date.now();
   const { method, url, headers } = request;
-  const { deployment, handovers, telemetry, caller } = bindings;
+  const { deployment, handovers, telemetry, caller, binding } = bindings;
   const { federation, region, hosted } = deployment;
   const isWrite = !["GET", "HEAD"].includes(method);
   const stranger = refuseRemoteWhenAuthIsOff(bindings, url, headers.get("origin") ?? undefined, isWrite);
@@ -29,10 +34,35 @@ export async function forwardTo(
     return { status: 404, code: "hub_unknown", detail };
   }
   const edge = edgeName(region.id, hosted);
-  const withinMs = forwardedWithin(new URL(url).pathname, federation.settings, bindings.feature?.rules?.timeoutMs);
-  const handover = { ...bindings.handover, client: bindings.network, address: bindings.clientAddress };
-  const answer = await forward(request, to, { edge, handovers, withinMs, telemetry, caller }, handover);
+  const { pathname } = new URL(url);
+  const withinMs = forwardedWithin(pathname, federation.settings, bindings.feature?.rules?.timeoutMs);
+  const handover = { ...bindings.handover, client: bindings.network, address: bindings.clientAddress, binding };
+  const isProxied = pathname.startsWith("/proxy/");
+  const sent = isProxied && isGateway(headers, bindings) ? withVisitor(request, bindings) : request;
+  const answer = await forward(sent, to, { edge, handovers, withinMs, telemetry, caller }, handover);
   const outcome = answer instanceof Response ? answer : answer.problem;
   count(bindings, { method, route: "forwarded", status: outcome.status, startedAt });
-  return outcome;
+  return isProxied ? withAttempts(outcome) : outcome;
+}
+
+function withVisitor(request: Request, bindings: EdgeBindings): Request {
+  const address = visitorAddress(request.headers, bindings);
+  const sent = new Request(request);
+  if (address === null) sent.headers.delete(ADDRESS_HEADER);
+  else sent.headers.set(ADDRESS_HEADER, address);
+  return sent;
+}
+
+/** If the other edge's response is lost, a cluster may have got the request. */
+function withAttempts(outcome: Response | Problem): Response | HttpProblem {
+  if (!(outcome instanceof Response)) {
+    const isLost = outcome.code === "region_unreachable" && outcome.extra?.reached !== false;
+    return isLost ? { ...outcome, headers: { [ATTEMPTS_HEADER]: "1" } } : outcome;
+  }
+  const isOfEdge =
+    outcome.headers.has(ATTEMPTS_HEADER) || outcome.headers.get("content-type")?.includes("problem+json");
+  if (outcome.status < 500 || isOfEdge || endingOf(outcome) === "unsent") return outcome;
+  const marked = new Response(outcome.body, outcome);
+  marked.headers.set(ATTEMPTS_HEADER, "1");
+  return marked;
 }

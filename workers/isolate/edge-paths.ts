@@ -26,14 +26,16 @@ export class EdgePaths {
   constructor(region: Deployment["region"], isOnCloudflare: boolean) {
     this.meter = new PathMeter({ now: () => Date.now(), sleep, isOnCloudflare });
     this.voter = `edge ${isOnCloudflare ? randomUuid() : region.id}`;
-    this.#at = this.#home = region.coordinates;
+    this.#home = region.coordinates;
+    // On Cloudflare, a region's script runs wherever it is called.
+    this.#at = isOnCloudflare ? null : this.#home;
   }
 
-  /** Returns the edge's position, or null if it is unknown. `colo` is an airport code. */
+  /** Returns the edge's position, or null if it is unknown. `colo` is an airport code, which a call through a binding lacks. */
   locate(colo: unknown): Coordinates | null {
-    if (colo === this.#colo) return this.#at;
+    if (typeof colo !== "string" || colo === this.#colo) return this.#at;
     this.#colo = colo;
-    this.#at = typeof colo === "string" ? (findAirport(colo)?.coordinates ?? null) : this.#home;
+    this.#at = findAirport(colo)?.coordinates ?? null;
     return this.#at;
   }
 

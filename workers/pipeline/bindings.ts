@@ -14,7 +14,7 @@ import type { EdgeBindings, Reporter } from "./edge-env.ts";
 import type { Isolate } from "./isolate.ts";
 import type { RequestScope } from "./request-scope.ts";
 
-interface Arrival extends Pick<EdgeBindings, "addressed" | "handover" | "session"> {
+interface Arrival extends Pick<EdgeBindings, "addressed" | "binding" | "handover" | "session"> {
   /** The client's position, or a function that determines it on first use. */
   readonly network: Position | (() => Position);
   readonly address: () => string | null;
@@ -39,6 +39,7 @@ export function bindingsOf(scope: RequestScope, arrival: Arrival, search: string
  */
 class Bindings implements EdgeBindings {
   caller: Caller;
+  binding: EdgeBindings["binding"];
   decisionId: string | null = null;
   readonly deployment: EdgeBindings["deployment"];
   readonly telemetry: EdgeBindings["telemetry"];
@@ -67,7 +68,11 @@ class Bindings implements EdgeBindings {
   #network: Arrival["network"];
   #hubs: Hubs | null = null;
 
-  constructor(scope: RequestScope, { addressed, handover, network, address, session }: Arrival, search: string) {
+  constructor(
+    scope: RequestScope,
+    { addressed, binding, handover, network, address, session }: Arrival,
+    search: string,
+  ) {
     const { env, isolate, caller, telemetry } = scope;
     this.#scope = scope;
     this.#search = search;
@@ -75,6 +80,7 @@ class Bindings implements EdgeBindings {
     this.#network = network;
     this.#address = address;
     this.caller = caller;
+    this.binding = binding;
     this.telemetry = telemetry;
     this.addressed = addressed;
     this.handover = handover;

@@ -10,7 +10,7 @@ import type { Json } from "../../hub-core/base/types.ts";
 import { TextStream } from "../../lib/http/text-stream.ts";
 import type { Awaitable } from "../base/awaitable.ts";
 import type { ApiRequest } from "../hub-client/index.ts";
-import { permissionOf } from "./auth/index.ts";
+import { type Declared, permissionOf } from "./auth/index.ts";
 import type { Call, EdgeEnv } from "./edge-env.ts";
 import { type Check, type HttpProblem, invalidInput, jsonOfRequest, sendProblem } from "./http/index.ts";
 
@@ -133,8 +133,8 @@ export function routesOf<const Operations extends readonly Operation[]>(operatio
     const { middleware: _, hide, ...route } = operation.route;
     if (!hide) routes.openAPIRegistry.registerPath(route);
     const handler = async (c: Context<EdgeEnv>) => responseOf(c, route, await perform(operation, c, c.req.param()));
-    const permission = operation.checks.map(permissionOf).find(Boolean);
-    routes.on(route.method, operation.route.getRoutingPath(), Object.assign(handler, { permission }));
+    const { permission, openPath } = (operation.checks.find(permissionOf) as Declared | undefined) ?? {};
+    routes.on(route.method, operation.route.getRoutingPath(), Object.assign(handler, { permission, openPath }));
   }
   type Entries = { [I in keyof Operations]: { route: Operations[I]["route"]; handler: never } };
   return routes as ReturnType<typeof routes.openapiRoutes<Entries>>;

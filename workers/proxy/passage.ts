@@ -7,6 +7,7 @@ import { noActiveCluster } from "../../hub-core/catalog/routing/index.ts";
 import { clustersServing, isHealthy } from "../../hub-core/catalog/view/service-health.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { isSteered, readCall } from "../../lib/proxy/constraints.ts";
+import { isSafe } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { AttemptEnd } from "../../lib/proxy/failover.ts";
 import { locationOf } from "../../lib/proxy/header-bytes.ts";
@@ -14,14 +15,16 @@ import { forward } from "../../lib/proxy/pipeline.ts";
 import { problemOf } from "../../lib/proxy/problems.ts";
 import { statsOf } from "../../lib/proxy/service-stats.ts";
 import { Trail } from "../../lib/proxy/trail.ts";
-import { provenanceOf, rewriteAnswer } from "../../lib/proxy/upstream-answer.ts";
+import { ATTEMPTS_HEADER, provenanceOf, rewriteAnswer } from "../../lib/proxy/upstream-answer.ts";
 import { hasCredentials, isWebSocket, upstreamHeaders } from "../../lib/proxy/upstream-request.ts";
 import { decisionOf, questionOf } from "../api/routing/route/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
-import { headOf, sendProblem } from "../pipeline/http/index.ts";
+import { networkOf } from "../pipeline/http/client-rate.ts";
+import { defect, headOf, sendProblem } from "../pipeline/http/index.ts";
 import { CANDIDATES, Destinations } from "./destinations.ts";
 import { learnPath } from "./path-learning.ts";
 import { FetchTransport, UNCACHED } from "./transport.ts";
+import { isGateway, visitorOf } from "./visitor.ts";
 
 /** Status for a client disconnect, as in nginx. It appears only in logs and metrics. */
 const CLIENT_GONE = 499;
@@ -37,11 +40,17 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   const url = new URL(address);
   const call = readCall(url, service, given);
   if ("code" in call) return sendProblem(c, call);
-  const { path, query } = call;
-  const { network, caller, clusters, privateNetworks: networks, feature, deployment } = c.env;
+  const visitor = visitorOf(given, c.env);
+  if (visitor && "code" in visitor) return sendProblem(c, visitor);
+  const { path, query, position } = call;
+  const isPassedOn = isGateway(given, c.env);
+  const { binding, caller, clusters, privateNetworks: networks, feature, deployment } = c.env;
   const { proxy, security } = deployment.federation.settings;
   const { log } = c.env.telemetry;
-  const namespace = query.namespace ?? DEFAULT_NAMESPACE;
+  const clientAddress = visitor?.address ? networkOf(visitor.address) : c.env.clientAddress;
+  const from = position ? ({ ...position, source: "request" } as const) : c.env.network;
+  const asked = questionOf({ ...query, limit: CANDIDATES }, from, { clientAddress, binding });
+  const namespace = asked.namespace ?? DEFAULT_NAMESPACE;
   // The first requests of an isolate arrive before the rules of services.
   if (feature?.rules === null) await c.env.mirrored(service);
   const declared = feature?.rules?.proxySettings(namespace, service, proxy);
@@ -49,9 +58,10 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   const added = feature?.rules?.proxyHeaders(namespace, service);
   if (method === "TRACE" && Object.keys(added ?? {}).length > 0) return sendProblem(c, SHOWS_SECRETS);
   const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
-  const direct = c.env.paths.informed(questionOf({ ...query, limit: CANDIDATES }, network, c.env), true);
+  const direct = c.env.paths.informed(asked, true);
   const question = tunnels ? { ...direct, tunnels: true } : direct;
-  const passing = { requestId: caller.requestId, tokens: security, isVerified: caller.expiresAt !== undefined };
+  const isVerified = !isPassedOn && caller.expiresAt !== undefined;
+  const passing = { requestId: caller.requestId, tokens: security, isVerified, visitor };
   const headers = upstreamHeaders(request, url, passing, given);
   // The federation's token is gone by now, and the service's own headers are not the client's.
   const isAnsweredOnce = !declared?.retriesWithCredentials && hasCredentials(headers);
@@ -63,6 +73,11 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
     namespace,
     service,
   );
+  // An error can follow an attempt whose outcome it does not know, for example after a lease has ended.
+  const attempts = (): Record<string, string> =>
+    trail.attempts.length === 0 ? {} : { [ATTEMPTS_HEADER]: String(trail.attempts.length) };
+  // A Worker that is tested on workerd should see writes fail over as they do on Cloudflare.
+  const provesAlways = (binding !== undefined || visitor !== null) && !isSafe(method);
   return forward<Response, Response>({
     trail,
     request,
@@ -73,7 +88,18 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
     isAnsweredOnce,
     gone: request.signal,
     now: Date.now,
-    transport: new FetchTransport({ request, method, path, headers, clusters, tunnels, networks, cf: UNCACHED, log }),
+    transport: new FetchTransport({
+      request,
+      method,
+      path,
+      headers,
+      clusters,
+      tunnels,
+      networks,
+      cf: UNCACHED,
+      log,
+      provesAlways,
+    }),
     async choose(active) {
       if (!active || destinations.named[0]?.cluster_id !== active) {
         const reply = await decisionOf(c, question);
@@ -90,7 +116,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
         named: destinations.withSiblings(named.length > 0 ? named : await destinations.beyondNamed()),
         stats: statsOf(namespace, service),
         others: async (than) => destinations.withSiblings(await destinations.others(than)),
-        judged: (target, end) => learn(c, destinations, target, end),
+        judged: (target, end) => learn(c, destinations, target, end, isPassedOn || position !== null),
       };
     },
     async answer(answer, outcome) {
@@ -102,6 +128,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
         isBelow: url.pathname.length > path.prefix.length,
         location: answer.headers.has("location") ? await locationOf(answer, c.executionCtx) : null,
         isSandboxed: proxy.sandboxPages,
+        ownOrigin: visitor?.origin,
       };
       const ours = new Response(answer.body, answer);
       rewriteAnswer(ours.headers, provenanceOf(outcome, destinations.decision.decision_id), mapping, answer.url);
@@ -109,10 +136,10 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
     },
     refuse(failure, outcome) {
       trail.fault = failure;
-      if (failure === "gone") return new Response(null, { status: CLIENT_GONE });
+      if (failure === "gone") return new Response(null, { status: CLIENT_GONE, headers: attempts() });
       const decision = destinations?.decision;
       const problem = refusal ?? problemOf(failure, outcome, { ...limits, method, decision });
-      return sendProblem(c, problem, outcome ? provenanceOf(outcome, decision.decision_id) : {});
+      return sendProblem(c, problem, outcome ? provenanceOf(outcome, decision.decision_id) : attempts());
     },
     async count(response, tried, tookMs, status = response.status) {
       // The client chooses the service and the namespace, so a request counts only if the catalog has them.
@@ -121,12 +148,20 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
       if (tried.length === 0 && !(status === 503 && (lacksActive || (await isDown(c, namespace, service))))) return;
       trail.status = status;
       const country = request.cf?.country;
-      feature?.proxied({ namespace, service, trail, status, tried, tookMs, isSteered: isSteered(query), country });
+      // A caller can pick a cluster by stating its position.
+      const isPicked = isSteered(query) || (position !== null && !visitor);
+      feature?.proxied({ namespace, service, trail, status, tried, tookMs, isSteered: isPicked, country });
     },
-  });
+  }).catch((error: unknown) => sendProblem(c, defect(c.env.telemetry, url.pathname, error), attempts()));
 }
 
-function learn(c: Context<EdgeEnv>, destinations: Destinations, target: Target, end: AttemptEnd): void {
+function learn(
+  c: Context<EdgeEnv>,
+  destinations: Destinations,
+  target: Target,
+  end: AttemptEnd,
+  isPassedOn: boolean,
+): void {
   const { telemetry } = c.env;
   telemetry.metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
   if (end.isEjected) telemetry.metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
@@ -134,7 +169,8 @@ function learn(c: Context<EdgeEnv>, destinations: Destinations, target: Target, 
   const { decision } = destinations;
   if (end.ending !== "answered" || !end.answer || decision.active) return;
   const response = { clusterId: target.cluster_id, tookMs: end.tookMs, headers: end.answer.headers };
-  learnPath(c.env, { colo: c.req.raw.cf?.colo, destinations, ...response });
+  // A Worker can pass on the `cf` of a request that has entered Cloudflare in another data centre.
+  learnPath(c.env, { colo: isPassedOn ? undefined : c.req.raw.cf?.colo, destinations, ...response });
 }
 
 /** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */

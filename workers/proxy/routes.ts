@@ -1,12 +1,15 @@
 /** The `/proxy` routes. They forward a request to the best healthy cluster and fail over to the next. */
 import { OpenAPIHono, z } from "@hono/zod-openapi";
-import { CONSTRAINT_HEADERS } from "../../lib/proxy/constraints.ts";
+import { TOKEN_HEADER } from "../../lib/http/bearer-token.ts";
+import { CONSTRAINT_HEADERS, POSITION_HEADER } from "../../lib/proxy/constraints.ts";
+import { ADDRESS_HEADER, ORIGIN_HEADER } from "../../lib/proxy/upstream-request.ts";
 import { opens } from "../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
 import { idSchema, problems, proxyPreflight } from "../pipeline/http/index.ts";
 import { carry } from "./passage.ts";
 
 const METHODS = ["get", "post", "put", "patch", "delete"] as const;
+const HEADERS = [...Object.values(CONSTRAINT_HEADERS), TOKEN_HEADER, POSITION_HEADER, ORIGIN_HEADER, ADDRESS_HEADER];
 const ANY_CONTENT = {
   "application/json": { schema: z.unknown() },
   "*/*": { schema: z.string().openapi({ format: "binary" }) },
@@ -21,12 +24,9 @@ for (const method of METHODS) {
     path: "/proxy/{service}/{path}",
     tags: ["Routing"],
     summary: "Proxy a request to the best healthy cluster, with failover",
-    security: [],
     request: {
       params: z.object({ service: idSchema, path: z.string() }),
-      headers: z.object(
-        Object.fromEntries(Object.values(CONSTRAINT_HEADERS).map((name) => [name, z.string().optional()])),
-      ),
+      headers: z.object(Object.fromEntries(HEADERS.map((name) => [name, z.string().optional()]))),
       ...(method !== "get" && method !== "delete" && { body: { content: ANY_CONTENT } }),
     },
     responses: {

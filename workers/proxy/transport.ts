@@ -38,6 +38,8 @@ export interface Outgoing {
   readonly cf: RequestInitCfProperties;
   /** Sends a request to an endpoint in another way than through `clusters`. Returns null if it has none. */
   readonly direct?: (address: string, url: string, init: RequestInit) => Promise<Response> | null;
+  /** Asks for a listener even if the cluster has just answered. See `findListener`. */
+  readonly provesAlways?: boolean;
   readonly log: Log;
 }
 
@@ -50,15 +52,31 @@ export class FetchTransport implements Transport<Response> {
     this.#outgoing = outgoing;
   }
 
-  async send(
+  send(target: Target, signal: AbortSignal, sending: Sending): Promise<Response> {
+    const { payload } = sending;
+    const sent = this.#send(target, signal, sending);
+    if (payload.kind !== "stream" || !payload.rewind) return sent;
+    return sent.then(
+      (answer) => {
+        if (endingOf(answer) === "unsent") payload.rewind?.();
+        return answer;
+      },
+      (error: unknown) => {
+        if (error instanceof Unsent) payload.rewind?.();
+        throw error;
+      },
+    );
+  }
+
+  async #send(
     target: Target,
     signal: AbortSignal,
     { payload, fence, needsProof, isFollowed, hasNext }: Sending,
   ): Promise<Response> {
-    const { method, path, headers, clusters, tunnels, networks } = this.#outgoing;
+    const { method, path, headers, clusters, tunnels, networks, provesAlways = false } = this.#outgoing;
     const { url: address } = target;
     const network = networks.of(address);
-    const mustProve = clusters !== null && (needsProof || this.#hasBroken);
+    const mustProve = clusters !== null && (needsProof || provesAlways || this.#hasBroken);
     if (mustProve && !isTunnel(address)) await findListener(network ?? clusters, address, signal).catch(rethrow);
     // The site Worker of a local planet rehearses Cloudflare.
     const getsStatuses = (clusters === null || this.#outgoing.direct) && !network && !isTunnel(address);
@@ -93,7 +111,7 @@ export class FetchTransport implements Transport<Response> {
     throw new Unsent();
   }
 
-  /** Cloudflare reports a failed connection only after `fetch` has taken the body, which no other cluster can then get. */
+  /** Cloudflare reports a failed connection only after `fetch` has taken the body, and a large one cannot be rewound. */
   async #probe(address: string, signal: AbortSignal): Promise<void> {
     const withinMs = this.#outgoing.clusters ? PATIENCE_MS : CONNECTS_WITHIN_MS;
     const init = { method: "HEAD", headers: { "user-agent": USER_AGENT }, redirect: "manual" } as const;

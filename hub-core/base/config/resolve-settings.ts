@@ -173,6 +173,7 @@ function resolveSecurity(written: Sections["security"] = {}): SecurityConfig {
     operatorRoles: authorization.operator_roles ?? ["federation_operator"],
     rolesClaim: authorization.roles_claim ?? "roles",
     roleMapping: { admin, operator, viewer },
+    highestBindingRole: authorization.highest_binding_role ?? null,
     requiresAgentTokens: authorization.require_agent_tokens ?? false,
     open: authorization.open ?? OPEN_PATHS,
     cors: written.cors

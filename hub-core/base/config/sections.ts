@@ -265,6 +265,7 @@ const securitySection = z.strictObject({
     .strictObject({
       rbac_enabled: z.boolean().optional(),
       require_agent_tokens: z.boolean().optional(),
+      highest_binding_role: z.enum(["viewer", "operator", "admin"]).optional(),
       admin_roles: z.array(role).min(1).max(32).optional(),
       operator_roles: z.array(role).min(1).max(32).optional(),
       roles_claim: z.string().min(1).max(255).optional(),

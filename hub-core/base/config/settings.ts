@@ -75,6 +75,8 @@ export interface SecurityConfig {
   /** For each role, the values of that claim that grant it. */
   readonly roleMapping: Readonly<Record<"admin" | "operator" | "viewer", readonly string[]>>;
   readonly requiresAgentTokens: boolean;
+  /** Null turns the entrypoint `Api` off. */
+  readonly highestBindingRole: "viewer" | "operator" | "admin" | null;
   readonly open: readonly OpenPath[];
   /** Null disables cross-origin access. */
   readonly cors: CorsConfig | null;

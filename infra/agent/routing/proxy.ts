@@ -56,8 +56,9 @@ export class LocalProxy {
     const { method, headers: given } = incoming;
     const call = readCall(url, service, given);
     if ("code" in call) throw errorOf(call);
-    const { path } = call;
-    const query = this.#withDefaults(queryOf(service, given));
+    const { path, position } = call;
+    const located = position && { lat: String(position.latitude), lon: String(position.longitude) };
+    const query = this.#withDefaults({ ...queryOf(service, given), ...located });
     const { namespace = DEFAULT_NAMESPACE } = query;
     const settings = await this.#router.proxyFor(namespace, service);
     if (!settings) throw noCatalog(this.#router.failure);
@@ -95,7 +96,8 @@ export class LocalProxy {
           stats: statsOf(namespace, service),
           others,
           judged: ({ cluster_id: clusterId }, { ending, answer, tookMs }) => {
-            if (ending === "answered" && answer)
+            // The learner would attribute the time to the stated position, and not to this machine.
+            if (ending === "answered" && answer && !position)
               this.#learner.answered(query, decision, { clusterId, tookMs, headers: answer.headers });
           },
         };

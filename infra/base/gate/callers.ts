@@ -1,5 +1,6 @@
 /** Finds the flow of a request, without keys and without reading its body. */
 import type { FlowPath } from "../../../hub-core/base/load/fair-queue.ts";
+import { TOKEN_HEADER } from "../../../lib/http/bearer-token.ts";
 import type { Head } from "../http/message-reader.ts";
 
 /** Each of a region's 2,000 clusters may have its own token. */
@@ -32,7 +33,7 @@ export class Callers {
 export const callers = new Callers();
 
 export function tokenOf({ headers }: Head): string {
-  return headers.get("authorization") ?? headers.get("x-consul-token") ?? "";
+  return headers.get(TOKEN_HEADER) ?? headers.get("authorization") ?? headers.get("x-consul-token") ?? "";
 }
 
 function namespacesOf(token: string): string {

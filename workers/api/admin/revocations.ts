@@ -1,5 +1,6 @@
 /** Routes that revoke tokens before they expire. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { BINDING_SUBJECT } from "../../../hub-core/base/caller.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Json } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
@@ -36,7 +37,8 @@ export const revokeSchema = z
       .openapi({ description: "Revoke all tokens with this `sub` claim that were issued until `issued_before_at`" }),
     issued_before_at: time.optional().openapi({ description: "Only with `subject`. Default: now" }),
     expires_at: time.optional().openapi({
-      description: "When the last affected token expires. Default: now plus the maximum token lifetime",
+      description:
+        "When the last affected token expires. Default: now plus the maximum token lifetime, or the year 9999 for the subject of a binding",
     }),
     reason: z.string().max(256).optional(),
   })
@@ -169,9 +171,11 @@ function write(c: HubContext, asked: Write): Promise<Reply> {
 function revocationOf(asked: z.output<typeof revokeSchema>, longestMs: number): Revocation {
   const now = Date.now();
   const iso = (time: string | number): string => new Date(time).toISOString();
+  // A binding never expires, so it would work again at the end of its revocation.
+  const end = asked.subject?.startsWith(BINDING_SUBJECT) ? "9999-01-01T00:00:00Z" : now + longestMs;
   return {
     revoked_at: iso(now),
-    expires_at: iso(asked.expires_at ?? now + longestMs),
+    expires_at: iso(asked.expires_at ?? end),
     ...(asked.subject !== undefined && { issued_before_at: iso(asked.issued_before_at ?? now) }),
     ...(asked.reason !== undefined && { reason: asked.reason }),
   };

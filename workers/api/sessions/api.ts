@@ -2,6 +2,7 @@
 import { getPath, tryDecodeURIComponent } from "hono/utils/url";
 import type { Handshake, Served, SessionApi, SessionHost } from "../../../durable-objects/sessions/index.ts";
 import type { Problem, Reply } from "../../../hub-core/base/problem.ts";
+import { TOKEN_HEADER } from "../../../lib/http/bearer-token.ts";
 import { randomUuid } from "../../../lib/http/random-ids.ts";
 import { TextStream } from "../../../lib/http/text-stream.ts";
 import {
@@ -113,7 +114,7 @@ interface Received {
 /** Describes the request as the HTTP request that means the same. */
 function receive(
   hub: SessionHub,
-  { origin, addressed, network, address: known, headers: ofHandshake }: Handshake,
+  { origin, addressed, network, address: known, headers: ofHandshake, binding }: Handshake,
   request: SessionRequest,
   retryKey: string | null,
   client: SessionClient,
@@ -121,11 +122,15 @@ function receive(
   const { headers, problem } = headersOf(request, ofHandshake, retryKey);
   const given = origin + request.path;
   const url = NORMAL_TARGET.test(request.path) ? given : new URL(given).href.replace(/#.*/s, "");
-  const head = { method: request.method, url, headers };
+  const head = { method: request.method, url, headers, binding };
   const { pathname, search } = askedOf(url);
   const scope = new SessionScope(hub, anyone(requestIdOf(headers), continued(headers)), client);
   const address = (): string | null => known ?? clientOf(headers);
-  const env = bindingsOf(scope, { addressed, network, address, handover: FROM_CLIENT, session: scope }, search);
+  const env = bindingsOf(
+    scope,
+    { addressed, network, address, binding, handover: FROM_CLIENT, session: scope },
+    search,
+  );
   const c = new PlainCall(env, head, pathname.includes("%") ? getPath({ url } as Request) : pathname, request.body);
   return { c, scope, head, unfit: problem ?? (SESSION_ROUTES.test(pathname) ? null : OTHER_ROUTE) };
 }
@@ -147,8 +152,10 @@ function headersOf(
   if (retryKey !== null) headers.set("idempotency-key", retryKey);
   for (const [spelling, value] of Object.entries(own)) {
     const name = spelling.toLowerCase();
-    if (!REQUEST_HEADERS.has(name) || !HEADER_VALUE.test(value)) {
-      const message = REQUEST_HEADERS.has(name)
+    // Clients also read that list, and must not send an older hub a header that it refuses.
+    const isAllowed = REQUEST_HEADERS.has(name) || name === TOKEN_HEADER;
+    if (!isAllowed || !HEADER_VALUE.test(value)) {
+      const message = isAllowed
         ? "expected at most 8,200 printable ASCII characters"
         : `a request in a session may only have ${[...REQUEST_HEADERS].join(", ")}`;
       return { headers: new HeaderCopy(headers), problem: invalid([{ path: `header.${name}`, message }]) };

@@ -1,14 +1,15 @@
 /** Advertises client sessions, and passes their WebSockets to a hub. */
 import type { Context, MiddlewareHandler } from "hono";
 import { type Handshake, sessionRequest } from "../../../durable-objects/sessions/index.ts";
+import { credentialOf } from "../../../lib/http/bearer-token.ts";
 import { SESSION_HEADER, SESSION_ROUTES, SESSION_VERSION, USE_HTTP } from "../../../lib/session-protocol.ts";
 import { broadestFirst, FROM_CLIENT, HUB_HEADER } from "../../hub-client/index.ts";
 import { refuseRemoteWhenAuthIsOff } from "../../pipeline/auth/index.ts";
 import type { Call, EdgeEnv } from "../../pipeline/edge-env.ts";
 import { REQUEST_ID_HEADER, sendProblem } from "../../pipeline/http/index.ts";
 
-/** Handshake headers that the session keeps, because authorization and the rate limit need them for each request. */
-const KEPT_HEADERS = ["authorization", "cf-connecting-ip", "cf-worker"];
+/** Handshake headers that the session keeps, because the rate limit needs them for each request. */
+const KEPT_HEADERS = ["cf-connecting-ip", "cf-worker"];
 /**
  * Declines compression, for which Node would pass every frame to another thread and back. workerd then omits the header,
  * whereas it ignores an empty value. Cloudflare does not document this, so sessions there stay compressed.
@@ -49,7 +50,17 @@ export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   return sendProblem(c, problem, { "retry-after": "5" });
 };
 
-function handshakeOf({ req, env: { network, clientAddress, addressed } }: Context<EdgeEnv>): Handshake {
+function handshakeOf({ req, env: { network, clientAddress, addressed, binding } }: Context<EdgeEnv>): Handshake {
   const headers = Object.fromEntries(Object.entries(req.header()).filter(([name]) => KEPT_HEADERS.includes(name)));
-  return { origin: new URL(req.url).origin, headers, network, address: clientAddress, addressed, openedAt: Date.now() };
+  const credential = credentialOf(req);
+  if (!binding && credential !== undefined) headers.authorization = credential;
+  return {
+    origin: new URL(req.url).origin,
+    headers,
+    network,
+    address: clientAddress,
+    addressed,
+    binding,
+    openedAt: Date.now(),
+  };
 }

@@ -1,7 +1,7 @@
 /** One request to Consul's API, with the node, datacenter and namespace that it refers to. */
 import { idSchema } from "../../../hub-core/base/input/schemas.ts";
 import type { HubView } from "../../../hub-core/base/machine/catalog-view.ts";
-import { covers } from "../../../hub-core/base/namespaces.ts";
+import { impliedNamespace } from "../../../hub-core/base/namespaces.ts";
 import { greatCircleKm } from "../../../hub-core/base/network/great-circle.ts";
 import { type Coordinates, DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import {
@@ -108,7 +108,7 @@ async function regionNamed(c: ApiCall, api: NativeApi, name: string): Promise<st
 /** A token that may not use the default namespace works in its first one, so that clients need no setting for it. */
 function namespaceOf(c: ApiCall, query: URLSearchParams): string {
   const { namespaces = null } = c.env.caller;
-  const implied = covers(namespaces, DEFAULT_NAMESPACE) ? undefined : namespaces?.find((name) => !name.endsWith("*"));
+  const implied = impliedNamespace(namespaces);
   const namespace = query.get("ns") || c.req.header(NAMESPACE_HEADER) || implied || DEFAULT_NAMESPACE;
   if (namespace === DEFAULT_NAMESPACE) return namespace;
   const issue = idSchema.safeParse(namespace).error?.issues[0];

@@ -2,6 +2,7 @@
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { decodeBase64Url } from "hono/utils/encode";
+import { impliedNamespace } from "../../../hub-core/base/namespaces.ts";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import {
   type DnsEndpoint,
@@ -88,7 +89,8 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
   if (!mirrored.ok) return mirrored;
   const routing = mirrored.value;
   if (routing === null) return refused(503, "hub_unreachable", "this edge has not received the catalog from a hub yet");
-  const client = { position: found.position, address: c.env.clientAddress, namespace: query.namespace ?? null };
+  const namespace = query.namespace ?? impliedNamespace(c.env.binding?.namespaces) ?? null;
+  const client = { position: found.position, address: c.env.clientAddress, namespace };
   const question = questionFor(name, client, routing.mirror);
   const outside = outsideNamespaces(
     question ?? { namespace: name.namespace ?? client.namespace },

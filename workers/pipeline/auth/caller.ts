@@ -9,6 +9,15 @@ export function anyone(requestId: string, trace: string): Caller {
 /** `role` is the one that the token has after its limits. */
 export function identified({ requestId, trace }: Caller, user: User, role: User["role"]): Caller {
   const { subject, tokenId, issuedAt, expiresAt, namespaces, clusters, services } = user;
-  const caller = { subject, role, tokenId, issuedAt, requestId, trace, expiresAt, namespaces };
+  const caller = {
+    subject,
+    role,
+    tokenId,
+    issuedAt,
+    requestId,
+    trace,
+    namespaces,
+    ...(expiresAt !== undefined && { expiresAt }),
+  };
   return clusters ? { ...caller, clusters, ...(services && { services }) } : caller;
 }

@@ -1,17 +1,18 @@
-/** Adds each route's declared permission to the OpenAPI document. */
+/** Adds to the OpenAPI document the permission that each route demands in this federation. */
 import type { Hono } from "hono";
 import type { EdgeEnv } from "../edge-env.ts";
-import { type Permission, permissionOf } from "./permissions.ts";
+import { type Access, type Permission, permissionUnder } from "./permissions.ts";
 
 /** OpenAPI 3.1 allows role names in a security requirement. */
-export function withPermissions<P extends object>(paths: P, routes: Hono<EdgeEnv>["routes"]): P {
+export function withPermissions<P extends object>(paths: P, routes: Hono<EdgeEnv>["routes"], access: Access): P {
   const permissions = new Map<string, Permission>();
   for (const { method, path, handler } of routes) {
-    const permission = permissionOf(handler);
+    const permission = permissionUnder(handler, access);
     if (permission) permissions.set(`${method} ${path.replace(/:(\w+)(\{.*\})?/g, "{$1}")}`, permission);
   }
   const secured = (path: string, method: string, operation: unknown) => {
-    const permission = permissions.get(`${method.toUpperCase()} ${path}`);
+    const permission =
+      permissions.get(`${method.toUpperCase()} ${path}`) ?? permissions.get(`ALL ${path.replace(/\{path\}$/, "*")}`);
     return permission === undefined ? operation : { ...(operation as object), security: securityOf(permission) };
   };
   return Object.fromEntries(

@@ -1,9 +1,10 @@
 export { authorize } from "./authorize.ts";
+export { readBinding } from "./binding.ts";
 export { anyone } from "./caller.ts";
 export { withPermissions } from "./described.ts";
 export { hiddenKeysOutside, keysOutside, prefixOutside } from "./keys-within.ts";
 export { refuseRemoteWhenAuthIsOff, warnWhenAuthIsOff } from "./off.ts";
-export { forEveryone, forPeers, opens, permissionOf, requires } from "./permissions.ts";
+export { type Access, type Declared, forEveryone, forPeers, opens, permissionOf, requires } from "./permissions.ts";
 export type { ProviderMetadata } from "./provider.ts";
 export { IssuerUnreachable } from "./published-keys.ts";
 export { mirrorUnlessRevoked, refusalOfRevoked } from "./revocation-check.ts";

@@ -18,7 +18,7 @@ export function warnWhenAuthIsOff({ deployment, telemetry }: HubAccess, headers:
  * DNS rebinding, and the origin check stops cross-site writes. Returns null if the request may proceed.
  */
 export function refuseRemoteWhenAuthIsOff(
-  { deployment, handover }: HubAccess,
+  { deployment, handover, binding }: HubAccess,
   url: string,
   origin: string | undefined,
   isWrite: boolean,
@@ -26,6 +26,8 @@ export function refuseRemoteWhenAuthIsOff(
   const { method, cors } = deployment.federation.settings.security;
   // Only the first edge can check, because the next one sees a loopback request.
   if (method !== "none" || handover.passed.length > 0) return null;
+  // A binding has its own role, and no web page can call it.
+  if (binding) return null;
   const { hostname, origin: own } = new URL(url);
   if (!isLoopback(hostname)) {
     const detail = `Authentication is off (security.authentication.method none), so the host must be 127.0.0.1 or localhost, not ${hostname}.`;

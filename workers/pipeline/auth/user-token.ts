@@ -27,8 +27,8 @@ export interface User {
   readonly services?: readonly string[];
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
-  /** Earlier than the claim `exp` if the configuration allows no such lifetime. */
-  readonly expiresAt: Millis;
+  /** Earlier than the claim `exp` if the configuration allows no such lifetime. A binding has none. */
+  readonly expiresAt?: Millis;
 }
 
 export type Identified =

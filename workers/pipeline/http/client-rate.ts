@@ -15,7 +15,7 @@ import { type Awaitable, andThen } from "../../base/awaitable.ts";
 /** Cloudflare's rate limit binding supports only periods of 10 and 60 seconds. */
 export const PERIOD_MS: DurationMs = 10_000;
 
-/** Cloudflare sets this header, and clients cannot forge it. Requests without it are not limited. */
+/** Cloudflare sets this header, and clients cannot forge it. HTTP requests without it are not limited. */
 const CLIENT_HEADER = "cf-connecting-ip";
 
 type Limits = Pick<LimitsConfig, "maxRequestsPerClient">;
@@ -33,7 +33,8 @@ export function clientRefusal(
   counter: RateLimit | undefined,
   now: Millis = Date.now(),
 ): Awaitable<Problem | null> {
-  const client = clientOf(head.headers);
+  // A request that a Worker passes on counts for its visitor. The Worker's own calls have no address.
+  const client = clientOf(head.headers) ?? head.binding?.subject ?? null;
   if (client === null) return null;
   const take = (key: string): Awaitable<Millis | null> =>
     counter ? ofLocation(counter, key, now) : bucketsOf(limits).take(key, now);

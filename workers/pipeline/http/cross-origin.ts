@@ -2,6 +2,7 @@
 import type { MiddlewareHandler } from "hono";
 import { cors } from "hono/cors";
 import type { CorsConfig } from "../../../hub-core/base/config/index.ts";
+import { TOKEN_HEADER } from "../../../lib/http/bearer-token.ts";
 import { REQUEST_ID_HEADER } from "../../../lib/http/request-id.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 
@@ -51,6 +52,8 @@ export const crossOrigin: MiddlewareHandler<EdgeEnv> = (c, next) => {
  */
 export const proxyPreflight: MiddlewareHandler<EdgeEnv> = (c, next) => {
   if (c.req.method !== "OPTIONS" || c.req.header("access-control-request-method") === undefined) return next();
+  // A Worker that passes on its visitor's preflight has added its own identity.
+  if (c.env.binding || c.req.header(TOKEN_HEADER) !== undefined) return next();
   const { method, open, cors: config } = c.env.deployment.federation.settings.security;
   const isListed = config?.allowedOrigins.some((origin) => origin === "*" || origin === c.req.header("origin"));
   return isListed && method === "jwt" && !open.includes("/proxy") ? crossOrigin(c, next) : next();

@@ -25,7 +25,7 @@ export function registerSecurity({ openAPIRegistry: registry }: Pick<OpenAPIHono
   const jwt = { type: "http", scheme: "bearer", bearerFormat: "JWT" } as const;
   registry.registerComponent("securitySchemes", BEARER, {
     ...jwt,
-    description: "A user token with at least the listed role",
+    description: "A user token with at least the listed role. It may be sent in x-mpreg-authorization instead",
   });
   registry.registerComponent("securitySchemes", "peer", {
     ...jwt,

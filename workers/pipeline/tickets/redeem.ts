@@ -2,6 +2,7 @@
 import { hubObject } from "../../../durable-objects/deployment/index.ts";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { HubId } from "../../../hub-core/base/types.ts";
+import { ORIGIN_HEADER } from "../../../lib/proxy/upstream-request.ts";
 import type { RequestScope } from "../request-scope.ts";
 import { openTicket, TICKET_PARAMETER, type Ticket } from "./ticket.ts";
 
@@ -66,6 +67,8 @@ function withToken(request: Request, { token }: Ticket): Request {
     .filter((pair) => !hasTicket(pair))
     .join("&");
   const authorized = new Request(url, request);
+  // The holder of a binding's ticket is a browser, which must not speak for other visitors.
+  authorized.headers.delete(ORIGIN_HEADER);
   if (token !== null) authorized.headers.set("authorization", `Bearer ${token}`);
   return authorized;
 }

@@ -1,5 +1,5 @@
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { bearerToken } from "../../../durable-objects/links/index.ts";
+import { bearerToken, credentialOf } from "../../../lib/http/bearer-token.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { body, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
@@ -36,6 +36,7 @@ const postTicket = createRoute({
 export const ticketRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postTicket, async (c) => {
   const {
     hubs,
+    binding,
     peerKeys: [key],
   } = c.env;
   // The answer shows that this hub is running and that the token is not revoked.
@@ -49,8 +50,8 @@ export const ticketRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     });
   const { pathname, search } = new URL(c.req.valid("json").path, c.req.url);
   const expiresAt = Date.now() + TICKET_LIFETIME_MS;
-  const token = bearerToken(c.req.header("authorization"));
-  const ticket = await sealTicket({ id: crypto.randomUUID(), token, path: pathname, hub, expiresAt }, key);
+  const token = binding ? null : bearerToken(credentialOf(c.req));
+  const ticket = await sealTicket({ id: crypto.randomUUID(), token, binding, path: pathname, hub, expiresAt }, key);
   const path = `${pathname}${search === "" ? "?" : `${search}&`}${TICKET_PARAMETER}=${ticket}`;
   if (new URL(path, c.req.url).href.length > MAX_URL_BYTES) {
     const detail = `A ticket contains the token, and this token is too large for a URL of ${MAX_URL_BYTES} bytes. Use a token with fewer groups.`;

@@ -3,6 +3,7 @@
  * `EventSource` or a `WebSocket`. URLs end up in logs, so the token inside is encrypted (JWE, RFC 7516).
  */
 import { EncryptJWT, errors, jwtDecrypt } from "jose";
+import type { Binding } from "../../../hub-core/base/caller.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 
 /** The prefix keeps the parameter apart from those of proxied services. */
@@ -11,8 +12,9 @@ export const TICKET_LIFETIME_MS: DurationMs = 30_000;
 
 export type Ticket = {
   readonly id: string;
-  /** Null if authentication is off. */
+  /** Null if authentication is off, or if a binding has asked for the ticket. */
   readonly token: string | null;
+  readonly binding?: Binding | undefined;
   readonly path: string;
   /** The one hub that records the ticket's use. */
   readonly hub: HubId;

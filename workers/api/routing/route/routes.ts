@@ -1,6 +1,8 @@
 /** HTTP routes for routing decisions, paths, topology and latency reports. */
 
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
+import type { Binding } from "../../../../hub-core/base/caller.ts";
+import { impliedNamespace } from "../../../../hub-core/base/namespaces.ts";
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import { ownPaths } from "../../../../hub-core/catalog/routing/evidence.ts";
 import { type LatencyObservation, partOf, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
@@ -134,14 +136,14 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
 export function questionOf(
   query: z.output<typeof routeQuerySchema>,
   position: RouteQuestion["position"],
-  client: { readonly clientAddress: string | null },
+  client: { readonly clientAddress: string | null; readonly binding?: Binding | undefined },
 ): RouteQuestion {
   return {
     service: query.service,
     position,
     tags: query.tag ? [...(query.tags ?? []), ...query.tag] : (query.tags ?? []),
     version: query.version ?? null,
-    namespace: query.namespace ?? null,
+    namespace: query.namespace ?? impliedNamespace(client.binding?.namespaces) ?? null,
     jurisdiction: query.jurisdiction ?? null,
     exclude: query.exclude ?? [],
     sticky: query.sticky ?? null,
