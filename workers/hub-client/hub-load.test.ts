@@ -58,3 +58,28 @@ test("LOAD-3: no refusal says that nothing was applied after a hub has left the 
   await vi.advanceTimersByTimeAsync(3_000);
   expect(outcomeOf(await asked)).toBe("hub_unreachable");
 });
+
+const failure = (text: string, flags: object) => Promise.reject(Object.assign(new Error(text), flags));
+const QUEUE_IS_FULL = "Durable Object is overloaded. Too much data queued.";
+
+test.each([
+  ["Durable Object's isolate exceeded its memory limit and was reset.", true],
+  ["Worker has exceeded memory limit.", false],
+  [QUEUE_IS_FULL, true],
+])(
+  "LOAD-3: the outcome is unknown after the error %j, with durableObjectReset %s",
+  async (text, durableObjectReset) => {
+    const { asked, hubs } = isolate(() => failure(text, { overloaded: true, durableObjectReset }));
+    expect([outcomeOf(await hubs().askAt("a", WRITE)), asked]).toEqual(["hub_unreachable", ["a"]]);
+  },
+);
+
+test.each([
+  ["the hub", () => overloaded("hub", "write")],
+  ["the platform", () => failure(QUEUE_IS_FULL, { overloaded: true })],
+])("LOAD-3: the outcome is unknown if %s refuses the retry of an interrupted write", async (_, refuse) => {
+  const { hubs } = isolate(vi.fn(refuse).mockImplementationOnce(() => failure("reset", { retryable: true })));
+  const asked = hubs().askAt("a", { kind: "state-delete", group: "global", key: "k", idempotencyKey: "1" });
+  await vi.advanceTimersByTimeAsync(100);
+  expect(outcomeOf(await asked)).toBe("hub_unreachable");
+});

@@ -9,6 +9,7 @@ import { isConsensusRequest, isWrite } from "../../hub-core/protocols/consensus/
 import { sleep, within } from "../../lib/waits.ts";
 import { shed } from "../base/shed.ts";
 import type { Telemetry } from "../base/telemetry/index.ts";
+import { limitIn, wasNotDelivered, wasRestarted } from "./call-errors.ts";
 import type { HubLoad } from "./hub-load.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 import type { Pace } from "./pace.ts";
@@ -48,7 +49,8 @@ export class Hubs {
   readonly #o: HubsOptions;
   /** The hubs that may still be working on a request. */
   readonly #late = new Set<HubId>();
-  #isOverSpendingLimit = false;
+  /** The limit of the platform that made the latest call fail. */
+  #limit: string | null = null;
 
   constructor(options: HubsOptions) {
     this.#o = options;
@@ -97,12 +99,12 @@ export class Hubs {
       if (reply && !hasLeft(reply) && !isIncomplete(reply)) return { hubId, reply };
       if (reply && (fallback === null || hasLeft(fallback.reply))) fallback = { hubId, reply };
     }
-    return fallback ?? { hubId: candidates[0] ?? "", reply: unreachable(candidates, this.#isOverSpendingLimit) };
+    return fallback ?? { hubId: candidates[0] ?? "", reply: unreachable(candidates, this.#limit) };
   }
 
   async askAt<K extends RequestKind>(at: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
     const { hubId, reply } = await this.#ask<K>(at, request, withinMs);
-    return { hubId, reply: reply ?? unreachable([hubId], this.#isOverSpendingLimit) };
+    return { hubId, reply: reply ?? unreachable([hubId], this.#limit) };
   }
 
   /** Asks all candidates in parallel and omits those that do not reply. */
@@ -124,7 +126,7 @@ export class Hubs {
         reply: await this.#attempt(hubId, (stub) => stub.introduce(hubs), true),
       })),
     );
-    return told.map(({ hubId, reply }) => ({ hubId, reply: reply ?? unreachable([hubId], this.#isOverSpendingLimit) }));
+    return told.map(({ hubId, reply }) => ({ hubId, reply: reply ?? unreachable([hubId], this.#limit) }));
   }
 
   get #withinMs(): DurationMs {
@@ -176,9 +178,8 @@ export class Hubs {
         this.#o.load?.heard(hubId);
         return reply;
       };
-      // The platform refuses calls when too many wait for one object, and has not delivered this one.
       const failed = (error: unknown): Reply | Promise<Reply> =>
-        flagsOf(error).overloaded ? shed(REQUESTS.priorityOf(request)) : Promise.reject(error);
+        wasNotDelivered(error) ? shed(REQUESTS.priorityOf(request)) : Promise.reject(error);
       return this.#attempt(hubId, (stub) => stub.ask(request, wait).then(heard, failed), mayRepeat(request), withinMs);
     };
     return this.paced(request, attempt) as Promise<ReplyTo<K> | null>;
@@ -197,14 +198,17 @@ export class Hubs {
       if (!isRepeatable || !wasRestarted(error)) throw error;
       await sleep(AGAIN_AFTER_MS);
       // `ask` creates a new stub, because a stub stays broken after its object restarts.
-      return ask();
+      const reply = await ask();
+      // That refusal says that nothing was applied, but the interrupted call may have been.
+      if (isShed(reply)) throw error;
+      return reply;
     };
     const answer = ask()
       .catch(again)
       .catch((error: unknown) => {
         metrics.count("edge_hubs_unreachable_total", 1, { reason: "failed" });
         log("warn", "hub_unreachable", { hub_id: hubId, error: String(error) });
-        this.#isOverSpendingLimit = String(error).includes(OVER_SPENDING_LIMIT);
+        this.#limit = limitIn(error);
         return false as const;
       });
     const reply = await within(withinMs, answer);
@@ -227,12 +231,9 @@ export function isIncomplete(reply: Reply): boolean {
   return reply.synced === false || (reply.value as { synced?: unknown } | null)?.synced === false;
 }
 
-/** A part of the platform's error (durable-objects/platform/spend-management). */
-const OVER_SPENDING_LIMIT = "spending cap";
-
-function unreachable(hubs: readonly HubId[], isOverSpendingLimit: boolean): Refusal {
+function unreachable(hubs: readonly HubId[], limit: string | null): Refusal {
   const silent = hubs.length > 0 ? hubs.join(", ") : "any hub of this region";
-  const cause = isOverSpendingLimit ? ", because the account has reached its spending limit for Durable Objects" : "";
+  const cause = limit === null ? "" : `, because ${limit}`;
   return refused(503, "hub_unreachable", `no answer from ${silent}${cause}`, { hubs });
 }
 
@@ -243,17 +244,6 @@ function tooSlow(hub: HubId): Refusal {
 
 /** Delay before retrying a call that a restart interrupted. A hub loads in tens of milliseconds. */
 const AGAIN_AFTER_MS = 50;
-
-/** The platform restarts objects on every deployment and at arbitrary times. */
-function wasRestarted(error: unknown): boolean {
-  const { retryable, overloaded } = flagsOf(error);
-  return retryable === true && overloaded !== true;
-}
-
-/** See https://developers.cloudflare.com/durable-objects/best-practices/error-handling for these flags. */
-function flagsOf(error: unknown): { readonly retryable?: boolean; readonly overloaded?: boolean } {
-  return error ?? {};
-}
 
 /** Whether the request is idempotent when it is sent to the same hub again. */
 function mayRepeat(question: HubRequest): boolean {
