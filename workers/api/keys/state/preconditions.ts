@@ -4,15 +4,15 @@ import type { Expectation, Fence } from "../../../../hub-core/protocols/consensu
 import { idempotencyHeader } from "../../../pipeline/http/index.ts";
 import { keySchema } from "./keys.ts";
 
+/**
+ * Unlike RFC 9110 §13.1.1, this accepts a weak tag. Cloudflare and other proxies weaken the ETag of a response that they
+ * compress, and the tag still names exactly one version.
+ */
 const ifMatch = z
   .string()
-  .refine(
-    (tag) => !tag.startsWith("W/"),
-    "a weak tag never matches a write (RFC 9110 §13.1.1): send the ETag unchanged",
-  )
   .refine((tag) => tag !== "*", '* is not supported: read the key and send its version, as in "3"')
   .refine(
-    (tag) => tag.startsWith("W/") || tag === "*" || /^"[1-9]\d{0,14}"$/.test(tag),
+    (tag) => tag === "*" || /^(?:W\/)?"[1-9]\d{0,14}"$/.test(tag),
     'expected one version in quotes, as in the key\'s ETag: "3"',
   )
   .optional()
@@ -39,7 +39,7 @@ export type ConditionalHeaders = z.output<typeof writeHeadersSchema>;
 /** Returns undefined for an unconditional write. */
 export function expectationOf(headers: ConditionalHeaders): Expectation | undefined {
   const version = headers["if-match"];
-  if (version !== undefined) return { version: Number(version.slice(1, -1)) };
+  if (version !== undefined) return { version: Number(version.split('"')[1]) };
   return headers["if-none-match"] === undefined ? undefined : { version: 0 };
 }
 

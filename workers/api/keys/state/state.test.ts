@@ -105,6 +105,12 @@ test("the members of a value stay in the order that they came in, whatever they 
   );
 });
 
+test.each(["PUT", "DELETE"])("%s accepts an ETag that a proxy has made weak", async (method) => {
+  world.says = () => stored;
+  await world.send("/api/state/k", { method, headers: { "if-match": 'W/"3"' }, ...(method === "PUT" && { json: 1 }) });
+  expect(question()).toMatchObject({ expect: { version: 3 } });
+});
+
 test("If-None-Match: * is for an absent key; DELETE takes a version too", async () => {
   world.says = () => stored;
   await put("/api/state/k", { headers: { "if-none-match": "*" } });
@@ -116,7 +122,7 @@ test("If-None-Match: * is for an absent key; DELETE takes a version too", async 
 });
 
 test.each([
-  ["PUT", { "if-match": 'W/"3"' }, "header.if-match", /weak/],
+  ["PUT", { "if-match": "W/3" }, "header.if-match", /quotes/],
   ["PUT", { "if-match": "3" }, "header.if-match", /quotes/],
   ["PUT", { "if-match": '"3", "4"' }, "header.if-match", /one version/],
   ["PUT", { "if-match": '"0"' }, "header.if-match", /one version/],
