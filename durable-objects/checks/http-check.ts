@@ -86,20 +86,32 @@ async function send(
   }
   if (env.ORIGINS && protocol === "https:" && (visitor?.servername || visitor?.ca))
     return fromRelay(await relayed(env.ORIGINS, url, { ...visitor, origin, host }, init));
-  if (host === own) return decoded(await fetch(url, init));
+  const byFetch = async (): Promise<CheckResponse | null> => {
+    const response = await fetch(url, init);
+    if (!isAddressRefused(url, response, env)) return decoded(response);
+    response.body?.cancel().catch(() => undefined);
+    return null;
+  };
+  const bySocket = (): Promise<CheckResponse | null> => requestOverSocket(url, request, connect, signal);
+  if (host === own) return (await byFetch()) ?? (await bySocket()) ?? "address_closed";
   if (!env.CLUSTERS && visitor?.servername && endpointOf(url).isPublic) {
     const answer = await callInZone(relayHostOf(visitor.site), { url, ...request }, peerKeysOf(env), signal);
     const result = answer && fromRelay(answer);
     // No Worker needs to reach this server, so a socket will do. With TLS, it could not name the site.
     if (visitor.direct && protocol === "http:" && (result === null || result === "unrecorded"))
-      return (await requestOverSocket(url, request, connect, signal)) ?? "not_listening";
+      return (await bySocket()) ?? "not_listening";
     if (result) return result;
     // Until `deploy` has attached the site as a route, visitors reach no bare address, and a name gets itself as `Host`.
     if (endpointOf(url).isBare) return "unrelayed";
     if (!check.options?.host) return decoded(await fetch(url, init));
   }
   // Cloudflare opens no socket to its own addresses. `fetch` reaches them, with the host of the URL.
-  return (await requestOverSocket(url, request, connect, signal)) ?? decoded(await fetch(url, init));
+  return (await bySocket()) ?? (await byFetch()) ?? "address_closed";
+}
+
+/** Cloudflare itself answers a `fetch` to an IP address, with error 1003. Only self-hosted Workers have `CLUSTERS`. */
+function isAddressRefused(url: string, { status, headers }: Response, env: CheckEnv): boolean {
+  return status === 403 && endpointOf(url).isBare && (!env.CLUSTERS || headers.get("server") === "cloudflare");
 }
 
 function fromRelay(response: Response): CheckResponse | CheckFault {

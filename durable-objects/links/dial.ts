@@ -61,10 +61,7 @@ async function connect(options: DialOptions, signal: AbortSignal): Promise<Diall
   const headers = { upgrade: "websocket", authorization: `Bearer ${token}` };
   const response = await through(new Request(url, { headers, signal, redirect: "manual" }));
   const socket = response.webSocket;
-  if (!socket) {
-    await response.body?.cancel();
-    return failedWith(response);
-  }
+  if (!socket) return failedWith(response);
   const verified = await proofIn(response, jti, options);
   socket.accept();
   if (!verified.ok) {
@@ -75,8 +72,12 @@ async function connect(options: DialOptions, signal: AbortSignal): Promise<Diall
   return { kind: "open", socket, proof: verified.claims };
 }
 
-function failedWith(response: Response): Dialled {
-  const refusal = cloudflareRefusal(response);
+/** Cloudflare's own errors are a line of text, so the first chunk of the body is enough to name them. */
+async function failedWith(response: Response): Promise<Dialled> {
+  const reader = response.body?.getReader();
+  const first = await reader?.read().catch(() => undefined);
+  reader?.cancel().catch(() => undefined);
+  const refusal = cloudflareRefusal(response, new TextDecoder().decode(first?.value));
   const detail = `status ${response.status}${refusal ? `, ${refusal}` : ""}`;
   return { kind: "failed", reason: failureOfStatus(response.status), detail };
 }
@@ -90,9 +91,9 @@ async function connectByPosts(options: DialOptions, signal: AbortSignal): Promis
   const response = await through(new Request(url, { method: "POST", headers, signal, redirect: "manual" }));
   const session = response.headers.get(SESSION_HEADER);
   if (!response.ok || session === null) {
+    if (!ONLY_SOCKETS.has(response.status)) return failedWith(response);
     await response.body?.cancel();
-    if (ONLY_SOCKETS.has(response.status)) return null;
-    return failedWith(response);
+    return null;
   }
   const verified = await proofIn(response, jti, options);
   if (!verified.ok) {

@@ -13,6 +13,8 @@ export interface HttpCheck {
 const FAULTS = {
   not_listening: (address: string) => `cannot connect to ${address}: does anything listen there?`,
   not_reachable: (address: string) => `cannot reach ${address}: no such host, or one that hubs may not check`,
+  address_closed: (address: string) =>
+    `cannot connect to ${address}: does anything listen there? An IP address must be public, and https:// needs a certificate for it`,
   failed: (address: string) => `the connection to ${address} failed`,
   host_unknown: (address: string) => `cannot find the host of ${address}`,
   no_answer: (address: string) => `${address} ended the connection without a valid HTTP answer`,

@@ -5,6 +5,7 @@
 import { createLocalJWKSet, createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from "jose";
 import { USER_AGENT } from "../../../durable-objects/version.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { cloudflareRefusal } from "../../../lib/http/cloudflare-refusal.ts";
 import { isolateLog } from "../../base/telemetry/index.ts";
 
 export const FETCH_TIMEOUT_MS: DurationMs = 3_000;
@@ -57,5 +58,7 @@ export async function fetchBounded(url: string, options: RequestInit): Promise<R
   const response = await fetch(url, { ...options, headers });
   const bytes = await response.arrayBuffer();
   if (bytes.byteLength > MAX_BYTES) throw new Error(`the issuer's answer is too large (${bytes.byteLength} bytes)`);
+  const refusal = response.ok ? null : cloudflareRefusal(response, new TextDecoder().decode(bytes));
+  if (refusal) throw new Error(`the request to the issuer got ${refusal}`);
   return new Response(bytes, { status: response.status });
 }
