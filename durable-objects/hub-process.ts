@@ -38,7 +38,7 @@ import { Runner, type World } from "./runner.ts";
 import { sendPost } from "./send-post.ts";
 import { RequestBatcher, type SessionApi, type SessionHost, SessionSockets } from "./sessions/index.ts";
 import { FreeSpace, Store } from "./storage/index.ts";
-import { HubTimers } from "./timers/index.ts";
+import { type After, HubTimers, ownTimer, SharedTimer } from "./timers/index.ts";
 import { UsedTickets, withoutTickets } from "./used-tickets.ts";
 import { SOFTWARE_VERSION } from "./version.ts";
 import { type Arrival, type CallTimes, SenderClocks, timesOf, type Wait } from "./waits.ts";
@@ -73,6 +73,7 @@ export class HubProcess {
   readonly agents: AgentSockets;
   readonly sessions: SessionSockets;
   readonly calls = new CallBudget(() => this.#timers.ringSoon());
+  readonly #after: After;
   readonly #timers: HubTimers;
   readonly #o: HubProcessOptions;
   readonly #store: Store;
@@ -86,7 +87,7 @@ export class HubProcess {
   readonly #pending = new Map<string, (reply: Reply) => void>();
   readonly #queue = new RequestQueue({
     now: () => Date.now(),
-    after: (delayMs, callback) => void setTimeout(callback, delayMs),
+    after: (delayMs, callback) => void this.#after(delayMs, callback),
     answerBytes: (request) => this.#hub.answerBytes(request),
     feed: (event) => this.#runner.feed(event),
     reply: (id, reply) => this.#reply(id, reply),
@@ -102,6 +103,7 @@ export class HubProcess {
     const { ctx, config, log } = options;
     const now = Date.now();
     this.#o = options;
+    this.#after = options.env.MPREG_SELF_HOSTED ? ownTimer : new SharedTimer().after;
     this.#store = new Store(ctx.storage, now);
     const before = takeCrashReport(config.hub.hubId);
     const isLost = options.env.MPREG_LOST_HUBS?.split(",").includes(config.hub.hubId) ?? false;
@@ -260,6 +262,7 @@ export class HubProcess {
     const { metrics } = this.#hub;
     const batcher = new RequestBatcher(
       (questions, waits, replied) => void this.#askEach(questions, { delayMs: 0, waits }, replied),
+      this.#after,
     );
     const ask: SessionHost["ask"] = (hub, question, wait) =>
       hub === hubId ? batcher.ask(question, wait) : this.#askSibling(hub, question, wait);
@@ -337,13 +340,13 @@ export class HubProcess {
         },
         after: (delayMs, callback) => {
           const release = this.#awake.hold();
-          const handle = setTimeout(() => {
+          const cancel = this.#after(delayMs, () => {
             release();
             callback();
-          }, delayMs);
+          });
           return () => {
             release();
-            clearTimeout(handle);
+            cancel();
           };
         },
         isWorking: () => this.#awake.isWorking,

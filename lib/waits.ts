@@ -5,6 +5,21 @@ export function sleep(ms: DurationMs): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
+/**
+ * On Cloudflare the clock never passes the time of the earliest timer, which includes the timer whose callback runs. A
+ * timer of 0 ms that sets the next one therefore stops the clock and all later timers. Reading a body is the cheapest
+ * I/O, and continues in an event of its own, in which the timer no longer counts.
+ */
+export async function leaveTimer(): Promise<void> {
+  await new Response(" ").text();
+}
+
+/** Lets other work run. Unlike `sleep(0)`, it may be called in a loop. */
+export async function nextTurn(): Promise<void> {
+  await sleep(0);
+  await leaveTimer();
+}
+
 /** Sleeps for `ms`. Returns false if the signal aborted the sleep. */
 export async function pause(ms: DurationMs, signal?: AbortSignal): Promise<boolean> {
   await within(ms, new Promise(() => undefined), signal);

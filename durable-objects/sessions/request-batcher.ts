@@ -6,6 +6,7 @@
 import type { Reply } from "../../hub-core/base/problem.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
+import { type After, ownTimer } from "../timers/index.ts";
 import type { Wait } from "../waits.ts";
 
 /** Calls `replied` once for each request, with its index. */
@@ -20,15 +21,17 @@ const GATHER_MS: DurationMs = 10;
 
 export class RequestBatcher {
   readonly #submit: Submit;
+  readonly #after: After;
   #questions: Question[] = [];
   #waits: (Wait | undefined)[] = [];
   #resolvers: ((reply: Reply) => void)[] = [];
   /** Number of requests in progress. It excludes long polls, which do not indicate load. */
   #unanswered = 0;
   #submittedAt: Millis = 0;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #cancelFlush: (() => void) | undefined;
 
-  constructor(submit: Submit) {
+  constructor(submit: Submit, after: After = ownTimer) {
+    this.#after = after;
     this.#submit = submit;
   }
 
@@ -44,8 +47,8 @@ export class RequestBatcher {
   }
 
   #flushIn(delayMs: DurationMs): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#flush(), Math.max(0, Math.min(delayMs, GATHER_MS)));
+    this.#cancelFlush?.();
+    this.#cancelFlush = this.#after(Math.max(0, Math.min(delayMs, GATHER_MS)), () => this.#flush());
   }
 
   #flush(): void {

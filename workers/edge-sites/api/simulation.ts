@@ -20,7 +20,7 @@ import {
   weakSpots,
   whatIf,
 } from "../../../hub-core/sites/what-if/index.ts";
-import { sleep } from "../../../lib/waits.ts";
+import { nextTurn } from "../../../lib/waits.ts";
 import { Turns } from "../../base/turns.ts";
 import { askBroadest, type HubContext } from "../../hub-client/index.ts";
 import { gatherParts } from "../traffic/gather.ts";
@@ -95,7 +95,7 @@ function onCopy<T>(
     invariant(self !== undefined, "a hub is in its own catalog");
     const steps = stepsOf({ catalog, self, policy: policyOf(splits, actives), now: Date.now() }, usages);
     for (;;) {
-      await sleep(0);
+      await nextTurn();
       const step = steps.next();
       if (step.done) return step.value;
     }

@@ -12,7 +12,7 @@ import {
   instancesOf,
   NODE_ALIVE,
 } from "../../../../lib/consul/index.ts";
-import { sleep } from "../../../../lib/waits.ts";
+import { nextTurn } from "../../../../lib/waits.ts";
 import { listClusters } from "../../../api/catalog/clusters/index.ts";
 import { type Call, homeOf } from "../call.ts";
 
@@ -77,7 +77,7 @@ async function* pagesOfMirror(
     page = [];
     await api.reads.expect(scanned * CLUSTER_LENGTH);
     // Let the isolate serve other requests during a long scan.
-    await sleep(0);
+    await nextTurn();
   }
   yield page;
 }
