@@ -42,7 +42,12 @@ export class Task<T> {
 
   /** Any request may wait for the result. It is null if the task's own request has ended. */
   result(): Promise<T | null> {
-    return this.unlessStopped(this.#work);
+    return this.unlessStopped(this.#work).catch((error: unknown) => {
+      if (this.#tickedAt === null) throw error;
+      // The work has not settled, so this error is the runtime's. Its newer versions refuse to wait for an ended request.
+      this.#tickedAt = -Infinity;
+      return null;
+    });
   }
 
   /** Like `result`, for something else that this task must bring about. */

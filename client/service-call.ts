@@ -19,7 +19,7 @@ export interface ServiceFetch {
 const SENDING = { isStream: true, isProxied: true, withinMs: SERVICE_WITHIN_MS };
 /** These describe the visitor's connection, or are this client's to set. */
 const NOT_FORWARDED =
-  /^(?:host|connection|keep-alive|transfer-encoding|expect|x-mpreg-(?:authorization|origin|position))$/;
+  /^(?:host|connection|keep-alive|transfer-encoding|expect|x-mpreg-(?:authorization|origin|position|client-address))$/;
 const REDIRECTS = [301, 302, 303, 307, 308];
 /** As in the Fetch standard. */
 const MAX_REDIRECTS = 20;
@@ -57,6 +57,10 @@ async function forward(
   for (const name of [...headers.keys()]) if (NOT_FORWARDED.test(name)) headers.delete(name);
   const position = positionOf(request);
   if (position) headers.set("x-mpreg-position", `${position.lat},${position.lon}`);
+  // Only in a Worker can a visitor not forge this header. Cloudflare replaces it on the way to an edge's URL.
+  const address = IS_WORKER && headers.get("cf-connecting-ip");
+  if (address) headers.set("x-mpreg-client-address", address);
+  else headers.delete("cf-connecting-ip");
   if (redirect === "manual") headers.set("x-mpreg-origin", new URL(request.url).origin);
   for (const [name, value] of new Headers(added.headers)) headers.set(name, value);
   const { body, again } = await keepBody(request);

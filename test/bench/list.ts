@@ -53,6 +53,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   start: "the CPU time that the scripts need to start, and a region's first answers",
   tunnel: "the rate, latency, download speed and memory of a site through a tunnel, next to the same site without one",
   traffic: "what counting adds to a request to a site",
+  worker: "the time of a flag and of a forwarded request in a user's Worker, and the requests that hubs get",
 };
 
 const SWITCHES = ["--quick", "--json", "--keep", "--list", "--no-instances", "--full"];

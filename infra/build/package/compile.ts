@@ -56,6 +56,13 @@ const FOR_ANY_RUNTIME = {
   mainFields: ["module", "main"],
 } satisfies BuildOptions;
 
+/** Hono's client can send cookies, which no route of the API takes. */
+const withoutCookies: Plugin = {
+  name: "without-cookies",
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /hono.dist.utils.cookie\.js$/ }, () => ({ contents: "export let serialize;" })),
+};
+
 /** It is minified here, because wrangler does not minify by default. wrangler takes over the source map. */
 export const WORKER_CLIENT = {
   ...FOR_ANY_RUNTIME,
@@ -63,6 +70,7 @@ export const WORKER_CLIENT = {
   minify: true,
   lineLimit: 200,
   sourcemap: true,
+  plugins: [withoutCookies],
 } satisfies BuildOptions;
 
 export async function compileClient(): Promise<void> {

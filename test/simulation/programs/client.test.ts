@@ -1,5 +1,5 @@
 /** The client's methods against real edges and hubs. All times are virtual. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type Client, connect, type Held } from "../../../client/index.ts";
 import { SpareHeartbeats } from "../../../infra/agent/spare-heartbeats.ts";
 import { pause, sleep } from "../../../lib/waits.ts";
@@ -301,6 +301,72 @@ scenario("a token that never arrives costs one attempt, and not the lock", async
   };
   expect(await connect({ edges: edges.slice(0, 1), token }).lock("l", work)).toBe(true);
 });
+
+scenario(
+  "a lock's timeout holds if the edges fall silent, before or during the wait",
+  async ({ mpreg, silence, as }) => {
+    void as("holder", ({ lock }) => lock("l", untilLost));
+    await sleep(1_000);
+    void sleep(1_500).then(() => silence(3));
+    for (const name of ["LockError", "UnreachableError"]) {
+      const startedAt = Date.now();
+      await expect(mpreg.lock("l", untilLost, { timeoutMs: 3_000 })).rejects.toMatchObject({ name });
+      expect(Date.now() - startedAt).toBeLessThan(4_000);
+    }
+  },
+);
+
+scenario(
+  "CLIENT-5: a view, a candidate and heartbeats outlast a late token and callbacks that throw",
+  async (scene) => {
+    const [warned, erred] = (["warn", "error"] as const).map((level) => vi.spyOn(console, level).mockReturnValue());
+    onTestFinished(() => void vi.restoreAllMocks());
+    let expiry = new AbortController();
+    const guarded = async (url: string, init: RequestInit): Promise<Response> => {
+      if (expiry.signal.aborted) return Response.json({ code: "unauthenticated", detail: "expired" }, { status: 401 });
+      return fetch(url, { ...init, signal: AbortSignal.any([expiry.signal, init.signal as AbortSignal]) });
+    };
+    const mpreg = connect({ edges: scene.internet.edges, token: () => null, fetch: guarded });
+    const throwing = (): never => {
+      throw new Error("mine");
+    };
+    await using view = await mpreg.state.follow("k", { onCurrent: throwing });
+    await using cluster = await mpreg.register(CLUSTER, { failed: throwing });
+    const stop = new AbortController();
+    const candidate = mpreg.lead("l", untilLost, { id: "me", signal: stop.signal });
+    const states = async () => [
+      view.isCurrent,
+      view.get("k")?.value,
+      cluster.isCurrent,
+      (await scene.mpreg.leader("l"))?.id,
+    ];
+    await sleep(2_000);
+    expiry.abort();
+    await sleep(25_000);
+    await scene.mpreg.state.put("k", 1);
+    expect(await states()).toEqual([false, undefined, false, undefined]);
+    expiry = new AbortController();
+    await sleep(5_000);
+    expect(await states()).toEqual([true, 1, true, "me"]);
+    expect(warned?.mock.calls.flat().filter((line) => line.includes("waits for a new token"))).toHaveLength(2);
+    expect(erred).toHaveBeenCalled();
+    stop.abort();
+    await candidate;
+  },
+);
+
+scenario(
+  "`keepLease` keeps a key on its lease under contention, and does not bring it back",
+  async ({ mpreg: { lock, state } }) => {
+    await lock("l", async ({ lease }) => {
+      for (const key of ["kept", "detached"]) await state.put(key, 0, { lease });
+      await Promise.all([1, 2, 3].map((value) => state.put("kept", value, { keepLease: true })));
+      await state.put("detached", 1);
+    });
+    await expect(state.put("kept", 4, { keepLease: true })).rejects.toMatchObject({ code: "key_unknown" });
+    expect(await state.get("detached")).toMatchObject({ lease: null });
+  },
+);
 
 test("programs keep their guarantees under faults, and the same seed gives the same run", async () => {
   const options = { seed: 1, topology, minutes: 1, faults: new Set(["crash", "partition"]), exactly: true };

@@ -1,0 +1,79 @@
+import { expect, test } from "vitest";
+import { connect } from "./worker.ts";
+
+const PROBLEM = { "content-type": "application/problem+json" };
+const refusal = (code: string, more = {}) =>
+  Response.json({ code, detail: "" }, { status: 503, headers: { ...PROBLEM, ...more } });
+const redirect = (location: string) => new Response(null, { status: 307, headers: { location } });
+const order = (init: RequestInit = {}) =>
+  new Request("https://shop.example/orders?n=2", { method: "POST", body: "books", ...init });
+
+/** Two edges, which give these answers and then 200. */
+function edgesThat(...answers: (Response | Error)[]) {
+  const sent: { url: string; body: string; headers: Record<string, string> }[] = [];
+  const fetch = async (url: string, init: RequestInit) => {
+    if (url.endsWith("/health")) return new Response();
+    const request = new Request(url, init);
+    sent.push({ url, body: await request.text(), headers: Object.fromEntries(request.headers) });
+    const answer = answers.shift() ?? new Response();
+    return answer instanceof Error ? Promise.reject(answer) : answer;
+  };
+  return { sent, mpreg: connect({ edges: ["http://a", "http://b"], token: "ours", fetch }) };
+}
+
+test.each([
+  [
+    "a refused connection",
+    2,
+    new Error("fetch failed", { cause: Object.assign(new Error(), { code: "ECONNREFUSED" }) }),
+  ],
+  ["Cloudflare's 521", 2, new Response(null, { status: 521 })],
+  ["an edge without hubs", 2, refusal("hub_unreachable")],
+  ["an overloaded edge", 2, refusal("overloaded")],
+  ["the same text from the service", 1, refusal("overloaded", { "x-mpreg-attempts": "1" })],
+  ["Cloudflare's 524", 1, new Response(null, { status: 524 })],
+  ["a broken connection", 1, new Error("Network connection lost.")],
+])("CLIENT-6: after %s, a visitor's write has been sent %d times", async (_, times, answer) => {
+  const { sent, mpreg } = edgesThat(answer);
+  await mpreg.fetch("shop", order({ headers: { "idempotency-key": "theirs" } })).catch(String);
+  const urls = ["a", "b"].slice(0, times).map((edge) => `http://${edge}/proxy/shop/orders?n=2`);
+  expect(sent).toMatchObject(urls.map((url) => ({ url, body: "books" })));
+});
+
+test("a Request with another path keeps its body and its routing headers, but cannot state who sends it", async () => {
+  const { sent, mpreg } = edgesThat();
+  const forged = {
+    "x-mpreg-authorization": "theirs",
+    "x-mpreg-client-address": "192.0.2.1",
+    "x-mpreg-position": "1,2",
+  };
+  await mpreg.fetch("shop", "/v2", order({ headers: { ...forged, "x-mpreg-version": "2" } }));
+  const own = Object.entries(sent[0]?.headers ?? {}).filter(([name]) => name.startsWith("x-mpreg-"));
+  expect(Object.fromEntries(own)).toEqual({ "x-mpreg-authorization": "Bearer ours", "x-mpreg-version": "2" });
+  expect(sent).toMatchObject([{ url: "http://a/proxy/shop/v2", body: "books" }]);
+});
+
+test.each(["http://other.example/", "/api/state/k"])("a redirect to %s gets no credentials", async (location) => {
+  const { sent, mpreg } = edgesThat(redirect("next"), redirect(location));
+  await mpreg.fetch("shop", "/", { headers: { authorization: "theirs" } });
+  expect(sent.map(({ url, headers }) => [url, headers.authorization, headers["x-mpreg-authorization"]])).toEqual([
+    ["http://a/proxy/shop/", "theirs", "Bearer ours"],
+    ["http://a/proxy/shop/next", "theirs", "Bearer ours"],
+    [new URL(location, "http://a").href, undefined, undefined],
+  ]);
+});
+
+test("a path that leaves the service, and a body that has been read, are refused", async () => {
+  const { sent, mpreg } = edgesThat();
+  await expect(mpreg.fetch("shop", "/%2e%2e/../api/state/k")).rejects.toThrow("leaves the service");
+  const request = order();
+  await request.text();
+  await expect(mpreg.fetch("shop", request)).rejects.toThrow("request.clone()");
+  expect(sent).toEqual([]);
+});
+
+test("a missing binding, and Cloudflare's error 1042, name their remedies", async () => {
+  expect(() => connect({ binding: undefined as never })).toThrow("wrangler file");
+  const { mpreg } = edgesThat(new Response("error code: 1042", { status: 404 }));
+  await expect(mpreg.state.get("k")).rejects.toThrow("connect({ binding })");
+});
