@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { missesPerSecond } from "./cached-reads.ts";
 import { deployable } from "./deployable.ts";
 import { expectedBill, expectedUsage } from "./expected-bill.ts";
 import { federationText } from "./first-files.ts";
@@ -116,4 +117,31 @@ test("heartbeats and agents' reports write no rows and no log lines", () => {
   const usage = (more: object) => expectedUsage(federation("planet"), "responsive", { ...at(0), ...more });
   const { rows_written, log_gb } = usage({});
   expect(usage({ agents: 1_000, heartbeatRps: 100 })).toMatchObject({ rows_written, log_gb });
+});
+
+test("cached reads cost at most one hub call for each isolate, key and maximum age, and for each request", () => {
+  for (const rps of [0.1, 100, 1e6]) {
+    const most = 2 * Math.min(rps, 50 / 5);
+    const misses = missesPerSecond({ rps, keys: 2, maxAgeMs: 5_000, isolates: 50 });
+    expect(misses).toBeLessThanOrEqual(most);
+    expect(misses).toBeGreaterThan(0.9 * most);
+  }
+});
+
+test("COST.md has the prices of cached reads, over HTTP and through a binding", () => {
+  const rows = [
+    ...sectionOf("Calls from your Worker").matchAll(/`--cached-rps (\d+)(?: --max-age (\w+))?` \| (\d+) \| (\d+)/g),
+  ];
+  expect(rows).toHaveLength(4);
+  for (const [row, rps, age = "5s", ...prices] of rows) {
+    const maxAgeMs = Number.parseInt(age, 10) * (age.endsWith("m") ? 60_000 : 1_000);
+    const traffic = { ...at(100), cachedReads: { rps: Number(rps), keys: 1, maxAgeMs } };
+    const bills = [false, true].map((isBound) =>
+      expectedBill(federation("three-regions"), "economy", { ...traffic, isBound }),
+    );
+    expect(
+      bills.map(({ monthly }) => monthly.toFixed(0)),
+      row,
+    ).toEqual(prices);
+  }
 });

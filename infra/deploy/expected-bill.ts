@@ -15,6 +15,7 @@ import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import type { ClusterShape } from "../../hub-core/sites/files/cluster-shape.ts";
 import { OBJECTS } from "../../lib/tunnel/limits.ts";
 import { withAgents } from "./agent-work.ts";
+import { missesPerSecond } from "./cached-reads.ts";
 import { type Checks, checkUsage } from "./check-usage.ts";
 import { type ClientTraffic, hubCalls } from "./hub-calls.ts";
 import { type BilledProfile, idleWork } from "./idle-work.ts";
@@ -90,7 +91,7 @@ export function expectedUsage(federation: Federation, profile: BilledProfile, tr
   ];
   let invocations = usages.reduce(
     (sum, { edge_requests = 0, hub_requests = 0 }) => sum + edge_requests + hub_requests,
-    0,
+    boundRequests(traffic),
   );
   const allCalls = hubCalls(federation, traffic);
   const clustersEach = traffic.clusters === undefined ? undefined : traffic.clusters / hubs.length;
@@ -137,10 +138,19 @@ function scraped(regions: number, hubs: number, interval: number): Usage {
   return { edge_requests: regions * times, hub_requests: hubs * times, rows_written: hubs * times };
 }
 
+function clientRequests({ rps, cachedReads }: ClientTraffic): number {
+  return (rps + missesPerSecond(cachedReads)) * MONTH_SECONDS;
+}
+
+/** These invocations have logs and traces, but no request fee. */
+function boundRequests(traffic: ClientTraffic): number {
+  return traffic.isBound ? clientRequests(traffic) : 0;
+}
+
 function asked(traffic: ClientTraffic): Usage {
-  const requests = (traffic.rps + (traffic.heartbeatRps ?? 0)) * MONTH_SECONDS;
+  const requests = clientRequests(traffic) + (traffic.heartbeatRps ?? 0) * MONTH_SECONDS;
   return {
-    edge_requests: requests,
+    edge_requests: requests - boundRequests(traffic),
     edge_cpu_ms: requests * measured.edgeCpuMsPerRequest,
     rows_written: (traffic.hubRps ?? 0) * MONTH_SECONDS,
   };

@@ -8,6 +8,7 @@ import {
   SYNCS_PER_SECOND,
 } from "../../hub-core/base/time/edge-pace.ts";
 import type { Tier } from "../../hub-core/base/types.ts";
+import { type CachedReads, missesPerSecond } from "./cached-reads.ts";
 import { siteWork } from "./site-calls.ts";
 
 export interface ClientTraffic {
@@ -19,6 +20,10 @@ export interface ClientTraffic {
   readonly heartbeatRps?: number;
   /** Requests of the sites' visitors per second. They are not a part of `rps`. */
   readonly siteRps?: number;
+  /** Reads with `maxAgeMs`. They are not a part of `rps`, and they write no row and no log line. */
+  readonly cachedReads?: CachedReads | undefined;
+  /** True if `rps` and `cachedReads` arrive through a service binding, which is billed for its CPU time only. */
+  readonly isBound?: boolean | undefined;
   /** Busy edge isolates in each region. */
   readonly isolates?: number | undefined;
 }
@@ -51,8 +56,11 @@ function busyIsolates(rps: number): number {
   return Math.min(DATA_CENTRES, Math.ceil(rps));
 }
 
-export function isolatesOf(federation: Federation, { isolates, rps, siteRps = 0 }: ClientTraffic): number {
-  return isolates ?? busyIsolates((rps + siteWork(federation, siteRps).calls) / federation.regions.length);
+export function isolatesOf(federation: Federation, { isolates, rps, siteRps = 0, cachedReads }: ClientTraffic): number {
+  return (
+    isolates ??
+    busyIsolates((rps + missesPerSecond(cachedReads) + siteWork(federation, siteRps).calls) / federation.regions.length)
+  );
 }
 
 /** Returns the regions whose hubs have too few slots to bring a change to half of the isolates within a second. */
@@ -69,8 +77,10 @@ export function hubShortages(calls: readonly HubCalls[], isolates: number): HubS
 export function hubCalls(federation: Federation, traffic: ClientTraffic): HubCalls[] {
   const { regions } = federation;
   const isolates = isolatesOf(federation, traffic);
+  // A read needs no mirror, but the edge reports its metrics with a sync.
+  const reads = missesPerSecond(traffic.cachedReads);
   const wanted = Math.min(
-    (SYNCS_PER_REQUEST * traffic.rps + siteWork(federation, traffic.siteRps ?? 0).calls) / regions.length,
+    (SYNCS_PER_REQUEST * traffic.rps + reads + siteWork(federation, traffic.siteRps ?? 0).calls) / regions.length,
     (isolates * 1_000) / MIN_SYNC_INTERVAL_MS,
   );
   const { hubRps = 0, heartbeatRps = 0 } = traffic;
@@ -89,7 +99,7 @@ export function hubCalls(federation: Federation, traffic: ClientTraffic): HubCal
     return hubs.map((hub, i) => {
       const shareAmong = (some: typeof hubs): number => (some.includes(hub) ? 1 / some.length : 0);
       const syncs = i === 0 ? atFirst : (total - atFirst) * shareAmong(full.slice(1));
-      const direct = (heartbeatRps * shareAmong(owners) + hubRps * shareAmong(nearest)) / regions.length;
+      const direct = (heartbeatRps * shareAmong(owners) + (hubRps + reads) * shareAmong(nearest)) / regions.length;
       return {
         hub: hub.id,
         region,

@@ -7,6 +7,7 @@ import {
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
 import { ORDINARY } from "../../hub-core/sites/files/cluster-shape.ts";
+import { missesPerSecond, workerIsolates } from "./cached-reads.ts";
 import { checksOf } from "./check-usage.ts";
 import type { Deployable } from "./deployable.ts";
 import { type DeployableSites, deployableSites, isRouted, isWildcardHost } from "./deployable-sites.ts";
@@ -67,6 +68,12 @@ export interface Plan {
   readonly rps: number;
   readonly site_rps: number;
   readonly heartbeat_rps: number;
+  /** True if clients call through a service binding. */
+  readonly binding: boolean;
+  /** `misses_per_second` are the reads that reach a hub. */
+  readonly cached_reads: Readonly<
+    Record<"rps" | "keys" | "max_age_ms" | "isolates" | "misses_per_second", number>
+  > | null;
   readonly agents: number;
   /** The clusters behind tunnels that the bills assume. */
   readonly tunnels: number;
@@ -110,7 +117,7 @@ export function planOf(
     jurisdiction,
   }));
   const updates = regions.map(({ region: id, hubs }) => ({ id, hubs, change: "update" as const }));
-  const { clusters = federation.clusters.length, like = ORDINARY } = expected;
+  const { clusters = federation.clusters.length, like = ORDINARY, cachedReads = null } = expected;
   const isolates = isolatesOf(federation, traffic);
   const calls = hubCalls(federation, traffic);
   return {
@@ -140,6 +147,14 @@ export function planOf(
     rps: traffic.rps,
     site_rps: expected.siteRps ?? 0,
     heartbeat_rps: traffic.heartbeatRps ?? 0,
+    binding: traffic.isBound ?? false,
+    cached_reads: cachedReads && {
+      rps: cachedReads.rps,
+      keys: cachedReads.keys,
+      max_age_ms: cachedReads.maxAgeMs,
+      isolates: workerIsolates(cachedReads),
+      misses_per_second: missesPerSecond(cachedReads),
+    },
     agents: traffic.agents ?? 0,
     tunnels: traffic.tunnels ?? 0,
     leases: traffic.hasLeases,

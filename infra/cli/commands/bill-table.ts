@@ -12,6 +12,8 @@ const dollars = new Intl.NumberFormat("en", { minimumFractionDigits: 2, maximumF
 export function billTable({
   bills,
   rps,
+  binding,
+  cached_reads: cached,
   agents,
   heartbeat_rps: heartbeatRps,
   sites,
@@ -26,7 +28,9 @@ export function billTable({
   const columns = told.flatMap(([profile, bill]) => columnsOf(profile, bill));
   const width = terminalWidth();
   const clients =
-    rps === 0 ? "there is no client traffic (set it with --rps)" : `clients send ${counted(rps, "request")} a second`;
+    rps === 0
+      ? `there is no ${cached ? "uncached " : ""}client traffic (set it with --rps)`
+      : `clients send ${counted(rps, "request")} a second`;
   const metrics =
     scrapeInterval === 0
       ? "metrics are not scraped (see --scrape-interval)"
@@ -39,7 +43,11 @@ export function billTable({
   const reports = agents === 0 ? "" : `, ${counted(agents, "agent reports", "agents report")} every 5 s`;
   const heartbeats =
     heartbeatRps === 0 ? "" : `, clusters send ${counted(heartbeatRps, "heartbeat")} a second over HTTP`;
-  const traffic = `${clients}${reports}${heartbeats}${visitors}${tunnelled}, ${metrics}, and clusters are checked at the profile's interval`;
+  const reads = cached
+    ? `, ${counted(cached.rps, "request")} a second in ${counted(cached.isolates, "isolate")} use ${counted(cached.keys, "key")} cached for ${cached.max_age_ms / 1_000} s (hubs get ${short.format(cached.misses_per_second)} reads a second)`
+    : "";
+  const bound = binding ? ", clients call through a service binding (your own Worker's bill is not included)" : "";
+  const traffic = `${clients}${reads}${bound}${reports}${heartbeats}${visitors}${tunnelled}, ${metrics}, and clusters are checked at the profile's interval`;
   const head = `A month's bill in USD, at the platform's prices of ${first[1].prices_as_of}, when ${traffic}:`;
   const item: Column<(typeof rows)[number]> = {
     title: "item",

@@ -11,7 +11,7 @@ const MAX_CALLS_PER_SECOND = 1_000;
 export function hubCallLines(plan: Plan): string[] {
   const { hub_calls: hubs, hub_shortages, isolates } = plan;
   const width = terminalWidth();
-  if (plan.rps + plan.site_rps + plan.heartbeat_rps === 0)
+  if (plan.rps + plan.site_rps + plan.heartbeat_rps === 0 && !plan.cached_reads)
     return [wrapped("Calls per second from edges to each hub: 0 without traffic (--rps).", width, "  ")];
   // The only region of a federation has no lean hubs (LEAN-1).
   const remedy =

@@ -26,3 +26,15 @@ test("plan warns about missing location hints, and validate-config does not", as
   expect(JSON.parse(await output("plan")).warnings).toContainEqual(expect.stringContaining("wnam for us-west"));
   expect(await output("validate-config")).not.toContain("location_hint");
 });
+
+test("plan takes the cached reads of a Worker, and refuses their details without a rate", async () => {
+  const flags = [
+    COMMAND,
+    "plan",
+    DEFAULT_TOPOLOGY,
+    ..."--cached-keys 3 --max-age 900ms --worker-isolates 10".split(" "),
+  ];
+  const { stdout } = await run(process.execPath, [...flags, "--cached-rps", "100", "--binding", "--json"]);
+  expect(JSON.parse(stdout)).toMatchObject({ binding: true, cached_reads: { misses_per_second: 30 } });
+  await expect(run(process.execPath, flags)).rejects.toThrow("need --cached-rps");
+});

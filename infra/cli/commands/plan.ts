@@ -5,6 +5,7 @@ import { type Federation, missingHintWarnings } from "../../../hub-core/base/con
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { quoted } from "../../base/quoted.ts";
+import type { CachedReads } from "../../deploy/cached-reads.ts";
 import { type Deployable, readDeployable } from "../../deploy/deployable.ts";
 import { type DeployableSites, readDeployableSites } from "../../deploy/deployable-sites.ts";
 import { inMiB, memoryWarnings, spaceWarnings } from "../../deploy/expected-memory.ts";
@@ -39,6 +40,11 @@ interface PlanOptions {
   readonly heartbeatRps: string;
   readonly rps: string;
   readonly hubRps: string;
+  readonly binding?: boolean;
+  readonly cachedRps?: string;
+  readonly cachedKeys?: string;
+  readonly maxAge?: string;
+  readonly workerIsolates?: string;
   readonly sites?: readonly string[];
   readonly siteRps: string;
   readonly tunnels?: string;
@@ -66,6 +72,14 @@ export function planCommand(command: Command): Command {
       "how many of the requests in --rps need a hub, as requests for keys and leases do, but routes do not",
       "0",
     )
+    .option("--cached-rps <n>", "your Worker's requests per second that read keys with maxAgeMs, in addition to --rps")
+    .option("--cached-keys <n>", "how many keys each of those requests reads (default: 1)")
+    .option("--max-age <duration>", "the maxAgeMs of those reads, such as 500ms (default: 5s)")
+    .option(
+      "--worker-isolates <n>",
+      "your Worker's isolates in the whole world (default: a tenth of --cached-rps, at least 300)",
+    )
+    .option("--binding", "--rps and --cached-rps arrive through a service binding, which has no request fee")
     .addOption(sitesOption("sites files: show their hosts, and what applies to them on Cloudflare"))
     .option("--site-rps <n>", "requests of the sites' visitors per second, in addition to --rps", "0")
     .option("--tunnels <n>", "clusters behind tunnels, which share --site-rps (default: 2 with a gateway, else 0)")
@@ -91,9 +105,10 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
   const hubRps = decimal(options.hubRps, "--hub-rps", { least: 0, most: 1e6 });
   if (hubRps > rps) throw usageError(`--hub-rps is a part of --rps, so give --rps ${hubRps} or more`);
   const siteRps = decimal(options.siteRps, "--site-rps", { least: 0, most: 1e6 });
+  const cachedReads = cachedReadsOf(options);
   const isolates =
     options.isolates === undefined ? undefined : wholeNumber(options.isolates, "--isolates", { least: 1, most: 1e6 });
-  if (isolates !== undefined && rps + siteRps === 0)
+  if (isolates !== undefined && rps + siteRps === 0 && !cachedReads)
     throw usageError("--isolates needs --rps, because idle isolates call no hub");
   const scrapeInterval = durationMs(options.scrapeInterval, "--scrape-interval", { unit: "s" }) / 1_000;
   if (!(scrapeInterval === 0 || scrapeInterval >= 1))
@@ -120,6 +135,8 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
       heartbeatRps,
       rps,
       hubRps,
+      cachedReads,
+      isBound: options.binding,
       siteRps,
       tunnels,
       isolates,
@@ -173,6 +190,24 @@ export async function sitesToDeploy(
   federation: Federation,
 ): Promise<DeployableSites | null> {
   return files === undefined ? null : valid(readDeployableSites(files, federation));
+}
+
+function cachedReadsOf({ cachedRps, cachedKeys, maxAge, workerIsolates }: PlanOptions): CachedReads | undefined {
+  if (cachedRps === undefined) {
+    if ((cachedKeys ?? maxAge ?? workerIsolates) === undefined) return undefined;
+    throw usageError(
+      "--cached-keys, --max-age and --worker-isolates need --cached-rps, your Worker's requests per second",
+    );
+  }
+  return {
+    rps: decimal(cachedRps, "--cached-rps", { least: 0, most: 1e6 }),
+    keys: wholeNumber(cachedKeys ?? "1", "--cached-keys", { least: 1, most: 1_000 }),
+    maxAgeMs: durationMs(maxAge ?? "5s", "--max-age", {}),
+    isolates:
+      workerIsolates === undefined
+        ? undefined
+        : wholeNumber(workerIsolates, "--worker-isolates", { least: 1, most: 1e6 }),
+  };
 }
 
 async function valid<T>(reading: Promise<T>): Promise<T> {
