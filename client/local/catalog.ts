@@ -70,7 +70,8 @@ export class LocalCatalog {
     const { caller, splits, single_active, catalog_version, data_age_ms } = this.#slice;
     const place = from === null ? undefined : this.#places.get(from);
     if (!this.includes(question) || place === null) return null;
-    const namespace = constraints.namespace ?? DEFAULT_NAMESPACE;
+    const implied = constraints.namespace ?? caller.default_namespace ?? null;
+    const namespace = implied ?? DEFAULT_NAMESPACE;
     if (!covers(caller.namespaces, namespace)) return null;
     if (single_active?.some((one) => one.namespace === namespace && one.service === constraints.service)) return null;
     const position: Position = place
@@ -78,7 +79,10 @@ export class LocalCatalog {
       : (question.position ?? (caller.position as Position));
     const part = partOf(constraints.service, constraints.sticky ?? caller.address ?? this.#ownName);
     const own = measured.length > 0 ? ownPaths(position, measured) : constraints.own;
-    const asked = onItsSide({ position, part, decisionId: `local-${randomUuid()}`, ...constraints, own }, splits);
+    const asked = onItsSide(
+      { position, part, decisionId: `local-${randomUuid()}`, ...constraints, namespace: implied, own },
+      splits,
+    );
     // Maintenance windows and ramp-ups are in the federation's time, and the caller's clock may be wrong.
     const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
     const reply = this.#router.route(asked, edgeNow, this.#answeredAt - data_age_ms);

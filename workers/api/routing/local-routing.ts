@@ -1,7 +1,7 @@
 /** Serves slices of the isolate's mirror to clients and agents that make their own routing decisions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Settings, Splits } from "../../../hub-core/base/config/index.ts";
-import { covers, type Namespaces } from "../../../hub-core/base/namespaces.ts";
+import { covers, impliedNamespace, type Namespaces } from "../../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import {
@@ -101,6 +101,10 @@ export const sliceSchema = z
       position: coordinatesSchema.extend({ source: z.enum(POSITION_SOURCES), place: z.string().optional() }),
       address: z.string().nullable().openapi({ description: "Selects the caller's arm of a traffic split" }),
       namespaces: z.array(z.string()).readonly().nullable(),
+      default_namespace: z
+        .string()
+        .optional()
+        .openapi({ description: "The namespace of a binding's routes, unless it is `default`" }),
     }),
     proxy: z
       .object({
@@ -205,7 +209,12 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     splits: splitsFor(splits, services, namespaces),
     ...(singleActive.length > 0 && { single_active: singleActive }),
     places: resolve(places, findPlace),
-    caller: { position: network, address: c.env.clientAddress, namespaces },
+    caller: {
+      position: network,
+      address: c.env.clientAddress,
+      namespaces,
+      default_namespace: impliedNamespace(c.env.binding?.namespaces),
+    },
     proxy: { ...proxySettings(settings), ...(limits.length > 0 && { services: limits }) },
   };
   return c.json(slice, 200);
