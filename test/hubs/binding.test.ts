@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocket, WebSocketServer } from "ws";
+import { connect } from "../../client/index.ts";
 import { OPEN_PATHS } from "../../hub-core/base/config/settings.ts";
 import { listen } from "../../infra/base/runtime/listen.ts";
 import { type BoundRegions, startBoundRegions } from "./bound-regions.ts";
@@ -189,6 +190,14 @@ test("sessions, tickets and watches keep the identity of a binding", async () =>
     if (events.includes("shop/watched")) break;
   }
   expect(events).toContain("shop/watched");
+});
+
+test("local routing and DNS look-ups use the binding's namespace", async () => {
+  const ended = new AbortController();
+  onTestFinished(() => ended.abort());
+  const client = connect({ edges: [`${planet.url}/shop`], localRouting: { signal: ended.signal, maxAgeMs: 60_000 } });
+  expect((await client.route("checkout")).decision_id).toMatch(/^local-/);
+  expect(JSON.stringify((await call("shop", "/api/dns?name=checkout.service.mpreg")).json)).toContain("127.0.0.1");
 });
 
 test("the rate limit counts each visitor, and a binding's own calls together", async () => {

@@ -239,3 +239,21 @@ test("private addresses are recognised in every notation", () => {
   for (const host of ["8.8.8.8", "example.com", "localhost.example.com", "[2606:4700::1]"])
     expect(endpointOf(`https://${host}/x`).isPublic, host).toBe(true);
 });
+
+test.each([
+  ["location", "/base/login?a#b", "https://shop.example/login?a#b"],
+  ["location", "http://a.example:81/base", "https://shop.example/"],
+  ["location", "https://shop.example:81/base/x", "https://shop.example/x"],
+  ["location", "/base//other.example", "https://shop.example//other.example"],
+  ["location", "/basement", "/basement"],
+  ["location", "../next", "../next"],
+  ["location", "https://other.example/base/x", "https://other.example/base/x"],
+  ["set-cookie", "a=1; path=/base/x; Domain=.A.example", "a=1; Path=/x"],
+  ["set-cookie", "path=/base; Domain=shop.example", "path=/base; Domain=shop.example"],
+  ["alt-svc", 'h3=":81"', null],
+])("at the visitor's origin, %s: %s becomes %s", (name, value, expected) => {
+  const headers = new Headers({ [name]: value });
+  const place = { endpoint: "http://a.example:81/base", under: "/proxy/s", ownOrigin: new URL("https://shop.example") };
+  rewriteAnswer(headers, {}, { ...place, isBelow: true, isSandboxed: true, location: headers.get("location") });
+  expect(headers.get(name)).toBe(expected);
+});

@@ -19,7 +19,7 @@ import { forward, type Leases } from "../../../lib/proxy/pipeline.ts";
 import { problemOf } from "../../../lib/proxy/problems.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
 import { statsOf } from "../../../lib/proxy/service-stats.ts";
-import { provenanceOf, rewriteAnswer } from "../../../lib/proxy/upstream-answer.ts";
+import { ATTEMPTS_HEADER, provenanceOf, rewriteAnswer } from "../../../lib/proxy/upstream-answer.ts";
 import { hasCredentials, rewriteRequest, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import { LeaseKeeper, type LeaseSource } from "../../../lib/single-active/lease-keeper.ts";
 import { escapedBytes, type HeaderList } from "../../base/http/header-list.ts";
@@ -28,7 +28,7 @@ import type { Sender } from "../../base/http/messages.ts";
 import { cachedOrigin, Origin, originOf } from "../../base/http/origin.ts";
 import { NodeTransport, type Route } from "../../base/http/transport.ts";
 import { uploadOf } from "../../base/http/upload.ts";
-import { errorOf, noCatalog, sendJson } from "./answers.ts";
+import { errorOf, noCatalog, problemFor, sendJson } from "./answers.ts";
 
 /** Adds the agent's position and namespace to a query that has none. */
 type WithDefaults = (query: RouteQuery) => RouteQuery;
@@ -72,6 +72,9 @@ export class LocalProxy {
       decision = further ?? decision;
       return further ? targetsOf(further, settings, this.#router) : [];
     };
+    // An error can follow an attempt whose outcome it does not know, for example after a lease has ended.
+    let ended = 0;
+    const attempts = (): Record<string, string> => (ended === 0 ? {} : { [ATTEMPTS_HEADER]: String(ended) });
     await forward({
       request: uploadOf(incoming),
       method,
@@ -96,6 +99,7 @@ export class LocalProxy {
           stats: statsOf(namespace, service),
           others,
           judged: ({ cluster_id: clusterId }, { ending, answer, tookMs }) => {
+            ended += 1;
             // The learner would attribute the time to the stated position, and not to this machine.
             if (ending === "answered" && answer && !position)
               this.#learner.answered(query, decision, { clusterId, tookMs, headers: answer.headers });
@@ -121,8 +125,12 @@ export class LocalProxy {
         const { problem } = errorOf(
           problemOf(failure, outcome, { method, decision, maxRequestBytes: settings.max_request_bytes }),
         );
-        sendJson(incoming, problem.status, problem, outcome ? provenanceOf(outcome, decision.decision_id) : {});
+        sendJson(incoming, problem.status, problem, outcome ? provenanceOf(outcome, decision.decision_id) : attempts());
       },
+    }).catch((error: unknown) => {
+      if (ended === 0 || incoming.isAnswered) throw error;
+      const problem = problemFor(error);
+      sendJson(incoming, problem.status, problem, attempts());
     });
   }
 

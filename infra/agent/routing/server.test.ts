@@ -259,3 +259,12 @@ test("an agent whose token cannot read the catalog is not ready, and its proxy n
   expect((await send("/proxy/api/")).json.detail).toContain("viewer");
   expect(part.isReady).toBe(false);
 });
+
+test("the proxy routes by x-mpreg-position, and passes on authorization but not x-mpreg-authorization", async () => {
+  const { send, ids, token } = await start([echo, ({ headers }, response) => response.end(JSON.stringify(headers))]);
+  const own = { "x-mpreg-authorization": `Bearer ${token}`, "x-mpreg-position": "50,-100" };
+  const { headers, body } = await send("/proxy/api", { headers: { ...own, authorization: "Bearer theirs" } });
+  expect(headers["x-mpreg-cluster"]).toBe(ids[1]);
+  expect(JSON.parse(String(body)).authorization).toBe("Bearer theirs");
+  expect(String(body)).not.toContain(token);
+});
