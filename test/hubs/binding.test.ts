@@ -196,7 +196,7 @@ test("local routing and DNS look-ups use the binding's namespace", async () => {
   const ended = new AbortController();
   onTestFinished(() => ended.abort());
   const client = connect({ edges: [`${planet.url}/shop`], localRouting: { signal: ended.signal, maxAgeMs: 60_000 } });
-  expect((await client.route("checkout")).decision_id).toMatch(/^local-/);
+  expect((await client.route({ service: "checkout" })).decision_id).toMatch(/^local-/);
   expect(JSON.stringify((await call("shop", "/api/dns?name=checkout.service.mpreg")).json)).toContain("127.0.0.1");
 });
 
