@@ -16,6 +16,7 @@ import {
   isChange,
   isGatewayError,
   isGroupWrite,
+  isRead,
   isRenewal,
   isTransient,
   mayRepeat,
@@ -62,7 +63,7 @@ const PROBE_LOST_MS = 5_000;
 const ALIVE_MS = 1_000;
 const NEEDS_TOKEN = /^\/api\/(?!route)/;
 /** The refusals that concern one edge, and not the service. */
-const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left", "region_unreachable"];
+const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left"];
 const GRANT = /^\/api\/(?:leases|clusters)$/;
 const RENEWED = /^\/api\/(?:leases|clusters)\/([^/?]+)/;
 const GRANTED = /"(?:lease|cluster)_id":"([^"]+)"/;
@@ -282,11 +283,16 @@ export class Failover {
       return { kind: "silent", error: new Error(`the token function failed: ${reasonOf(cause)}`) };
     }
     const late = new AbortController();
-    const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
-    const uploadingMs = uploadMs(sent.body);
-    const limitMs = timeoutMs + (uploadingMs ?? Infinity);
-    // A longer timer would fire at once.
-    const clock = limitMs >= 2 ** 31 ? undefined : setTimeout(giveUp, limitMs);
+    const uploadingMs = uploadMs(sent.body, sent.headers.get("content-length"));
+    let clock: ReturnType<typeof setTimeout> | undefined;
+    let isOver = false;
+    const startClock = (extraMs: number | null): void => {
+      const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
+      // A longer timer would fire at once.
+      if (!isOver && extraMs !== null && timeoutMs + extraMs < 2 ** 31) clock = setTimeout(giveUp, timeoutMs + extraMs);
+    };
+    startClock(uploadingMs);
+    if (uploadingMs === null) void options.bodyAgain?.().then((whole) => whole && startClock(uploadMs(whole)));
     const unlink = signal && linkAbort(signal, late);
     let streaming: ReadableStream | null = null;
     try {
@@ -329,6 +335,7 @@ export class Failover {
       if (late.signal.aborted) session?.abandon();
       return { kind: "silent", error };
     } finally {
+      isOver = true;
       clearTimeout(clock);
       if (unlink) unlinkAfter(streaming, unlink);
     }
@@ -383,10 +390,14 @@ function renewedId(path: string): string | undefined {
 }
 
 /** Returns null for a response that a retry would not change. */
-async function failureOf({ path }: Sent, outcome: Outcome, { isProxied }: SendOptions): Promise<Failure | null> {
+async function failureOf(
+  { method, path }: Sent,
+  outcome: Outcome,
+  { isProxied }: SendOptions,
+): Promise<Failure | null> {
   if (outcome.kind === "silent") return wasNotSent(outcome.error) ? "unsent" : "failed";
   if (outcome.response.status < 429) return null;
-  if (isProxied) return refusalOf(outcome.response);
+  if (isProxied) return refusalOf(method, outcome.response);
   const problem = await problemOf(outcome.response.clone());
   if (!isTransient(problem)) return isGatewayError(path, problem) ? "failed" : null;
   if (problem.status === 429) return "limited";
@@ -394,15 +405,16 @@ async function failureOf({ path }: Sent, outcome: Outcome, { isProxied }: SendOp
 }
 
 /** Null for the response of a service. An edge names its attempts if any cluster may have got the request. */
-async function refusalOf(response: Response): Promise<Failure | null> {
+async function refusalOf(method: string, response: Response): Promise<Failure | null> {
   const { status, headers, redirected } = response;
   // A browser hides that header unless the service exposes it.
   if (headers.has("x-mpreg-attempts") || redirected || IS_BROWSER) return null;
-  if (status >= 520) return UNSENT.has(status) ? "unsent" : "failed";
+  if (UNSENT.has(status)) return "unsent";
+  if (status >= 520 && isRead(method)) return "failed";
   if (status !== 503 || !headers.get("content-type")?.includes("problem+json")) return null;
   const problem = await problemOf(response.clone());
   if (problem.code === OVERLOADED) return "overloaded";
-  return EDGE_FAULTS.includes(problem.code) ? "unsent" : null;
+  return EDGE_FAULTS.includes(problem.code) || problem.reached === false ? "unsent" : null;
 }
 
 function isAlive(outcome: Outcome): boolean {

@@ -4,14 +4,14 @@ import { readJson } from "./numbers.ts";
 
 type Holder = Record<string, unknown>;
 
-/** A number or a string of the stored value. */
-interface Leaf {
-  readonly holder: Holder;
-  readonly name: string;
-  /** Its path without the indexes of arrays, whose elements may move. */
-  readonly field: string;
-  /** Undefined if JavaScript prints it as it was stored. */
-  readonly digits: string | undefined;
+/** The digits with which one value was stored. Undefined stands for the text that JavaScript prints. */
+type Spellings = Set<string | undefined>;
+
+interface Occurrences {
+  readonly all: Spellings;
+  /** A field is a path without the indexes of arrays, whose elements may move. */
+  readonly byField: Map<string, Spellings>;
+  isRounded: boolean;
 }
 
 /**
@@ -20,47 +20,51 @@ interface Leaf {
  */
 export function printerFor(entry: { readonly value: unknown } | undefined, text: string): (value: unknown) => string {
   const mark = randomUuid();
-  const byValue = new Map<unknown, Leaf[]>();
-  const arrays = new Map<unknown, readonly unknown[]>();
-  const collect = (holder: Holder, marked: Holder, name: string, parent: string): void => {
-    const [value, twin, field] = [holder[name], marked[name], fieldOf(parent, holder, name)];
+  const digitsIn = (twin: unknown): string | undefined =>
+    typeof twin === "string" && twin.startsWith(mark) ? twin.slice(mark.length) : undefined;
+  const byValue = new Map<unknown, Occurrences>();
+  /** For each object and array, its former members, and a twin that has marked digits in place of numbers. */
+  const stored = new Map<Holder, { before: Holder; twin: Holder }>();
+  const collect = (value: unknown, twin: unknown, field: string): void => {
     if (twin !== null && typeof twin === "object") {
-      if (Array.isArray(value)) arrays.set(value, [...value]);
-      for (const inner of Object.keys(twin)) collect(value as Holder, twin as Holder, inner, field);
-    } else {
-      const digits = String(twin).startsWith(mark) ? String(twin).slice(mark.length) : undefined;
-      if (!byValue.has(value)) byValue.set(value, []);
-      byValue.get(value)?.push({ holder, name, field, digits });
+      const holder = value as Holder;
+      stored.set(holder, { before: { ...holder }, twin: twin as Holder });
+      for (const [name, inner] of Object.entries(twin)) collect(holder[name], inner, fieldOf(field, holder, name));
+      return;
     }
+    const digits = digitsIn(twin);
+    const seen: Occurrences = byValue.get(value) ?? { all: new Set(), byField: new Map(), isRounded: false };
+    seen.all.add(digits);
+    seen.byField.set(field, (seen.byField.get(field) ?? new Set()).add(digits));
+    seen.isRounded ||= isRounded(value, digits);
+    byValue.set(value, seen);
   };
-  if (entry) collect(entry, readJson(text, (digits) => mark + digits) as Holder, "value", "");
-  for (const [value, leaves] of byValue) if (!leaves.some(({ digits }) => digits)) byValue.delete(value);
+  if (entry) collect(entry.value, (readJson(text, (digits) => mark + digits) as Holder).value, "");
 
   const digitsOf = (holder: Holder, name: string, field: string): string | undefined => {
-    const value = holder[name];
-    const equal = byValue.get(value) ?? [];
-    const own = !arrays.has(holder) && equal.find((leaf) => leaf.holder === holder && leaf.name === name);
-    if (own) return own.digits;
-    const inField = equal.filter((leaf) => leaf.field === field);
+    const [value, own] = [holder[name], stored.get(holder)];
+    if (own && Object.is(own.before[name], value)) return digitsIn(own.twin[name]);
+    const seen = byValue.get(value);
     // In another field, an equal string or an ordinary number is more likely new than moved.
-    const mayHaveMoved = typeof value === "object" || equal.some(({ digits }) => isRounded(value, digits));
-    const candidates = inField.length === 0 && mayHaveMoved ? equal : inField;
-    const texts = [...new Set(candidates.map(({ digits }) => digits))];
-    if (texts.length > 1 && texts.some((digits) => typeof value === "string" || isRounded(value, digits)))
+    const spellings =
+      seen?.byField.get(field) ?? (seen?.isRounded || typeof value === "object" ? seen?.all : undefined);
+    if (spellings?.size === 1) return [...spellings][0];
+    if (spellings && (seen?.isRounded || typeof value === "string"))
       throw new RangeError(
         `state.update has written nothing, because several stored values are read as ${value}: set exactNumber to a function that tells them apart`,
       );
-    return (texts.length === 1 ? texts[0] : undefined) ?? (typeof value === "bigint" ? String(value) : undefined);
+    return typeof value === "bigint" ? String(value) : undefined;
   };
 
   return (changed) => {
-    // Only the arrays whose elements have moved remain.
-    for (const [array, before] of arrays)
-      if (before.every((each, i) => (array as unknown[])[i] === each)) arrays.delete(array);
+    // An index says nothing in an array whose elements have moved.
+    for (const [holder, { before }] of stored)
+      if (Array.isArray(holder) && Object.keys(before).some((i) => (holder as Holder)[i] !== before[i]))
+        stored.delete(holder);
     const fields = new Map<unknown, string>();
     const printed = JSON.stringify(changed, function (this: Holder, name, value: unknown) {
       const parent = fields.get(this);
-      const field = parent === undefined ? "/value" : fieldOf(parent, this, name);
+      const field = parent === undefined ? "" : fieldOf(parent, this, name);
       if (typeof value === "object") fields.set(value, field);
       const digits = digitsOf(this, name, field);
       return digits === undefined ? value : mark + digits;

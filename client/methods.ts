@@ -9,7 +9,7 @@ import { type LockMethods, lockMethods } from "./locks.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
 import { type Answer, cachedRead, forgetWritten } from "./read-cache.ts";
 import { askRoute, type RouteQuestion, toQuery } from "./route.ts";
-import { type ServiceFetch, serviceFetch } from "./service-call.ts";
+import { type ServiceMethods, serviceFetch } from "./service-call.ts";
 import { type SiteMethods, siteMethods } from "./sites.ts";
 import { type CachedGet, type KeyMethods, keyMethods } from "./state.ts";
 import { APPLY_WITHIN_MS } from "./timeouts.ts";
@@ -27,14 +27,13 @@ export interface ValueOptions {
   readonly exactNumber?: ExactNumber;
 }
 
-export interface Methods extends SiteMethods, IncidentMethods, WhatIfMethods, LockMethods {
+export interface Methods extends ServiceMethods, SiteMethods, IncidentMethods, WhatIfMethods, LockMethods {
   readonly state: KeyMethods;
   /**
    * Returns the best cluster for a service. Throws `ProblemError` with `no_eligible_cluster` if there is none. In a
    * Worker, pass the visitor's request to route from the visitor's position.
    */
   route(question: RouteQuestion, visitor?: Request): Promise<Decision>;
-  fetch: ServiceFetch;
   /** Yields each change once, in order. An interrupted stream resumes where it stopped. */
   watch(options: WatchOptions): AsyncGenerator<Change, void>;
   /**

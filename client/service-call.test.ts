@@ -29,6 +29,7 @@ test.each([
   ],
   ["Cloudflare's 521", 2, new Response(null, { status: 521 })],
   ["an edge without hubs", 2, refusal("hub_unreachable")],
+  ["a lost answer of another region", 1, refusal("region_unreachable")],
   ["an overloaded edge", 2, refusal("overloaded")],
   ["the same text from the service", 1, refusal("overloaded", { "x-mpreg-attempts": "1" })],
   ["Cloudflare's 524", 1, new Response(null, { status: 524 })],
@@ -70,6 +71,19 @@ test("a path that leaves the service, and a body that has been read, are refused
   await request.text();
   await expect(mpreg.fetch("shop", request)).rejects.toThrow("request.clone()");
   expect(sent).toEqual([]);
+});
+
+test("a program's own PUT is not repeated after Cloudflare's 524", async () => {
+  const { sent, mpreg } = edgesThat(new Response(null, { status: 524 }));
+  expect([(await mpreg.fetch("shop", "/", { method: "PUT" })).status, sent.length]).toEqual([524, 1]);
+});
+
+test("a forwarded stream times out once it has ended", async () => {
+  const fetch = (_: string, { signal }: RequestInit) =>
+    new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));
+  await expect(connect({ binding: { fetch }, timeoutMs: 1 }).fetch("shop", order())).rejects.toThrow(
+    "no answer in time",
+  );
 });
 
 test("a missing binding, and Cloudflare's error 1042, name their remedies", async () => {

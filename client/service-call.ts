@@ -6,14 +6,13 @@ import { positionOf } from "./route.ts";
 import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
 import { SERVICE_WITHIN_MS } from "./timeouts.ts";
 
-export interface ServiceFetch {
+export interface ServiceMethods {
   /**
-   * Forwards a visitor's request to the best cluster for that visitor. The request's own `x-mpreg-*` headers are
-   * dropped, so name yours in `added`.
+   * Calls the service through the edge's proxy, which picks the best cluster and fails over. `target` is a path, or a
+   * visitor's request to forward. The `x-mpreg-*` headers of such a target are dropped, so name yours in `init`.
+   * @example mpreg.fetch("checkout", request)
    */
-  (service: string, request: Request, added?: Pick<RequestInit, "headers" | "signal">): Promise<Response>;
-  /** Calls the service through the edge's proxy, which picks the best cluster and fails over. */
-  (service: string, path: string, init?: RequestInit | Request): Promise<Response>;
+  fetch(service: string, target: string | Request, init?: RequestInit | Request): Promise<Response>;
 }
 
 const SENDING = { isStream: true, isProxied: true, withinMs: SERVICE_WITHIN_MS };
@@ -24,8 +23,9 @@ const REDIRECTS = [301, 302, 303, 307, 308];
 /** As in the Fetch standard. */
 const MAX_REDIRECTS = 20;
 
-export function serviceFetch(edges: Failover): ServiceFetch {
-  return async (service: string, target: string | Request, given: RequestInit | Request = {}) => {
+export function serviceFetch(edges: Failover): ServiceMethods["fetch"] {
+  return async (service, target, init) => {
+    const given = init ?? {};
     if (typeof target === "string")
       return isRequest(given)
         ? forward(edges, proxyPath(service, target), given, {
@@ -34,6 +34,8 @@ export function serviceFetch(edges: Failover): ServiceFetch {
           })
         : callService(edges, proxyPath(service, target), given);
     if (!isRequest(target)) throw new TypeError("the second argument of fetch must be a path or a Request");
+    if (Object.keys(given).some((name) => name !== "headers" && name !== "signal"))
+      throw new TypeError("after a Request, fetch takes only headers and signal: pass new Request(request, options)");
     const { pathname, search } = new URL(target.url);
     // With this program's rights, a visitor could otherwise choose a namespace or a version.
     const headers = new Headers([...target.headers].filter(([name]) => !name.startsWith("x-mpreg-")));
@@ -78,34 +80,35 @@ async function callService(
   const separatesToken = !IS_BROWSER && (sending.isForwarded || new Headers(init.headers).has("authorization"));
   const options = { ...SENDING, ...sending, separatesToken };
   // A long stream can be sent only once, and workerd reports a refused connection like a broken one.
-  const hasOneChance = (IS_WORKER && !edges.isBound) || (sending.isForwarded && init.body instanceof ReadableStream);
+  const hasOneChance = (IS_WORKER && !edges.isBound) || init.body instanceof ReadableStream;
   if (hasOneChance && !isRead(init.method?.toUpperCase() ?? "GET")) await edges.skipDead(init.signal);
   if ((init.redirect ?? "follow") !== "follow" || !(separatesToken || edges.isBound))
     return edges.send(path, init, options);
   // The runtime would take our token, or the rights of a binding, to any address that a service names.
-  const prefix = `${path.split("/", 3).join("/")}/`;
   for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
     const response = await edges.send(path, { ...init, redirect: "manual" }, options);
     const location = response.headers.get("location");
     if (location === null || !REDIRECTS.includes(response.status)) return response;
-    await response.body?.cancel();
     const base = edges.urlOf(response);
     const { href } = new URL(location, base + path);
-    const isSameService = href.startsWith(new URL(base + prefix).href);
-    init = redirected(init, response.status, isSameService);
+    const prefix = new URL(`${base}/proxy/`).href;
+    const isProxied = href.startsWith(prefix);
+    if (!isProxied && edges.isBound && href.startsWith(`${base}/`)) return response;
+    await response.body?.cancel();
+    init = redirected(init, response.status, isProxied);
     if (init.body instanceof ReadableStream) init.body = (await sending.bodyAgain?.()) ?? init.body;
-    if (!isSameService) return edges.fetchElsewhere(href, init);
-    path = prefix + href.slice(new URL(base + prefix).href.length);
+    if (!isProxied) return edges.fetchElsewhere(href, init);
+    path = `/proxy/${href.slice(prefix.length)}`;
   }
-  throw new TypeError(`${prefix} has redirected more than ${MAX_REDIRECTS} times`);
+  throw new TypeError(`${path} has redirected more than ${MAX_REDIRECTS} times`);
 }
 
 /** Follows "HTTP-redirect fetch" of the Fetch standard. */
-function redirected(init: RequestInit, status: number, isSameService: boolean): RequestInit {
+function redirected(init: RequestInit, status: number, isProxied: boolean): RequestInit {
   const method = init.method?.toUpperCase();
   const becomesGet = status === 303 ? method !== "HEAD" : status < 303 && method === "POST";
   const headers = [...new Headers(init.headers)]
-    .filter(([name]) => isSameService || !/^(?:authorization$|cookie$|x-mpreg-)/.test(name))
+    .filter(([name]) => isProxied || !/^(?:authorization$|cookie$|x-mpreg-)/.test(name))
     .filter(([name]) => !(becomesGet && name.startsWith("content-")));
   return { ...init, headers, ...(becomesGet && { method: "GET", body: null }) };
 }

@@ -10,9 +10,9 @@ export const APPLY_WITHIN_MS = 60_000;
 /** Slowest expected upload rate. The proxy uses the same value. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
-/** Extra time allowed for uploading `body`. Null for a stream, whose length is unknown. */
-export function uploadMs(body: unknown): number | null {
-  const bytes = bytesOf(body);
+/** Extra time allowed for uploading `body`. Null for a stream without a `Content-Length`. */
+export function uploadMs(body: unknown, contentLength: string | null = null): number | null {
+  const bytes = bytesOf(body) ?? (Number(contentLength) || null);
   return bytes === null ? null : (bytes / LEAST_BYTES_PER_SECOND) * 1_000;
 }
 

@@ -47,7 +47,11 @@ export async function startShop(): Promise<Shop> {
     exports: { Program: { type: "durable-object", storage: "sqlite" } },
   } as const;
   const dev = { unsafeDirectSockets: [{ host: "127.0.0.1", port: 0 }] };
-  const miniflare = new Miniflare({ cf: false, workers: [{ config, dev }, ...workers] });
+  const miniflare = new Miniflare({
+    cf: false,
+    handleStructuredLogs: ({ level, message }) => void (level === "error" && console.error(message)),
+    workers: [{ config, dev }, ...workers],
+  });
   const service = createServer(async (request, response) => {
     const { method, url, headers } = request;
     if (url?.endsWith("/login"))
