@@ -40,6 +40,8 @@ export interface EdgeWorld {
   readonly asked: { readonly hub: string; readonly question: HubRequest }[];
   /** The caller that the edge attached to each request. */
   readonly callers: (Caller | undefined)[];
+  /** The number of subrequests to hubs. */
+  calls: number;
   says: Says;
   /** Makes every hub request fail. */
   hubsAway: boolean;
@@ -76,6 +78,7 @@ export function edgeWorld(): EdgeWorld {
     localHubs: [],
     asked: [],
     callers: [],
+    calls: 0,
     says: () => answered({}),
     hubsAway: false,
     cut: new Set(),
@@ -89,6 +92,7 @@ export function edgeWorld(): EdgeWorld {
   beforeEach(() => {
     world.asked.length = 0;
     world.callers.length = 0;
+    world.calls = 0;
     world.cut.clear();
     world.down.clear();
     world.failed.clear();
@@ -168,7 +172,11 @@ function envOf(world: EdgeWorld, region: string): Env {
     world.callers.push(caller);
     return ask(hub, question);
   };
-  const get = (hub: string) => ({
+  const get = (hub: string) => {
+    world.calls += 1;
+    return stubOf(hub);
+  };
+  const stubOf = (hub: string) => ({
     ask: async (question: RpcMessage<Question>) => copied(await heard(hub, received(question))),
     gather: async () => undefined,
     /** The response to a request without a peer token. Older builds also give it to agents. */

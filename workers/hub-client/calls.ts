@@ -102,7 +102,8 @@ async function call(lane: Lane, batch: Batch, stub: HubStub, waitMs: DurationMs)
   lane.underWay += 1;
   await stub.askAll(batch.questions, batch.waits).then(batch.replies.resolve, batch.replies.reject);
   lane.underWay -= 1;
-  lane.tookMs = Date.now() - calledAt;
+  // With 0, each of the next concurrent requests would make its own call.
+  lane.tookMs = Math.max(1, Date.now() - calledAt);
 }
 
 /** The batching key: requests with similar latency share an RPC. Null means that the request is not batched. */
@@ -118,12 +119,15 @@ function laneOf(question: Question): string | null {
       return "heartbeat";
     case "cluster-register":
       return question.restored ? "restore" : null;
+    case "cluster-remove":
+      return question.isRestored ? "restore" : null;
     case "state-get":
       return question.consistency === "linearizable" ? `read ${question.group}` : "at once";
     case "locate":
     case "route":
     case "state-eventual-put":
     case "state-eventual-delete":
+    case "state-eventual-restore":
       return "at once";
     default:
       return null;

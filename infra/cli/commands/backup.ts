@@ -16,6 +16,7 @@ import {
   type Summary,
   withoutRegions,
 } from "../backup/documents.ts";
+import { inRounds } from "../backup/in-rounds.ts";
 import type { Secret } from "../backup/seal.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
@@ -218,7 +219,8 @@ export async function restoreFrom(
     throw usageError(`--${only ? "only" : "without"} ${unknown}: regions in ${file}: ${regions.join(", ")}`);
   warn(gapsOf(summary));
   const choices = { replace, ...(ignoreClock && ({ ignore_clock: "true" } as const)) };
-  const send = async (query: RestoreInput["query"], doing: string): Promise<Restored> => {
+  /** The check adds its result for each document to `plans`, and the restore takes them. */
+  const send = async (query: RestoreInput["query"], doing: string, plans: Restored[]): Promise<Restored> => {
     let restored: Restored = { groups: [] };
     for await (const document of only ? regionsIn(file, secret, only) : inOrder(file, secret, without)) {
       const sections = SECTION_NAMES.filter((name) => document[name]).map((name) => {
@@ -227,7 +229,12 @@ export async function restoreFrom(
       });
       step(`${doing} ${[...document.groups.map(({ group }) => group), ...sections].join(", ")}`);
       try {
-        restored = sumOf(restored, await restoreOne(target, { ...choices, ...query }, adapt(document)));
+        const adapted = adapt(document);
+        const write = (): Promise<Restored> => restoreOne(target, { ...choices, ...query }, adapted);
+        const check = (): Promise<Restored> => restoreOne(target, { ...choices, ...query, check: "only" }, adapted);
+        const part = await (query.check ? check() : inRounds(plans.shift() as Restored, write, check));
+        if (query.check) plans.push(part);
+        restored = sumOf(restored, part);
       } catch (error) {
         if (!query.check && error instanceof CommandError) error.message += `\n${unfinishedText(summary, restored)}`;
         throw error;
@@ -238,8 +245,9 @@ export async function restoreFrom(
   };
   return confirmingTakeOver(takeOver, async (isConfirmed) => {
     const query = takeOver || isConfirmed ? ({ take_over: "true" } as const) : {};
-    await send({ ...query, check: "only" }, "checking");
-    return send(query, "restoring");
+    const plans: Restored[] = [];
+    await send({ ...query, check: "only" }, "checking", plans);
+    return send(query, "restoring", plans);
   });
 }
 

@@ -1,6 +1,7 @@
 /** A backup of several regions: each edge reads the groups that have hubs there. */
 import { beforeEach, expect, test, vi } from "vitest";
 import { answered, refused } from "../../../../hub-core/base/problem.ts";
+import { RateLimit } from "../../../../hub-core/base/time/rate-limit.ts";
 import { edgeWorld } from "../../../edge/edge-world.test-helper.ts";
 import { checksumOf, checksumOfPage } from "./schemas.ts";
 
@@ -146,4 +147,28 @@ test("a backup asks an overloaded hub again where its log ends, and fails withou
   expect(await (await backup({ groups: ["us-east"] })).json()).toMatchObject({ log_ends: { "local-us": 9 } });
   refusals = Number.POSITIVE_INFINITY;
   expect(await (await backup({ groups: ["us-east"] })).json()).toMatchObject({ status: 503, code: "overloaded" });
+});
+
+test.each([
+  [2_000, 40],
+  [20, 120],
+])("at %i writes a second, a restore of 600 eventual keys makes fewer than %i subrequests", async (limit, most) => {
+  const taken = (await (await backup({ groups: [], sections: ["eventual_keys"] })).json()) as { eventual_keys: object };
+  const entries = Array.from({ length: 600 }, (_, i) => ({
+    key: `k${i}`,
+    content: [{ type: "counter", values: [i] }],
+  }));
+  const page = { ...taken.eventual_keys, cursor: null, next_cursor: null, left_out: 0, entries };
+  const rate = new RateLimit({ perSecond: () => limit, burstMs: 10_000 });
+  const written = new Set<string>();
+  world.says = async (_, question) => {
+    if (question.kind !== "state-eventual-restore") return answered(EMPTY);
+    if (rate.take("admin", Date.now()) !== null) return refused(429, "rate_limited", "too fast", { limit });
+    written.add(question.key);
+    return answered(null);
+  };
+  const json = { ...taken, eventual_keys: { ...page, checksum: await checksumOfPage(page) } };
+  const response = await world.sendAndWait("/admin/restore", { method: "POST", role: "admin", json });
+  expect([response.status, written.size], await response.text()).toEqual([200, 600]);
+  expect(world.calls).toBeLessThan(most);
 });

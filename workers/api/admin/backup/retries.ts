@@ -34,19 +34,30 @@ function isTransient({ status }: Problem): boolean {
 }
 
 /**
- * Sends the writes in concurrent batches. Failed writes are repeated one at a time, because together they would exceed
- * the write rate again. Stops at the first write that fails for good.
+ * Sends the writes in concurrent batches. Concurrent writes share a call to their hub, and Cloudflare limits a request's
+ * calls. After failures, one write is therefore repeated until it succeeds, and the others follow together, as many as
+ * the write rate allows in a second. Stops at the first write that fails for good.
  */
 export async function writeAll(writes: Iterable<Write>, atOnce = MAX_WRITES): Promise<Reply<null>> {
   const attempt = async ({ send, asGood }: Write): Promise<Reply> => {
     const reply = await send();
     return !reply.ok && reply.problem.code === asGood ? answered(null) : reply;
   };
+  let perSecond = Infinity;
+  const failedOf = async (some: readonly Write[]): Promise<Write[]> => {
+    const replies = await Promise.all(some.map(attempt));
+    for (const reply of replies)
+      if (!reply.ok && reply.problem.code === "rate_limited") perSecond = Number(reply.problem.extra?.limit) || 1;
+    return some.filter((_, i) => !replies[i]?.ok);
+  };
   for (const batch of batchesOf(writes, atOnce)) {
-    const replies = await Promise.all(batch.map(attempt));
-    for (const write of batch.filter((_, i) => !replies[i]?.ok)) {
-      const reply = await withRetries(() => attempt(write));
+    const failed = await failedOf(batch);
+    while (failed.length > 0) {
+      const [first, ...others] = failed.splice(0, 1 + perSecond);
+      const reply = await withRetries(() => attempt(first as Write));
       if (!reply.ok) return reply;
+      await sleep(Math.ceil((1_000 * (others.length + 1)) / perSecond));
+      failed.push(...(await failedOf(others)));
     }
   }
   return answered(null);

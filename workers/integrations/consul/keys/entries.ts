@@ -7,6 +7,8 @@ import { exists, sessionKey, sessionPrefix } from "./sessions.ts";
 import { indexOf, type KeyRange, lastChange, readRange, type Watched } from "./store.ts";
 import { type Contents, fromJson, type SessionName, toBase64 } from "./values.ts";
 
+const READS_AT_ONCE = 64;
+
 export interface Entry extends Contents {
   readonly key: string;
   /** Whether `session` still exists. */
@@ -74,7 +76,11 @@ async function readSessions(call: Call, named: readonly SessionName[]): Promise<
       for (const { key } of holders) living.add(key);
       watched.push({ prefix, matches: (key) => wanted.has(key) });
     } else {
-      for (const key of wanted) if (await exists(call, key)) living.add(key);
+      // Concurrent reads share a subrequest.
+      for (const left = [...wanted]; left.length > 0; )
+        await Promise.all(
+          left.splice(0, READS_AT_ONCE).map(async (key) => (await exists(call, key)) && living.add(key)),
+        );
     }
     if ([...wanted].some((key) => !living.has(key))) endedAt = Math.max(endedAt, lastDeletion);
   }
