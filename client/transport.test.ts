@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { SESSION_HEADER, type SessionRequest, WINDOW_LENGTH } from "../lib/session-protocol.ts";
+import { SESSION_HEADER, type SessionRequest, WATCH_HEADER, WINDOW_LENGTH } from "../lib/session-protocol.ts";
 import { Edges } from "./edges.ts";
 import { type Connection, openSocket } from "./node-socket.ts";
 
@@ -42,11 +42,11 @@ afterEach(() => {
   vi.resetAllMocks();
 });
 
-async function warmedUp({ advertises = true, accepts = true, urls = ["http://edge.example"] } = {}) {
+async function warmedUp({ advertises = true, accepts = true, more = {}, urls = ["http://edge.example"] } = {}) {
   const socket = new FakeSocket();
   const connection = { socket, tcp: { ref: vi.fn(), unref: vi.fn(), destroy: vi.fn() } } as unknown as Connection;
   vi.mocked(openSocket).mockResolvedValue(accepts ? connection : null);
-  const headers = advertises ? { [SESSION_HEADER]: "1" } : {};
+  const headers = advertises ? { [SESSION_HEADER]: "1", ...more } : {};
   const http = vi.fn(async (_url: string, _init: RequestInit) => new Response("http", { headers }));
   vi.stubGlobal("fetch", http);
   const edges = new Edges({ edges: urls, attempts: 1 }, "auto");
@@ -55,6 +55,11 @@ async function warmedUp({ advertises = true, accepts = true, urls = ["http://edg
   await send(PATH);
   return { edges, socket, http, send };
 }
+
+test("a watch avoids the open session if the edge asks for that", async () => {
+  const { socket, send } = await warmedUp({ more: { [WATCH_HEADER]: "http" } });
+  expect([await send("/api/watch"), socket.messages]).toEqual(["http", []]);
+});
 
 test("an older edge receives no upgrade, and one that refuses it is asked again only after a delay", async () => {
   await warmedUp({ advertises: false });

@@ -16,6 +16,7 @@ import {
   SESSION_VERSION,
   type SessionResponse,
   USE_HTTP,
+  WATCH_HEADER,
 } from "../lib/session-protocol.ts";
 import { canOpenSockets } from "./node-socket.ts";
 import { mayRepeat, type Sent } from "./retry.ts";
@@ -61,6 +62,7 @@ export class EdgeSession {
   readonly #queue = new SessionQueue();
   #session: Session | null = null;
   #isAdvertised: boolean;
+  #watchesOverHttp = false;
   #openAfter = 0;
   #failures = 0;
 
@@ -72,12 +74,14 @@ export class EdgeSession {
   }
 
   suits(sent: Sent, init: RequestInit): boolean {
+    if (this.#watchesOverHttp && sent.path.startsWith("/api/watch")) return false;
     return suitsSession(this.#transport, sent, init);
   }
 
   /** Learns from an HTTP response whether the edge offers sessions. */
   observe({ headers }: Response): void {
     this.#isAdvertised ||= headers.get(SESSION_HEADER) === SESSION_VERSION;
+    this.#watchesOverHttp ||= this.#transport === "auto" && headers.get(WATCH_HEADER) === "http";
   }
 
   /** Sends a request over the session. Returns null if the caller must use HTTP. */

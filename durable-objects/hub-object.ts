@@ -14,6 +14,7 @@ import { dataCentreOf, isDiagnostic, ScratchObject } from "./diagnostics/index.t
 import { HubProcess, type HubProcessOptions } from "./hub-process.ts";
 import { closeQuietly } from "./links/index.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
+import { isPollRequest } from "./poll-sockets.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import type { Redemption } from "./used-tickets.ts";
 import type { CallTimes } from "./waits.ts";
@@ -85,6 +86,10 @@ export class HubObject extends DurableObject<Env> {
   /** Handles WebSocket upgrades and POSTs from peers. All other requests arrive through `ask`. */
   override async fetch(request: Request): Promise<Response> {
     if (!this.#process) return this.#scratch.fetch(request);
+    if (isPollRequest(request)) {
+      this.#process.calls.invokedByEdge();
+      return this.#process.polls.accept(request);
+    }
     this.#process.calls.invokedByFetch(request.headers);
     if (isDiagnostic(request, "location")) return Response.json(await dataCentreOf(readDeployment(this.env)));
     const { sessions, agents, links } = this.#process;

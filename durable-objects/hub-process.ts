@@ -6,8 +6,10 @@ import { findAirport, type HubConfig, hubIdentity } from "../hub-core/base/confi
 import type { Check, CheckOutcome, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import { answered, type Reply } from "../hub-core/base/problem.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
+import { Beat } from "../hub-core/base/time/beat.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/base/types.ts";
 import { FEATURES } from "../hub-core/features.ts";
+import type { Asked } from "../hub-core/hub/contract.ts";
 import { Hub, type Question } from "../hub-core/hub/index.ts";
 import type { DnsCall } from "../hub-core/sites/dns/calls.ts";
 import type { Post } from "../hub-core/sites/notifications/index.ts";
@@ -32,6 +34,7 @@ import {
   ReplayGuard,
 } from "./links/index.ts";
 import { type Log, recentLinesOf } from "./logs/index.ts";
+import { PollSockets } from "./poll-sockets.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import { Runner, type World } from "./runner.ts";
@@ -72,6 +75,7 @@ export class HubProcess {
   readonly tickets: UsedTickets;
   readonly agents: AgentSockets;
   readonly sessions: SessionSockets;
+  readonly polls: PollSockets;
   readonly calls = new CallBudget(() => this.#timers.ringSoon());
   readonly #after: After;
   readonly #timers: HubTimers;
@@ -146,6 +150,15 @@ export class HubProcess {
       addresses: () => this.#hub.known().map(({ address }) => address),
     });
     this.sessions = this.#openSessions(accept, mayHibernate);
+    this.polls = new PollSockets({
+      accept,
+      beat: new Beat(config.network.restMs),
+      ask: (poll, replied) => {
+        const asked = this.#numbered(poll);
+        this.#pending.set(asked.id, replied);
+        this.#queue.submit([[asked, { since: Date.now(), deadline: Number.POSITIVE_INFINITY }]]);
+      },
+    });
     this.#timers = this.#openTimers();
     this.#checks = new CheckQueue(
       (check, done, object) => void this.#awake.during(this.#check(check, object)).then(done),
@@ -158,7 +171,8 @@ export class HubProcess {
     // Take over the sockets that survived hibernation.
     const sockets = this.#o.ctx.getWebSockets();
     this.#runner.feed({ kind: "start", kept: PeerLinks.peersOf(sockets) });
-    for (const socket of sockets) this.sessions.adopt(socket) || this.agents.adopt(socket) || this.links.adopt(socket);
+    for (const socket of sockets)
+      this.polls.end(socket) || this.sessions.adopt(socket) || this.agents.adopt(socket) || this.links.adopt(socket);
     void this.#locate();
   }
 
@@ -188,10 +202,7 @@ export class HubProcess {
     if (questions.some((question) => question.kind === "health" || this.#hub.requests.of(question)?.needsRoom))
       await this.#checkFreeSpace();
     if (this.#hub.departure.state === "left" && questions.some((each) => this.#restartsHub(each))) this.#restart();
-    const asked = questions.map(({ caller, ...request }) => {
-      this.#lastRequest += 1;
-      return { id: String(this.#lastRequest), request, ...(caller && { caller }) };
-    });
+    const asked = questions.map((question) => this.#numbered(question));
     // Update the awake-time metric first, because one of the requests may read it.
     this.#awake.settle();
     const replies = asked.map(({ id, request }) => {
@@ -219,6 +230,11 @@ export class HubProcess {
     return all;
   }
 
+  #numbered({ caller, ...request }: Question): Asked {
+    this.#lastRequest += 1;
+    return { id: String(this.#lastRequest), request, ...(caller && { caller }) };
+  }
+
   #withArchive(reply: Reply, filter: AuditFilter): Reply {
     if (!reply.ok) return reply;
     return { ...reply, value: this.#store.archive.completed(reply.value as AuditPage, this.#hub.self.hubId, filter) };
@@ -240,7 +256,7 @@ export class HubProcess {
   }
 
   ended(socket: WebSocket): void {
-    if (!this.sessions.ended(socket) && !this.agents.ended(socket)) this.links.ended(socket);
+    if (!this.sessions.ended(socket) && !this.agents.ended(socket) && !this.polls.end(socket)) this.links.ended(socket);
   }
 
   alarm(): void {

@@ -6,6 +6,8 @@
 export const SESSION_PATH = "/api/session";
 /** Response header with which an edge advertises sessions. Its value is the protocol version. */
 export const SESSION_HEADER = "x-mpreg-session";
+/** Has the value `http` if a watch in a session would keep a hub awake, and billed, that could otherwise hibernate. */
+export const WATCH_HEADER = "x-mpreg-watch";
 export const SESSION_VERSION = "1";
 /** Status of a request that the client must repeat over HTTP. */
 export const USE_HTTP = 421;

@@ -29,6 +29,8 @@ export interface Deployment {
   readonly hosted: readonly HubId[];
   /** The hosted hubs that hold only their region's clusters while all hubs run. */
   readonly lean: ReadonlySet<HubId>;
+  /** True if the hubs are billed for the time in which they are awake, and their profile lets them hibernate. */
+  readonly avoidsOpenCalls: boolean;
   /** Base URL of each region's edge. For a region without an entry, its hubs' advertised addresses are used. */
   readonly regionUrls: ReadonlyMap<RegionId, string>;
   /** Highest wire protocol version that the hubs of this deployment use. */
@@ -58,6 +60,7 @@ export function readDeployment(env: Env): Deployment {
     region,
     hosted,
     lean: new Set(only === null ? hosted.flatMap((id) => leanHubsOf(federation, id)) : []),
+    avoidsOpenCalls: !env.MPREG_SELF_HOSTED && federation.settings.network.restMs > 0,
     regionUrls,
     protocolVersion: protocolVersionOf(env),
     hubConfig: (id) => {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { openAgent } from "./agent-socket.ts";
 import { allReceipts, everyoneAlive, registration, startTestMessage } from "./answers.ts";
-import { call, eventually, type Planet, type Region, served } from "./region.ts";
+import { call, eventually, type Planet, type Region, served, userToken } from "./region.ts";
 import { startTwoRegions } from "./two-regions.ts";
 
 const HUBS = ["global-hub", "regional-us", "regional-eu"];
@@ -77,7 +77,24 @@ test("REST-2: a rumor reaches hubs of both regions without a socket", async () =
   expect(await sumOf("federation_peer_requests_total")).toBeGreaterThan(requests);
 }, 60_000);
 
-test("REST-1, AGENT-6: an idle hub is rarely billed and is not restarted, even while agents ping it", async () => {
+test("REST-1, REST-8, AGENT-6: an idle hub is rarely billed and is not restarted, even while agents ping it and a client watches", async () => {
+  const watching = new AbortController();
+  const headers = { authorization: `Bearer ${await userToken("viewer", "watcher")}` };
+  // This group has one member. In a larger one, the reads of WATCH-1 wake the leader.
+  const scope = "scope=region:us-east";
+  const stream = await fetch(new URL(`/api/watch?kinds=state,clusters&${scope}`, us.url), {
+    headers,
+    signal: watching.signal,
+  });
+  expect(stream.headers.get("x-mpreg-watch")).toBe("http");
+  let events = "";
+  const write = (text: string) => {
+    events += text;
+  };
+  stream.body
+    ?.pipeThrough(new TextDecoderStream())
+    .pipeTo(new WritableStream({ write }))
+    .catch(() => undefined);
   const agent = await openAgent(us, { prefix: "/hubs/regional-us" });
   await agent.ask("register", { cluster: registration("idle-1", "us-east", "checkout") });
   const runs = await Promise.all(HUBS.map((hub) => countOf(hub, "federation_incarnation")));
@@ -93,6 +110,9 @@ test("REST-1, AGENT-6: an idle hub is rarely billed and is not restarted, even w
     for (const [i, seconds] of after.entries()) expect(seconds - (before[i] ?? 0)).toBeLessThan(OBSERVED_MS / 4_000);
   }, 5 * OBSERVED_MS);
   expect(await Promise.all(HUBS.map((hub) => countOf(hub, "federation_incarnation")))).toEqual(runs);
+  await served("a write", () => call(eu, `/api/state/watched?${scope}`, { method: "PUT", role: "operator", body: 1 }));
+  await expect.poll(() => events, { timeout: 30_000 }).toMatch(/"idle-1".*"watched"/s);
+  watching.abort();
   await agent.ask("leave");
 });
 

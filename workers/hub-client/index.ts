@@ -38,3 +38,4 @@ export { nearestFirst, widestFirst } from "./nearest.ts";
 export { OtherRegions } from "./other-regions.ts";
 export { listingsInTurn, type Pace } from "./pace.ts";
 export { agreementWithin, forwardedWithin } from "./patience.ts";
+export { SocketPolls } from "./socket-polls.ts";

@@ -5,7 +5,7 @@ import type { FederationHub } from "../../hub-core/base/config/index.ts";
 import type { HubId } from "../../hub-core/base/types.ts";
 import { findWorldPlace, type PlaceFinder, withFederation } from "../base/position/index.ts";
 import { isolateMetrics } from "../base/telemetry/index.ts";
-import { Arrivals, Calls, Handovers, HubLoad, OtherRegions, widestFirst } from "../hub-client/index.ts";
+import { Arrivals, Calls, Handovers, HubLoad, OtherRegions, SocketPolls, widestFirst } from "../hub-client/index.ts";
 import { HubSync } from "../hub-client/sync/index.ts";
 import { Doubts } from "../isolate/doubts/doubts.ts";
 import { EdgePaths } from "../isolate/edge-paths.ts";
@@ -27,6 +27,7 @@ export interface Isolate {
   readonly handovers: Handovers;
   readonly otherRegions: OtherRegions;
   readonly calls: Calls;
+  readonly socketPolls: SocketPolls | null;
   readonly arrivals: Arrivals;
   readonly load: HubLoad;
   readonly throttles: ReturnType<typeof edgeThrottles>;
@@ -65,6 +66,7 @@ export function isolateOf(env: Env, stateOf: StateOf | undefined): Isolate {
     handovers: new Handovers(federation.name, peerKeys),
     otherRegions: new OtherRegions(),
     calls: new Calls(),
+    socketPolls: deployment.avoidsOpenCalls ? new SocketPolls() : null,
     arrivals: new Arrivals(),
     load: new HubLoad(),
     throttles: edgeThrottles(),

@@ -48,9 +48,11 @@ export class HttpScope implements RequestScope {
 
   /** Workers cannot share stubs between requests. */
   get stubOf(): StubOf {
-    const { deployment, calls, arrivals, router } = this.isolate;
-    this.#stubOf ??= arrivals.through(
-      router.writes.noted(calls.through(namespaceStubs(this.env.HUB, deployment.region), this.keep)),
+    if (this.#stubOf) return this.#stubOf;
+    const { deployment, calls, socketPolls, arrivals, router } = this.isolate;
+    const plain = namespaceStubs(this.env.HUB, deployment.region);
+    this.#stubOf = arrivals.through(
+      router.writes.noted(calls.through(socketPolls?.through(plain) ?? plain, this.keep)),
       this.keep,
     );
     return this.#stubOf;

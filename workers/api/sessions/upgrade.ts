@@ -2,7 +2,13 @@
 import type { Context, MiddlewareHandler } from "hono";
 import { type Handshake, sessionRequest } from "../../../durable-objects/sessions/index.ts";
 import { credentialOf } from "../../../lib/http/bearer-token.ts";
-import { SESSION_HEADER, SESSION_ROUTES, SESSION_VERSION, USE_HTTP } from "../../../lib/session-protocol.ts";
+import {
+  SESSION_HEADER,
+  SESSION_ROUTES,
+  SESSION_VERSION,
+  USE_HTTP,
+  WATCH_HEADER,
+} from "../../../lib/session-protocol.ts";
 import { broadestFirst, FROM_CLIENT, HUB_HEADER } from "../../hub-client/index.ts";
 import { refuseRemoteWhenAuthIsOff } from "../../pipeline/auth/index.ts";
 import type { Call, EdgeEnv } from "../../pipeline/edge-env.ts";
@@ -18,7 +24,9 @@ const UNCOMPRESSED = { "sec-websocket-extensions": "none" };
 
 /** Clients try an upgrade only after seeing this header, so older edges never receive one. */
 export function offerSession({ env, req }: Call, headers: Record<string, string>): void {
-  if (env.handover === FROM_CLIENT && SESSION_ROUTES.test(req.path)) headers[SESSION_HEADER] = SESSION_VERSION;
+  if (env.handover !== FROM_CLIENT || !SESSION_ROUTES.test(req.path)) return;
+  headers[SESSION_HEADER] = SESSION_VERSION;
+  if (env.deployment.avoidsOpenCalls) headers[WATCH_HEADER] = "http";
 }
 
 /** Passes a WebSocket upgrade to a hub, and any other request to the next handler. It must run after authentication. */

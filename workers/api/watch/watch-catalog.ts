@@ -17,6 +17,7 @@ import {
   Backlog,
   type EventBatch,
   MAX_BATCH_BYTES,
+  maxPolls,
   OVERLOAD_PAUSE_MS,
   type Source,
   type WatchEvent,
@@ -27,8 +28,6 @@ import type { CatalogPosition, Kind } from "./position.ts";
 /** The first poll that ends after this time without an event causes a keep-alive. */
 const QUIET_MS: DurationMs = 3_000;
 const CHECK_TOKEN_MS: DurationMs = 15_000;
-/** End the stream before the platform's limit of 1,000 subrequests. The client reconnects. */
-const MAX_QUESTIONS = 500;
 /** The position that requests a full snapshot. */
 const BEGINNING = "0";
 
@@ -174,7 +173,7 @@ class CatalogWatch implements Source {
       const revoked = await hubs.revocation(feed);
       if (revoked) return revoked;
       if (batch.told.length > 0 || Date.now() >= until || this.lag() !== lag) return answered(batch);
-      if (hubs.asked > MAX_QUESTIONS || signal.aborted) return null;
+      if (hubs.isUsedUp || signal.aborted) return null;
       // The feed may have advanced during the check.
       if (feed.since(this.#standing)?.length !== 0) continue;
       const heard = await feed.hear(hubs, WAIT_MS, signal);
@@ -258,10 +257,14 @@ export class CountedHubs implements Hubs {
   #checkedRevocations = 0;
   /** True if the hub that reported those revocations has accepted the token, or has reported none. */
   #isConfirmed = false;
-  asked = 0;
+  #asked = 0;
 
   constructor(c: Call) {
     this.#c = c;
+  }
+
+  get isUsedUp(): boolean {
+    return this.#asked > maxPolls(this.#c.env.deployment);
   }
 
   /**
@@ -275,7 +278,7 @@ export class CountedHubs implements Hubs {
     if (!isChanged && ((this.#isConfirmed && feed?.isCurrent) || now - this.#lookedAt < CHECK_TOKEN_MS)) return null;
     this.#checkedRevocations = revocations;
     this.#lookedAt = now;
-    this.asked += 1;
+    this.#asked += 1;
     // Other hubs may not have applied the change yet.
     const { hubId, reply } = await (feed ? this.#startingWith(feed.follows) : this.#c.env.hubs).ask({ kind: "health" });
     this.#isConfirmed = reply.ok && (revocations === 0 || hubId === feed?.follows);
@@ -283,7 +286,7 @@ export class CountedHubs implements Hubs {
   }
 
   async ask(first: HubId | null, request: RequestOf<"mirror">, withinMs: DurationMs): Promise<ReplyTo<"mirror">> {
-    this.asked += 1;
+    this.#asked += 1;
     return (await this.#startingWith(first).ask(request, withinMs)).reply;
   }
 

@@ -14,11 +14,9 @@ import {
   unlessRemoved,
 } from "../../hub-client/index.ts";
 import { CONFIRM_WITHIN_MS, isHubAway, MARGIN_MS, type Page, Poller } from "../../isolate/watch/shared-polls.ts";
-import { Backlog, type EventBatch, OVERLOAD_PAUSE_MS, type Source } from "../../isolate/watch/source.ts";
+import { Backlog, type EventBatch, maxPolls, OVERLOAD_PAUSE_MS, type Source } from "../../isolate/watch/source.ts";
 import type { Call } from "../../pipeline/edge-env.ts";
 
-/** End the stream before the platform's limit of 1,000 subrequests. The client reconnects. */
-const MAX_POLLS = 500;
 const MAX_EDGES = 2;
 /** A stream that needs a quorum outlasts this much time without one. */
 const ELECTION_MS: DurationMs = 5_000;
@@ -75,7 +73,7 @@ async function begin({ env }: Call, hubs: readonly HubId[], watched: Watched): P
   const poller = new Poller(env, group, prefix);
   const first = await members.ask((hub) => poller.fetch(hub, from));
   if (!first.ok) return first;
-  const source = new StateWatch(members, poller, { ...watched, since: from }, first.value);
+  const source = new StateWatch(members, poller, { ...watched, since: from }, first.value, maxPolls(env.deployment));
   return watched.needsQuorum ? source.confirmed() : answered(source);
 }
 
@@ -87,11 +85,12 @@ class StateWatch implements Source {
   readonly #watched: Watched;
   readonly #backlog = new Backlog();
   #revision = 0;
-  #polls = 0;
+  #pollsLeft: number;
   /** From this time on the hub counts as cut off. Null while it is confirmed. */
   #cutOffAt: Millis | null = Date.now() + CONFIRM_WITHIN_MS / 2;
 
-  constructor(members: Members, poller: Poller, watched: Watched, first: Page) {
+  constructor(members: Members, poller: Poller, watched: Watched, first: Page, polls: number) {
+    this.#pollsLeft = polls;
     this.#members = members;
     this.#poller = poller;
     this.#watched = watched;
@@ -114,7 +113,7 @@ class StateWatch implements Source {
   }
 
   async next(): Promise<Reply<EventBatch> | null> {
-    if (++this.#polls > MAX_POLLS) return null;
+    if (--this.#pollsLeft < 0) return null;
     const cutOffAt = this.#cutOffAt;
     if (this.#watched.needsQuorum && cutOffAt !== null && Date.now() > cutOffAt + ELECTION_MS) return this.#noQuorum();
     // After a backlog the hub must answer at once, even if the rest of it concerns other keys.

@@ -11,6 +11,14 @@ export const MAX_BATCH_BYTES = 32_768;
 export const OVERLOAD_PAUSE_MS = 1_000;
 const BACKLOG_MS = 3_000;
 
+/**
+ * A source ends its stream after this many polls, and the client reconnects. A stream has up to two sources, a poll that
+ * waits on a socket takes two subrequests, and the free plan allows 1,000.
+ */
+export function maxPolls({ avoidsOpenCalls }: { readonly avoidsOpenCalls: boolean }): number {
+  return avoidsOpenCalls ? 225 : 450;
+}
+
 /** Under steady writes there is always a next batch, so a watch is behind only once a backlog has lasted. */
 export class Backlog {
   #since: number | null = Number.NEGATIVE_INFINITY;

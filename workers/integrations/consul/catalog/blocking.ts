@@ -140,6 +140,7 @@ async function watch({ c, namespace }: Call, selection: Selection): Promise<(dea
       const isNewFeed = seen === null && feed.standing !== null;
       seen = feed.standing;
       if (isNewFeed || records === null || records.some(isRelevant)) return true;
+      if (hubs.isUsedUp) break;
       const polled = await within(deadline - Date.now(), feed.hear(hubs, WAIT_MS));
       if (polled?.ok === false) return sleep(POLL_MS).then(() => true);
     }
