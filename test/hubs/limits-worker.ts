@@ -1,5 +1,6 @@
 /** A Worker that exceeds each limit of the platform on request. */
 import { DurableObject } from "cloudflare:workers";
+import { nextTurn, sleep } from "../../lib/waits.ts";
 
 interface Env {
   readonly HUB: DurableObjectNamespace<HubObject>;
@@ -55,6 +56,14 @@ export class HubObject extends DurableObject<Env> {
     return "done";
   }
 
+  /** Returns how far the clock moves during a chain of timers. */
+  async chainTimers(leavesTimers: boolean): Promise<string> {
+    await sleep(0);
+    const startedAt = Date.now();
+    for (let turn = 0; turn < 200; turn++) await (leavesTimers ? nextTurn() : sleep(0));
+    return String(Date.now() - startedAt);
+  }
+
   greet(): string {
     return this.env.GREETING;
   }
@@ -92,6 +101,15 @@ async function act(request: Request, env: Env, ctx: ExecutionContext): Promise<R
     case "background":
       ctx.waitUntil(fetch(`http://127.0.0.1:${n}`));
       return "done";
+    case "timers":
+      return object.chainTimers(argument === "left");
+    case "subrequests":
+      for (let i = 0; i < n; i++) await askChainHeader(env);
+      return "done";
+    case "same-id-in-eu":
+      return String(env.HUB.jurisdiction("eu").idFromName("a").equals(env.HUB.idFromName("a")));
+    case "address":
+      return fetch(ownUrl(env).replace("127.0.0.1", "127.0.0.2"));
     case "hold":
       return hold(n);
     case "row":

@@ -120,6 +120,26 @@ test("only the mode network has conditions", async () => {
   expect(await retried).toBe("old");
 });
 
+test("in the mode network, timers that set each other stop the clock, unless they use nextTurn", async () => {
+  expect(await bodyOf(network, "/timers/chained")).toBe("0");
+  expect(Number(await bodyOf(network, "/timers/left"))).toBeGreaterThan(0);
+});
+
+test("the mode network refuses a fetch to an IP address", async () => {
+  expect(await call(network, "/address")).toMatchObject({ status: 403, body: "error code: 1003" });
+});
+
+test("a jurisdiction gives a name another object", async () => {
+  expect(await bodyOf(on, "/same-id-in-eu")).toBe("false");
+});
+
+test("the free plan allows 50 fetches, but not 51", async () => {
+  await call(network, "/cdn-cgi/conditions/free-plan", { method: "PUT" });
+  const answers = [await bodyOf(network, "/subrequests/50"), await bodyOf(network, "/subrequests/51")];
+  await call(network, "/cdn-cgi/conditions/free-plan", { method: "DELETE" });
+  expect(answers).toEqual(["done", "Error: Too many subrequests."]);
+});
+
 test("background work that does not end is cancelled, and meanwhile a heap of more than 128 MiB is noticed", async () => {
   // The heap is checked every 20 s, so the two share one wait.
   await Promise.all([call(strict, "/hold/130"), call(network, "/hold/110")]);

@@ -94,6 +94,28 @@ test("a cluster learns the client's address although Cloudflare appends its own"
     });
 });
 
+test("a cluster at an IP address is checked over a socket", async () => {
+  const server = createServer((_, response) => response.end()).listen(0, "127.0.0.2");
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server, "listening");
+  const url = `http://127.0.0.2:${(server.address() as AddressInfo).port}`;
+  const health_check = { url, interval_ms: 600_000, timeout_ms: 5_000 };
+  await register({
+    cluster_id: "bare",
+    region: "us-east",
+    endpoints: [{ url }],
+    services: [{ name: "bare" }],
+    health_check,
+  });
+  await expect
+    .poll(() => checked("bare"), PATIENCE)
+    .toMatchObject({ state: "passing", check_rtt_ms: expect.any(Number) });
+  server.close();
+  await expect
+    .poll(() => checked("bare"), PATIENCE)
+    .toMatchObject({ state: "critical", reason: expect.stringContaining("IP address") });
+});
+
 test("a challenge between two regions is named", async () => {
   await begin(eu, "bot-fight-mode");
   const { body } = await asAdmin(us, "GET", "/admin/diagnostics/upgrade?to=regional-eu");
@@ -118,6 +140,24 @@ test("a write takes effect once, although a retry delivers it after the edge has
   expect([201, 504]).toContain((await writing).status);
   const stored = async () => (await asAdmin(us, "GET", path)).body;
   await expect.poll(stored, PATIENCE).toMatchObject({ value: "once", version: 1 });
+});
+
+test("a key's weak ETag allows one write", async () => {
+  const path = "/api/state/tagged";
+  await expect.poll(async () => (await asAdmin(us, "PUT", path, 1)).status, PATIENCE).toBeLessThan(300);
+  const tag = (await asAdmin(us, "GET", path)).headers.get("etag") ?? "";
+  const write = async () =>
+    (await call(us, path, { role: "admin", method: "PUT", body: 2, headers: { "if-match": tag } })).status;
+  expect([tag.slice(0, 2), await write(), await write()]).toEqual(["W/", 200, 412]);
+});
+
+test("an increment whose answer is lost for lack of memory has an unknown outcome, and counts once", async () => {
+  const path = "/api/state/hits?consistency=eventual";
+  const end = await begin(us, "objects-out-of-memory");
+  const { body } = await asAdmin(us, "PUT", path, { type: "counter", op: "increment" });
+  await end();
+  expect(body).toMatchObject({ code: "outcome_unknown" });
+  await expect.poll(async () => (await asAdmin(us, "GET", path)).body, PATIENCE).toMatchObject({ value: 1 });
 });
 
 test("a spending limit for objects is named, loses no write, and needs no repair afterwards", async () => {

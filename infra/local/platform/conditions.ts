@@ -2,7 +2,14 @@
  * States of an account or a zone. In the mode `network`, `PUT /cdn-cgi/conditions/NAME` begins one in a region, and
  * `DELETE` ends it. The edge and the objects of a local region share one isolate, and so this list.
  */
-const CONDITIONS = ["bot-fight-mode", "workers-spending-limit", "objects-spending-limit", "objects-moving"] as const;
+const CONDITIONS = [
+  "bot-fight-mode",
+  "workers-spending-limit",
+  "objects-spending-limit",
+  "objects-moving",
+  "objects-out-of-memory",
+  "free-plan",
+] as const;
 export type Condition = (typeof CONDITIONS)[number];
 
 const PATH = "/cdn-cgi/conditions/";
@@ -40,6 +47,15 @@ export async function reachObject(): Promise<void> {
   for (const pauseMs of RETRY_PAUSES_MS) if (present.has("objects-moving")) await scheduler.wait(pauseMs);
   if (present.has("objects-moving")) throw Object.assign(new Error("Network connection lost."), { retryable: true });
 }
+
+/** Loses the answer of a call that its object has handled. */
+export function leaveObject<T>(answer: T): T {
+  if (!present.has("objects-out-of-memory")) return answer;
+  const flags = { remote: true, overloaded: true, durableObjectReset: true };
+  throw Object.assign(new Error("Durable Object's isolate exceeded its memory limit and was reset."), flags);
+}
+
+export const isFreePlan = (): boolean => present.has("free-plan");
 
 /** An alarm that is due waits for the end of a spending limit. */
 export async function releaseAlarm(): Promise<void> {

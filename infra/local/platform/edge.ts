@@ -2,6 +2,7 @@
 import { answerForCloudflare } from "./conditions.ts";
 import { Invocation, scopes } from "./invocation.ts";
 import { enforcementOf, LIMITS } from "./limits.ts";
+import { weakened } from "./network.ts";
 import { type Bindings, CHAIN_HEADER, depthOf, limitBindings } from "./outgoing.ts";
 
 export type Edge = Required<Pick<ExportedHandler<Bindings>, "fetch" | "scheduled">>;
@@ -17,7 +18,7 @@ export function limitEdge(edge: Edge): Edge {
       try {
         const response = await scopes.run({ invocation }, () => edge.fetch(request, limitBindings(env), ctx));
         isStream = response.headers.get("content-type")?.startsWith("text/event-stream") ?? false;
-        return response;
+        return enforcementOf(env).hasNetwork ? weakened(request, response) : response;
       } finally {
         if (isStream) request.signal.addEventListener("abort", responded);
         else responded();

@@ -1,7 +1,8 @@
 /** One invocation of a Worker or an object, with the limits that apply to the calls that it makes. */
 import { AsyncLocalStorage } from "node:async_hooks";
+import { isFreePlan } from "./conditions.ts";
 import { HeapWatch } from "./heap.ts";
-import { LIMITS } from "./limits.ts";
+import { FREE_SUBREQUESTS, LIMITS } from "./limits.ts";
 
 /**
  * Holds the invocation that outgoing calls are charged to. An edge request keeps one invocation. In a Durable Object,
@@ -33,6 +34,7 @@ export class Invocation {
   readonly depth: number;
   readonly #node: string;
   readonly #cause: Call;
+  readonly #subrequests = { fetch: 0, object: 0 };
   #connections = 0;
   #queue: Set<() => void> | null = null;
 
@@ -59,6 +61,7 @@ export class Invocation {
 
   /** Returns the depth at which the callee runs. Throws the platform's error if that is too deep. */
   descend(call: Call): number {
+    this.#count("object", call);
     if (this.depth < LIMITS.call_depth) return this.depth + 1;
     this.exceeded("call_depth", call);
     throw new Error("Subrequest depth limit exceeded");
@@ -66,6 +69,7 @@ export class Invocation {
 
   /** Queues the request while six others wait for their response headers. */
   async connect(request: Request, send: (request: Request) => Promise<Response>): Promise<Response> {
+    this.#count("fetch", request);
     if (this.#connections < LIMITS.waiting_connections) this.#connections += 1;
     else await this.#awaitConnection(request);
     try {
@@ -75,6 +79,14 @@ export class Invocation {
       if (next) next();
       else this.#connections -= 1;
     }
+  }
+
+  #count(kind: keyof typeof FREE_SUBREQUESTS, call: Call): void {
+    const made = this.#subrequests;
+    made[kind] += 1;
+    if (isFreePlan() ? made[kind] <= FREE_SUBREQUESTS[kind] : made.fetch + made.object <= LIMITS.subrequests) return;
+    this.exceeded("subrequests", call);
+    throw new Error("Too many subrequests.");
   }
 
   #awaitConnection(request: Request): Promise<void> {

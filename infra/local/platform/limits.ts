@@ -2,12 +2,15 @@
 export const LIMITS = {
   call_depth: 16,
   waiting_connections: 6,
+  subrequests: 10_000,
   row_bytes: 2_000_000,
   wait_until_ms: 30_000,
   object_requests_per_second: 1_000,
   code_update_delay_ms: 300_000,
   memory_bytes: 128 * 2 ** 20,
 } as const;
+
+export const FREE_SUBREQUESTS = { fetch: 50, object: 1_000 } as const;
 
 /**
  * `on` enforces the limits, and only logs an outside client without a `User-Agent`. `strict` refuses that client.

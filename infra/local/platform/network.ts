@@ -9,6 +9,8 @@ const WORKER_ADDRESS = "2a06:98c0:3600::103";
 const STATIC_FILE = /\.(css|csv|gif|ico|jpe?g|js|pdf|png|svg|webp|woff2?|zip)$/i;
 const KEPT_MS = 120 * 60_000;
 const MAX_KEPT = 100;
+/** 127.0.0.1 stands for the host names of local regions and clusters. */
+const IP_ADDRESS = /^(?!127\.0\.0\.1$)(\[|[\d.]+$)/;
 
 interface Kept {
   readonly at: number;
@@ -38,9 +40,11 @@ export function cached(send: Send): Send {
   };
 }
 
-/** Appends to `x-forwarded-for`, and reports a failed connection with a status instead of an error. */
+/** Refuses IP addresses, appends to `x-forwarded-for`, and reports a failed connection with a status instead of an error. */
 export function proxied(send: Send): Send {
   return async (request) => {
+    if (IP_ADDRESS.test(new URL(request.url).hostname))
+      return new Response("error code: 1003", { status: 403, headers: { server: "cloudflare" } });
     if (request.headers.has("x-forwarded-for")) request.headers.append("x-forwarded-for", WORKER_ADDRESS);
     // workerd throws the same error whether or not the request has arrived, and 521 promises that it has not.
     const isWrite = request.method !== "GET" && request.method !== "HEAD";
@@ -69,6 +73,17 @@ async function connectionFailure(url: string): Promise<521 | 530 | null> {
   } finally {
     socket.close().catch(() => undefined);
   }
+}
+
+/** Cloudflare compresses text for a client that accepts that, and then makes the ETag weak. */
+export function weakened(request: Request, response: Response): Response {
+  const of = (name: string): string => response.headers.get(name) ?? "";
+  const isCompressed =
+    /gzip|br|zstd/.test(request.headers.get("accept-encoding") ?? "") && /^text\/|json/.test(of("content-type"));
+  if (!isCompressed || !of("etag").startsWith('"') || of("cache-control").includes("no-transform")) return response;
+  const copy = new Response(response.body, response);
+  copy.headers.set("etag", `W/${of("etag")}`);
+  return copy;
 }
 
 const errorPage = (status: number): Response => new Response(`error code: ${status}`, { status });

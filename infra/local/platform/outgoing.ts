@@ -1,5 +1,6 @@
 /** Charges outgoing calls to the current invocation, and passes their depth to the callee. */
-import { reachObject } from "./conditions.ts";
+import { clampClock } from "./clock.ts";
+import { leaveObject, reachObject } from "./conditions.ts";
 import { currentInvocation, scopes } from "./invocation.ts";
 import { enforcementOf, LIMITS } from "./limits.ts";
 import { cached, proxied, type Send } from "./network.ts";
@@ -63,6 +64,7 @@ export function limitBindings(env: Bindings): Bindings {
   let bindings = limited.get(env);
   if (!bindings) {
     const { HUB, CLUSTERS } = env;
+    if (!hasNetwork && enforcementOf(env).hasNetwork) clampClock();
     ({ hasNetwork } = enforcementOf(env));
     bindings = { ...env, HUB: limitNamespace(HUB), ...(CLUSTERS && { CLUSTERS: limitNetwork(CLUSTERS) }) };
     limited.set(env, bindings);
@@ -81,10 +83,11 @@ function limitNetwork(network: Network): Network {
 }
 
 /** Offers only the methods that the Worker uses, so that a new one fails instead of escaping the limits. */
-function limitNamespace(namespace: DurableObjectNamespace): DurableObjectNamespace {
+function limitNamespace(namespace: DurableObjectNamespace, prefix = ""): DurableObjectNamespace {
   const methods: Pick<DurableObjectNamespace, "idFromName" | "jurisdiction" | "get"> = {
-    idFromName: (name) => namespace.idFromName(name),
-    jurisdiction: (name) => limitNamespace(namespace.jurisdiction(name)),
+    idFromName: (name) => namespace.idFromName(prefix + name),
+    // workerd has no jurisdictions. On Cloudflare, the same name gives another object in each.
+    jurisdiction: (name) => limitNamespace(namespace, `${name}:`),
     get: (id, options) => new Proxy(namespace.get(id, options), STUB),
   };
   return methods as DurableObjectNamespace;
@@ -105,7 +108,8 @@ const STUB: ProxyHandler<DurableObjectStub> = {
     return async (...args: unknown[]): Promise<unknown> => {
       const depth = currentInvocation().descend(`${stub.name}.${property}()`);
       if (hasNetwork) await reachObject();
-      return (stub as unknown as Invokable).invoke(depth, property, args);
+      const answer = (stub as unknown as Invokable).invoke(depth, property, args);
+      return hasNetwork ? answer.then(leaveObject) : answer;
     };
   },
 };
