@@ -11,6 +11,7 @@ export const SCRATCH_OBJECTS = {
   chain: "~chain",
   upgrade: "~upgrade",
   hibernation: "~hibernation",
+  clock: "~clock",
   network: "~network",
 } as const;
 

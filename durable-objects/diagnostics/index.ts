@@ -1,3 +1,4 @@
+export { BUSY_TURNS } from "./clock.ts";
 export {
   CALLEE,
   CALLER,

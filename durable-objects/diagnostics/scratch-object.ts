@@ -7,6 +7,7 @@ import { withDeadline } from "../deadline.ts";
 import { type Env, hubObject, peerKeysOf, readDeployment } from "../deployment/index.ts";
 import { bearerToken, closeQuietly, MAX_CALL_DEPTH, PEER_TOKEN_HEADER } from "../links/index.ts";
 import { USER_AGENT } from "../version.ts";
+import { countClockMoves } from "./clock.ts";
 import {
   CALLEE,
   CALLER,
@@ -38,6 +39,7 @@ export class ScratchObject {
   async fetch(request: Request): Promise<Response> {
     if (isDiagnostic(request, "chain")) return Response.json(await this.#extendChain(await request.json()));
     if (isDiagnostic(request, "upgrade")) return this.#upgradeWithProof(request);
+    if (isDiagnostic(request, "clock")) return Response.json(await countClockMoves());
     if (isDiagnostic(request, "network")) {
       const url = await request.text();
       return Response.json(await tryNetwork(privateNetworksOf(this.#env).of(url), url));

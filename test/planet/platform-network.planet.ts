@@ -116,6 +116,11 @@ test("a cluster at an IP address is checked over a socket", async () => {
     .toMatchObject({ state: "critical", reason: expect.stringContaining("IP address") });
 });
 
+test("the clock of a busy object moves", async () => {
+  const { body } = await asAdmin(us, "GET", "/admin/diagnostics/clock");
+  expect((body as { moves: number }).moves).toBeGreaterThan(10);
+});
+
 test("a challenge between two regions is named", async () => {
   await begin(eu, "bot-fight-mode");
   const { body } = await asAdmin(us, "GET", "/admin/diagnostics/upgrade?to=regional-eu");

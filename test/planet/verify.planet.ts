@@ -74,6 +74,8 @@ test.each<[Fault, CheckName, number, RegExp]>([
   ["short-chains", "chains", 1, /6 invocations in one chain, then status 508, error code: 1019/],
   ["alarms-extend-chains", "chains", 1, /with alarms in between, then status 508/],
   ["cached-reads", "writes", 1, /group global: .*a read did not return the value/],
+  ["etags-dropped", "etags", 1, /had no ETag/],
+  ["clock-stopped", "clock", 0, /warning: +the clock moved in 1 of 20/],
   ["old-routes", "routing", 1, /failed: .*its data was 60000 ms old/],
   ["checks-blocked", "cluster", 1, /too few health checks passed, and the cluster is (warning|critical)/],
   ["proxy-blocked", "cluster", 1, /the proxy answered 403/],

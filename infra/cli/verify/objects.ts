@@ -2,6 +2,7 @@
 import type { ListedHub } from "../../../client/answers.ts";
 import { findAirport, substituteFor } from "../../../hub-core/base/config/index.ts";
 import { greatCircleKm } from "../../../hub-core/base/network/great-circle.ts";
+import { problemIn } from "../../base/api.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 
@@ -59,6 +60,20 @@ async function locate(
   const advice = `Cloudflare runs no objects in ${hint}. Accept the distance, or remove the region.`;
   return { code, finding: { status: "warning", found, ...(substituteFor(hint) && { advice }) } };
 }
+
+export const clock: Check = {
+  expected: "the clock of an object moves while it works through a backlog",
+  advice: "An overloaded hub would notice expired heartbeats and leases late. Send this report to MPREG's maintainers.",
+  async run(session) {
+    const answer = await session
+      .call(({ admin }) => admin.diagnostics.clock.$get())
+      .catch((error: unknown) => (problemIn(error).status === 404 ? null : Promise.reject(error)));
+    if (answer === null || answer.moves === null)
+      return [{ status: "skipped", found: "the region runs an older build" }];
+    const found = `the clock moved in ${answer.moves} of ${answer.turns} turns`;
+    return [{ status: answer.moves >= answer.turns / 2 ? "ok" : "warning", found }];
+  },
+};
 
 export const hibernation: Check = {
   expected: "an idle object of the hubs' class hibernates, keeps its WebSocket, and wakes at its alarm",

@@ -5,15 +5,29 @@ import { type Check, type Finding, failed, messageOf } from "./check.ts";
 import { cluster, routing } from "./clusters.ts";
 import { brokenEdges, contact } from "./edges.ts";
 import { chains, links, upgrades } from "./network.ts";
-import { hibernation, placement } from "./objects.ts";
+import { clock, hibernation, placement } from "./objects.ts";
 import { networks } from "./private-networks.ts";
 import { Session, type SessionOptions } from "./session.ts";
 import { sites } from "./sites.ts";
 import { tunnels } from "./tunnels.ts";
-import { writes } from "./writes.ts";
+import { etags, writes } from "./writes.ts";
 
 /** Later checks depend on what earlier ones test, so the first failure is the one to fix. */
-const CHECKS = { links, placement, upgrades, chains, writes, routing, cluster, sites, tunnels, networks, hibernation };
+const CHECKS = {
+  links,
+  placement,
+  upgrades,
+  chains,
+  writes,
+  etags,
+  routing,
+  cluster,
+  sites,
+  tunnels,
+  networks,
+  clock,
+  hibernation,
+};
 export type CheckName = keyof typeof CHECKS;
 export const CHECK_NAMES = Object.keys(CHECKS) as CheckName[];
 

@@ -27,6 +27,29 @@ export const writes: Check = {
   },
 };
 
+export const etags: Check = {
+  expected: "a key's ETag reaches the client, and is accepted in If-Match",
+  advice:
+    "Remove any rule or proxy that changes ETag or If-Match under /api/, and update regions that run an older build.",
+  async run(session) {
+    const query = { lease: await grantLease(session, "global") };
+    const write = { param: { key: `${session.id}/tagged` }, query, json: "value" };
+    let tag = "";
+    await session.call(({ api }) => api.state[":key{[^]+}"].$put({ ...write, header: {} }));
+    await session.call(async ({ api }) => {
+      const response = await api.state[":key{[^]+}"].$get({
+        param: write.param,
+        query: { consistency: "linearizable" },
+      });
+      tag = response.headers.get("etag") ?? "";
+      return response;
+    });
+    if (tag === "") return [failed("the response had no ETag")];
+    await session.call(({ api }) => api.state[":key{[^]+}"].$put({ ...write, header: { "if-match": tag } }));
+    return [ok(`a write with If-Match: ${tag} was applied`)];
+  },
+};
+
 async function writeAndRead(session: Session, group: string, count: number): Promise<Finding> {
   const scope = group === "global" ? group : `region:${group}`;
   const lease = await grantLease(session, scope);

@@ -281,6 +281,7 @@ async function administration(api: Recorder, address: string): Promise<void> {
   await api.call("testUpgrade", { to: hub.hub_id });
   await api.call("testCallChain", { to: hub.hub_id });
   await api.call("testHibernation");
+  await api.call("testClock");
   await api.call("listPrivateNetworks");
   await api.call("testPrivateNetwork", { url: "http://10.0.0.5:3000/" });
   await api.call("testTunnel", { cluster: "mpreg-verify-5f2c91aa" });

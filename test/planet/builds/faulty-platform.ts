@@ -42,6 +42,8 @@ const EDGE_FAULTS = {
   "short-chains": loopLimit(1),
   "alarms-extend-chains": loopLimit(3),
   "cached-reads": at(/^GET .*api\/state\//, answering({ value: "old" })),
+  "etags-dropped": at(/^GET .*api\/state\//, answering({})),
+  "clock-stopped": at(/diagnostics\/clock/, answering({ moves: 1 })),
   "old-routes": at(/api\/route/, answering({ data_age_ms: 60_000 })),
   "checks-blocked": (request, pass) =>
     request.headers.get("user-agent")?.includes("health-check") ? blocked() : pass(),

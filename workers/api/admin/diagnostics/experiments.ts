@@ -38,6 +38,12 @@ export async function askDataCentre(hubs: Hubs, hub: HubId): Promise<string | nu
   return response.ok ? response.json() : null;
 }
 
+/** Null if the object still runs a build without this experiment. */
+export async function askClockMoves(hubs: Hubs): Promise<number | null> {
+  const response = await hubs.stub(SCRATCH_OBJECTS.clock).fetch(diagnosticRequest("clock"));
+  return response.ok ? response.json() : null;
+}
+
 /** Requests `url` through its private network, from this edge and from an object of the hubs' class. */
 export async function enterNetwork(
   { hubs, privateNetworks }: Pick<EdgeBindings, "hubs" | "privateNetworks">,

@@ -2,7 +2,13 @@
 
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context, MiddlewareHandler } from "hono";
-import { CALLEE, type ChainStep, diagnosticTokens, IDLE_MS } from "../../../../durable-objects/diagnostics/index.ts";
+import {
+  BUSY_TURNS,
+  CALLEE,
+  type ChainStep,
+  diagnosticTokens,
+  IDLE_MS,
+} from "../../../../durable-objects/diagnostics/index.ts";
 import { bearerToken, MAX_CALL_DEPTH } from "../../../../durable-objects/links/index.ts";
 import { LOCATION_HINTS } from "../../../../hub-core/base/config/index.ts";
 import { httpUrlSchema } from "../../../../hub-core/base/input/schemas.ts";
@@ -14,6 +20,7 @@ import type { EdgeBindings, EdgeEnv } from "../../../pipeline/edge-env.ts";
 import { idSchema, json, problems, refuseInvalid, sendProblem } from "../../../pipeline/http/index.ts";
 import {
   acceptUpgrade,
+  askClockMoves,
   askDataCentre,
   awaitHibernation,
   ECHOED_BYTES,
@@ -111,6 +118,20 @@ const getHibernation = createRoute({
   responses: { 200: json(z.object({ outcome: z.enum(HIBERNATION_OUTCOMES) }), "What the object did"), ...problems },
 });
 
+const getClock = createRoute({
+  ...forAdmins,
+  operationId: "testClock",
+  path: "/admin/diagnostics/clock",
+  summary: "Test that the clock of a busy object moves",
+  responses: {
+    200: json(
+      z.object({ turns: z.int(), moves: z.int().nullable() }),
+      "After how many turns of work the clock had moved",
+    ),
+    ...problems,
+  },
+});
+
 const networkSchema = z.object({ name: z.string(), addresses: z.array(z.string()) });
 
 const getNetworks = createRoute({
@@ -175,6 +196,7 @@ export const diagnosticRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseIn
   })
   .openapi(getChain, (c) => chain(c, { ...c.req.valid("query"), depth: 1 }))
   .openapi(getHibernation, async (c) => c.json({ outcome: await awaitHibernation(c.env.hubs) }, 200))
+  .openapi(getClock, async (c) => c.json({ turns: BUSY_TURNS, moves: await askClockMoves(c.env.hubs) }, 200))
   .openapi(getNetworks, (c) => {
     const { privateNetworks = [] } = c.env.deployment.federation;
     return c.json({ networks: privateNetworks.map(({ name, addresses }) => ({ name, addresses })) }, 200);
