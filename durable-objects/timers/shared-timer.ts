@@ -29,7 +29,7 @@ export class SharedTimer {
   };
 
   #arm(): void {
-    const at = this.#calls.values().reduce((earliest, call) => Math.min(earliest, call.at), Infinity);
+    const at = [...this.#calls].reduce((earliest, call) => Math.min(earliest, call.at), Infinity);
     if (this.#isFiring || at === this.#armed?.at) return;
     this.#armed?.cancel();
     this.#armed =
