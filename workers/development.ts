@@ -1,45 +1,80 @@
 /**
  * The entry of `wrangler dev`: one region with three hubs and no authentication. The defaults have an entry of their own, so that no
- * deployed script contains them. Variables in `.dev.vars` override them.
+ * deployed script contains them. Variables in `.dev.vars` override them, unless that file belongs to the user's own Worker.
  */
 import type { Env } from "../durable-objects/deployment/index.ts";
-import worker, { HubObject as DeployedHub } from "./index.ts";
+import type { FederationRegion, SecurityConfig } from "../hub-core/base/config/index.ts";
+import worker, { Api as DeployedApi, HubObject as DeployedHub } from "./index.ts";
 
 export * from "./index.ts";
 
-const FEDERATION = `
-federation: { name: development, profile: responsive }
-regions:
-  - { id: us-east, coordinates: { latitude: 39.04, longitude: -77.49 }, url: "http://localhost:8787" }
-hubs:
-  - { id: global-hub, region: us-east, hub_tier: global }
-  - { id: regional-us-east, region: us-east, hub_tier: regional, parent_hub: global-hub }
-  - { id: local-us-east-01, region: us-east, hub_tier: local, parent_hub: regional-us-east }
-security: { authentication: { method: none } }
-`;
+interface Model extends Pick<FederationRegion, "id" | "coordinates"> {
+  readonly role: SecurityConfig["highestBindingRole"];
+}
 
-const DEFAULTS: Partial<Env> = {
-  MPREG_FEDERATION: FEDERATION,
-  MPREG_REGION: "us-east",
-  MPREG_LOG_LEVEL: "warn",
-  MPREG_PEER_KEY: "a public key for development on one machine",
-};
+let model: Model = { id: "us-east", coordinates: { latitude: 39.04, longitude: -77.49 }, role: null };
+
+/** The module that the build command writes calls this with the region to which the user's Worker is bound. */
+export function imitate(region: Model): void {
+  model = region;
+}
+
+function defaults({ id, coordinates, role }: Model): Partial<Env> {
+  const federation = {
+    federation: { name: "development", profile: "responsive" },
+    regions: [{ id, coordinates, url: "http://localhost:8787" }],
+    hubs: [
+      { id: "global-hub", region: id, hub_tier: "global" },
+      { id: `regional-${id}`, region: id, hub_tier: "regional", parent_hub: "global-hub" },
+      { id: `local-${id}-01`, region: id, hub_tier: "local", parent_hub: `regional-${id}` },
+    ],
+    security: { authentication: { method: "none" }, authorization: { highest_binding_role: role ?? undefined } },
+  };
+  return {
+    MPREG_FEDERATION: JSON.stringify(federation),
+    MPREG_REGION: id,
+    MPREG_LOG_LEVEL: "warn",
+    MPREG_PEER_KEY: "a public key for development on one machine",
+  };
+}
 
 /** Reuse one object, because the edge keys its caches by the identity of `env`. */
 let completed: Env | undefined;
 
 function withDefaults(env: Env): Env {
-  completed ??= { ...DEFAULTS, ...env };
+  completed ??= { ...defaults(model), ...env };
   return completed;
 }
 
 export class HubObject extends DeployedHub {
   constructor(ctx: DurableObjectState, env: Env) {
-    super(ctx, { ...DEFAULTS, ...env });
+    super(ctx, { ...defaults(model), ...env });
   }
 }
 
+export class Api extends DeployedApi {
+  constructor(ctx: ExecutionContext, env: Env) {
+    super(ctx, withDefaults(env));
+  }
+}
+
+/** The client's address for a binding. A web page cannot reach wrangler under it, because it has no port. */
+const BOUND = "http://mpreg/";
+const LOCAL_ORIGIN = /^https?:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/;
+
+/** Without authentication, the edge accepts only a loopback host, and writes only from pages of that host. */
+function asLocal<R extends Request>(request: R): R {
+  if (!request.url.startsWith(BOUND)) return request;
+  const [origin = "http://localhost"] = LOCAL_ORIGIN.exec(request.headers.get("origin") ?? "") ?? [];
+  return new Request(`${origin}/${request.url.slice(BOUND.length)}`, request) as R;
+}
+
 export default {
-  fetch: (request, env, ctx) => worker.fetch(request, withDefaults(env), ctx),
+  fetch(request, env, ctx) {
+    // This is the address that wrangler prints and opens.
+    if (new URL(request.url).pathname === "/")
+      return new Response(null, { status: 302, headers: { location: "/console/" } });
+    return worker.fetch(asLocal(request), withDefaults(env), ctx);
+  },
   scheduled: (event, env) => worker.scheduled(event, withDefaults(env)),
 } satisfies ExportedHandler<Env>;

@@ -1,5 +1,6 @@
 /** Calls the HTTP API and turns its errors into messages for the user. */
 
+import type { Fetch } from "../../client/edge-options.ts";
 import { Edges } from "../../client/edges.ts";
 import { type Problem, ProblemError, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { proxyPageHint } from "../../client/forward-proxy.ts";
@@ -18,6 +19,8 @@ export interface Target {
   readonly servers?: readonly string[];
   /** The edges of all regions, unless the user has chosen one. */
   readonly edges?: readonly string[];
+  /** Set if a plain request to `url` would not reach the edge. */
+  readonly fetch?: Fetch;
 }
 
 interface Refused {
@@ -43,8 +46,8 @@ export interface CallOptions {
 }
 
 /** The command line does not retry. The user sees the error and decides. */
-export function edgesOf({ url, token }: Target, timeoutMs = TIMEOUT_MS): Edges {
-  return new Edges({ edges: [url], token, timeoutMs, attempts: 1 });
+export function edgesOf({ url, token, fetch }: Target, timeoutMs = TIMEOUT_MS): Edges {
+  return new Edges({ edges: [url], token, fetch, timeoutMs, attempts: 1 });
 }
 
 export async function call<R>(

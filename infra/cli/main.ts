@@ -2,6 +2,7 @@
 import { CommanderError } from "commander";
 import "../base/distant-hosts.ts";
 import { CommandError, EXIT, usageError } from "../base/errors.ts";
+import { endCommand } from "./after-command.ts";
 import { asksForJson, withJsonAfterCommand } from "./json-flag.ts";
 import { fail } from "./output.ts";
 import { programFor } from "./program.ts";
@@ -23,4 +24,5 @@ loadProjectSecrets()
     else if (error.exitCode === 0) process.exitCode = EXIT.ok;
     else if (isJson) fail(usageError(error.message.replace(/^error: /, "")), true);
     else process.exitCode = EXIT.usage;
-  });
+  })
+  .finally(endCommand);

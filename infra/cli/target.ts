@@ -23,6 +23,13 @@ export interface TargetOptions {
   readonly json?: boolean;
 }
 
+/** The value of `--url` for the federation that `wrangler dev` runs. No address can be a single word like this. */
+const WRANGLER_DEV = "wrangler";
+/** These commands open connections of their own, or give the URL to a browser. */
+const NEED_PORT = /(agent|console|expose|verify)$/;
+const LACKS_PORT =
+  "this command does not work with --url wrangler. Run the federation's file in a wrangler dev of its own, and give its URL";
+
 export function stateDirOption(): Option {
   return new Option("--state-dir <dir>", "where the local planet or node keeps its state").default(DEFAULT_STATE_DIR);
 }
@@ -58,9 +65,13 @@ export function withRegionFilter(command: Command): Command {
 export function withTarget(command: Command, region = "ask this region's edge of the local planet"): Command {
   return command
     .addOption(
-      new Option("--url <url>", "base URL of an edge")
+      new Option("--url <url>", `base URL of an edge, or "${WRANGLER_DEV}" for the federation of wrangler dev`)
         .env("MPREG_URL")
-        .argParser((typed) => edgeUrl(typed, originOf(typed, "--url", "MPREG_URL"))),
+        .argParser((typed) => {
+          if (typed !== WRANGLER_DEV) return edgeUrl(typed, originOf(typed, "--url", "MPREG_URL"));
+          if (NEED_PORT.test(command.name())) throw usageError(LACKS_PORT);
+          return typed;
+        }),
     )
     .option("--region <region>", region)
     .addOption(tokenOption("bearer token"))
@@ -70,6 +81,7 @@ export function withTarget(command: Command, region = "ask this region's edge of
 
 export async function resolveTarget(options: TargetOptions, role: Role): Promise<Target> {
   const { url, token: given = null } = options;
+  if (url === WRANGLER_DEV) return (await import("./wrangler-dev.ts")).developmentTarget();
   if (await addressesServers(options)) {
     const server = await (await import("./project-servers.ts")).serversTarget(options, role);
     if (server) return server;
@@ -110,7 +122,8 @@ async function nodeTarget({ stateDir, region, token }: TargetOptions, role: Role
 }
 
 /** Adapts a target for the functions in infra/base/rollout. */
-export function accessOf({ url, token }: Target): Access {
+export function accessOf({ url, token, fetch }: Target): Access {
+  if (fetch) throw usageError(LACKS_PORT);
   return { url, token: () => token ?? "" };
 }
 

@@ -1,47 +1,80 @@
 /**
- * The build command of wrangler.toml. It stops an upload that could not work, and builds the console. A region's environment passes
- * the bundled federation as the argument. The development environment passes none. A second argument names the required
- * secret at which wrangler will stop the upload, so that a dry run can go on.
+ * The build command of the wrangler file. It builds the console, and writes the module that `main` names. Its argument
+ * is `--region ID` or `--development`.
+ *
+ * It stops an upload by leaving that module out, which wrangler reports in two lines. After an exit code, wrangler would
+ * bury the reason under a stack trace and a dump of its sockets.
+ *
+ * The files of 0.3.0 pass no flag, and their `main` is MPREG's own code. Their regions pass the bundled federation.
  */
-import { ancestors } from "../base/runtime/processes.ts";
+import { mkdir, rm } from "node:fs/promises";
+import { dirname, join, relative, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { scriptOf } from "../../hub-core/base/config/index.ts";
+import { DEVELOPMENT_ENTRY, DIST, WORKER_ENTRY } from "../base/layout.ts";
+import { writeWhole } from "../base/runtime/files.ts";
 import { buildConsole } from "../build/console/build.ts";
 import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
 import { readDeployable } from "./deployable.ts";
-import { secretsRefusal } from "./uploaded-secrets.ts";
+import { developmentScript, lastWritten, wranglerFolder } from "./repository-files.ts";
+import { uploadRefusal } from "./upload-check.ts";
+import { wranglerArguments, wranglerCall } from "./wrangler-call.ts";
+import { entryOf } from "./wrangler-toml.ts";
 
 /** Values of `WRANGLER_COMMAND` that upload nothing. */
 const LOCAL_COMMANDS = ["dev", "types"];
-const WRANGLER_PROGRAM = /wrangler-dist[\\/]cli\.js$/;
 
-/** wrangler passes none of its arguments to a build command. Returns none where processes cannot be listed, as on Windows. */
-async function wranglerArguments(): Promise<readonly string[]> {
-  for await (const words of ancestors()) {
-    const at = words.findIndex((word) => WRANGLER_PROGRAM.test(word));
-    if (at >= 0) return words.slice(at + 1);
-  }
-  return [];
-}
+const { values, positionals } = parseArgs({
+  options: { region: { type: "string" }, development: { type: "boolean" } },
+  allowPositionals: true,
+});
+const folder = wranglerFolder();
+const entry = values.region || values.development ? join(folder.directory, entryOf(values.region)) : null;
+const args = await wranglerArguments();
+const call = wranglerCall(args, process.env);
 
-async function refusal(federationFile: string | undefined): Promise<string | null> {
+async function refusal(): Promise<string | null> {
   if (LOCAL_COMMANDS.includes(process.env.WRANGLER_COMMAND ?? "")) return null;
-  if (federationFile === undefined)
-    return "Without --env this is the development federation, which has no authentication. Name a region: wrangler deploy --env REGION";
-  const deployable = await readDeployable(federationFile);
-  const { obstacles } = deployable;
-  if (obstacles.length === 0)
-    return secretsRefusal(deployable, await wranglerArguments(), process.env, DEFAULT_STATE_DIR);
-  return [
-    "The regions could not reach each other. Missing:",
-    ...obstacles.map((obstacle) => `  ${obstacle}`),
-    "Correct your federation file, then write wrangler.toml again: npx --no-install mpreg plan FILE --write",
-  ].join("\n");
+  if (values.region === undefined && positionals.length === 0)
+    return "Without --env this is the development federation, so name a region with --env REGION.";
+  return uploadRefusal(await readDeployable(positionals[0] ?? folder.federation), {
+    call: { ...call, region: values.region ?? call.region },
+    folder,
+    env: process.env,
+    stateDir: DEFAULT_STATE_DIR,
+    warn: console.error,
+  });
 }
 
-const reason = await refusal(process.argv[2]);
-const guard = process.argv[3];
-if (reason !== null && guard) console.error(`Only a dry run works. An upload stops at ${guard}. ${reason}`);
-if (reason === null || guard) await buildConsole();
-else {
+async function entryText(file: string): Promise<string> {
+  const source = JSON.stringify(relative(dirname(file), values.development ? DEVELOPMENT_ENTRY : WORKER_ENTRY));
+  const exported = `export * from ${source};\nexport { default } from ${source};\n`;
+  const federation = values.development ? (await lastWritten(folder))?.federation : undefined;
+  const region = federation?.regions.find(({ id }) => scriptOf(id) === developmentScript(folder));
+  if (!federation || !region) return exported;
+  const model = {
+    id: region.id,
+    coordinates: region.coordinates,
+    role: federation.settings.security.highestBindingRole,
+  };
+  return `import { imitate } from ${source};\nimitate(${JSON.stringify(model)});\n${exported}`;
+}
+
+/** wrangler runs this command in its own working directory, so it may be about to read a module in another folder. */
+function wranglerReadsEntry(): boolean {
+  const isHere = resolve(call.config ?? folder.config) === folder.config || folder.directory === DIST;
+  return entry !== null && args.length > 0 && isHere && !call.hasOwnEntry;
+}
+
+const reason = await refusal();
+if (reason === null) {
+  await buildConsole();
+  if (entry !== null) {
+    await mkdir(dirname(entry), { recursive: true });
+    await writeWhole(entry, await entryText(entry));
+  }
+} else {
   console.error(`Nothing was uploaded. ${reason}`);
-  process.exitCode = 1;
+  if (entry !== null) await rm(entry, { force: true });
+  if (!wranglerReadsEntry()) process.exitCode = 1;
 }

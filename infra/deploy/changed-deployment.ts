@@ -19,6 +19,8 @@ export interface Deployed {
   readonly previous: Federation | null;
   /** The hubs that the running federation lists. Null if no region answered. */
   readonly listed: readonly DeployedHub[] | null;
+  /** The jurisdiction that each running region reports, or `none`. Edges of 0.3.0 report nothing. */
+  readonly jurisdictions?: ReadonlyMap<string, string | null>;
 }
 
 interface Asking extends Pick<Deployed, "previous">, Pick<RegionAddress, "token"> {
@@ -34,17 +36,38 @@ export function recordDeployment({ federation, bundled }: Deployable, stateDir: 
   return writeJson(recordOf(stateDir, federation.name), bundled);
 }
 
-/** Returns the recorded federation of this name, or else one that has the address of one of its regions. */
-export async function previousDeployment({ name, regions }: Federation, stateDir: string): Promise<Federation | null> {
+export async function previousDeployment(federation: Federation, stateDir: string): Promise<Federation | null> {
   const names = await readdir(join(stateDir, "deploy")).catch(() => []);
   const read = await Promise.all(names.map((each) => readDeployable(recordOf(stateDir, each)).catch(() => null)));
   const recorded = read.flatMap((each) => each?.federation ?? []);
+  return predecessorOf(federation, recorded);
+}
+
+/** Returns the federation of the same name, or else one that has the address of one of its regions. */
+function predecessorOf({ name, regions }: Federation, recorded: readonly Federation[]): Federation | null {
   const urls = regions.flatMap(({ url }) => url ?? []);
   const sharesUrl = (other: Federation): boolean => other.regions.some(({ url }) => urls.includes(url ?? ""));
   return recorded.find((other) => other.name === name) ?? recorded.find(sharesUrl) ?? null;
 }
 
-/** Asks the running federation for its hubs. */
+/**
+ * Returns the losses of a federation that is about to replace the one in the wrangler file. 0.3.0 recorded no upload
+ * by wrangler, so the replaced file may be the only trace of what runs. In that case it becomes the record.
+ */
+export async function lossesOfRewrite(
+  next: Federation,
+  replaced: Deployable | null,
+  stateDir: string,
+): Promise<string[]> {
+  const previous = await previousDeployment(next, stateDir);
+  if (previous) return lossesOf(next, { previous, listed: null });
+  if (replaced === null || replaced.obstacles.length > 0) return [];
+  const losses = lossesOf(next, { previous: predecessorOf(next, [replaced.federation]), listed: null });
+  if (losses.length > 0) await recordDeployment(replaced, stateDir);
+  return losses;
+}
+
+/** Asks the running federation for its hubs and their jurisdictions. */
 export async function deployedNow(
   federation: Federation,
   { previous: recorded, token, undeployed = [] }: Asking,
@@ -53,26 +76,44 @@ export async function deployedNow(
     Promise.any(regions.flatMap(({ id, url }) => (url && !undeployed.includes(id) ? listedAt(url, token) : []))).catch(
       () => null,
     );
+  const reported = federation.regions.map(
+    async ({ id, url }) => [id, url && !undeployed.includes(id) ? await jurisdictionAt(url, token) : null] as const,
+  );
   // A region that was taken out of the file is asked last, because it may not know that it was removed.
   const listed = (await ask(federation.regions)) ?? (await ask(recorded?.regions));
   const hubs = recorded?.hubs.filter(({ region }) => !undeployed.includes(region)) ?? [];
-  return { previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null, listed };
+  const jurisdictions = new Map(await Promise.all(reported));
+  return { previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null, listed, jurisdictions };
 }
 
-async function listedAt(url: string, token: RegionAddress["token"]): Promise<readonly DeployedHub[]> {
-  const response = await fetchAsMpreg(`${url}/api/registry/status`, {
+async function get(url: string, token: RegionAddress["token"]): Promise<Response> {
+  return fetchAsMpreg(url, {
     headers: token ? { authorization: `Bearer ${await token()}` } : {},
     signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
   });
+}
+
+async function jurisdictionAt(url: string, token: RegionAddress["token"]): Promise<string | null> {
+  const response = await get(`${url}/health`, token).catch(() => null);
+  await response?.arrayBuffer().catch(() => null);
+  return response?.headers.get("x-mpreg-jurisdiction") ?? null;
+}
+
+async function listedAt(url: string, token: RegionAddress["token"]): Promise<readonly DeployedHub[]> {
+  const response = await get(`${url}/api/registry/status`, token);
   const { hubs = [] } = (await response.json()) as Partial<RegistryStatus>;
   if (hubs.length === 0) throw new Error(`${url} lists no hubs`);
   return hubs;
 }
 
 /** Returns one line for each change that would cut the federation off from stored data. */
-export function lossesOf(federation: Federation, { previous, listed }: Deployed): string[] {
-  const recorded = (previous?.hubs ?? []).map(({ id, region, tier }): DeployedHub => ({ hub_id: id, region, tier }));
-  const hubs = listed ?? recorded;
+export function lossesOf(federation: Federation, deployed: Deployed): string[] {
+  const { previous, listed } = deployed;
+  const hubsIn = (file: Federation): DeployedHub[] =>
+    file.hubs.map(({ id, region, tier }) => ({ hub_id: id, region, tier }));
+  const recorded = previous ? hubsIn(previous) : [];
+  // Without a list or a record, the file's own hubs can still change their jurisdiction.
+  const hubs = listed ?? hubsIn(previous ?? federation);
   const hasRegion = (region: string): boolean => federation.regions.some(({ id }) => id === region);
   // A hub that an earlier deployment left behind is still listed, and must not stop every later one. Such a hub has failed,
   // or runs on in the script of its region.
@@ -85,7 +126,7 @@ export function lossesOf(federation: Federation, { previous, listed }: Deployed)
       !hasRegion(region) ||
       hubs.some((other) => other.region === region && other.tier !== "global" && other.state !== "left"));
   const lines = hubs.flatMap((hub) => {
-    const fate = isGivenUp(hub) || hasHandedOver(hub) ? null : fateOf(hub, federation, previous);
+    const fate = isGivenUp(hub) || hasHandedOver(hub) ? null : fateOf(hub, federation, deployed);
     const clusters = hub.clusters ? `${counted(hub.clusters, "cluster")}, ` : "";
     return fate === null
       ? []
@@ -96,26 +137,41 @@ export function lossesOf(federation: Federation, { previous, listed }: Deployed)
   return [renamed, ...lines];
 }
 
-function fateOf({ hub_id, region, tier }: DeployedHub, next: Federation, previous: Federation | null): string | null {
+function fateOf(
+  { hub_id, region, tier }: DeployedHub,
+  next: Federation,
+  { previous, jurisdictions }: Deployed,
+): string | null {
   const named = next.hubs.find(({ id }) => id === hub_id);
   if (!named) return "is not in the file";
   if (named.region !== region || named.tier !== tier) return `is now a ${named.tier} hub in ${named.region}`;
-  const [before, after] = [previous, next].map((each) => each?.regions.find(({ id }) => id === region)?.jurisdiction);
+  const [recorded, after] = [previous, next].map((file) => {
+    const found = file?.regions.find(({ id }) => id === region);
+    return found && (found.jurisdiction ?? "none");
+  });
+  const before = jurisdictions?.get(region) ?? recorded;
   if (before === undefined || before === after) return null;
-  return `would start empty, because its jurisdiction changes from ${before ?? "none"} to ${after ?? "none"}`;
+  return `would start empty, because its jurisdiction changes from ${before} to ${after}`;
 }
 
-export function lossRefusal(losses: readonly string[], { listed }: Deployed): UnusablePath {
-  return new UnusablePath(
-    [
-      "nothing was deployed, because the federation file would leave data behind:",
-      ...losses.map((line) => `  ${line}`),
-      ...(listed === null ? [`No region listed its hubs, so these may have been shut down. ${TO_ASK}`] : []),
-      "To keep the data, undo these changes in the file.",
-      "To remove, rename or move a hub, first run mpreg shutdown HUB, which hands its data to the other hubs of its groups. For a whole region, run mpreg regions remove REGION.",
-      "To go on without the data, run mpreg deploy --leave-behind once. Groups that need the votes of these hubs then refuse writes.",
-    ].join("\n"),
-  );
+export function lossRefusal(losses: readonly string[], deployed: Deployed): UnusablePath {
+  const advice = lossAdvice(losses, deployed, { toAsk: TO_ASK, toGoOn: "run mpreg deploy --leave-behind once" });
+  return new UnusablePath(`nothing was deployed, because the federation file would leave data behind:\n${advice}`);
 }
 
+export function lossAdvice(
+  losses: readonly string[],
+  { listed }: Deployed,
+  { toAsk, toGoOn }: Readonly<Record<"toAsk" | "toGoOn", string>>,
+): string {
+  return [
+    ...losses.map((line) => `  ${line}`),
+    ...(listed === null ? [`No region listed its hubs, so these may have been shut down. ${toAsk}`] : []),
+    "To keep the data, undo these changes.",
+    "To remove, rename or move a hub, first run mpreg shutdown HUB, which hands its data to the other hubs of its groups. For a whole region, run mpreg regions remove REGION.",
+    `To go on without the data, ${toGoOn}. Groups that need the votes of these hubs then refuse writes.`,
+  ].join("\n");
+}
+
+export const UNNOTICED = "no region listed its hubs, so a renamed or removed hub would go unnoticed.";
 export const TO_ASK = "To let mpreg ask them, give --token or export the users' key.";

@@ -20,12 +20,14 @@ const COPY = "mpreg-copy-";
 const COPY_TO_MARK = new RegExp(`^${COPY}(\\S+) = (.+)$`, "gm");
 /** The comment repeats the value, so a copy that the user has changed no longer matches. */
 const UNCHANGED_COPY = /^[ \t]*\S+ *= *(\S.*?) +# copied: \1 *$/gm;
+/** 0.3.0 required this secret while the regions had no addresses. It must not be kept as a setting of the user's. */
+const OLD_GUARD = /,\s*"ADD_ADDRESSES_FIRST"/g;
 
 type Value = TomlValue | undefined;
 
 /** Omits the settings that `withOwnSettings` copied into regions, so that they follow later changes at the top level. */
 export function parseEdited(toml: string): TomlTable {
-  return parse(toml.replace(UNCHANGED_COPY, ""));
+  return parse(toml.replace(UNCHANGED_COPY, "").replace(OLD_GUARD, ""));
 }
 
 export function withOwnSettings(generated: string, own: EditedConfig | null): string {

@@ -1,8 +1,9 @@
 /** The files that `mpreg plan --write` writes for users who run wrangler themselves. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { join, relative } from "node:path";
+import { basename, dirname, join, relative, sep } from "node:path";
 import { parse, TomlError } from "smol-toml";
+import { type Federation, scriptOf } from "../../hub-core/base/config/index.ts";
 import { IS_BUILT, programFile, ROOT } from "../base/layout.ts";
 import { quoted } from "../base/quoted.ts";
 import { readText, UnusablePath } from "../base/runtime/files.ts";
@@ -11,53 +12,134 @@ import { type Deployable, readDeployable } from "./deployable.ts";
 import { type EditedConfig, parseEdited, withOwnSettings } from "./own-settings.ts";
 import { isWrittenByMpreg, renderWranglerToml } from "./wrangler-toml.ts";
 
-/** The clone, or the project that has installed the package. */
-export const REPOSITORY = IS_BUILT ? process.cwd() : ROOT;
+/** All paths are absolute. */
+export interface WranglerFolder {
+  readonly directory: string;
+  /** The federation's wrangler file, which may not exist yet. */
+  readonly config: string;
+  /** The copy of the federation file that is bundled into the Workers. */
+  readonly federation: string;
+  /** The wrangler file of the user's own Worker. */
+  readonly workerConfig: string | undefined;
+}
 
-const FEDERATION = IS_BUILT ? "wrangler.federation.json" : "durable-objects/deployment/federation.json";
-const CONFIG = join(REPOSITORY, "wrangler.toml");
+const ALONE = "wrangler.toml";
+const BESIDE = "wrangler.mpreg.toml";
+/** wrangler prefers these to a wrangler.toml, even if it finds them in a folder above. */
+const PREFERRED = ["wrangler.json", "wrangler.jsonc"];
 
-/** Returns file contents, keyed by path within the repository. */
-export function repositoryFiles(
-  deployable: Deployable,
-  own: EditedConfig | null = null,
-): Readonly<Record<string, string>> {
-  // In a clone, npm supplies a Node that runs TypeScript.
-  const command = IS_BUILT
-    ? `node ${quoted(relative(REPOSITORY, programFile("before-wrangler")))}`
-    : "npm run --silent before-wrangler";
+const isGenerated = (file: string): boolean => existsSync(file) && isWrittenByMpreg(readFileSync(file, "utf8"));
+const isClone = (directory: string): boolean => !IS_BUILT && directory === ROOT;
+
+/** Returns the user's folder. A folder within a clone counts as the clone, unless it is a project of its own. */
+export function wranglerFolder(cwd = process.cwd()): WranglerFolder {
+  const isProject = [...PREFERRED, ALONE, BESIDE, "package.json"].some((name) => existsSync(join(cwd, name)));
+  const directory = !IS_BUILT && cwd.startsWith(ROOT + sep) && !isProject ? ROOT : cwd;
+  const path = (name: string): string => join(directory, name);
+  const workerConfig = [...PREFERRED, ALONE].map(path).find((file) => existsSync(file) && !isGenerated(file));
   return {
-    [FEDERATION]: `${JSON.stringify(deployable.bundled, null, 2)}\n`,
-    "wrangler.toml": withOwnSettings(
-      renderWranglerToml(deployable, { directory: REPOSITORY, federation: FEDERATION, command }),
-      own,
-    ),
+    directory,
+    // An existing file keeps its name, because the user's scripts refer to it.
+    config: [BESIDE, ALONE].map(path).find(isGenerated) ?? path(workerConfig ? BESIDE : ALONE),
+    federation: path(isClone(directory) ? "durable-objects/deployment/federation.json" : "wrangler.federation.json"),
+    workerConfig,
   };
 }
 
-export async function writeRepositoryFiles(deployable: Deployable): Promise<string[]> {
-  if (existsSync(CONFIG) && !isWrittenByMpreg(await readText(CONFIG)))
-    throw new UnusablePath(`${CONFIG} was not written by mpreg: rename it, or run this command in another folder`);
-  const files = Object.entries(repositoryFiles(deployable, await readEditedConfig(deployable)));
-  await Promise.all(files.map(([path, text]) => writeFile(join(REPOSITORY, path), text)));
+/** The folder whose settings `mpreg deploy` uses. A clone's settings apply wherever its command has written no file. */
+export function settingsFolder(): WranglerFolder {
+  const folder = wranglerFolder();
+  return IS_BUILT || isGenerated(folder.config) ? folder : wranglerFolder(ROOT);
+}
+
+/** Returns file contents, keyed by path within the folder. */
+export function repositoryFiles(
+  deployable: Deployable,
+  folder: WranglerFolder,
+  own: EditedConfig | null = null,
+): Readonly<Record<string, string>> {
+  const { directory, config, workerConfig } = folder;
+  const federation = relative(directory, folder.federation);
+  const toml = renderWranglerToml(deployable, {
+    directory,
+    federation,
+    byHand: {
+      // In a clone, npm supplies a Node that runs TypeScript.
+      command: isClone(directory)
+        ? "npm run --silent before-wrangler --"
+        : `node ${quoted(relative(directory, programFile("before-wrangler")))}`,
+      watched: isClone(directory) ? ["workers", "durable-objects", "lib", "hub-core"] : [federation],
+      boundScript: boundScript(deployable.federation, folder),
+      nameBesideWorker: workerConfig && basename(config),
+    },
+  });
+  return {
+    [federation]: `${JSON.stringify(deployable.bundled, null, 2)}\n`,
+    [basename(config)]: withOwnSettings(toml, own),
+  };
+}
+
+/** The first region's script that the user's Worker names, or else the first region's. Undefined if no Worker is expected. */
+function boundScript({ regions, settings }: Federation, { workerConfig }: WranglerFolder): string | undefined {
+  if (!workerConfig && !settings.security.highestBindingRole) return undefined;
+  const scripts = regions.map(({ id }) => scriptOf(id));
+  const text = workerConfig ? readFileSync(workerConfig, "utf8").replace(/^\s*(#|\/\/).*/gm, "") : "";
+  return text.split(/["']/).find((word) => scripts.includes(word)) ?? scripts[0];
+}
+
+/** The name under which `wrangler dev` runs the federation. It is the first name in the file. */
+export function developmentScript({ config }: WranglerFolder): string | undefined {
+  return isGenerated(config) ? /^name *= *["']([\w.-]+)/m.exec(readFileSync(config, "utf8"))?.[1] : undefined;
+}
+
+export async function writeRepositoryFiles(deployable: Deployable, folder: WranglerFolder): Promise<string[]> {
+  const { config, directory } = folder;
+  if (existsSync(config) && !isGenerated(config))
+    throw new UnusablePath(`${config} was not written by mpreg: rename it, or run this command in another folder`);
+  const files = Object.entries(repositoryFiles(deployable, folder, await readEditedConfig(deployable, folder)));
+  await Promise.all(files.map(([path, text]) => writeFile(join(directory, path), text)));
   return files.map(([path]) => path);
 }
 
-/** Null if there is no generated wrangler.toml. `federation` names the federation for which it was written. */
-export async function readEditedConfig(
-  current: Deployable,
-): Promise<(EditedConfig & { readonly federation: string }) | null> {
-  const text = existsSync(CONFIG) ? await readText(CONFIG) : "";
-  if (!isWrittenByMpreg(text)) return null;
-  const previous = await readDeployable(join(REPOSITORY, FEDERATION)).catch((error: unknown) => {
-    if (error instanceof UnusablePath || error instanceof InvalidTopology) return current;
+/** Names the flags that wrangler needs to find the federation's file. Empty if it needs none. */
+export function configAdvice({ directory, config, workerConfig }: WranglerFolder): string[] {
+  const name = basename(config);
+  const other = workerConfig ?? preferredAbove(directory);
+  if (other === undefined && name === ALONE) return [];
+  return [
+    `Without --config, wrangler ${other ? `reads ${relative(directory, other)}` : "does not find this file"}. For the federation, run:`,
+    `  npx wrangler deploy --config ${name} --env REGION`,
+    ...(workerConfig ? [`  npx wrangler dev -c ${basename(workerConfig)} -c ${name}`] : []),
+  ];
+}
+
+function preferredAbove(directory: string): string | undefined {
+  const parent = dirname(directory);
+  if (parent === directory) return undefined;
+  return PREFERRED.map((name) => join(parent, name)).find(existsSync) ?? preferredAbove(parent);
+}
+
+/** The federation for which the files were last written. Null if its copy is missing or invalid. */
+export function lastWritten({ federation }: WranglerFolder): Promise<Deployable | null> {
+  return readDeployable(federation).catch((error: unknown) => {
+    if (error instanceof UnusablePath || error instanceof InvalidTopology) return null;
     throw error;
   });
+}
+
+/** Null if there is no generated wrangler file. `federation` names the federation for which it was written. */
+export async function readEditedConfig(
+  current: Deployable,
+  folder = settingsFolder(),
+): Promise<(EditedConfig & { readonly federation: string; readonly file: string }) | null> {
+  if (!isGenerated(folder.config)) return null;
+  const file = basename(folder.config);
+  const previous = (await lastWritten(folder)) ?? current;
   try {
-    const base = parse(repositoryFiles(previous)["wrangler.toml"] ?? "");
-    return { edited: parseEdited(text), base, federation: previous.federation.name };
+    const base = parse(repositoryFiles(previous, folder)[file] ?? "");
+    return { edited: parseEdited(await readText(folder.config)), base, federation: previous.federation.name, file };
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
-    throw new UnusablePath(`${CONFIG}:${error.line}: correct or delete this file. ${error.message}`);
+    throw new UnusablePath(`${folder.config}:${error.line}: correct or delete this file. ${error.message}`);
   }
 }

@@ -1,46 +1,40 @@
 /** Checks the values in the `--secrets-file` of a user's own wrangler command. wrangler checks only their names. */
-import { stat } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { parseArgs, parseEnv } from "node:util";
+import { parseEnv } from "node:util";
 import { LEAST_KEY_LENGTH } from "../../hub-core/base/config/hub-config.ts";
 import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 import { readDisposableJson, readText, writeJson } from "../base/runtime/files.ts";
 import { fingerprintOf } from "../base/runtime/secrets.ts";
 import type { Deployable } from "./deployable.ts";
 import { previousOf, secretStates } from "./secrets.ts";
+import type { WranglerCall } from "./wrangler-call.ts";
 
 type Values = Readonly<Record<string, string | undefined>>;
 /** For each region, the fingerprints of the keys in its last upload from this folder. */
 type Fingerprints = Readonly<Record<string, Values>>;
 
-interface Upload {
+export interface UploadedSecrets {
   readonly region: string;
   readonly file: string;
-  readonly isDryRun: boolean;
+  readonly values: Values;
+  /** The names whose values come from the environment instead of the file. */
+  readonly overridden: readonly string[];
+  /** The overridden names whose values wrangler has loaded from a file of the user's own Worker. */
+  readonly foreign: readonly { readonly name: string; readonly source: string }[];
 }
 
-const FLAGS = {
-  env: { type: "string", short: "e" },
-  "secrets-file": { type: "string" },
-  "dry-run": { type: "boolean" },
-} as const;
 const ONLY_VARIABLE = /^\$(?:(\w+)|\{(\w+)(?::?-([^{}]*))?\})$/;
 
-/**
- * Returns the reason why wrangler must not run with these arguments, or null. An upload that may go on is recorded in
- * `stateDir`, because Cloudflare never returns the value of a secret.
- */
+/** Returns the reason why wrangler must not upload these secrets, or null. */
 export async function secretsRefusal(
   deployable: Deployable,
-  args: readonly string[],
-  env: Values,
+  { region, file, values, overridden, foreign: [foreign] }: UploadedSecrets,
   stateDir: string,
 ): Promise<string | null> {
   const { federation, secrets, keys } = deployable;
-  const upload = await uploadOf(args, env);
-  if (upload === null) return null;
-  const { region, file, isDryRun } = upload;
-  const { values, overridden } = valuesOf(await readText(file), env);
+  if (foreign)
+    return `Your Worker's ${foreign.name} in ${foreign.source} would replace the federation's in ${file}. Move your Worker's variables to .dev.vars, which wrangler does not read for an upload.`;
   const subject = (name: string): string =>
     overridden.includes(name) ? `The environment variable ${name}, which overrides ${file},` : `${name} in ${file}`;
 
@@ -63,11 +57,13 @@ export async function secretsRefusal(
     if (other)
       return `${subject(name)} differs from the value that ${other} got, but all regions need the same one. Use that value, or delete ${record} and upload every region with the new one.`;
   }
-  if (!isDryRun) await recordKeys(deployable, region, values, stateDir);
   return null;
 }
 
-/** `mpreg deploy` calls this too. Otherwise the record would still demand a key that it has replaced. */
+/**
+ * Cloudflare never returns the value of a secret, so uploads are recorded. `mpreg deploy` calls this too. Otherwise the
+ * record would still demand a key that it has replaced.
+ */
 export async function recordKeys(
   deployable: Deployable,
   region: string,
@@ -86,20 +82,24 @@ const recordOf = ({ federation }: Deployable, stateDir: string): string =>
 
 const markOf = (key: string | undefined): string => fingerprintOf(bareKey(key ?? ""));
 
-/** Null without a secrets file that can be read twice. Reading a pipe would take its contents away from wrangler. */
-async function uploadOf(args: readonly string[], env: Values): Promise<Upload | null> {
-  // wrangler's parser also accepts these spellings.
-  const usual = args.map((arg) =>
-    arg
-      .replace(/^-e=/, "--env=")
-      .replace(/^--secretsFile\b/, "--secrets-file")
-      .replace(/^--dryRun\b/, "--dry-run"),
-  );
-  const { values } = parseArgs({ args: usual, options: FLAGS, strict: false });
-  const { env: region = env.CLOUDFLARE_ENV, "secrets-file": file, "dry-run": dryRun = false } = values;
-  if (typeof region !== "string" || typeof file !== "string") return null;
-  const isFile = (await stat(file).catch(() => null))?.isFile();
-  return isFile ? { region, file, isDryRun: String(dryRun) === "true" } : null;
+/**
+ * Null without a secrets file that can be read twice. Reading a pipe would take its contents away from wrangler.
+ * `workerFolder` is the folder that the federation shares with the user's Worker.
+ */
+export async function readSecrets(
+  { region, secretsFile: file }: WranglerCall,
+  env: Values,
+  workerFolder: string | null,
+): Promise<UploadedSecrets | null> {
+  if (region === undefined || file === undefined || !(await stat(file).catch(() => null))?.isFile()) return null;
+  const { values, overridden } = valuesOf(await readText(file), env);
+  const loadedFrom = async (source: string): Promise<UploadedSecrets["foreign"]> => {
+    if (workerFolder === null || overridden.length === 0) return [];
+    const loaded = parseEnv(await readFile(join(workerFolder, source), "utf8").catch(() => ""));
+    return overridden.filter((name) => loaded[name] === env[name]).map((name) => ({ name, source }));
+  };
+  const foreign = (await Promise.all([".env", ".env.local"].map(loadedFrom))).flat();
+  return { region, file, values, overridden, foreign };
 }
 
 /**

@@ -32,7 +32,7 @@ export async function writeWorkspace(
   const own = edited?.federation === deployable.federation.name ? edited : null;
   if (edited && !own && hasOwnSettings(edited))
     warn(
-      `warning: your routes and other settings in wrangler.toml are ignored, because it was written for the federation ${edited.federation}. To use them for ${deployable.federation.name}, first run npx --no-install mpreg plan FILE --write`,
+      `warning: your routes and other settings in ${edited.file} are ignored, because it was written for the federation ${edited.federation}. To use them for ${deployable.federation.name}, first run npx --no-install mpreg plan FILE --write`,
     );
   const identity = createHash("sha256")
     .update(hash)

@@ -4,14 +4,14 @@ import { parse } from "smol-toml";
 import { expect, test } from "vitest";
 import { deployable } from "./deployable.ts";
 import { hasOwnSettings, parseEdited, withOwnSettings } from "./own-settings.ts";
-import { repositoryFiles } from "./repository-files.ts";
+import { repositoryFiles, wranglerFolder } from "./repository-files.ts";
 import { isWrittenByMpreg, renderWranglerToml } from "./wrangler-toml.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 
 test("what is checked in is what the default topology says: npx --no-install mpreg plan --write", () => {
   const source = "infra/topologies/planet.yaml";
-  const written = repositoryFiles(deployable(readFileSync(join(ROOT, source), "utf8"), source));
+  const written = repositoryFiles(deployable(readFileSync(join(ROOT, source), "utf8"), source), wranglerFolder(ROOT));
   for (const [path, text] of Object.entries(written)) expect(readFileSync(join(ROOT, path), "utf8"), path).toBe(text);
 });
 
@@ -157,11 +157,11 @@ test.each(['a"b', "a\nb = 1", "a\rb", "a\\", "a\u007f\u0000b", "a\u2028b", "grö
       { id: "r", region: "eu.west", hub_tier: "regional", parent_hub: "g" },
     ],
   });
-  const placed = { directory: ROOT, federation: odd, command: odd, build: odd };
+  const placed = { directory: ROOT, federation: odd, byHand: { command: odd, watched: [odd] }, build: odd };
   const toml = renderWranglerToml(deployable(file, odd), placed);
   expect(parse(toml)).toMatchObject({
     alias: { "./federation.json": `./${odd}` },
-    build: { command: `${odd} || kill $$` },
+    build: { command: `${odd} --development` },
     env: { "eu.west": { vars: { MPREG_BUILD: odd }, routes: [{ pattern: 'a"b.acme.dev' }] } },
   });
   // The file's name appears only in a comment, so it changes no setting.

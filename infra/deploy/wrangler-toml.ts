@@ -10,7 +10,8 @@ import {
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
 import { bindingOf, networkVariables } from "../../hub-core/base/network/network-addresses.ts";
-import { DEVELOPMENT_ENTRY, IS_BUILT, WORKER_ENTRY, ZOD_LOCALES } from "../base/layout.ts";
+import { IS_BUILT, WORKER_ENTRY, ZOD_LOCALES } from "../base/layout.ts";
+import { quoted } from "../base/quoted.ts";
 import { CONSOLE_FILES } from "../build/console/build.ts";
 import type { BundledFederation, Deployable } from "./deployable.ts";
 
@@ -19,20 +20,34 @@ export interface Placed {
   readonly directory: string;
   /** The JSON file of the bundled federation, relative to `directory`. */
   readonly federation: string;
-  /** Runs `before-wrangler.ts`. Absent for `mpreg deploy`, which checks and builds by itself and needs no development environment. */
-  readonly command?: string;
+  /** Absent for `mpreg deploy`, which checks and builds by itself and needs no development environment. */
+  readonly byHand?: ByHand;
   /** The build id that hubs report. */
   readonly build?: string;
 }
 
-const LACKS_ADDRESSES = "ADD_ADDRESSES_FIRST";
-/** After an exit code, wrangler buries the command's message under a dump of its sockets. After a signal, it prints a few lines. */
-const END_BY_SIGNAL = " || kill $$";
+/** The settings for a user who runs wrangler. */
+interface ByHand {
+  /** Runs `before-wrangler.ts`. */
+  readonly command: string;
+  /** With a build command, `wrangler dev` reloads only for changes in these paths. */
+  readonly watched: readonly string[];
+  /** The script to which the user's Worker is bound. `wrangler dev` runs the federation under this name. */
+  readonly boundScript?: string | undefined;
+  /** This file's name, if the folder also has the wrangler file of the user's Worker. */
+  readonly nameBesideWorker?: string | undefined;
+}
+
 const WRITTEN_BY = "Written by `npx --no-install mpreg plan --write`";
 
 /** True if the file has mpreg's marker comment. Earlier versions wrote that comment without `--no-install`. */
 export function isWrittenByMpreg(toml: string): boolean {
   return toml.includes(WRITTEN_BY) || toml.includes(WRITTEN_BY.replace(" --no-install", ""));
+}
+
+/** The module that the build command writes for a region, or for `wrangler dev`. */
+export function entryOf(region: string | undefined): string {
+  return region === undefined ? ".wrangler/mpreg/development.js" : `.wrangler/mpreg/${region}/index.js`;
 }
 
 export function renderWranglerToml(deployable: Deployable, placed: Placed): string {
@@ -42,8 +57,8 @@ export function renderWranglerToml(deployable: Deployable, placed: Placed): stri
 
 function environment(
   { id, url }: BundledFederation["regions"][number],
-  { federation: { name, settings, privateNetworks, gateway }, secrets, obstacles }: Deployable,
-  { directory, federation, command, build }: Placed,
+  { federation: { name, settings, privateNetworks, gateway }, secrets }: Deployable,
+  { directory, byHand, build }: Placed,
 ): string {
   const vars = {
     MPREG_REGION: id,
@@ -54,18 +69,16 @@ function environment(
   };
   const written = Object.entries(vars).map(([name, value]) => `${name} = ${text(value)}`);
   const rate = `{ limit = ${settings.limits.maxRequestsPerClient}, period = 10 }`;
-  // wrangler does not tell a build command whether this is a dry run. A secret that nobody has stops only the upload.
-  const guard = obstacles.length > 0 ? [LACKS_ADDRESSES] : [];
-  const required = `secrets.required = [${[...secrets, ...guard].map(text).join(", ")}]\n`;
-  const check =
-    command === undefined ? "" : `build = ${buildStep([command, federation, ...guard].join(" "))}\n${required}`;
+  const code = byHand
+    ? `${buildStep(byHand, id)}\nsecrets.required = ${list(secrets)}`
+    : `main = ${pathFrom(directory, WORKER_ENTRY)}`;
   const tunnels = gateway
     ? `services = [{ binding = "TUNNELS", service = ${text(sharedScriptOf("tunnels", name))} }]\n`
     : "";
   return `[env.${/^[\w-]+$/.test(id) ? id : text(id)}]
 name = ${text(scriptOf(id))}
-main = ${pathFrom(directory, WORKER_ENTRY)}
-${check}vars = { ${written.join(", ")} }
+${code}
+vars = { ${written.join(", ")} }
 durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
 durable_objects.code_update_strategy = { mode = "immediate" }
 ratelimits = [{ name = "CLIENT_RATE", namespace_id = "${numberOf(name)}", simple = ${rate} }]
@@ -82,21 +95,26 @@ function networks(all: readonly PrivateNetwork[] = []): string {
 }
 
 /** The top level of the file, which wrangler uses without `--env`. */
-function development({ directory, command }: Placed): string {
-  if (command === undefined) return "";
+function development({ byHand }: Placed): string {
+  if (byHand === undefined) return "";
+  const withoutSecrets = "# The secrets in .dev.vars and .env belong to your own Worker.\nsecrets.required = []\n";
   return `
-# Without --env: the federation of npx wrangler dev. The build command refuses to upload it.
-main = ${pathFrom(directory, DEVELOPMENT_ENTRY)}
-build = ${buildStep(command)}
+# Without --env: the federation of npx wrangler dev, which cannot be uploaded.
+# The build command checks an upload, and then writes main, which exports MPREG's ${IS_BUILT ? "Worker" : "workers/index.ts"}.
+${buildStep(byHand, undefined)}
 durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
 workers_dev = false
-`;
+${byHand.nameBesideWorker ? withoutSecrets : ""}`;
 }
 
-/** With a build command, `wrangler dev` reloads only for changes in `watch_dir`. */
-function buildStep(command: string): string {
-  const watched = IS_BUILT ? "" : ', watch_dir = ["workers", "durable-objects", "lib", "hub-core"]';
-  return `{ command = ${text(command + END_BY_SIGNAL)}${watched} }`;
+function buildStep({ command, watched }: ByHand, region: string | undefined): string {
+  return `main = ${text(entryOf(region))}
+build.command = ${text(`${command} ${region === undefined ? "--development" : `--region ${quoted(region)}`}`)}
+build.watch_dir = ${list(watched)}`;
+}
+
+function list(values: readonly string[]): string {
+  return `[${values.map(text).join(", ")}]`;
 }
 
 /**
@@ -159,21 +177,26 @@ function englishOnly({ directory }: Placed): string {
   return `# Leaves out zod's translations.\n${text(ZOD_LOCALES.all)} = ${text(`./${relative(directory, ZOD_LOCALES.english)}`)}\n`;
 }
 
+function configFlag({ byHand }: Placed): string {
+  return byHand?.nameBesideWorker ? ` --config ${byHand.nameBesideWorker}` : "";
+}
+
 const head = (
   { file, federation }: Deployable,
   placed: Placed,
-): string => `# One environment per region: npx wrangler deploy --env us-east
+): string => `# One environment per region: npx wrangler deploy${configFlag(placed)} --env ${federation.regions[0]?.id}
 # ${WRITTEN_BY} from ${text(file).slice(1, -1)}, which also names each region's URL. Two secrets per
 # environment: MPREG_PEER_KEY (hubs know each other by it) and JWT_SECRET_KEY (users' tokens are signed with it).
 # Settings that you add here are kept when the file is written again. Comments are not.
-name = "mpreg"
+name = ${text(placed.byHand?.boundScript ?? "mpreg")}
 compatibility_date = "2026-11-01"
-# Regions are scripts of one account: without it the platform refuses to fetch from one to another (error 1042).
-# A client that has gone is no longer worked for.
+# The first flag lets the regions of one account fetch from each other (error 1042).
+# The second one ends the work for a client that has disconnected.
 compatibility_flags = ["global_fetch_strictly_public", "enable_request_signal"]
 send_metrics = false
 minify = true
-# Functions would be named anew at every request, which takes a third of an edge's time.
+upload_source_maps = true
+# Functions would be named again at every request, which takes a third of an edge's time.
 keep_names = false
 ${development(placed)}
 # A hub runs once somebody has called it; its own alarm keeps it going from then on.

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { parse } from "smol-toml";
-import { REPOSITORY } from "./repository-files.ts";
+import { settingsFolder } from "./repository-files.ts";
 
 export interface Wrangler {
   /** Path of wrangler.toml. */
@@ -75,7 +75,7 @@ async function run(
   const input = Object.keys(secrets).length > 0 ? namelessFile(JSON.stringify(secrets)) : null;
   const withSecrets = input === null ? [] : ["--secrets-file", "/dev/stdin"];
   const child = spawn("wrangler", [...args, ...withSecrets], {
-    cwd: REPOSITORY,
+    cwd: settingsFolder().directory,
     env: { ...environment(hidden), ...variables },
     stdio: [input ?? "ignore", "pipe", "pipe"],
   });

@@ -2,7 +2,8 @@
 import { writeFile } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { readDeployable } from "../../infra/deploy/deployable.ts";
-import { secretsRefusal } from "../../infra/deploy/uploaded-secrets.ts";
+import { readSecrets, recordKeys, secretsRefusal } from "../../infra/deploy/uploaded-secrets.ts";
+import { wranglerCall } from "../../infra/deploy/wrangler-call.ts";
 import { ALL_OLD, deploy, did, KEYS, pathOf, run, state, TOPOLOGY, useFakePlatform } from "./command.ts";
 import type { PlatformState } from "./fake-platform.ts";
 import { ACCOUNT } from "./stand-in/api.ts";
@@ -69,9 +70,11 @@ test("after a rotation, the user's own wrangler command may upload the new key a
   const refusalOf = async (region: string, secrets: object): Promise<string | null> => {
     await writeFile(pathOf("secrets.json"), JSON.stringify(secrets));
     const args = ["deploy", "--env", region, "--secrets-file", pathOf("secrets.json")];
-    return secretsRefusal(deployable, args, {}, pathOf("state"));
+    const read = await readSecrets(wranglerCall(args, {}), {}, null);
+    return read && secretsRefusal(deployable, read, pathOf("state"));
   };
   expect(await refusalOf("large", KEYS)).toBeNull();
+  await recordKeys(deployable, "large", KEYS, pathOf("state"));
   const rotated = { ...KEYS, MPREG_PEER_KEY: "the new key of the hubs" };
   expect((await deploy({ regions: ALL_OLD }, rotated, "--yes", "--renew-secrets")).code).toBe(0);
   expect(await refusalOf("small", KEYS)).toMatch(/^MPREG_PEER_KEY in .* differs from the value that/);

@@ -19,7 +19,7 @@ import { typedCalls } from "./typed-calls.ts";
 
 const DRY_RUN = ["wrangler", "deploy", "--dry-run"];
 const BUILDS = { code: 0, prints: /[\d.]+ KiB \/ gzip: .*/ };
-const LACKS_REGION = { code: 1, prints: /Nothing was uploaded. Without --env(?![\s\S]*Socket)/ };
+const LACKS_REGION = { code: 1, prints: /Nothing was uploaded. Without --env(?![\s\S]*(Socket|\n +at ))/ };
 
 const topology = parseDocument(readFileSync(DEFAULT_TOPOLOGY, "utf8"));
 const { federation, obstacles } = deployable(String(topology), DEFAULT_TOPOLOGY);
@@ -99,7 +99,7 @@ const checks = [
     name: "without keys",
     command: ["wrangler", "deploy", `--env=${regions[0]}`],
     code: 1,
-    prints: obstacles.length > 0 ? /not been set: MPREG_PEER_KEY.*ADD_ADDRESSES_FIRST/ : /not been set: MPREG_PEER_KEY/,
+    prints: obstacles.length > 0 ? /Nothing was uploaded. The regions could not reach/ : /not been set: MPREG_PEER_KEY/,
   },
   { name: "API types", command: ["tsc", "--ignoreConfig", "--noEmit", "--skipLibCheck", calls], code: 0, prints: /^/ },
   { name: "without --env", command: DRY_RUN, ...LACKS_REGION },

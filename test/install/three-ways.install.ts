@@ -165,11 +165,11 @@ describe("a missing step gives the message that the guide for wrangler lists", (
     await expectRefusal(edited(dryRun, /^/, `NODE_OPTIONS= PATH='${inject("nodes")[20]}':$PATH `), "Node.js");
     await expectRefusal(dryRun, "No environment");
     await shell.type(`${copy.text.replace("acme", "example")}${plan.text}`);
-    await expectRefusal(upload, "Could not read");
-    await type(secrets);
-    await expectRefusal(upload, "ADD_ADDRESSES_FIRST");
+    await expectRefusal(upload, "could not reach");
     await type(copy);
     await type(plan);
+    await expectRefusal(upload, "Could not read");
+    await type(secrets);
     await expectRefusal(edited(upload, "--env us-east", ""), "--env");
     await expectRefusal(withoutSecrets, "JWT_SECRET_KEY");
     cloudflare.subdomain = null;

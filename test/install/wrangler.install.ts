@@ -41,6 +41,7 @@ test.each(["clone", "installation"])("wrangler dev runs a federation in the %s",
   await expect.poll(() => statusOf(`${url}/api/clusters`, { method: "POST", body, headers })).toBeLessThan(300);
   await expect.poll(() => statusOf(`${url}/proxy/orders/openapi.json`)).toBe(200);
   expect(await statusOf(`${url}/console/`)).toBe(200);
+  expect(await statusOf(url)).toBe(200);
 });
 
 test("wrangler deploy names a region that has no address, and then packages that address", async () => {
@@ -62,6 +63,6 @@ test("the installed package builds the site script for its hosts", async () => {
 test("plan --write does not overwrite the project's own wrangler.toml", async () => {
   await project.write("wrangler.toml", 'name = "shop"\n');
   onTestFinished(() => rm(project.path("wrangler.toml")));
-  await expect(project.run("npx mpreg plan --write")).rejects.toThrow("was not written by mpreg");
+  expect(await project.run("npx mpreg plan --write")).toContain("wrote wrangler.mpreg.toml");
   expect(await readFile(project.path("wrangler.toml"), "utf8")).toBe('name = "shop"\n');
 });

@@ -22,7 +22,7 @@ export interface Bundle {
   readonly hash: string;
 }
 
-type Options = Pick<BuildOptions, "external" | "minify" | "plugins">;
+type Options = Pick<BuildOptions, "external" | "minify" | "outfile" | "plugins" | "sourcemap" | "sourcesContent">;
 
 const CACHE = join(ROOT, "node_modules/.cache/mpreg-bundles");
 

@@ -1,6 +1,6 @@
 /** Compiles each part of the product to JavaScript that contains its libraries. */
 import { mkdir, writeFile } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { build as buildPage } from "vite";
 import {
@@ -90,7 +90,9 @@ export async function compileAgent(): Promise<void> {
   const withoutProjects: Plugin = {
     name: "without-projects",
     setup: ({ onLoad }) =>
-      onLoad({ filter: /project-deployment\.ts$/ }, () => ({ contents: "export const projectTarget = () => null;" })),
+      onLoad({ filter: /(project-deployment|wrangler-dev)\.ts$/ }, () => ({
+        contents: "export const projectTarget = () => null, developmentTarget = projectTarget;",
+      })),
   };
   await build({
     ...FOR_NODE,
@@ -137,12 +139,20 @@ export async function compileWorkers(): Promise<void> {
   };
   await mkdir(dirname(BUILT.worker), { recursive: true });
   await writeFile(BUILT.worker, await compileWorker(WORKER_ENTRY));
-  await writeFile(BUILT.siteEntry, await compileWorker(SITE_ENTRY));
+  await writeWithMap(BUILT.siteEntry, SITE_ENTRY);
   await writeFile(BUILT.supervisedSite, await compileWorker(SUPERVISED_SITE_ENTRY));
-  await writeFile(BUILT.gateway, await compileWorker(GATEWAY_ENTRY));
+  await writeWithMap(BUILT.gateway, GATEWAY_ENTRY);
   await writeFile(BUILT.platformWrapper, await compileWorker(PLATFORM_WRAPPER_ENTRY));
-  await writeFile(BUILT.workerEntry, await compileWorker(WORKER_ENTRY, { external: ["./federation.json"] }));
+  await writeWithMap(BUILT.workerEntry, WORKER_ENTRY, ["./federation.json"]);
   await writeFile(BUILT.developmentEntry, await compileWorker(DEVELOPMENT_ENTRY, { plugins: [builtEntry] }));
+}
+
+/** wrangler follows this map when it bundles the file again, so that Cloudflare's stack traces name MPREG's sources. */
+async function writeWithMap(outfile: string, entry: string, external: string[] = []): Promise<void> {
+  const built = await compileWorker(entry, { external, outfile, sourcemap: "inline", sourcesContent: false });
+  const [code, map = ""] = new TextDecoder().decode(built).split(/^\/\/# sourceMappingURL=data:.*?,/m);
+  await writeFile(outfile, `${code}//# sourceMappingURL=${basename(outfile)}.map\n`);
+  await writeFile(`${outfile}.map`, Buffer.from(map, "base64"));
 }
 
 export async function compileConsole(): Promise<void> {

@@ -21,6 +21,7 @@ import {
   previousDeployment,
   recordDeployment,
   TO_ASK,
+  UNNOTICED,
 } from "../../deploy/changed-deployment.ts";
 import { type Attachment, mayBeInUse, replacedFile, saveReplaced } from "../../deploy/claims.ts";
 import { AccountProblem } from "../../deploy/cloudflare-api.ts";
@@ -411,7 +412,7 @@ async function refuseLosses(
   if (losses.length > 0 && !leaveBehind) throw lossRefusal(losses, deployed);
   for (const loss of losses) progress(`left behind: ${loss}`);
   if (deployed.listed === null && deployed.previous === null && undeployed.length < steps.length)
-    progress(`warning: no region listed its hubs, so a renamed or removed hub would go unnoticed. ${TO_ASK}`);
+    progress(`warning: ${UNNOTICED} ${TO_ASK}`);
 }
 
 function stepTable(steps: readonly RegionStep[]): string {

@@ -58,7 +58,7 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
   setInterval(async () => (target = await resolve().catch(() => target)), TOKEN_EVERY_MS).unref();
   const edges = [...new Set([target.url, ...named, ...(target.servers ?? target.edges ?? [])])];
   // A waiter outlasts a refused token only if another one can follow.
-  const mpreg = connect({ edges, token: flags.token ?? (() => target.token) });
+  const mpreg = connect({ edges, fetch: target.fetch, token: flags.token ?? (() => target.token) });
   const scope = await scopeOf(target, flags.scope);
   // Standard output belongs to the command.
   const report: Report = (event, fields, text) => {

@@ -6,6 +6,7 @@ import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { quoted } from "../../base/quoted.ts";
 import type { CachedReads } from "../../deploy/cached-reads.ts";
+import { lossesOfRewrite } from "../../deploy/changed-deployment.ts";
 import { type Deployable, readDeployable } from "../../deploy/deployable.ts";
 import { type DeployableSites, readDeployableSites } from "../../deploy/deployable-sites.ts";
 import { inMiB, memoryWarnings, spaceWarnings } from "../../deploy/expected-memory.ts";
@@ -13,7 +14,8 @@ import type { BilledProfile } from "../../deploy/idle-work.ts";
 import { openPathWarnings } from "../../deploy/open-paths.ts";
 import { paidPlanLines } from "../../deploy/paid-plan.ts";
 import { type Plan, planOf } from "../../deploy/plan.ts";
-import { REPOSITORY, writeRepositoryFiles } from "../../deploy/repository-files.ts";
+import { configAdvice, lastWritten, wranglerFolder, writeRepositoryFiles } from "../../deploy/repository-files.ts";
+import { DEFAULT_STATE_DIR } from "../../local/federation-state.ts";
 import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../local/topology.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { decimal, wholeNumber } from "../parse-number.ts";
@@ -85,7 +87,10 @@ export function planCommand(command: Command): Command {
     .option("--tunnels <n>", "clusters behind tunnels, which share --site-rps (default: 2 with a gateway, else 0)")
     .option("--isolates <n>", "busy edge isolates in each region (default: one per request a second, up to 300)")
     .option("--scrape-interval <seconds>", "how often Prometheus asks for metrics (0: never)", "0")
-    .option("--write", "write wrangler.toml, and the copy of the federation file that is bundled into the Workers")
+    .option(
+      "--write",
+      "write wrangler.toml (beside your own Worker: wrangler.mpreg.toml), and the copy of the federation file that is bundled into the Workers",
+    )
     .addOption(jsonOption())
     .action(plan);
 }
@@ -153,7 +158,7 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     ...memoryWarnings(deployable.federation, clusters, like),
     ...spaceWarnings(clusters ?? 0, like),
   ];
-  if (options.write) for (const file of await writeRepositoryFiles(deployable)) progress(`wrote ${file}`);
+  if (options.write) await writeFiles(deployable);
   print(options.json, { ...planned, survives: survives.survives, warnings }, () =>
     [
       ...(sites ? summaryLines(sites, planned, { ...survives, warnings }) : []),
@@ -175,10 +180,19 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
   );
 }
 
+async function writeFiles(deployable: Deployable): Promise<void> {
+  const folder = wranglerFolder();
+  const stateDir = resolve(folder.directory, DEFAULT_STATE_DIR);
+  const losses = await lossesOfRewrite(deployable.federation, await lastWritten(folder), stateDir);
+  for (const file of await writeRepositoryFiles(deployable, folder)) progress(`wrote ${file}`);
+  for (const loss of losses) progress(`warning: an upload may leave data behind: ${loss}`);
+  for (const line of configAdvice(folder)) progress(line);
+}
+
 /** Makes the file's path relative to the repository, so that generated files do not depend on the working directory. */
 export async function topologyToDeploy(topology = projectFederation() ?? DEFAULT_TOPOLOGY): Promise<Deployable> {
   const deployable = await valid(readDeployable(resolve(topology)));
-  return { ...deployable, file: relative(REPOSITORY, deployable.file) };
+  return { ...deployable, file: relative(wranglerFolder().directory, deployable.file) };
 }
 
 export function sitesOption(description: string): Option {

@@ -80,7 +80,9 @@ async function register(options: RegisterOptions): Promise<void> {
   print(options.json, answer.body, () =>
     [
       `${id} is ${answer.status === 201 ? "registered" : "replaced"} at ${hub}, catalog version ${version}`,
-      `look at it: ${lookAt(`${target.url}/api/clusters/${encodeURIComponent(id)}`, options)}`,
+      ...(target.fetch
+        ? []
+        : [`look at it: ${lookAt(`${target.url}/api/clusters/${encodeURIComponent(id)}`, options)}`]),
     ].join("\n"),
   );
 }

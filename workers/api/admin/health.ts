@@ -117,6 +117,8 @@ const getStatus = createRoute({
 
 export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getHealth, async (c) => {
+    // A deployment from any machine compares this with its file, because another jurisdiction means empty hubs.
+    c.header("x-mpreg-jurisdiction", c.env.deployment.region.jurisdiction ?? "none");
     const reply = await ask(c, { kind: "health" });
     if (!reply.ok && reply.problem.status === 401) return sendProblem(c, reply.problem) as never;
     // A hub that cannot report its health counts as unhealthy, so every error becomes 503.

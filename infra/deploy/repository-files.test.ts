@@ -1,0 +1,66 @@
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parse } from "smol-toml";
+import { beforeEach, expect, test } from "vitest";
+import { ROOT } from "../base/layout.ts";
+import { readDeployable } from "./deployable.ts";
+import { configAdvice, developmentScript, wranglerFolder, writeRepositoryFiles } from "./repository-files.ts";
+
+const federation = await readDeployable(join(ROOT, "infra/topologies/three-regions.yaml"));
+
+let directory: string;
+const write = (): Promise<string[]> => writeRepositoryFiles(federation, wranglerFolder(directory));
+const read = (name: string): Promise<string> => readFile(join(directory, name), "utf8");
+
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), "mpreg folder "));
+  return () => rm(directory, { recursive: true });
+});
+
+test("a clone writes into the user's folder, and into its own root only from within", async () => {
+  expect(await write()).toEqual(["wrangler.federation.json", "wrangler.toml"]);
+  expect(parse(await read("wrangler.toml")).name).toBe("mpreg");
+  expect(configAdvice(wranglerFolder(directory))).toEqual([]);
+  expect(wranglerFolder(join(ROOT, "docs")).directory).toBe(ROOT);
+  expect(wranglerFolder(`${ROOT}-shop`).directory).toBe(`${ROOT}-shop`);
+});
+
+test.each([
+  ["wrangler.json", '{ "name": "shop" }', "mpreg-us-east"],
+  ["wrangler.jsonc", '// "mpreg-us-east"\n{ "services": [{ "service": "mpreg-eu-west" }] }', "mpreg-eu-west"],
+  ["wrangler.toml", "services = [{ service = 'mpreg-ap-southeast' }]", "mpreg-ap-southeast"],
+])(
+  "beside the user's %s, the federation has a file of its own and the name of the binding",
+  async (own, text, script) => {
+    await writeFile(join(directory, own), text);
+    expect(await write()).toContain("wrangler.mpreg.toml");
+    expect(await read(own)).toBe(text);
+    expect(developmentScript(wranglerFolder(directory))).toBe(script);
+    expect(configAdvice(wranglerFolder(directory))).toContain(`  npx wrangler dev -c ${own} -c wrangler.mpreg.toml`);
+  },
+);
+
+test("a file of 0.3.0 keeps its name and the user's settings, but not the secret that stopped uploads", async () => {
+  await write();
+  const old = (await read("wrangler.toml")).replaceAll('"JWT_SECRET_KEY"]', '"JWT_SECRET_KEY", "ADD_ADDRESSES_FIRST"]');
+  await writeFile(join(directory, "wrangler.toml"), `logpush = true\n${old}`);
+  await writeFile(join(directory, "wrangler.jsonc"), "{}");
+  expect(await write()).toContain("wrangler.toml");
+  expect(parse(await read("wrangler.toml"))).toMatchObject({
+    logpush: true,
+    env: { "us-east": { secrets: { required: ["MPREG_PEER_KEY", "JWT_SECRET_KEY"] } } },
+  });
+  expect(configAdvice(wranglerFolder(directory)).join()).toContain("--config wrangler.toml");
+});
+
+test("a wrangler.jsonc in a folder above hides the federation's file too", async () => {
+  await writeFile(join(directory, "wrangler.jsonc"), "{}");
+  await mkdir(join(directory, "federation"));
+  expect(configAdvice(wranglerFolder(join(directory, "federation")))[0]).toContain("reads ../wrangler.jsonc");
+});
+
+test("a file that the user wrote is never replaced", async () => {
+  for (const name of ["wrangler.toml", "wrangler.mpreg.toml"]) await writeFile(join(directory, name), 'name = "shop"');
+  await expect(write()).rejects.toThrow("wrangler.mpreg.toml was not written by mpreg");
+});

@@ -1,0 +1,162 @@
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { lossesOfRewrite } from "./changed-deployment.ts";
+import { deployable } from "./deployable.ts";
+import { wranglerFolder, writeRepositoryFiles } from "./repository-files.ts";
+import { uploadRefusal } from "./upload-check.ts";
+import { wranglerCall } from "./wrangler-call.ts";
+
+/** Whether the account has the regions' scripts, and the jurisdiction that their edges report. */
+const account = vi.hoisted(() => ({ isDeployed: true, jurisdiction: "" }));
+
+vi.mock("./wrangler.ts", () => ({ secretsThere: async () => (account.isDeployed ? [] : null) }));
+vi.stubGlobal("fetch", async () =>
+  Response.json({}, { headers: account.jurisdiction ? { "x-mpreg-jurisdiction": account.jurisdiction } : {} }),
+);
+
+const SHIPPED = await readFile(join(import.meta.dirname, "../topologies/three-regions.yaml"), "utf8");
+const edited = (from = "", to = "") => deployable(SHIPPED.replace(": example", ": acme").replace(from, to), "my.yaml");
+const federation = edited();
+const IN_EU = edited("id: eu-west,", "$& jurisdiction: eu,");
+const [A, B] = ["a".repeat(32), "b".repeat(32)];
+const lines = (peer: string, user = A): string => `MPREG_PEER_KEY=${peer}\nJWT_SECRET_KEY=${user}\n`;
+
+let directory: string;
+const record = (): string => join(directory, "deploy/first/uploaded-keys.json");
+
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), "mpreg secrets "));
+  Object.assign(account, { isDeployed: true, jurisdiction: "" });
+  await writeRepositoryFiles(federation, wranglerFolder(directory));
+});
+afterEach(() => rm(directory, { recursive: true }));
+
+function check(flags: readonly string[], next = federation, env = {}): Promise<string | null> {
+  const call = wranglerCall(["deploy", ...flags], env);
+  return uploadRefusal(next, { call, env, folder: wranglerFolder(directory), stateDir: directory, warn: () => {} });
+}
+
+async function upload(flags: string, text: string, env: Record<string, string> = {}): Promise<string | null> {
+  const file = join(directory, "my.env");
+  await writeFile(file, text);
+  const refusal = await check([...flags.split(" "), "--secrets-file", file], federation, env);
+  return refusal?.replace(file, "FILE") ?? null;
+}
+
+test.each([
+  [lines(""), {}, "MPREG_PEER_KEY in FILE is empty."],
+  [lines(A, '" "'), {}, "JWT_SECRET_KEY in FILE is empty."],
+  [lines("$UNSET"), {}, "MPREG_PEER_KEY in FILE is empty."],
+  [lines(A) + lines(""), {}, "MPREG_PEER_KEY in FILE is empty."],
+  ['{ "MPREG_PEER_KEY": "" }', { MPREG_PEER_KEY: A }, "MPREG_PEER_KEY in FILE is empty."],
+  ['\uFEFF{ "MPREG_PEER_KEY": "" }', {}, "MPREG_PEER_KEY in FILE is empty."],
+  [lines(`\${A_LONG_NAME_THAT_IS_UNSET:-short}`), {}, "MPREG_PEER_KEY in FILE has fewer than 16 characters."],
+  [lines("short"), {}, "MPREG_PEER_KEY in FILE has fewer than 16 characters."],
+  [lines(A), { JWT_SECRET_KEY: "" }, "The environment variable JWT_SECRET_KEY, which overrides FILE, is empty."],
+])("%j with the environment %j is refused", async (text, env, reason) => {
+  expect(await upload("--env us-east", text, env)).toContain(reason);
+});
+
+test("a value may come from the environment, and a file may leave a secret out", async () => {
+  expect(await upload("--env us-east", lines("", `\${KEY}`), { MPREG_PEER_KEY: A, KEY: A })).toBeNull();
+  expect(await upload("--env us-east", lines(`\${KEY:-x}`), { KEY: A })).toBeNull();
+  expect(await upload("--env eu-west", `JWT_SECRET_KEY=${A}`)).toBeNull();
+});
+
+test.each(["--env eu-west", "--env=eu-west", "-e eu-west", "-e=eu-west", "--minify"])(
+  "with %s, a key that differs from another region's is refused until the record is deleted",
+  async (flags) => {
+    const env = { CLOUDFLARE_ENV: flags === "--minify" ? "eu-west" : "us-east" };
+    expect(await upload("--env us-east", lines(A))).toBeNull();
+    expect(await readFile(record(), "utf8")).not.toContain(A);
+    expect(await upload(flags, lines(B), env)).toMatch(
+      /^MPREG_PEER_KEY in FILE differs from the value that us-east got/,
+    );
+    expect(await upload(flags, lines(A, B), env)).toContain(`delete ${record()} and upload every region`);
+    await rm(record());
+    expect(await upload(flags, lines(B), env)).toBeNull();
+  },
+);
+
+test("a dry run, a refused upload and the region's own last upload bind no later one", async () => {
+  await upload("--env eu-west --dry-run", lines(B));
+  await upload("--env eu-west", lines(B, ""));
+  await upload("--env us-east", lines(B));
+  expect(await upload("--env us-east", lines(A))).toBeNull();
+  expect(await upload("--env eu-west", lines(A))).toBeNull();
+});
+
+test("a key can be rotated one region at a time", async () => {
+  const rotating = `${lines(B)}MPREG_PEER_KEY_PREVIOUS=${A}`;
+  for (const text of [lines(A), rotating, lines(B)])
+    for (const region of ["us-east", "eu-west"]) expect(await upload(`--env ${region}`, text)).toBeNull();
+});
+
+test.each([[[]], [["--secrets-file", "gone.env"]], [["--secrets-file", "/dev/null"]]])(
+  "%j is left to wrangler",
+  async (flags) => {
+    expect(await check(["--env", "us-east", ...flags])).toBeNull();
+  },
+);
+
+test("a variable in the .env of the user's Worker does not become the federation's secret", async () => {
+  await writeFile(join(directory, ".env"), `JWT_SECRET_KEY=${B}`);
+  expect(await upload("--env us-east", lines(A), { JWT_SECRET_KEY: B })).toBeNull();
+  await writeFile(join(directory, "wrangler.jsonc"), "{}");
+  expect(await upload("--env us-east", lines(A), { JWT_SECRET_KEY: B })).toContain(
+    "Your Worker's JWT_SECRET_KEY in .env",
+  );
+});
+
+const EU = ["--env", "eu-west"];
+
+test.each([
+  ["--dry-run", true],
+  ["--dryRun=true", true],
+  ["--dry-run false", false],
+  ["--dry-run --no-dry-run", false],
+  ["--minify", false],
+])("without addresses, %s may go on: %s", async (flags, mayGoOn) => {
+  const refusal = await check([...EU, ...flags.split(" ")], deployable(SHIPPED, "my.yaml"));
+  expect(refusal).toEqual(mayGoOn ? null : expect.stringContaining("could not reach each other"));
+});
+
+test.each([
+  ["from none to eu", IN_EU],
+  ["is not in the file", edited("regional-eu-west", "dublin")],
+  ["first is now named second", edited("name: first", "name: second")],
+])("an upload is refused with '%s' until the user gives the data up", async (loss, next) => {
+  expect(await check(EU)).toBeNull();
+  expect(await check([...EU, "--dry-run"], next)).toBeNull();
+  expect(await check(EU, next)).toContain(loss);
+  expect(await check(EU, next, { MPREG_LEAVE_BEHIND: "0" })).toContain(loss);
+  expect(await check(EU, next, { MPREG_LEAVE_BEHIND: "1" })).toBeNull();
+  expect(await check(EU, next)).toBeNull();
+});
+
+test("another name of the script is refused, wherever it comes from", async () => {
+  expect(await check([...EU, "--name", "shop"])).toContain("uploaded as shop");
+  expect(await check(EU, federation, { WRANGLER_CI_OVERRIDE_NAME: "shop" })).toContain("uploaded as shop");
+  const { config } = wranglerFolder(directory);
+  await writeFile(config, (await readFile(config, "utf8")).replace("mpreg-eu-west", "shop"));
+  expect(await check(EU)).toContain("uploaded as shop");
+});
+
+test("an upload that never arrived binds no later one", async () => {
+  account.isDeployed = false;
+  await check(EU);
+  expect(await check(EU, IN_EU)).toBeNull();
+});
+
+test("without a record, the running edge reveals a new jurisdiction", async () => {
+  account.jurisdiction = "none";
+  expect(await check(EU, IN_EU)).toContain("from none to eu");
+});
+
+test("after an upload by 0.3.0, the replaced file reveals a new jurisdiction", async () => {
+  for (const replaced of [federation, IN_EU])
+    expect(await lossesOfRewrite(IN_EU.federation, replaced, directory)).toHaveLength(1);
+  expect(await check(EU, IN_EU)).toContain("from none to eu");
+});

@@ -1,0 +1,102 @@
+/** Applies the checks of `mpreg deploy` to a region that the user uploads with wrangler. */
+import { parse } from "smol-toml";
+import { scriptOf } from "../../hub-core/base/config/index.ts";
+import type { Environment } from "../../hub-core/base/config/variables.ts";
+import { readText } from "../base/runtime/files.ts";
+import {
+  deployedNow,
+  lossAdvice,
+  lossesOf,
+  previousDeployment,
+  recordDeployment,
+  UNNOTICED,
+} from "./changed-deployment.ts";
+import type { Deployable } from "./deployable.ts";
+import { healthToken } from "./health-token.ts";
+import type { WranglerFolder } from "./repository-files.ts";
+import { readSecrets, recordKeys, secretsRefusal } from "./uploaded-secrets.ts";
+import { secretsThere, WranglerFailed } from "./wrangler.ts";
+import type { WranglerCall } from "./wrangler-call.ts";
+
+export interface Upload {
+  readonly call: WranglerCall;
+  readonly folder: WranglerFolder;
+  readonly env: Environment;
+  readonly stateDir: string;
+  readonly warn: (line: string) => void;
+}
+
+const REMEDIES = {
+  toAsk: "To let mpreg ask them, give --secrets-file or export the users' key.",
+  toGoOn: "put MPREG_LEAVE_BEHIND=1 before this command",
+};
+
+/** Returns the reason why wrangler must not go on, or null. An upload that may go on is recorded in the state directory. */
+export async function uploadRefusal(deployable: Deployable, upload: Upload): Promise<string | null> {
+  const { call, folder, env, stateDir, warn } = upload;
+  if (deployable.obstacles.length > 0) {
+    const reason = [
+      "The regions could not reach each other. Missing:",
+      ...deployable.obstacles.map((obstacle) => `  ${obstacle}`),
+      "Correct your federation file, and then run npx --no-install mpreg plan FILE --write",
+    ].join("\n");
+    if (!call.isDryRun) return reason;
+    warn(`Only a dry run works. ${reason}`);
+    return null;
+  }
+  const secrets = await readSecrets(call, env, folder.workerConfig ? folder.directory : null);
+  const refusal =
+    (secrets && (await secretsRefusal(deployable, secrets, stateDir))) ??
+    (await dataRefusal(deployable, { ...upload, env: { ...env, ...secrets?.values } }));
+  if (refusal !== null || call.isDryRun) return refusal;
+  if (secrets) await recordKeys(deployable, secrets.region, secrets.values, stateDir);
+  await recordDeployment(deployable, stateDir);
+  return null;
+}
+
+async function dataRefusal(deployable: Deployable, upload: Upload): Promise<string | null> {
+  const { federation } = deployable;
+  const { call, env, stateDir, warn } = upload;
+  const previous = await previousDeployment(federation, stateDir);
+  const renamed = await renamedScript(upload);
+  if (call.isDryRun) {
+    for (const loss of [...renamed, ...lossesOf(federation, { previous, listed: null })]) warn(`warning: ${loss}`);
+    return null;
+  }
+  const undeployed = await undeployedRegions(deployable, upload);
+  const deployed = await deployedNow(federation, { previous, undeployed, token: healthToken(deployable, env) });
+  const losses = [...renamed, ...lossesOf(federation, deployed)];
+  if (losses.length > 0 && !/^(1|true|yes)$/i.test(env.MPREG_LEAVE_BEHIND ?? ""))
+    return `This upload would leave data behind:\n${lossAdvice(losses, deployed, REMEDIES)}`;
+  for (const loss of losses) warn(`left behind: ${loss}`);
+  if (deployed.listed === null && deployed.previous === null && undeployed.length < federation.regions.length)
+    warn(`warning: ${UNNOTICED} ${REMEDIES.toAsk}`);
+  return null;
+}
+
+/** Durable Objects belong to a script, so a script of another name has other hubs. */
+async function renamedScript({ call: { region, name }, folder }: Upload): Promise<string[]> {
+  if (region === undefined) return [];
+  const { env } = parse(await readText(folder.config)) as { env?: Record<string, { name?: string }> };
+  const script = name ?? env?.[region]?.name ?? scriptOf(region);
+  if (script === scriptOf(region)) return [];
+  return [`${region} would be uploaded as ${script}, which does not have the hubs of ${scriptOf(region)}`];
+}
+
+/**
+ * The record also has the regions whose upload failed or never began. They have no data, and a resolver would remember
+ * that their addresses do not exist. If wrangler cannot find out, a region counts as deployed.
+ */
+async function undeployedRegions({ federation, secrets }: Deployable, { call, folder }: Upload): Promise<string[]> {
+  if (call.hasOwnAccount) return [];
+  const ifMissing = async (id: string): Promise<string[]> =>
+    (await secretsThere({ config: folder.config, hidden: secrets }, id)) === null ? [id] : [];
+  const [first = "", ...others] = federation.regions.map(({ id }) => id);
+  try {
+    // The first call runs alone, because it may renew wrangler's login.
+    return [await ifMissing(first), ...(await Promise.all(others.map(ifMissing)))].flat();
+  } catch (error) {
+    if (error instanceof WranglerFailed) return [];
+    throw error;
+  }
+}
