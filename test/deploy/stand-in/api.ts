@@ -16,6 +16,8 @@ export interface Binding {
   readonly class_name?: string;
   readonly namespace_id?: string;
   readonly service?: string;
+  readonly entrypoint?: string;
+  readonly props?: Record<string, unknown>;
   readonly simple?: { readonly limit: number; readonly period: 10 | 60 };
 }
 

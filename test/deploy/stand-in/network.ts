@@ -15,6 +15,8 @@ const HOST = "x-stand-in-host";
 const ORIGIN = "x-stand-in-origin";
 const VISITOR_ADDRESS = "203.0.113.9";
 const WORKER_ADDRESS = "2a06:98c0:3600::103";
+const RELAY = "export default { fetch: (request, env) => env.TARGET.fetch(request) };";
+const relayOf = (script: string, { name }: Binding): string => `${script}-${name}`;
 const ignore = (): void => undefined;
 
 export class Network {
@@ -31,7 +33,11 @@ export class Network {
   constructor(state: Cloudflare, directory: string) {
     this.#state = state;
     this.#directory = directory;
-    state.onScript = (name) => this.#restart(name);
+    state.onScript = async (name) => {
+      for (const { service, entrypoint } of state.scripts.get(name)?.bindings ?? [])
+        if (service && entrypoint) await this.#restart(service);
+      await this.#restart(name);
+    };
     this.#server.on("request", (incoming, outgoing) => {
       const refusal = incoming.headers[HOST] ? null : this.#statusFromOutside(incoming);
       if (refusal) return void outgoing.writeHead(refusal).end();
@@ -157,42 +163,65 @@ export class Network {
     this.#running.set(name, { runtime, port: Number((await runtime.ready).port) });
   }
 
+  /** Each script has a runtime of its own. A binding to a named entrypoint therefore needs a relay in its target's runtime. */
+  #relaysTo(target: string) {
+    return [...this.#state.scripts].flatMap(([caller, { bindings, compatibility_date }]) =>
+      bindings
+        .filter(({ service, entrypoint }) => service === target && entrypoint)
+        .map((binding) => ({
+          name: relayOf(caller, binding),
+          modules: true,
+          script: RELAY,
+          compatibilityDate: compatibility_date,
+          serviceBindings: {
+            TARGET: { name: target, entrypoint: String(binding.entrypoint), props: binding.props ?? {} },
+          },
+        })),
+    );
+  }
+
   #optionsOf(name: string, script: Script): ReturnType<typeof convertV4MiniflareOptions> {
     const bound = <T>(types: RegExp, value: (binding: Binding) => T): Record<string, T> =>
       Object.fromEntries(
         script.bindings.filter(({ type }) => types.test(type)).map((each) => [each.name, value(each)]),
       );
     return convertV4MiniflareOptions({
-      name,
-      modulesRoot: this.#directory,
-      modules: script.modules
-        .filter(({ type }) => !type.includes("source-map"))
-        .map(({ name, type, text }) => ({
-          type: type.includes("javascript") ? "ESModule" : "Text",
-          path: join(this.#directory, name),
-          contents: text,
-        })),
-      compatibilityDate: script.compatibility_date,
-      compatibilityFlags: script.compatibility_flags,
-      bindings: bound(/_text$/, ({ text = "" }) => text),
-      durableObjects: bound(/^durable_object/, ({ class_name = "" }) => ({ className: class_name, useSQLite: true })),
-      kvNamespaces: bound(/^kv_/, ({ namespace_id = "" }) => namespace_id),
-      serviceBindings: {
-        ...bound(/^assets$/, () => () => new Response(null, { status: 404 })),
-        ...bound(
-          /^service$/,
-          ({ service }) =>
-            (request: Request) =>
-              this.#send(request, service),
-        ),
-      },
-      ratelimits: bound(/^ratelimit$/, ({ namespace_id = "", simple = { limit: 0, period: 10 } }) => ({
-        namespace_id,
-        simple,
-      })),
+      workers: [
+        {
+          name,
+          modulesRoot: this.#directory,
+          modules: script.modules
+            .filter(({ type }) => !type.includes("source-map"))
+            .map(({ name, type, text }) => ({
+              type: type.includes("javascript") ? "ESModule" : "Text",
+              path: join(this.#directory, name),
+              contents: text,
+            })),
+          compatibilityDate: script.compatibility_date,
+          compatibilityFlags: script.compatibility_flags,
+          bindings: bound(/_text$/, ({ text = "" }) => text),
+          durableObjects: bound(/^durable_object/, ({ class_name = "" }) => ({
+            className: class_name,
+            useSQLite: true,
+          })),
+          kvNamespaces: bound(/^kv_/, ({ namespace_id = "" }) => namespace_id),
+          serviceBindings: {
+            ...bound(/^assets$/, () => () => new Response(null, { status: 404 })),
+            ...bound(/^service$/, (binding) => (request: Request) => {
+              if (binding.entrypoint) request.headers.set("mf-route-override", relayOf(name, binding));
+              return this.#send(request, binding.service);
+            }),
+          },
+          ratelimits: bound(/^ratelimit$/, ({ namespace_id = "", simple = { limit: 0, period: 10 } }) => ({
+            namespace_id,
+            simple,
+          })),
+          // A script's only way out.
+          outboundService: (request) => this.#send(request, undefined, this.#originOf(request, script)),
+        },
+        ...this.#relaysTo(name),
+      ],
       resourcePersistencePath: join(this.#directory, name),
-      // A script's only way out.
-      outboundService: (request) => this.#send(request, undefined, this.#originOf(request, script)),
       host: "127.0.0.1",
       cf: false,
       handleStructuredLogs: ignore,

@@ -1,0 +1,24 @@
+# Three regions, which your own Workers may call through a service binding.
+federation:
+  name: first
+  profile: economy
+  # The name before .workers.dev in your account. An upload is refused until you have replaced this placeholder.
+  workers_subdomain: example
+
+regions:
+  - { id: us-east, coordinates: { latitude: 39.04, longitude: -77.49 }, location_hint: enam } # Ashburn
+  - { id: eu-west, coordinates: { latitude: 53.35, longitude: -6.26 }, location_hint: weur } # Dublin
+  - { id: ap-southeast, coordinates: { latitude: 1.35, longitude: 103.82 }, location_hint: apac-se } # Singapore
+
+hubs:
+  - { id: global-hub, region: us-east, hub_tier: global }
+  - { id: regional-us-east, region: us-east, hub_tier: regional, parent_hub: global-hub }
+  - { id: regional-eu-west, region: eu-west, hub_tier: regional, parent_hub: global-hub }
+  - { id: regional-ap-southeast, region: ap-southeast, hub_tier: regional, parent_hub: global-hub }
+
+security:
+  authorization:
+    # Whoever can deploy a Worker to this account can use this role without a token.
+    highest_binding_role: operator
+    # By default, routes, DNS and /proxy would also answer without a token.
+    open: [/health, /openapi.json]

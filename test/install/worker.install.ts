@@ -1,0 +1,132 @@
+/** Follows the guide for Workers in a new project. wrangler reaches only the stand-in for Cloudflare. */
+import { mkdir, readFile } from "node:fs/promises";
+import { afterAll, beforeAll, expect, inject, onTestFinished, test } from "vitest";
+import manifest from "../../package.json" with { type: "json" };
+import { readText } from "../conventions/source-files.ts";
+import { startAccount } from "../deploy/stand-in/account.ts";
+import { follow } from "../docs/follow.ts";
+import type { ReadersShell } from "../docs/shell.ts";
+import { type ShellStep, shellSteps } from "../docs/shell-steps.ts";
+import { freePort } from "../ports.ts";
+import { Project } from "./project.ts";
+import { background, statusOf } from "./services.ts";
+
+const GUIDE = "docs/guides/WORKERS.md";
+const PRINTED_FILES = { "wrangler.jsonc": "jsonc", "src/index.ts": "ts", "checkout.yaml": "yaml" };
+const ports = { "8787": String(await freePort()), "3000": String(await freePort()), "8080": String(await freePort()) };
+const shop = `http://localhost:${ports[8787]}`;
+
+let home: Project;
+let project: Project;
+let shell: ReadersShell;
+
+function stepsOf(heading: string): ShellStep[] {
+  const section = readText(GUIDE)
+    .split(/^## /m)
+    .find((text) => text.startsWith(heading));
+  if (section === undefined) throw new Error(`${GUIDE} has no section ${heading}`);
+  return shellSteps(GUIDE, section);
+}
+
+/** The registry keeps these Workers apart from the developer's own. */
+function develop(line: string): void {
+  const direct = line.trim().replace("npx ", "node_modules/.bin/");
+  background(project, `WRANGLER_REGISTRY_PATH='${home.path("registry")}' ${direct} --inspector-port 0`);
+}
+
+const invoice = async (): Promise<string> => (await fetch(`${shop}/invoices`, { method: "POST" })).text();
+
+beforeAll(async () => {
+  home = await Project.empty();
+  project = new Project(home.path("shop"));
+  await mkdir(project.path("src"), { recursive: true });
+  await project.write("package.json", "{}");
+  await project.write("tsconfig.json", readText("examples/worker/tsconfig.json"));
+  // The federation would not start if it got this variable of the user's Worker.
+  await project.write(".dev.vars", "MPREG_REGION=mine\n");
+  await project.run(
+    `cp '${inject("sources").tarball}' .. && npm install typescript@${manifest.devDependencies.typescript}`,
+  );
+  shell = await project.shell({ WRANGLER_REGISTRY_PATH: home.path("registry") });
+});
+
+afterAll(async () => {
+  shell?.close();
+  await home.remove();
+});
+
+test("the guide's files are those of the example, and their types are right", async () => {
+  for (const [name, language] of Object.entries(PRINTED_FILES)) {
+    const [, block = ""] = new RegExp(`\`\`\`${language}\\n(.*?) *\`\`\``, "s").exec(readText(GUIDE)) ?? [];
+    const text = block.replace(/^ {3}/gm, "");
+    expect(text).toBe(readText(`examples/worker/${name}`));
+    await project.write(name, text.replace("3000", ports[3000]));
+  }
+  for (const step of stepsOf("Write")) await follow(shell, step);
+  await project.write("src/wrong.ts", readText("examples/worker/src/index.ts").replace("5_000", '"5s"'));
+  await expect(project.run("npx tsc")).rejects.toThrow(/wrong\.ts.*'string' is not assignable/s);
+});
+
+test("one wrangler runs the Worker with routing, a lock and a flag", async () => {
+  const [dev, service, ...steps] = stepsOf("Run") as [ShellStep, ShellStep, ...ShellStep[]];
+  expect((await shell.type("mpreg state get shop/a --url wrangler")).output).toContain(dev.text.trim());
+  expect((await shell.type("mpreg console --url wrangler")).output).toContain("a wrangler dev of its own");
+  develop(`${dev.text.trim()} --port ${ports[8787]}`);
+  background(project, service.text.trim().replace("3000", ports[3000]));
+  await expect.poll(() => statusOf(shop)).toBe(404);
+  for (const step of steps) {
+    const closes = step.text.includes("closed");
+    if (closes)
+      expect((await Promise.all([invoice(), invoice(), invoice()])).sort()).toEqual(
+        [2, 3, 4].map((n) => `Invoice ${n}\n`),
+      );
+    // The shell counts the status 503 as a failure.
+    await follow(shell, { ...step, failures: closes ? 1 : 0 }, { ports });
+  }
+});
+
+test("two wranglers keep the data, give the console a port, and serve a list of bindings and the default entrypoint", async () => {
+  const config = JSON.parse(await readFile(project.path("wrangler.jsonc"), "utf8"));
+  const services = [
+    ...config.services,
+    { ...config.services[0], binding: "MPREG_EU", service: "mpreg-eu-west" },
+    { binding: "PLAIN", service: "mpreg-us-east" },
+  ];
+  await project.write("list.json", JSON.stringify({ ...config, services, main: "list.ts" }));
+  const worker = readText("examples/worker/src/index.ts")
+    .replace("env.MPREG", "[env.MPREG_EU, $&]")
+    .replace("mpreg.state.get<number>", 'connect({ binding: env.PLAIN, token: "any" }).state.get');
+  await project.write("list.ts", worker);
+  const [federation = ""] = /npx wrangler dev [^`]*--port 8080/.exec(readText(GUIDE)) ?? [];
+  develop(federation.replace("8080", ports[8080]));
+  await expect.poll(() => statusOf(`http://localhost:${ports[8080]}/console/`)).toBe(200);
+  develop(`npx wrangler dev -c list.json --port ${ports[8787]}`);
+  await expect.poll(invoice).toBe("Back soon\n");
+  await project.run(`npx mpreg state put shop/flags/closed false --url localhost:${ports[8080]}`);
+  await expect.poll(invoice).toBe("Invoice 5\n");
+});
+
+test("the deployed Worker reaches the federation, and has none of its secrets", async () => {
+  const { cloudflare, env, close } = await startAccount(home.folder, "acme");
+  onTestFinished(close);
+  const online = await project.shell({ ...env, HOME: home.folder, npm_config_update_notifier: "false" });
+  onTestFinished(() => online.close());
+  await online.type('export PATH="$PWD/node_modules/.bin:$PATH"');
+  // The login needs a browser, and the stand-in's token is in the environment.
+  for (const step of stepsOf("Deploy"))
+    await follow(online, { ...step, text: step.text.replace("npx wrangler login", "") });
+  expect(cloudflare.scripts.get("shop")?.bindings.map(({ name }) => name)).toEqual(["MPREG"]);
+  const map = cloudflare.scripts.get("mpreg-eu-west")?.modules.find(({ type }) => type.includes("source-map"));
+  expect(JSON.parse(map?.text ?? "{}").sources).toContainEqual(expect.stringContaining("workers/edge/edge.ts"));
+  const post = `node -e 'fetch("https://shop.acme.workers.dev/invoices", { method: "POST" }).then((r) => r.text()).then(console.log)'`;
+  await expect.poll(async () => (await online.type(post)).output).toContain("Invoice 1");
+
+  // Without its records, the folder is like a checkout on another machine.
+  await online.type(
+    "sed -i 's/id: eu-west,/& jurisdiction: eu,/' mpreg-federation.yaml; mpreg plan --write; rm -r .mpreg",
+  );
+  const before = cloudflare.scripts.get("mpreg-eu-west");
+  const refused = await online.type("npx wrangler deploy -c wrangler.mpreg.toml --env eu-west");
+  expect(refused).toMatchObject({ failures: 1, output: expect.stringContaining("changes from none to eu") });
+  expect(cloudflare.scripts.get("mpreg-eu-west")).toBe(before);
+});
