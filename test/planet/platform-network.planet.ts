@@ -127,6 +127,12 @@ test("a challenge between two regions is named", async () => {
   expect(body).toEqual({ error: expect.stringContaining("Turn off Bot Fight Mode") });
 });
 
+test("a refused fetch between two Workers of one zone is named", async () => {
+  await begin(eu, "same-zone");
+  const { body } = await asAdmin(us, "GET", "/admin/diagnostics/upgrade?to=regional-eu");
+  expect(body).toEqual({ error: expect.stringContaining("global_fetch_strictly_public") });
+});
+
 test("the command line names a spending limit for Workers", async () => {
   await begin(eu, "workers-spending-limit");
   const asked = callOk({ url: eu.url.origin, token: null }, ({ health }) => health.$get());

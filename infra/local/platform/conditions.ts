@@ -9,6 +9,7 @@ const CONDITIONS = [
   "objects-moving",
   "objects-out-of-memory",
   "free-plan",
+  "same-zone",
 ] as const;
 export type Condition = (typeof CONDITIONS)[number];
 
@@ -31,6 +32,7 @@ export function answerForCloudflare({ method, url }: Request, isFromWorker: bool
   }
   // Cloudflare documents the code, but not the status.
   if (present.has("workers-spending-limit")) return new Response("error code: 1103", { status: 503 });
+  if (present.has("same-zone") && isFromWorker) return new Response("error code: 1042", { status: 404 });
   if (present.has("bot-fight-mode") && isFromWorker)
     return new Response("<title>Just a moment...</title>", { status: 403, headers: { "cf-mitigated": "challenge" } });
   return null;
