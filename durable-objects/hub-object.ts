@@ -8,35 +8,38 @@ import type { LogLevel } from "../hub-core/base/telemetry/log-events.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import type { HubIdentity, Millis, Tier } from "../hub-core/base/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
-import { httpCheck } from "./checks/index.ts";
-import { type Env, hubObject, readDeployment } from "./deployment/index.ts";
-import { dataCentreOf, isDiagnostic, ScratchObject } from "./diagnostics/index.ts";
-import { HubProcess, type HubProcessOptions } from "./hub-process.ts";
-import { closeQuietly } from "./links/index.ts";
+import type { Env } from "./deployment/index.ts";
+import type { ScratchObject } from "./diagnostics/index.ts";
+import type { HubProcess, HubProcessOptions } from "./hub-process.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
-import { isPollRequest } from "./poll-sockets.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import type { Redemption } from "./used-tickets.ts";
 import type { CallTimes } from "./waits.ts";
 
+/** Set before the first event, because the constructor blocks events until then. */
+let code: typeof import("./hub-code.ts");
+
 export class HubObject extends DurableObject<Env> {
   /** Null if the object is not a hub of this deployment. It then stores nothing and serves only diagnostics and checks. */
   #process: HubProcess | null = null;
-  readonly #scratch = new ScratchObject(this.ctx, this.env);
+  #scratch!: ScratchObject;
 
-  constructor(ctx: DurableObjectState, env: Env, sessionApi: HubProcessOptions["sessionApi"]) {
+  constructor(ctx: DurableObjectState, env: Env, loadSessionApi: () => Promise<HubProcessOptions["sessionApi"]>) {
     super(ctx, env);
     ctx
       .blockConcurrencyWhile(async () => {
-        const deployment = readDeployment(env);
+        code ??= await import("./hub-code.ts");
+        this.#scratch = new code.ScratchObject(ctx, env);
+        const deployment = code.readDeployment(env);
         // Compare ids, because an object opened by id (for example from the dashboard) does not know its name.
-        const hubId = deployment.hosted.find((id) => hubObject(env.HUB, deployment.region, id).id.equals(ctx.id));
+        const hubId = deployment.hosted.find((id) => code.hubObject(env.HUB, deployment.region, id).id.equals(ctx.id));
         const config = hubId === undefined ? null : deployment.hubConfig(hubId);
         if (!config) return;
         const { settings } = deployment.federation;
         const log = logFor(config.hub.hubId, env, config.hub.tier, settings.monitoring.logLevel);
+        const sessionApi = await loadSessionApi();
         const alarmAt = await ctx.storage.getAlarm();
-        this.#process = new HubProcess({ ctx, env, deployment, config, alarmAt, log, sessionApi });
+        this.#process = new code.HubProcess({ ctx, env, deployment, config, alarmAt, log, sessionApi });
         this.#process.start();
       })
       // Log the error here, because the platform resets the object without recording the cause.
@@ -80,18 +83,19 @@ export class HubObject extends DurableObject<Env> {
 
   /** Runs a health check for a hub whose own connections are all waiting for hung clusters (REG-34). */
   check(check: HttpCheck): Promise<CheckOutcome> {
-    return httpCheck(check, connect, this.env);
+    return code.httpCheck(check, connect, this.env);
   }
 
   /** Handles WebSocket upgrades and POSTs from peers. All other requests arrive through `ask`. */
   override async fetch(request: Request): Promise<Response> {
     if (!this.#process) return this.#scratch.fetch(request);
-    if (isPollRequest(request)) {
+    if (code.isPollRequest(request)) {
       this.#process.calls.invokedByEdge();
       return this.#process.polls.accept(request);
     }
     this.#process.calls.invokedByFetch(request.headers);
-    if (isDiagnostic(request, "location")) return Response.json(await dataCentreOf(readDeployment(this.env)));
+    if (code.isDiagnostic(request, "location"))
+      return Response.json(await code.dataCentreOf(code.readDeployment(this.env)));
     const { sessions, agents, links } = this.#process;
     return sessions.accept(request) ?? agents.accept(request) ?? links.accept(request);
   }
@@ -102,7 +106,7 @@ export class HubObject extends DurableObject<Env> {
   }
 
   override webSocketClose(socket: WebSocket): void {
-    if (!this.#process) closeQuietly(socket, 1000, "done");
+    if (!this.#process) code.closeQuietly(socket, 1000, "done");
     this.#process?.calls.invokedBySocket();
     this.#process?.ended(socket);
   }

@@ -1,18 +1,19 @@
-/** Entry point of a region's Worker. It exports the edge, its entrypoint for bindings, and the hubs' Durable Object class. */
+/**
+ * Entry point of a region's Worker. It exports the edge, its entrypoint for bindings, and the hubs' Durable Object class.
+ * Their code is loaded on demand, because Cloudflare refuses a script that takes more than a second to start.
+ */
 import { WorkerEntrypoint } from "cloudflare:workers";
 import type { Env } from "../durable-objects/deployment/index.ts";
 import { HubObject as Hub } from "../durable-objects/index.ts";
-import { edge } from "./app.ts";
-import type { Awaitable } from "./base/awaitable.ts";
-import type { Bound } from "./edge/edge.ts";
-import { wakeHubs, wakeOnce } from "./hub-client/wake.ts";
-import { openRequests } from "./isolate/open-requests.ts";
+import { type Awaitable, onDemand } from "./base/awaitable.ts";
 
 export { RedirectReader } from "../lib/proxy/redirect-reader.ts";
 
+const withEdge = onDemand(() => import("./serve.ts"));
+
 export class HubObject extends Hub {
   constructor(ctx: DurableObjectState, env: Env) {
-    super(ctx, env, edge.sessionApi);
+    super(ctx, env, async () => withEdge((edge) => edge.sessionApi));
   }
 }
 
@@ -23,19 +24,11 @@ export class HubObject extends Hub {
  */
 export class Api extends WorkerEntrypoint<Env> {
   override fetch(request: Request): Awaitable<Response> {
-    return serve(request, this.env, this.ctx, { props: this.ctx.props });
+    return withEdge((edge) => edge.serve(request, this.env, this.ctx, { props: this.ctx.props }));
   }
 }
 
-function serve(request: Request, env: Env, ctx: ExecutionContext, bound?: Bound): Awaitable<Response> {
-  const waking = wakeOnce(env);
-  if (waking) ctx.waitUntil(waking);
-  return openRequests.during(() => edge.handle(request, env, ctx, bound), request);
-}
-
 export default {
-  fetch: (request, env, ctx) => serve(request, env, ctx),
-  async scheduled(_event, env) {
-    await wakeHubs(env);
-  },
+  fetch: (request, env, ctx) => withEdge((edge) => edge.serve(request, env, ctx)),
+  scheduled: (_event, env) => withEdge((edge) => edge.wakeHubs(env)),
 } satisfies ExportedHandler<Env>;

@@ -1,4 +1,5 @@
 export type { Caller } from "../base/caller.ts";
+export { SMALL_ANSWER_BYTES } from "../base/load/priorities.ts";
 export type { MetricsSnapshot } from "../base/telemetry/metrics.ts";
 export {
   CONFIG_KEY,
@@ -9,7 +10,7 @@ export {
   type Revocation,
 } from "../protocols/reserved-keys/keys.ts";
 export { isRevocation, Revocations, TOKEN_REVOKED } from "../protocols/reserved-keys/revocations.ts";
-export { Hub } from "./hub.ts";
+// Only the type, because edges import this file and must not load the hub.
+export type { Hub } from "./hub.ts";
 export type { NotedAction } from "./requests/operations.ts";
 export type { AnswerTo, Question, ReplyTo, Request, RequestKind, RequestOf } from "./requests/requests.ts";
-export { SMALL_ANSWER_BYTES } from "./requests/table.ts";

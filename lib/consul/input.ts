@@ -6,7 +6,7 @@ import { ConsulError } from "./http.ts";
 
 export const NANOSECONDS_PER_MS = 1e6;
 const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-const DURATION_PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)/gy;
+const DURATION_PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|\u00B5s|ms|s|m|h)/gy;
 const MAX_BLANK_DEPTH = 4;
 const DEFAULT_WAIT_MS: DurationMs = 300_000;
 const LONGEST_WAIT_MS: DurationMs = 600_000;

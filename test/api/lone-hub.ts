@@ -5,7 +5,8 @@ import type { HubConfig } from "../../hub-core/base/config/index.ts";
 import { answered, type Reply } from "../../hub-core/base/problem.ts";
 import { invariant } from "../../hub-core/base/types.ts";
 import { FEATURES } from "../../hub-core/features.ts";
-import { Hub, type Question } from "../../hub-core/hub/index.ts";
+import { Hub } from "../../hub-core/hub/hub.ts";
+import type { Question } from "../../hub-core/hub/index.ts";
 import { partOf, type Unstored } from "../../hub-core/sites/traffic/parts.ts";
 
 type HubEvent = Parameters<Hub["step"]>[0];

@@ -9,7 +9,7 @@ import { runInNewContext } from "node:vm";
 import { recordKeys } from "../../hub-core/base/wire/catalog.ts";
 import { clusterRecord } from "../../hub-core/catalog/registry/records/records.test-helper.ts";
 import { FEATURES } from "../../hub-core/features.ts";
-import { Hub } from "../../hub-core/hub/index.ts";
+import { Hub } from "../../hub-core/hub/hub.ts";
 import { federation } from "../simulation/topology.ts";
 import { EPOCH } from "../simulation/world.ts";
 import { printReport, thisMachine } from "./table.ts";

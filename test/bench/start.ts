@@ -6,6 +6,7 @@ import { parseArgs } from "node:util";
 import { SITE_ENTRY, WORKER_ENTRY } from "../../infra/base/layout.ts";
 import { compileWorker } from "../../infra/base/runtime/bundle.ts";
 import { Runtime } from "./edge/runtime.ts";
+import { firstRouteCpuMs } from "./start/first-route.ts";
 import { startCpuMs } from "./start/isolates.ts";
 import { medianAndRange, printReport, thisMachine } from "./table.ts";
 
@@ -44,15 +45,18 @@ const entries = { site: SITE_ENTRY, region: WORKER_ENTRY, ...(values.against && 
 const scripts = await Promise.all(
   Object.entries(entries).map(async ([name, entry]) => {
     const code = await compileWorker(entry, { minify: true });
-    return { name, entry, code, starts: [] as number[], answers: [] as number[] };
+    return { name, entry, code, starts: [] as number[], routes: [] as number[], answers: [] as number[] };
   }),
 );
 const directory = await mkdtemp(join(tmpdir(), "mpreg-start-"));
 try {
   for (let trial = 0; trial < TRIALS; trial++) {
-    for (const { entry, code, starts, answers } of scripts) {
-      starts.push(await startCpuMs(code, entry === SITE_ENTRY ? 40 : 5, directory));
-      if (entry !== SITE_ENTRY) answers.push(await untilAnswers(entry, directory));
+    for (const { entry, code, starts, routes, answers } of scripts) {
+      const startMs = await startCpuMs(code, entry === SITE_ENTRY ? 40 : 5, directory);
+      starts.push(startMs);
+      if (entry === SITE_ENTRY) continue;
+      routes.push(startMs + (await firstRouteCpuMs(code, 5, vars("http://127.0.0.1"), directory)));
+      answers.push(await untilAnswers(entry, directory));
     }
   }
 } finally {
@@ -62,14 +66,16 @@ printReport(
   {
     title: "CPU time to start, in ms",
     machine: thisMachine(),
-    columns: ["script", "minified, KB", "an isolate", "a process until its first answers"],
-    rows: scripts.map(({ name, code, starts, answers }) => [
+    columns: ["script", "minified, KB", "an isolate", "with its first route", "a process until its first answers"],
+    rows: scripts.map(({ name, code, starts, routes, answers }) => [
       name,
       Math.round(code.length / 1_000),
-      medianAndRange(starts, 0),
-      answers.length > 0 ? medianAndRange(answers, 0) : "-",
+      ...[starts, routes, answers].map((times) => (times.length > 0 ? medianAndRange(times, 0) : "-")),
     ]),
-    notes: [`The process starts two hubs, and answers ${FIRST_REQUESTS.join(" and ")}.`],
+    notes: [
+      "The first route is that of an edge whose hubs already run in another isolate.",
+      `The process starts two hubs, and answers ${FIRST_REQUESTS.join(" and ")}.`,
+    ],
   },
   values.json ?? false,
 );

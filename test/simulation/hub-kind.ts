@@ -5,7 +5,8 @@ import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { SliceSource } from "../../hub-core/catalog/mirror/index.ts";
 import { FEATURES } from "../../hub-core/features.ts";
 import type { HubOptions } from "../../hub-core/hub/contract.ts";
-import { Hub, type ReplyTo } from "../../hub-core/hub/index.ts";
+import { Hub } from "../../hub-core/hub/hub.ts";
+import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import type { FeedAnswer } from "../../hub-core/sites/store/feed.ts";
 import type { GroupView, Insight, MachineKind, ReplicaView } from "./machine.ts";
 

@@ -3,8 +3,7 @@
 import type { Settings } from "../../hub-core/base/config/index.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
-import { defaultOf } from "../../hub-core/sites/declaration/key.ts";
-import { SERVICE } from "../../hub-core/sites/declaration/keys.ts";
+import { SERVICE_DEFAULTS } from "../../hub-core/sites/declaration/service-defaults.ts";
 import { servicesOf } from "../../hub-core/sites/declaration/service-hosts.ts";
 import type { AllRules } from "../../hub-core/sites/store/declarations.ts";
 import { isSingleActive, singleActiveNames } from "../../hub-core/sites/store/single-active.ts";
@@ -64,9 +63,8 @@ export class HeldSites implements AllRules, RulesOfServices {
     return {
       ...proxy,
       retriesWithCredentials: rules.retry_with_credentials === true,
-      timeoutMs: proxy.isSet.timeout && ms === defaultOf(SERVICE.timeout_ms) ? proxy.timeoutMs : ms,
-      maxRequestBytes:
-        proxy.isSet.size && bytes === defaultOf(SERVICE.max_request_bytes) ? proxy.maxRequestBytes : bytes,
+      timeoutMs: proxy.isSet.timeout && ms === SERVICE_DEFAULTS.timeout_ms ? proxy.timeoutMs : ms,
+      maxRequestBytes: proxy.isSet.size && bytes === SERVICE_DEFAULTS.max_request_bytes ? proxy.maxRequestBytes : bytes,
     };
   }
 }

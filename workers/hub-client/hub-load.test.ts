@@ -1,3 +1,5 @@
+// Node would otherwise read these files while a call waits for its deadline.
+import "../../hub-core/features.ts";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { overloaded } from "../../hub-core/base/load/priorities.ts";
 import { answered, type Reply } from "../../hub-core/base/problem.ts";

@@ -1,3 +1,5 @@
+// Node would otherwise read these files while a call waits for its deadline.
+import "../../hub-core/features.ts";
 import { expect, test } from "vitest";
 import { overloaded } from "../../hub-core/base/load/priorities.ts";
 import { answered, refused } from "../../hub-core/base/problem.ts";

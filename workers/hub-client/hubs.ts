@@ -3,16 +3,19 @@
 import { isShed } from "../../hub-core/base/load/priorities.ts";
 import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/base/types.ts";
-import { REQUESTS } from "../../hub-core/features.ts";
 import type { Request as HubRequest, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { isConsensusRequest, isWrite } from "../../hub-core/protocols/consensus/index.ts";
 import { sleep, within } from "../../lib/waits.ts";
+import { onDemand } from "../base/awaitable.ts";
 import { shed } from "../base/shed.ts";
 import type { Telemetry } from "../base/telemetry/index.ts";
 import { limitIn, wasNotDelivered, wasRestarted } from "./call-errors.ts";
 import type { HubLoad } from "./hub-load.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 import type { Pace } from "./pace.ts";
+
+/** The rules of the requests import most of a hub's code, and an edge needs them only under overload. */
+const withRules = onDemand(async () => (await import("../../hub-core/features.ts")).REQUESTS);
 
 export interface Asked<K extends RequestKind = RequestKind> {
   readonly hubId: HubId;
@@ -144,7 +147,7 @@ export class Hubs {
       if (!replies.has(hub)) replies.set(hub, await this.#askOnly<K>(hub, request, withinMs));
       const reply = replies.get(hub) ?? null;
       // The refusal says that nothing was applied, which a silent hub may have done.
-      const mayMislead = reply && isShed(reply) && REQUESTS.priorityOf(request) !== "read";
+      const mayMislead = reply && isShed(reply) && (await withRules((rules) => rules.priorityOf(request))) !== "read";
       const silent = mayMislead ? [...replies.keys()].findLast((other) => replies.get(other) === null) : undefined;
       return silent === undefined ? { hubId: hub, reply } : { hubId: silent, reply: tooSlow(silent) };
     };
@@ -169,18 +172,22 @@ export class Hubs {
     request: RequestOf<K>,
     withinMs = this.#withinMs,
   ): Promise<ReplyTo<K> | null> {
-    const attempt = (): Promise<Reply | null> => {
+    const send = (waitedMs: DurationMs): Promise<Reply | null> => {
       const now = Date.now();
-      // The hub must learn how late heartbeats and renewals reach it (LOAD-7).
-      const waitedMs = REQUESTS.keptAliveBy(request) === null ? 0 : (this.#o.waitedMs?.() ?? 0);
       const wait = { since: now - waitedMs, deadline: now + withinMs };
       const heard = (reply: Reply): Reply => {
         this.#o.load?.heard(hubId);
         return reply;
       };
       const failed = (error: unknown): Reply | Promise<Reply> =>
-        wasNotDelivered(error) ? shed(REQUESTS.priorityOf(request)) : Promise.reject(error);
+        wasNotDelivered(error) ? withRules((rules) => shed(rules.priorityOf(request))) : Promise.reject(error);
       return this.#attempt(hubId, (stub) => stub.ask(request, wait).then(heard, failed), mayRepeat(request), withinMs);
+    };
+    const attempt = (): Promise<Reply | null> => {
+      const waitedMs = this.#o.waitedMs?.() ?? 0;
+      if (waitedMs === 0) return send(0);
+      // The hub must learn how late heartbeats and renewals reach it (LOAD-7).
+      return Promise.resolve(withRules((rules) => send(rules.keptAliveBy(request) === null ? 0 : waitedMs)));
     };
     return this.paced(request, attempt) as Promise<ReplyTo<K> | null>;
   }

@@ -4,7 +4,8 @@
  */
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../hub-core/base/wire/catalog.ts";
-import { LoadPacer, newsOf } from "../../hub-core/catalog/registry/index.ts";
+import { LoadPacer } from "../../hub-core/catalog/registry/health/load-pacer.ts";
+import { newsOf } from "../../hub-core/catalog/registry/owned/heartbeat-news.ts";
 import type { Request as HubRequest, RequestOf } from "../../hub-core/hub/index.ts";
 import type { StubOf } from "../hub-client/index.ts";
 

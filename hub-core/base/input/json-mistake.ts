@@ -7,7 +7,7 @@ export interface JsonMistake {
   readonly reason: string;
 }
 
-const QUOTES = /[\u201C\u201D\u201E\u201F«»\u2018\u2019\u201A\u201B'`´]/;
+const QUOTES = /[\u201C\u201D\u201E\u201F\u00AB\u00BB\u2018\u2019\u201A\u201B'`\u00B4]/;
 
 /** Locates and explains the `error` that `JSON.parse` threw for `text`. */
 export function jsonMistake(text: string, error: SyntaxError): JsonMistake {
@@ -73,7 +73,7 @@ function reasonAt(text: string, at: number, { message }: SyntaxError): string {
   const before = text.slice(0, at).trimEnd().at(-1);
   if (at >= text.length) return "the text ends before the value is complete";
   if (character === '"' && /^Unterminated/.test(message)) {
-    const typographic = /[\u201C\u201D\u201E\u201F«»]/.exec(text.slice(at))?.[0];
+    const typographic = /[\u201C\u201D\u201E\u201F\u00AB\u00BB]/.exec(text.slice(at))?.[0];
     const hint = typographic === undefined ? "" : `: ${characterName(typographic)} does not end it`;
     return `the string that begins here has no closing quotation mark${hint}`;
   }

@@ -29,3 +29,6 @@ export const SHED_CODES: readonly string[] = [OVERLOADED, "too_many_writes", "to
 export function isShed(reply: Reply): boolean {
   return !reply.ok && SHED_CODES.includes(reply.problem.code);
 }
+
+/** An answer up to this size never waits for others. */
+export const SMALL_ANSWER_BYTES = 4_096;

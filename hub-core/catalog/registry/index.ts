@@ -1,10 +1,8 @@
 /** Public API of the registry. */
 
-export { LoadPacer } from "./health/load-pacer.ts";
 export { CATALOG_BYTES } from "./limits.ts";
 export { type DeclaredSet, definitionOf } from "./owned/declared-clusters.ts";
 export { footprintOf } from "./owned/footprint.ts";
-export { newsOf } from "./owned/heartbeat-news.ts";
 export type { Readiness } from "./owned/owned-cluster.ts";
 export { type ClusterRegistration, recordOf } from "./owned/registration.ts";
 export { readStored } from "./records/own-log.ts";

@@ -1,6 +1,6 @@
 /** The rules of all requests that a hub with these features answers. Edges and runners read them too. */
 
-import type { Priority } from "../../base/load/priorities.ts";
+import { type Priority, SMALL_ANSWER_BYTES } from "../../base/load/priorities.ts";
 import type { Reply } from "../../base/problem.ts";
 import { invariant } from "../../base/types.ts";
 import type { StepContext } from "../effects.ts";
@@ -12,9 +12,6 @@ import { OPERATION_RULES } from "./operations.ts";
 import type { KernelRequest, Request } from "./requests.ts";
 import { ROUTE_RULES } from "./routes.ts";
 import type { Amendment, Rules, RulesByKind } from "./rules.ts";
-
-/** An answer up to this size never waits for others. */
-export const SMALL_ANSWER_BYTES = 4_096;
 
 /** The functions of these rules take what `viewOf` returns. */
 export interface KnownRules extends Rules<unknown, Request, StepContext> {

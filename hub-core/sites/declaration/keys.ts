@@ -28,6 +28,7 @@ import { dnsValue, PROVIDER_KEYS, PROVIDER_NAMES } from "./dns-providers.ts";
 import { prefixSchema, siteHostSchema } from "./host-schemas.ts";
 import { type FileForm, mapping, plain, secret, type Values } from "./key.ts";
 import { mailboxSchema, receiverUrlSchema, secretUrlSchema } from "./receivers.ts";
+import { SERVICE_DEFAULTS } from "./service-defaults.ts";
 
 const DAY_MS = 86_400_000;
 const GIB = 1_024 ** 3;
@@ -183,12 +184,16 @@ export const SERVICE = {
   drain_time_ms: plain(range(0, DAY_MS).default(600_000), "How long a draining cluster keeps its visitors.", EDGES),
   // Long polls usually end within 30 to 90 seconds.
   timeout_ms: plain(
-    range(100, 3_600_000).default(120_000),
+    range(100, 3_600_000).default(SERVICE_DEFAULTS.timeout_ms),
     "The time until a response must begin. It must exceed the application's long polls.",
     EDGES,
   ),
   // Large bodies are streamed, so a `git push` costs no memory. The application has its own limit.
-  max_request_bytes: plain(range(1_024, 5 * GIB).default(5 * GIB), "The largest request body.", EDGES),
+  max_request_bytes: plain(
+    range(1_024, 5 * GIB).default(SERVICE_DEFAULTS.max_request_bytes),
+    "The largest request body.",
+    EDGES,
+  ),
   request_headers: secret(
     requestHeadersSchema.default({}),
     "Headers that are added to each visitor's request, but not to health checks.",

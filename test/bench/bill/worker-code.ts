@@ -21,6 +21,9 @@ registerHooks({
 // Hubs register an automatic answer to pings, although none arrives here.
 Object.assign(globalThis, { WebSocketRequestResponsePair: class {} });
 
+// Virtual time would pass while Node reads the modules that a hub loads on demand.
+await Promise.all([import("../../../durable-objects/hub-code.ts"), import("../../../workers/serve.ts")]);
+
 export const { HubObject } = await import("../../../workers/index.ts");
 export const { wakeHubs } = await import("../../../workers/hub-client/wake.ts");
 export const { handle } = await import("../../../workers/app.test-helper.ts");

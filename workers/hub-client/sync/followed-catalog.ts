@@ -10,7 +10,7 @@ import {
   type MirrorAnswer,
   type MirrorRequest,
 } from "../../../hub-core/catalog/mirror/index.ts";
-import { sharedCluster } from "../../../hub-core/catalog/registry/index.ts";
+import { sharedCluster } from "../../../hub-core/catalog/registry/records/shared-rumors.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { isolateLog } from "../../base/telemetry/index.ts";
 

@@ -1,0 +1,2 @@
+/** These defaults are not in `keys.ts`, so that an edge can read them without building the schemas of all keys. */
+export const SERVICE_DEFAULTS = { timeout_ms: 120_000, max_request_bytes: 5 * 1_024 ** 3 };
