@@ -9,6 +9,7 @@ export const LONG_HUB_FILES = [
   "drain",
   "edge-routing",
   "eviction",
+  "faults",
   "federation",
   "hibernation",
   "joined",

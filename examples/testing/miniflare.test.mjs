@@ -7,8 +7,7 @@ import { miniflareFederation } from "mpreg/testing";
 
 const script = `export default {
   async fetch(request, env) {
-    const headers = { authorization: "Bearer " + env.TOKEN };
-    const answer = await env.MPREG.fetch("http://mpreg/api/state/config/rate", { headers });
+    const answer = await env.MPREG.fetch("http://mpreg/api/state/config/rate");
     return new Response("rate " + (await answer.json()).value);
   },
 };`;
@@ -20,7 +19,7 @@ test("my Worker reads in Europe what a client has written in America", { timeout
       name: "shop",
       compatibilityDate: "2026-11-01",
       manifest: { mainModule: "shop.js", modules: { "shop.js": { type: "esm", contents: script } } },
-      env: { MPREG: { type: "worker", worker: "mpreg-eu-west" }, TOKEN: { type: "text", value: token } },
+      env: { MPREG: { type: "worker", worker: "mpreg-eu-west", exportName: "Api", props: { role: "viewer" } } },
     },
   };
   const miniflare = new Miniflare({ cf: false, workers: [myWorker, ...workers] });

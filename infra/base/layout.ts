@@ -34,6 +34,7 @@ export const BUILT = {
   workerEntry: join(DIST, "worker/index.js"),
   developmentEntry: join(DIST, "worker/development.js"),
   platformWrapper: join(DIST, "worker/platform-wrapper.js"),
+  testing: join(DIST, "worker/testing.js"),
   siteEntry: join(DIST, "worker/site.js"),
   /** The complete bundle of a local planet's site process. */
   supervisedSite: join(DIST, "worker/supervised-site.js"),
@@ -49,6 +50,7 @@ export const SITE_ENTRY = IS_BUILT ? BUILT.siteEntry : join(ROOT, "workers/site/
 export const SUPERVISED_SITE_ENTRY = join(ROOT, "workers/site/supervised.ts");
 export const NODE_SITE_ENTRY = join(ROOT, "infra/node/site/main.ts");
 export const GATEWAY_ENTRY = IS_BUILT ? BUILT.gateway : join(ROOT, "workers/tunnel/index.ts");
+export const TESTING_ENTRY = join(ROOT, "infra/local/testing/in-runtime/index.ts");
 export const PLATFORM_WRAPPER_ENTRY = join(ROOT, "infra/local/platform/wrapper.ts");
 
 /** The file to give to `node`. */

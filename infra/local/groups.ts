@@ -2,7 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import { type Federation, plannedGroups } from "../../hub-core/base/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import { plannedGroups } from "../../hub-core/base/config/survival.ts";
 import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 import { messageOf } from "../base/errors.ts";
 

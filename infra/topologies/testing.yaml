@@ -1,4 +1,4 @@
-# The default of `startFederation` in mpreg/testing. Writes keep their quorum when any one region is killed.
+# The default of mpreg/testing. Writes keep their quorum when any one region is killed.
 federation: { name: testing, profile: responsive }
 
 regions:
@@ -13,3 +13,6 @@ hubs:
   - { id: regional-us-west, region: us-west, hub_tier: regional, parent_hub: global-hub }
   - { id: regional-eu-west, region: eu-west, hub_tier: regional, parent_hub: global-hub }
   - { id: regional-ap-southeast, region: ap-southeast, hub_tier: regional, parent_hub: global-hub }
+
+security:
+  authorization: { highest_binding_role: admin }

@@ -18,7 +18,7 @@ describe.each([
 
   beforeAll(async () => {
     project = await Project.empty(inject("nodes")[node]);
-    await project.run(`npm install '${inject("sources")[source]}' && cp node_modules/mpreg/examples/testing/* .`);
+    await project.run(`npm install '${inject("sources")[source]}' && cp node_modules/mpreg/examples/testing/*.* .`);
     expect(await project.run("npx --call 'node --version'")).toContain(`v${node}.`);
   });
 

@@ -15,6 +15,7 @@ import {
   ROOT,
   SITE_ENTRY,
   SUPERVISED_SITE_ENTRY,
+  TESTING_ENTRY,
   WORKER_ENTRY,
 } from "../../base/layout.ts";
 import { compileWorker, englishOnly } from "../../base/runtime/bundle.ts";
@@ -138,6 +139,7 @@ export async function compileWorkers(): Promise<void> {
     setup: ({ onResolve }) => onResolve({ filter: /^\.\/index\.ts$/ }, () => ({ path: "./index.js", external: true })),
   };
   await mkdir(dirname(BUILT.worker), { recursive: true });
+  await writeFile(BUILT.testing, await compileWorker(TESTING_ENTRY));
   await writeFile(BUILT.worker, await compileWorker(WORKER_ENTRY));
   await writeWithMap(BUILT.siteEntry, SITE_ENTRY);
   await writeFile(BUILT.supervisedSite, await compileWorker(SUPERVISED_SITE_ENTRY));

@@ -7,17 +7,22 @@ import { ROOT } from "../../base/layout.ts";
 import { startChild } from "../../base/runtime/child-process.ts";
 import { control } from "../control-client.ts";
 import type { FederationState } from "../federation-state.ts";
-import type { MiniflareFederation, MiniflareFederationOptions } from "./miniflare-options.ts";
+import type { MiniflareFederation, MiniflareFederationOptions, RegionFaults } from "./miniflare-options.ts";
 import type { SupervisorConfig } from "./supervisor.ts";
 
-export type { MiniflareFederation, MiniflareFederationOptions, RegionWorker } from "./miniflare-options.ts";
+export type {
+  FederationControls,
+  MiniflareFederation,
+  MiniflareFederationOptions,
+  RegionWorker,
+} from "./miniflare-options.ts";
 
 export interface FederationOptions {
   /** A federation file. The default has the regions `us-east`, `us-west`, `eu-west` and `ap-southeast`, and no clusters. */
   readonly topology?: string | URL;
 }
 
-export interface TestFederation {
+export interface TestFederation extends RegionFaults {
   /** The base URL of the API. It answers as long as any region runs. */
   readonly url: string;
   /** A token with the role `admin`. */
@@ -27,10 +32,6 @@ export interface TestFederation {
   readonly regions: Readonly<Record<string, string>>;
   /** The folder with the logs of all processes. `stop` removes it. */
   readonly logs: string;
-  /** Kills the region's hubs and the clusters that the federation file gives it. Other regions notice that a moment later. */
-  killRegion(region: string): Promise<void>;
-  /** Starts a killed region with the data that it had. */
-  startRegion(region: string): Promise<void>;
   /** Ends all processes and removes all data. Further calls do nothing. */
   stop(): Promise<void>;
 }
@@ -60,10 +61,12 @@ export async function startFederation({ topology = FOUR_REGIONS }: FederationOpt
   // A test that fails before it calls `stop` must not keep its process alive.
   child.process.unref();
   child.process.channel?.unref();
-  const { url, tokens, regions, supervisor, control_key: key } = child.ready;
-  const change = async (region: string, action: "kill" | "start"): Promise<void> => {
+  const { url, tokens, regions, supervisor, wan, control_key: key } = child.ready;
+  const change = async (region: string, action: "kill" | "start" | "cut" | "heal", other?: string): Promise<void> => {
     if (child.process.killed) throw new Error(`cannot ${action} ${region}, because the federation was stopped`);
-    await control(`${supervisor.url}/regions/${encodeURIComponent(region)}/${action}`, key, "POST");
+    if (action === "cut" || action === "heal")
+      await control(`${wan.url}/pairs`, key, "POST", { a: region, b: other, action: { kind: action } });
+    else await control(`${supervisor.url}/regions/${encodeURIComponent(region)}/${action}`, key, "POST");
   };
   return {
     url,
@@ -73,6 +76,8 @@ export async function startFederation({ topology = FOUR_REGIONS }: FederationOpt
     logs: join(stateDir, "logs"),
     killRegion: (region) => change(region, "kill"),
     startRegion: (region) => change(region, "start"),
+    cutRegion: (region, other) => change(region, "cut", other),
+    healRegion: (region, other) => change(region, "heal", other),
     async stop() {
       child.process.ref();
       child.process.kill("SIGTERM");

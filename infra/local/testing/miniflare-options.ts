@@ -31,7 +31,41 @@ export interface RegionWorker {
   dev: { unsafeDirectSockets: { host: string; port: number }[] };
 }
 
-export interface MiniflareFederation {
+export type VitestOptions = {
+  workers: {
+    name: string;
+    compatibilityDate: string;
+    compatibilityFlags: string[];
+    modules: { type: "ESModule"; path: string; contents: string }[];
+    bindings: Record<string, string>;
+    durableObjects: Record<string, { className: string; useSQLite: boolean }>;
+    serviceBindings: Record<
+      string,
+      string | { network: { allow: string[]; tlsOptions: { trustBrowserCas: boolean } } }
+    >;
+  }[];
+  serviceBindings: { FEDERATION: string };
+};
+
+/** Each method resolves when the change is in effect. The hubs notice it a moment later. */
+export interface RegionFaults {
+  /** Stops the region's edge and hubs at once, and the clusters that `startFederation` runs for it. */
+  killRegion(region: string): Promise<void>;
+  /** Starts a killed region with the data that it had. */
+  startRegion(region: string): Promise<void>;
+  /** Blocks the traffic between `region` and `other`, or all other regions. Clients still reach both sides. */
+  cutRegion(region: string, other?: string): Promise<void>;
+  /** Ends the cut between `region` and `other`, or all other regions. */
+  healRegion(region: string, other?: string): Promise<void>;
+}
+
+/** In Cloudflare's vitest plugin, `env.FEDERATION` has the type `Fetcher & FederationControls`. */
+export interface FederationControls extends RegionFaults {
+  /** Starts the hubs, and resolves when every group accepts writes. In Node, call it after `await miniflare.ready`. */
+  ready(): Promise<void>;
+}
+
+export interface MiniflareFederation extends FederationControls {
   /** One Worker for each region, with its edge and its hubs. */
   readonly workers: RegionWorker[];
   /** A token with the role `admin`. */
@@ -39,6 +73,6 @@ export interface MiniflareFederation {
   readonly tokens: Readonly<Record<"viewer" | "operator" | "admin", string>>;
   /** The base URL of each region's edge. It answers while Miniflare runs. */
   readonly regions: Readonly<Record<string, string>>;
-  /** Starts the hubs, and resolves when every group accepts writes. Call it after `await miniflare.ready`. */
-  ready(): Promise<void>;
+  /** The option `miniflare` of Cloudflare's vitest plugin. It gives tests the binding `FEDERATION`. */
+  readonly vitest: VitestOptions;
 }

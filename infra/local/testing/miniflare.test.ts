@@ -16,8 +16,10 @@ async function topologyWith(line: string): Promise<string> {
   return join(directory, "own.yaml");
 }
 
-test("the guide prints the example that the package's test runs", async () => {
-  const example = await read("examples/testing/miniflare.test.mjs");
+const PRINTED = ["miniflare.test.mjs", "worker/vitest.config.mjs", "worker/shop.test.mjs"];
+
+test.each(PRINTED)("the guide prints %s, which the package's test runs", async (file) => {
+  const example = await read(`examples/testing/${file}`);
   expect(await read("docs/guides/TESTING.md")).toContain(`\`\`\`js\n${example}\`\`\`\n`);
 });
 

@@ -3,21 +3,23 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { type Federation, scriptOf } from "../../../hub-core/base/config/index.ts";
-import { BUILT, IS_BUILT, WORKER_ENTRY } from "../../base/layout.ts";
+import { BUILT, IS_BUILT, TESTING_ENTRY, WORKER_ENTRY } from "../../base/layout.ts";
 import { compileWorker } from "../../base/runtime/bundle.ts";
 import { listen } from "../../base/runtime/listen.ts";
 import { loadPlatformSettings } from "../../base/runtime/platform-settings.ts";
 import { freshKey, workerSecrets } from "../../base/runtime/secrets.ts";
 import { ownToken, type Signing } from "../../base/runtime/tokens.ts";
-import { awaitGroups, groupsOf } from "../groups.ts";
+import { groupsOf } from "../groups.ts";
 import { forWorker, loadTopology } from "../topology.ts";
 import { patienceMs } from "../wake.ts";
+import { controlsOf, type Setup } from "./controls.ts";
 import type { MiniflareFederation, MiniflareFederationOptions, RegionWorker } from "./miniflare-options.ts";
+import { vitestOptions } from "./vitest-plugin.ts";
 
 const HOST = "127.0.0.1";
 
-/** A process builds or reads the bundle once, however many federations its tests start. */
-let bundle: Promise<string> | undefined;
+/** A process builds or reads the bundles once, however many federations its tests start. */
+let bundles: Promise<[string, string]> | undefined;
 
 export async function describeFederation(
   topologyFile: string,
@@ -26,10 +28,8 @@ export async function describeFederation(
   const federation = await loadTopology(topologyFile, { ...process.env, ...variables });
   const { security } = federation.settings;
   const signing: Signing = { key: security.secretKey ?? variables.JWT_SECRET_KEY ?? freshKey(), security };
-  bundle ??= (IS_BUILT ? readFile(BUILT.worker) : compileWorker(WORKER_ENTRY)).then((code) =>
-    new TextDecoder().decode(code),
-  );
-  const [contents, platform] = await Promise.all([bundle, loadPlatformSettings()]);
+  bundles ??= Promise.all([scriptText(WORKER_ENTRY, BUILT.worker), scriptText(TESTING_ENTRY, BUILT.testing)]);
+  const [[script, testing], platform] = await Promise.all([bundles, loadPlatformSettings()]);
   const tokens = {
     viewer: await ownToken(signing, "viewer"),
     operator: await ownToken(signing, "operator"),
@@ -45,15 +45,25 @@ export async function describeFederation(
     ...workerSecrets({ userKey: signing.key, peerKey: freshKey() }, security.previousSecretKeys),
     ...variables,
   };
+  const setup: Setup = {
+    regions,
+    groups: groupsOf(federation, (region) => regions[region] ?? ""),
+    readyWithinMs: patienceMs(federation.hubs.length),
+    token: tokens.admin,
+  };
+  const compatibility = () => ({
+    compatibilityDate: platform.compatibilityDate,
+    compatibilityFlags: [...platform.compatibilityFlags],
+  });
   const workers = federation.regions.map(({ id }): RegionWorker => {
     const name = scriptOf(id);
+    const hubs = federation.hubs.filter(({ region }) => region === id).map((hub) => hub.id);
     const texts = Object.entries({ MPREG_REGION: id, ...shared }).map(([key, value]) => [key, { type: "text", value }]);
     return {
       config: {
         name,
-        compatibilityDate: platform.compatibilityDate,
-        compatibilityFlags: [...platform.compatibilityFlags],
-        manifest: { mainModule: "worker.mjs", modules: { "worker.mjs": { type: "esm", contents } } },
+        ...compatibility(),
+        manifest: manifestOf(regionModule(setup, id, hubs), { "worker.mjs": script, "testing.mjs": testing }),
         env: {
           ...Object.fromEntries(texts),
           HUB: { type: "durable-object", worker: name, exportName: "HubObject" },
@@ -66,7 +76,17 @@ export async function describeFederation(
       dev: { unsafeDirectSockets: urls ? [] : [{ host: HOST, port: Number(new URL(regions[id] ?? "").port) }] },
     };
   });
-  return { workers, token: tokens.admin, tokens, regions, ready: () => awaitWrites(federation, regions, signing) };
+  const manifest = manifestOf(controlModule(setup), { "testing.mjs": testing });
+  // No region can have this name, because theirs begin with `mpreg-`.
+  const control = { name: "testing-mpreg", ...compatibility(), manifest, env: {}, exports: {} };
+  return {
+    workers,
+    token: tokens.admin,
+    tokens,
+    regions,
+    vitest: vitestOptions(Object.keys(regions), workers, control),
+    ...controlsOf(setup, () => ownToken(signing, "operator")),
+  };
 }
 
 /** Each Worker must know all URLs before the runtime starts, so the runtime cannot choose the ports. */
@@ -77,22 +97,27 @@ async function freeUrls({ regions }: Federation): Promise<Record<string, string>
   return Object.fromEntries(urls);
 }
 
-/** The probes also start the hubs, because an edge wakes its hubs at its first request. */
-async function awaitWrites(
-  federation: Federation,
-  regions: MiniflareFederation["regions"],
-  signing: Signing,
-): Promise<void> {
-  const missing = await awaitGroups(
-    groupsOf(federation, (region) => regions[region] ?? ""),
-    {
-      withinMs: patienceMs(federation.hubs.length),
-      token: () => ownToken(signing, "operator"),
-      progress: () => undefined,
-      signal: new AbortController().signal,
-    },
-  );
-  if (missing.size === 0) return;
-  const reasons = [...missing].map(([group, reason]) => `${group}: ${reason}`);
-  throw new Error(["these groups do not accept writes. Check that Miniflare runs all workers", ...reasons].join("\n"));
+/** The main module comes first, which is how the vitest plugin recognizes it. */
+function manifestOf(main: string, imported: Readonly<Record<string, string>>): RegionWorker["config"]["manifest"] {
+  const modules = Object.entries({ "main.mjs": main, ...imported }).map(([name, contents]) => [
+    name,
+    { type: "esm", contents },
+  ]);
+  return { mainModule: "main.mjs", modules: Object.fromEntries(modules) };
+}
+
+const regionModule = (setup: Setup, region: string, hubs: readonly string[]): string => `
+import { withFaults } from "./testing.mjs";
+import * as script from "./worker.mjs";
+const wrapped = withFaults(script, ...${JSON.stringify([setup, region, hubs])});
+export * from "./worker.mjs";
+export const { Api, HubObject } = wrapped;
+export default wrapped.default;`;
+
+const controlModule = (setup: Setup): string => `
+import { federationBinding } from "./testing.mjs";
+export default federationBinding(${JSON.stringify(setup)});`;
+
+async function scriptText(source: string, built: string): Promise<string> {
+  return new TextDecoder().decode(await (IS_BUILT ? readFile(built) : compileWorker(source)));
 }

@@ -1,0 +1,70 @@
+/** The methods with which a test controls a federation on Miniflare. They run in Node and in the runtime. */
+import { fetchAsMpreg } from "../../../client/user-agent.ts";
+import { type AskedGroup, awaitGroups } from "../groups.ts";
+import type { FederationControls } from "./miniflare-options.ts";
+
+export interface Setup {
+  /** The base URL of each region. */
+  readonly regions: Readonly<Record<string, string>>;
+  readonly groups: readonly AskedGroup[];
+  readonly readyWithinMs: number;
+  /** An admin's token, which also authorizes orders. */
+  readonly token: string;
+}
+
+export type Order =
+  | { readonly action: "kill" }
+  | { readonly action: "start" }
+  | { readonly action: "cut" | "heal"; readonly from: readonly string[] };
+
+/** Only the wrapper in `in-runtime/region.ts` serves this path. */
+export const ORDER_PATH = "/mpreg-testing/orders";
+
+/** The name of the service binding to a region that has no port. */
+export const bindingTo = (region: string): string => `REGION:${region}`;
+
+export function controlsOf(setup: Setup, probeToken = async (): Promise<string> => setup.token): FederationControls {
+  const ids = Object.keys(setup.regions);
+  const known = (region: string): string => {
+    if (!ids.includes(region)) throw new Error(`no region ${region}; regions: ${ids.join(", ")}`);
+    return region;
+  };
+  const change = async (action: "cut" | "heal", region: string, other?: string): Promise<void> => {
+    if (known(region) === other) throw new Error("name two different regions: faults apply only between regions");
+    const others = other === undefined ? ids.filter((id) => id !== region) : [known(other)];
+    await Promise.all([
+      send(setup, region, { action, from: others }),
+      ...others.map((id) => send(setup, id, { action, from: [region] })),
+    ]);
+  };
+  return {
+    ready: () => awaitWrites(setup, probeToken),
+    killRegion: async (region) => send(setup, known(region), { action: "kill" }),
+    startRegion: async (region) => send(setup, known(region), { action: "start" }),
+    cutRegion: (region, other) => change("cut", region, other),
+    healRegion: (region, other) => change("heal", region, other),
+  };
+}
+
+async function send({ regions, token }: Setup, region: string, order: Order): Promise<void> {
+  const init = { method: "POST", headers: { authorization: `Bearer ${token}` }, body: JSON.stringify(order) };
+  const failed = `cannot ${order.action} ${region}`;
+  const response = await fetchAsMpreg(regions[region] + ORDER_PATH, init).catch((cause: unknown) => {
+    const advice = "Check that Miniflare runs all workers. With the vitest plugin, call env.FEDERATION in a test";
+    throw new Error(`${failed}, because its Worker does not answer. ${advice}`, { cause });
+  });
+  if (!response.ok) throw new Error(`${failed}: ${response.status} ${await response.text()}`);
+}
+
+/** The probes also start the hubs, because an edge wakes its hubs at its first request. */
+async function awaitWrites({ groups, readyWithinMs }: Setup, token: () => Promise<string>): Promise<void> {
+  const missing = await awaitGroups(groups, {
+    withinMs: readyWithinMs,
+    token,
+    progress: () => undefined,
+    signal: new AbortController().signal,
+  });
+  if (missing.size === 0) return;
+  const reasons = [...missing].map(([group, reason]) => `${group}: ${reason}`);
+  throw new Error(["these groups do not accept writes. Check that Miniflare runs all workers", ...reasons].join("\n"));
+}
