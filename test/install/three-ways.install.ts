@@ -167,7 +167,7 @@ describe("a missing step gives the message that the guide for wrangler lists", (
     await shell.type(`${copy.text.replace("acme", "example")}${plan.text}`);
     await expectRefusal(upload, "could not reach");
     await type(copy);
-    await type(plan);
+    await shell.type(plan.text);
     await expectRefusal(upload, "Could not read");
     await type(secrets);
     await expectRefusal(edited(upload, "--env us-east", ""), "--env");
