@@ -1,5 +1,5 @@
 /** A Worker that exceeds each limit of the platform on request. */
-import { DurableObject } from "cloudflare:workers";
+import { DurableObject, WorkerEntrypoint } from "cloudflare:workers";
 import { nextTurn, sleep } from "../../lib/waits.ts";
 
 interface Env {
@@ -78,6 +78,8 @@ async function act(request: Request, env: Env, ctx: ExecutionContext): Promise<R
       return object.descend(n - 2);
     case "workers":
       return n === 1 ? "done" : fetch(`${ownUrl(env)}/workers/${n - 1}`, { headers: HEADERS });
+    case "bound":
+      return (ctx.exports as unknown as { Api: Fetcher }).Api.fetch(`http://mpreg/${[argument, ...rest].join("/")}`);
     case "chain-header":
       return request.headers.get("cf-ew-via");
     case "from-alarm":
@@ -119,9 +121,15 @@ async function act(request: Request, env: Env, ctx: ExecutionContext): Promise<R
   }
 }
 
-export default {
-  async fetch(request, env, ctx) {
-    const result = await act(request, env, ctx).catch(String);
-    return result instanceof Response ? result : new Response(result);
-  },
-} satisfies ExportedHandler<Env>;
+async function serve(request: Request, env: Env, ctx: ExecutionContext): Promise<Response> {
+  const result = await act(request, env, ctx).catch(String);
+  return result instanceof Response ? result : new Response(result);
+}
+
+export class Api extends WorkerEntrypoint<Env> {
+  override fetch(request: Request): Promise<Response> {
+    return serve(request, this.env, this.ctx);
+  }
+}
+
+export default { fetch: serve } satisfies ExportedHandler<Env>;

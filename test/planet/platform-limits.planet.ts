@@ -62,6 +62,11 @@ test.each([
   expect(await bodyOf(off, `/${kind}/17`)).toBe("done");
 });
 
+test("the entrypoint Api continues its caller's chain, and needs no User-Agent", async () => {
+  expect(await bodyOf(strict, "/bound/objects/15")).toBe("done");
+  expect(await bodyOf(strict, "/bound/objects/16")).toContain("Subrequest depth limit exceeded");
+});
+
 test("an alarm starts a new chain, and a socket event continues the object's chain", async () => {
   expect(await bodyOf(on, "/from-alarm")).toBe("15");
   expect(await bodyOf(on, "/from-socket")).toBe("14");

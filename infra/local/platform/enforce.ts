@@ -59,11 +59,12 @@ export async function enforceLimits(
 }
 
 function mainModule(previous: string): string {
-  return `import { limitEdge, limitObject } from "./wrapper";
-import edge, { HubObject as Current } from "./worker";
+  return `import { limitEdge, limitEntrypoint, limitObject } from "./wrapper";
+import edge, * as current from "./worker";
 import { HubObject as Previous } from "./${previous}";
 export * from "./worker";
-export const HubObject = limitObject(Current, Previous);
+export const HubObject = limitObject(current.HubObject, Previous);
+export const Api = limitEntrypoint(current.Api);
 export default limitEdge(edge);
 `;
 }

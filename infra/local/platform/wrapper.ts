@@ -1,7 +1,7 @@
 /** Entry of the code that runs inside workerd, around an unchanged bundle of the Worker. */
 import { limitGlobals } from "./outgoing.ts";
 
-export { limitEdge } from "./edge.ts";
+export { limitEdge, limitEntrypoint } from "./edge.ts";
 export { limitObject } from "./object.ts";
 
 limitGlobals();
