@@ -2,7 +2,7 @@
 import "../../hub-core/features.ts";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { overloaded } from "../../hub-core/base/load/priorities.ts";
-import { answered, type Reply } from "../../hub-core/base/problem.ts";
+import { answered, type Reply, refused } from "../../hub-core/base/problem.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
 import { quiet } from "../base/telemetry/quiet.test-helper.ts";
 import { HubLoad } from "./hub-load.ts";
@@ -78,6 +78,9 @@ test.each([
 
 test.each([
   ["the hub", () => overloaded("hub", "write")],
+  ["a hub without a quorum", () => refused(503, "no_quorum", "nothing was written")],
+  ["a starting hub", () => refused(503, "hub_starting", "retry", { synced: false })],
+  ["the write rate", () => refused(429, "rate_limited", "too fast")],
   ["the platform", () => failure(QUEUE_IS_FULL, { overloaded: true })],
 ])("LOAD-3: the outcome is unknown if %s refuses the retry of an interrupted write", async (_, refuse) => {
   const { hubs } = isolate(vi.fn(refuse).mockImplementationOnce(() => failure("reset", { retryable: true })));

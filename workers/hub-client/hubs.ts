@@ -126,7 +126,7 @@ export class Hubs {
     const told = await Promise.all(
       this.#o.candidates.map(async (hubId) => ({
         hubId,
-        reply: await this.#attempt(hubId, (stub) => stub.introduce(hubs), true),
+        reply: await this.#attempt(hubId, (stub) => stub.introduce(hubs), null),
       })),
     );
     return told.map(({ hubId, reply }) => ({ hubId, reply: reply ?? unreachable([hubId], this.#limit) }));
@@ -181,7 +181,7 @@ export class Hubs {
       };
       const failed = (error: unknown): Reply | Promise<Reply> =>
         wasNotDelivered(error) ? withRules((rules) => shed(rules.priorityOf(request))) : Promise.reject(error);
-      return this.#attempt(hubId, (stub) => stub.ask(request, wait).then(heard, failed), mayRepeat(request), withinMs);
+      return this.#attempt(hubId, (stub) => stub.ask(request, wait).then(heard, failed), request, withinMs);
     };
     const attempt = (): Promise<Reply | null> => {
       const waitedMs = this.#o.waitedMs?.() ?? 0;
@@ -196,18 +196,18 @@ export class Hubs {
   async #attempt(
     hubId: HubId,
     call: (stub: HubStub) => Promise<Reply>,
-    isRepeatable: boolean,
+    request: HubRequest | null,
     withinMs = this.#withinMs,
   ): Promise<Reply | null> {
     const { log, metrics } = this.#o.telemetry;
     const ask = (): Promise<Reply> => call(this.#o.stubOf(hubId));
     const again = async (error: unknown): Promise<Reply> => {
-      if (!isRepeatable || !wasRestarted(error)) throw error;
+      if ((request && !mayRepeat(request)) || !wasRestarted(error)) throw error;
       await sleep(AGAIN_AFTER_MS);
       // `ask` creates a new stub, because a stub stays broken after its object restarts.
       const reply = await ask();
-      // That refusal says that nothing was applied, but the interrupted call may have been.
-      if (isShed(reply)) throw error;
+      // Such a refusal says that nothing was applied, but the interrupted call may have been.
+      if (isShed(reply) || (request && !isIdempotent(request) && isUnavailable(reply))) throw error;
       return reply;
     };
     const answer = ask()
@@ -254,7 +254,16 @@ const AGAIN_AFTER_MS = 50;
 
 /** Whether the request is idempotent when it is sent to the same hub again. */
 function mayRepeat(question: HubRequest): boolean {
-  if ("idempotencyKey" in question && question.idempotencyKey !== undefined) return true;
+  return ("idempotencyKey" in question && question.idempotencyKey !== undefined) || isIdempotent(question);
+}
+
+/** The hub could not handle the request now. After a restart, for example, it has no quorum until its links are open. */
+function isUnavailable(reply: Reply): boolean {
+  return !reply.ok && [429, 503].includes(reply.problem.status);
+}
+
+/** Whether the request may be repeated even without an idempotency key. */
+function isIdempotent(question: HubRequest): boolean {
   switch (question.kind) {
     case "test-message-start":
     case "state-eventual-put":
