@@ -71,3 +71,6 @@ export const ZOD_LOCALES = {
   all: "../locales/index.js",
   english: join(ROOT, "node_modules/zod/v4/locales/en.js"),
 } as const;
+
+/** The file in a user's folder that holds the federation's secrets. */
+export const SECRETS_FILE = "mpreg-secrets.env";

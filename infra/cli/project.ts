@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
 import { usageError } from "../base/errors.ts";
-import { CURRENT_ROSTER, ROSTER_FILE } from "../base/layout.ts";
+import { CURRENT_ROSTER, ROSTER_FILE, SECRETS_FILE } from "../base/layout.ts";
 import { readText } from "../base/runtime/files.ts";
 import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
 import { progress } from "./output.ts";
@@ -10,7 +10,7 @@ import { parseSecrets } from "./secrets-file.ts";
 
 export const FEDERATION_FILE = "mpreg-federation.yaml";
 export const SITES_FILE = "sites.yaml";
-export const SECRETS_FILE = "mpreg-secrets.env";
+export { SECRETS_FILE };
 
 /** Undefined outside a project. */
 export function projectFederation(): string | undefined {

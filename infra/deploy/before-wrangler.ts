@@ -34,6 +34,8 @@ const args = await wranglerArguments();
 const call = wranglerCall(args, process.env);
 
 async function refusal(): Promise<string | null> {
+  if (values.development && call.isRemote)
+    return "The development federation runs only locally, so leave out --remote.";
   if (LOCAL_COMMANDS.includes(process.env.WRANGLER_COMMAND ?? "")) return null;
   if (values.region === undefined && positionals.length === 0)
     return "Without --env this is the development federation, so name a region with --env REGION.";
@@ -76,5 +78,7 @@ if (reason === null) {
 } else {
   console.error(`Nothing was uploaded. ${reason}`);
   if (entry !== null) await rm(entry, { force: true });
-  if (!wranglerReadsEntry()) process.exitCode = 1;
+  // A `wrangler dev` beside this call may write the module again, and it must never replace a region of the same name.
+  const isAtRisk = values.development && !call.isDryRun && developmentScript(folder)?.startsWith(scriptOf(""));
+  if (isAtRisk || !wranglerReadsEntry()) process.exitCode = 1;
 }

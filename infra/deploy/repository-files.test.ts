@@ -36,6 +36,7 @@ test.each([
     await writeFile(join(directory, own), text);
     expect(await write()).toContain("wrangler.mpreg.toml");
     expect(await read(own)).toBe(text);
+    expect(parse(await read("wrangler.mpreg.toml")).workers_dev).toBe(true);
     expect(developmentScript(wranglerFolder(directory))).toBe(script);
     expect(configAdvice(wranglerFolder(directory))).toContain(`  npx wrangler dev -c ${own} -c wrangler.mpreg.toml`);
   },

@@ -96,7 +96,11 @@ export async function writeRepositoryFiles(deployable: Deployable, folder: Wrang
   const { config, directory } = folder;
   if (existsSync(config) && !isGenerated(config))
     throw new UnusablePath(`${config} was not written by mpreg: rename it, or run this command in another folder`);
-  const files = Object.entries(repositoryFiles(deployable, folder, await readEditedConfig(deployable, folder)));
+  // The command of a linked clone of 0.3.0 kept the user's settings in the clone.
+  const inherited = IS_BUILT || isGenerated(config) ? null : await readEditedConfig(deployable, wranglerFolder(ROOT));
+  const own =
+    inherited?.federation === deployable.federation.name ? inherited : await readEditedConfig(deployable, folder);
+  const files = Object.entries(repositoryFiles(deployable, folder, own));
   await Promise.all(files.map(([path, text]) => writeFile(join(directory, path), text)));
   return files.map(([path]) => path);
 }

@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -142,6 +142,17 @@ test("another name of the script is refused, wherever it comes from", async () =
   const { config } = wranglerFolder(directory);
   await writeFile(config, (await readFile(config, "utf8")).replace("mpreg-eu-west", "shop"));
   expect(await check(EU)).toContain("uploaded as shop");
+});
+
+test("a region that never had the usual name may keep its own", async () => {
+  account.isDeployed = false;
+  expect(await check([...EU, "--name", "dublin"])).toBeNull();
+});
+
+test("a wrangler file of another name is the one that is checked", async () => {
+  const renamed = join(directory, "federation.toml");
+  await rename(wranglerFolder(directory).config, renamed);
+  expect(await check([...EU, "-c", renamed])).toBeNull();
 });
 
 test("an upload that never arrived binds no later one", async () => {

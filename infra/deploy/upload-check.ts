@@ -1,7 +1,9 @@
 /** Applies the checks of `mpreg deploy` to a region that the user uploads with wrangler. */
+import { join } from "node:path";
 import { parse } from "smol-toml";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
 import type { Environment } from "../../hub-core/base/config/variables.ts";
+import { SECRETS_FILE } from "../base/layout.ts";
 import { readText } from "../base/runtime/files.ts";
 import {
   deployedNow,
@@ -45,9 +47,12 @@ export async function uploadRefusal(deployable: Deployable, upload: Upload): Pro
     return null;
   }
   const secrets = await readSecrets(call, env, folder.workerConfig ? folder.directory : null);
+  // Later uploads name no secrets, but the running regions list their hubs only for a token.
+  const known =
+    secrets ?? (await readSecrets({ ...call, secretsFile: join(folder.directory, SECRETS_FILE) }, env, null));
   const refusal =
     (secrets && (await secretsRefusal(deployable, secrets, stateDir))) ??
-    (await dataRefusal(deployable, { ...upload, env: { ...env, ...secrets?.values } }));
+    (await dataRefusal(deployable, { ...upload, env: { ...env, ...known?.values } }));
   if (refusal !== null || call.isDryRun) return refusal;
   if (secrets) await recordKeys(deployable, secrets.region, secrets.values, stateDir);
   await recordDeployment(deployable, stateDir);
@@ -58,14 +63,13 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
   const { federation } = deployable;
   const { call, env, stateDir, warn } = upload;
   const previous = await previousDeployment(federation, stateDir);
-  const renamed = await renamedScript(upload);
   if (call.isDryRun) {
-    for (const loss of [...renamed, ...lossesOf(federation, { previous, listed: null })]) warn(`warning: ${loss}`);
+    for (const loss of lossesOf(federation, { previous, listed: null })) warn(`warning: ${loss}`);
     return null;
   }
   const undeployed = await undeployedRegions(deployable, upload);
   const deployed = await deployedNow(federation, { previous, undeployed, token: healthToken(deployable, env) });
-  const losses = [...renamed, ...lossesOf(federation, deployed)];
+  const losses = [...(await renamedScript(deployable, upload)), ...lossesOf(federation, deployed)];
   if (losses.length > 0 && !/^(1|true|yes)$/i.test(env.MPREG_LEAVE_BEHIND ?? ""))
     return `This upload would leave data behind:\n${lossAdvice(losses, deployed, REMEDIES)}`;
   for (const loss of losses) warn(`left behind: ${loss}`);
@@ -75,11 +79,16 @@ async function dataRefusal(deployable: Deployable, upload: Upload): Promise<stri
 }
 
 /** Durable Objects belong to a script, so a script of another name has other hubs. */
-async function renamedScript({ call: { region, name }, folder }: Upload): Promise<string[]> {
+async function renamedScript({ secrets }: Deployable, { call, folder }: Upload): Promise<string[]> {
+  const { region, name, config = folder.config } = call;
   if (region === undefined) return [];
-  const { env } = parse(await readText(folder.config)) as { env?: Record<string, { name?: string }> };
+  const { env } = parse(await readText(config)) as { env?: Record<string, { name?: string }> };
   const script = name ?? env?.[region]?.name ?? scriptOf(region);
   if (script === scriptOf(region)) return [];
+  const secretsOf = (asked: string): Promise<readonly string[] | null> =>
+    secretsThere({ config, hidden: secrets }, region, asked).catch(() => []);
+  // A region that has always had the other name loses nothing.
+  if ((await secretsOf(scriptOf(region))) === null || (await secretsOf(script))?.includes("MPREG_PEER_KEY")) return [];
   return [`${region} would be uploaded as ${script}, which does not have the hubs of ${scriptOf(region)}`];
 }
 
@@ -88,9 +97,9 @@ async function renamedScript({ call: { region, name }, folder }: Upload): Promis
  * that their addresses do not exist. If wrangler cannot find out, a region counts as deployed.
  */
 async function undeployedRegions({ federation, secrets }: Deployable, { call, folder }: Upload): Promise<string[]> {
-  if (call.hasOwnAccount) return [];
+  if (call.hasOwnAccount || call.name) return [];
   const ifMissing = async (id: string): Promise<string[]> =>
-    (await secretsThere({ config: folder.config, hidden: secrets }, id)) === null ? [id] : [];
+    (await secretsThere({ config: call.config ?? folder.config, hidden: secrets }, id)) === null ? [id] : [];
   const [first = "", ...others] = federation.regions.map(({ id }) => id);
   try {
     // The first call runs alone, because it may renew wrangler's login.

@@ -98,7 +98,9 @@ export async function readSecrets(
     const loaded = parseEnv(await readFile(join(workerFolder, source), "utf8").catch(() => ""));
     return overridden.filter((name) => loaded[name] === env[name]).map((name) => ({ name, source }));
   };
-  const foreign = (await Promise.all([".env", ".env.local"].map(loadedFrom))).flat();
+  const foreign = (
+    await Promise.all([".env", ".env.local", `.env.${region}`, `.env.${region}.local`].map(loadedFrom))
+  ).flat();
   return { region, file, values, overridden, foreign };
 }
 

@@ -10,6 +10,8 @@ export interface WranglerCall {
   /** Replaces the script's name in the wrangler file. */
   readonly name: string | undefined;
   readonly isDryRun: boolean;
+  /** With this flag, `dev` uploads a preview. */
+  readonly isRemote: boolean;
   /** True if the call names a script in the place of `main`. */
   readonly hasOwnEntry: boolean;
   /** True if a flag selects the account, so that a call without that flag may see other scripts. */
@@ -22,6 +24,7 @@ const FLAGS = {
   config: { type: "string", short: "c" },
   name: { type: "string" },
   "secrets-file": { type: "string" },
+  remote: { type: "boolean", short: "r" },
   "dry-run": { type: "boolean" },
 } as const;
 /** These commands make a dry run of `deploy`. */
@@ -56,6 +59,7 @@ export function wranglerCall(args: readonly string[], env: Environment): Wrangle
     // Workers Builds sets this variable to the Worker that the repository is connected to.
     name: env.WRANGLER_CI_OVERRIDE_NAME || text(values.name),
     isDryRun: String(values["dry-run"]) === "true" || ONLY_BUILDING.includes(positionals[0] ?? ""),
+    isRemote: String(values.remote) === "true",
     hasOwnEntry: args.some((arg) => /\.[cm]?[jt]s$/.test(arg)),
     hasOwnAccount: ["profile", "temporary", "env-file"].some((flag) => flag in values),
   };

@@ -95,15 +95,17 @@ function networks(all: readonly PrivateNetwork[] = []): string {
 }
 
 /** The top level of the file, which wrangler uses without `--env`. */
-function development({ byHand }: Placed): string {
+function development(regions: Deployable["federation"]["regions"], { byHand }: Placed): string {
   if (byHand === undefined) return "";
+  // `wrangler triggers deploy` runs no build command, and applies `workers_dev` to the region of this name.
+  const bound = regions.find(({ id }) => scriptOf(id) === byHand.boundScript);
   const withoutSecrets = "# The secrets in .dev.vars and .env belong to your own Worker.\nsecrets.required = []\n";
   return `
 # Without --env: the federation of npx wrangler dev, which cannot be uploaded.
 # The build command checks an upload, and then writes main, which exports MPREG's ${IS_BUILT ? "Worker" : "workers/index.ts"}.
 ${buildStep(byHand, undefined)}
 durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
-workers_dev = false
+workers_dev = ${bound !== undefined && ownDomainOf(bound.url) === null}
 ${byHand.nameBesideWorker ? withoutSecrets : ""}`;
 }
 
@@ -140,10 +142,15 @@ export function numberOf(name: string): number {
   return hash >>> 1;
 }
 
+function ownDomainOf(url: string | null | undefined): string | null {
+  const host = url ? new URL(url).hostname : null;
+  return host?.endsWith(".workers.dev") ? null : host;
+}
+
 /** Cloudflare assigns workers.dev addresses automatically. A custom domain needs a route. */
 function address(url: string | undefined): string {
-  const host = url === undefined ? null : new URL(url).hostname;
-  if (host === null || host.endsWith(".workers.dev")) return "workers_dev = true\n";
+  const host = ownDomainOf(url);
+  if (host === null) return "workers_dev = true\n";
   return `workers_dev = false\nroutes = [{ pattern = ${text(host)}, custom_domain = true }]\n`;
 }
 
@@ -198,7 +205,7 @@ minify = true
 upload_source_maps = true
 # Functions would be named again at every request, which takes a third of an edge's time.
 keep_names = false
-${development(placed)}
+${development(federation.regions, placed)}
 # A hub runs once somebody has called it; its own alarm keeps it going from then on.
 [triggers]
 crons = ["*/5 * * * *"]

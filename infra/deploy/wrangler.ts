@@ -160,10 +160,18 @@ export async function liveVariables(options: Wrangler, region: string): Promise<
   return Object.fromEntries(plain.map(({ name, text }) => [name, text]));
 }
 
-/** Names of the region's secrets, or null if the region is not deployed. */
-export async function secretsThere(options: Wrangler, region: string): Promise<readonly string[] | null> {
+/** Names of the region's secrets, or null if the region is not deployed. `script` replaces the name in the file. */
+export async function secretsThere(
+  options: Wrangler,
+  region: string,
+  script?: string,
+): Promise<readonly string[] | null> {
   try {
-    const listed = JSON.parse(await wrangler(options, region, ["secret", "list"])) as readonly { name: string }[];
+    // wrangler would append the environment to `--name`.
+    const [env, named] = script ? ["", ["--name", script]] : [region, []];
+    const listed = JSON.parse(await wrangler(options, env, ["secret", "list", ...named])) as readonly {
+      name: string;
+    }[];
     return listed.map(({ name }) => name);
   } catch (error) {
     if (error instanceof WranglerFailed && /Worker "[^"]+".* not found/.test(error.message)) return null;

@@ -121,6 +121,9 @@ test("the deployed Worker reaches the federation, and has none of its secrets", 
   const post = `node -e 'fetch("https://shop.acme.workers.dev/invoices", { method: "POST" }).then((r) => r.text()).then(console.log)'`;
   await expect.poll(async () => (await online.type(post)).output).toContain("Invoice 1");
 
+  const renamed = await online.type("npx wrangler deploy -c wrangler.mpreg.toml --env eu-west --name shop");
+  expect(renamed).toMatchObject({ failures: 1, output: expect.stringContaining("uploaded as shop") });
+
   // Without its records, the folder is like a checkout on another machine.
   await online.type(
     "sed -i 's/id: eu-west,/& jurisdiction: eu,/' mpreg-federation.yaml; mpreg plan --write; rm -r .mpreg",
