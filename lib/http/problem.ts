@@ -106,3 +106,9 @@ export function bodyTooLarge(maxBytes: number): Problem {
   const detail = `The request body is too large. The limit is ${maxBytes} bytes.`;
   return { status: 413, code: "body_too_large", detail, extra: { limit: maxBytes } };
 }
+
+export const BODY_INCOMPLETE: Problem = {
+  status: 400,
+  code: "body_incomplete",
+  detail: "The request body is incomplete, or differs from its Content-Length.",
+};

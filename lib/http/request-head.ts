@@ -58,3 +58,9 @@ export function headOf({ method, url, headers }: Request): RequestHead {
 export function hasBody({ headers }: RequestHead): boolean {
   return headers.has("content-length") || headers.has("transfer-encoding");
 }
+
+/** The announced number of bytes in the body, or null if there is no such number. */
+export function statedLength(headers: HeaderReader): number | null {
+  const said = headers.get("content-length");
+  return said === null || headers.get("transfer-encoding") !== null ? null : Number(said);
+}

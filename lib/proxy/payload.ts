@@ -1,6 +1,6 @@
 /** The body of a proxied request. A small body is buffered for failover. A large one is streamed and sent only once. */
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
-import type { HeaderReader } from "../http/request-head.ts";
+import { type HeaderReader, statedLength } from "../http/request-head.ts";
 
 export type Payload =
   | { readonly kind: "none" }
@@ -23,6 +23,8 @@ interface WebUpload {
   arrayBuffer(): Promise<ArrayBuffer>;
 }
 
+type BodyReader = Pick<ReadableStreamDefaultReader<Uint8Array>, "read" | "cancel">;
+
 interface Streamed {
   readonly kind: "stream";
   /** The `body` of the upload, or one of the same type. It is locked once reading has begun. */
@@ -35,7 +37,7 @@ interface Streamed {
   readonly grpc?: GrpcCall | undefined;
   /** Content-Length in bytes, or null if unknown. */
   readonly length: number | null;
-  /** Arrival time of the latest chunk. Tracked only for bodies of unknown length. */
+  /** Arrival time of the latest chunk. Tracked only for bodies that are counted. */
   readonly movedAt: () => Millis;
   /** True while the cluster has not taken even the beginning of a file that was too large to get a length. */
   readonly isUnread?: () => boolean;
@@ -59,8 +61,7 @@ export async function payloadOf(request: Upload, maxBytes: number, now = Date.no
   if (!request.body) return NO_BODY;
   if ("payload" in request) return request.payload(maxBytes, now);
   if (["GET", "HEAD"].includes(request.method)) return emptiness(request.body);
-  const said = request.headers.get("content-length");
-  const length = said === null || request.headers.get("transfer-encoding") !== null ? null : Number(said);
+  const length = statedLength(request.headers);
   if (length === null) return counted(request.body.getReader(), maxBytes, now, true);
   if (length > maxBytes) return "too-large";
   if (length > MOST_KEPT_BYTES) return { kind: "stream", stream: request.body, broken: null, length, movedAt: () => 0 };
@@ -71,6 +72,48 @@ export async function payloadOf(request: Upload, maxBytes: number, now = Date.no
     // The client disconnected before anything was sent to a cluster.
     return "incomplete";
   }
+}
+
+/**
+ * A service binding does not enforce Content-Length, and ends a broken stream cleanly. So the length in a Worker's
+ * request is only a claim, and a body that differs from it must not reach a cluster as a whole one.
+ */
+export function withCheckedLength(request: WebUpload): Upload {
+  const { method, headers, body } = request;
+  const length = statedLength(headers);
+  if (!body || length === null || ["GET", "HEAD"].includes(method)) return request;
+  return {
+    body,
+    async payload(maxBytes, now) {
+      if (length > maxBytes) return "too-large";
+      const reader = exactly(length, body.getReader());
+      if (length > MOST_KEPT_BYTES) return counted(reader, maxBytes, now, false, length);
+      try {
+        const bytes = new Uint8Array(length);
+        for (let at = 0; ; ) {
+          const { done, value } = await reader.read();
+          if (done) return at === 0 ? NO_BODY : { kind: "kept", bytes };
+          bytes.set(value, at);
+          at += value.byteLength;
+        }
+      } catch {
+        return "incomplete";
+      }
+    },
+  };
+}
+
+/** Reading fails unless the body has `length` bytes. The last chunk waits for the end, because a cluster acts on it. */
+function exactly(length: number, reader: BodyReader): BodyReader {
+  let left = length;
+  const read: BodyReader["read"] = async () => {
+    const part = await reader.read();
+    left -= part.value?.byteLength ?? 0;
+    if (part.done ? left !== 0 : left < 0) throw new RangeError("the body differs from its Content-Length");
+    if (left === 0 && !part.done) await read();
+    return part;
+  };
+  return { read, cancel: (reason) => reader.cancel(reason) };
 }
 
 /** Accepts an empty chunked body on a GET or HEAD, which HTTP/2 to HTTP/1.1 gateways may send. */
@@ -98,10 +141,11 @@ export function uploadMs(payload: Payload): DurationMs {
  * runtime would end an errored stream cleanly and the cluster would accept a truncated body.
  */
 export function counted(
-  reader: Pick<ReadableStreamDefaultReader<Uint8Array>, "read" | "cancel">,
+  reader: BodyReader,
   maxBytes: number,
   now: () => Millis,
   mayRewind = false,
+  length: number | null = null,
 ): Streamed {
   const broken = new AbortController();
   let left = maxBytes;
@@ -121,6 +165,8 @@ export function counted(
   const open = (again: Promise<Uint8Array | null>[]): ReadableStream<Uint8Array> => {
     const turn = ++opened;
     return new ReadableStream({
+      // The runtime sends this as Content-Length.
+      ...(length !== null && { expectedLength: length }),
       async pull(controller) {
         if (turn !== opened) return stall();
         let next = again.shift();
@@ -143,7 +189,7 @@ export function counted(
       if (kept) payload.stream = open([...kept]);
     },
     broken: broken.signal,
-    length: null,
+    length,
     movedAt: () => movedAt,
   };
   return payload;

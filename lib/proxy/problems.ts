@@ -2,7 +2,7 @@
 import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { noActiveCluster, type RouteAnswer, type RouteTarget } from "../../hub-core/catalog/routing/index.ts";
-import { bodyTooLarge } from "../http/problem.ts";
+import { BODY_INCOMPLETE, bodyTooLarge } from "../http/problem.ts";
 import { mayRepeat } from "./decisions.ts";
 import type { Outcome } from "./failover.ts";
 import type { Failure } from "./pipeline.ts";
@@ -19,8 +19,7 @@ type Decided = Pick<RouteAnswer, "service" | "decision_id"> & { readonly chosen:
 export function problemOf(failure: Exclude<Failure, "gone">, outcome: Outcome | null, refused: Refused): Problem {
   const { method, maxRequestBytes } = refused;
   if (failure === "too-large") return bodyTooLarge(maxRequestBytes);
-  if (failure === "incomplete")
-    return { status: 400, code: "body_incomplete", detail: "The request body is incomplete." };
+  if (failure === "incomplete") return BODY_INCOMPLETE;
   if (failure === "unexpected") {
     const detail = `A ${method} request cannot have a body. Remove the body, or use POST.`;
     return { status: 400, code: "body_unexpected", detail };

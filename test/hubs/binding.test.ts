@@ -19,6 +19,8 @@ const VISITOR = { "x-mpreg-origin": "https://shop.example", "x-visitor": "203.0.
 
 let planet: BoundRegions;
 const servers: Server[] = [];
+/** The paths of the requests that a cluster has received whole. */
+const received: unknown[] = [];
 const bearer = (role: keyof BoundRegions["tokens"]): string => `Bearer ${planet.tokens[role]}`;
 
 async function call(via: string, path: string, headers: Record<string, string> = {}, init: RequestInit = {}) {
@@ -43,6 +45,7 @@ async function cluster(service: string, coordinates: typeof DUBLIN, postStatus?:
     if (url === "/break") return void request.socket.destroy();
     if (method === "POST" && postStatus) return void request.once("data", () => response.writeHead(postStatus).end());
     const body = await text(request).catch(() => "cut");
+    if (request.complete) received.push(url);
     response.writeHead(url === "/login" ? 302 : 200, {
       "content-encoding": "gzip",
       location: `http://${headers.host}/basket`,
@@ -307,6 +310,25 @@ test("streamed bodies and WebSockets pass through a binding", async () => {
   const parts = ["a", "b".repeat(200_000), "c"];
   expect((await call("shop", "/proxy/checkout/", VISITOR, streamedPost(...parts))).json.body).toBe(parts.join(""));
   expect(await exchange("/shop/proxy/checkout/chat", "hello", VISITOR)).toBe("checkout-dublin hello");
+});
+
+test.each([10, 100_000])("a cluster gets a binding's body only if it has its stated length: 2 × %i", async (size) => {
+  const part = "a".repeat(size);
+  const post = (path: string, length: number): ReturnType<typeof call> =>
+    call("shop", `/proxy/checkout${path}`, { "x-length": String(length) }, streamedPost(part, part));
+  for (const length of [size, 3 * size]) expect((await post("/misstated", length)).json.code).toBe("body_incomplete");
+  const { json } = await post("/", 2 * size);
+  expect([json.body.length, json.headers["content-length"]]).toEqual([2 * size, String(2 * size)]);
+  expect(received).not.toContain("/misstated");
+});
+
+test("the API counts the bytes of a binding's body", async () => {
+  const put = async (body: string): Promise<string> => {
+    const headers = { "content-type": "application/json", "x-length": "4" };
+    return (await call("writer", "/api/state/shop/price", headers, { method: "PUT", body })).json.code;
+  };
+  expect(await put("1".padEnd(800_000))).toBe("body_too_large");
+  expect(await put("12")).toBe("body_incomplete");
 });
 
 test.concurrent.for([521, 523, undefined])(

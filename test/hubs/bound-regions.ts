@@ -22,7 +22,10 @@ security:
   cors: { allowed_origins: ["https://app.example"] }
 `;
 
-/** `/NAME/PATH` goes to the binding NAME. Miniflare sets `cf-connecting-ip` itself, so tests state it as `x-visitor`. */
+/**
+ * `/NAME/PATH` goes to the binding NAME. Miniflare sets `cf-connecting-ip` itself, so tests state it as `x-visitor`.
+ * `x-length` becomes `content-length`, which HTTP would enforce.
+ */
 const RELAY = `export default {
   fetch(request, env) {
     const [, name, path] = /^http:..[^/]+.(\\w+)(.*)/.exec(request.url);
@@ -30,6 +33,10 @@ const RELAY = `export default {
     const headers = new Headers(request.headers);
     headers.delete("cf-connecting-ip");
     if (headers.has("x-visitor")) headers.set("cf-connecting-ip", headers.get("x-visitor"));
+    if (headers.has("x-length")) {
+      headers.set("content-length", headers.get("x-length"));
+      headers.delete("transfer-encoding");
+    }
     return env[name].fetch("http://mpreg" + path, { method, headers, body, redirect: "manual" });
   },
 };`;

@@ -11,6 +11,7 @@ import { isSafe } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { AttemptEnd } from "../../lib/proxy/failover.ts";
 import { locationOf } from "../../lib/proxy/header-bytes.ts";
+import { withCheckedLength } from "../../lib/proxy/payload.ts";
 import { forward } from "../../lib/proxy/pipeline.ts";
 import { problemOf } from "../../lib/proxy/problems.ts";
 import { statsOf } from "../../lib/proxy/service-stats.ts";
@@ -80,7 +81,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   const provesAlways = (binding !== undefined || visitor !== null) && !isSafe(method);
   return forward<Response, Response>({
     trail,
-    request,
+    request: isPassedOn ? withCheckedLength(request) : request,
     method,
     limits,
     isSite: false,

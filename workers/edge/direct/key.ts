@@ -33,7 +33,9 @@ export function directKey(
   return isUsual ? serve(new PlainCall(env, head, pathname, head.method === "PUT" ? request : ""), key) : null;
 }
 
-function hasAllowedLength({ headers }: RequestHead): boolean {
+function hasAllowedLength({ headers, binding }: RequestHead): boolean {
+  // Only the full path counts the bytes, which a service binding may misstate.
+  if (binding) return false;
   return Number(headers.get("content-length") ?? Infinity) <= MAX_KEYS_BODY_BYTES && !headers.has("transfer-encoding");
 }
 

@@ -1,6 +1,7 @@
 /** Limits the size of request bodies. */
 import type { Context, MiddlewareHandler } from "hono";
-import { bodyTooLarge } from "../../../lib/http/problem.ts";
+import { BODY_INCOMPLETE, bodyTooLarge } from "../../../lib/http/problem.ts";
+import { statedLength } from "../../../lib/http/request-head.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { discardBody } from "./discard-body.ts";
 import { sendProblem } from "./problem.ts";
@@ -21,13 +22,15 @@ export function bodyLimit(maxBytes: number): MiddlewareHandler<EdgeEnv> {
   return async (c, next) => {
     const { body, headers } = c.req.raw;
     if (!body) return next();
-    const length = headers.get("content-length");
-    if (length !== null && !headers.has("transfer-encoding")) {
-      return Number(length) <= maxBytes ? next() : refuseLarge(c, maxBytes, body.getReader());
+    const length = statedLength(headers);
+    // A service binding does not enforce Content-Length.
+    if (length !== null && !c.env.binding) {
+      return length <= maxBytes ? next() : refuseLarge(c, maxBytes, body.getReader());
     }
     const reader = body.getReader();
     const whole = await readUpTo(reader, maxBytes);
     if (!whole) return refuseLarge(c, maxBytes, reader);
+    if (length !== null && whole.size !== length) return sendProblem(c, BODY_INCOMPLETE);
     c.req.raw = new Request(c.req.raw, { body: whole });
     return next();
   };
