@@ -269,6 +269,7 @@ test("with x-mpreg-origin, the service is at the root of the visitor's origin", 
       },
     });
     expect(json.headers).not.toHaveProperty("forwarded");
+    expect(headers.get("vary")).toBe("x-mpreg-authorization" in own ? "x-mpreg-origin" : null);
     const names = ["location", "set-cookie", "strict-transport-security", "content-security-policy"];
     expect(names.map((name) => headers.get(name))).toEqual([
       "https://shop.example/basket",

@@ -17,7 +17,7 @@ import { problemOf } from "../../lib/proxy/problems.ts";
 import { statsOf } from "../../lib/proxy/service-stats.ts";
 import { Trail } from "../../lib/proxy/trail.ts";
 import { ATTEMPTS_HEADER, provenanceOf, rewriteAnswer } from "../../lib/proxy/upstream-answer.ts";
-import { hasCredentials, isWebSocket, upstreamHeaders } from "../../lib/proxy/upstream-request.ts";
+import { hasCredentials, isWebSocket, ORIGIN_HEADER, upstreamHeaders } from "../../lib/proxy/upstream-request.ts";
 import { decisionOf, questionOf } from "../api/routing/route/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
 import { networkOf } from "../pipeline/http/client-rate.ts";
@@ -133,6 +133,8 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
       };
       const ours = new Response(answer.body, answer);
       rewriteAnswer(ours.headers, provenanceOf(outcome, destinations.decision.decision_id), mapping, answer.url);
+      // A cache must not show this page, which has no sandbox, at the edge's own origin.
+      if (visitor && !binding) ours.headers.append("vary", ORIGIN_HEADER);
       return ours;
     },
     refuse(failure, outcome) {
