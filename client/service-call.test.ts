@@ -41,6 +41,13 @@ test.each([
   expect(sent).toMatchObject(urls.map((url) => ({ url, body: "books" })));
 });
 
+test("a binding does not get the length of a body that has been replaced", async () => {
+  const fetch = async (url: string, init?: RequestInit) =>
+    Response.json(new Request(url, init).headers.get("content-length"));
+  const response = await connect({ binding: { fetch } }).fetch("shop", order({ headers: { "content-length": "9" } }));
+  expect(await response.json()).toBeNull();
+});
+
 test("a Request with another path keeps its body and its routing headers, but cannot state who sends it", async () => {
   const { sent, mpreg } = edgesThat();
   const forged = {

@@ -76,6 +76,12 @@ async function callService(
   init: RequestInit,
   sending: Pick<SendOptions, "isForwarded" | "bodyAgain"> = {},
 ): Promise<Response> {
+  if (edges.isBound && !(init.body instanceof ReadableStream)) {
+    // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
+    const headers = new Headers(init.headers);
+    headers.delete("content-length");
+    init = { ...init, headers };
+  }
   // In a browser, each service would have to allow the header in its CORS preflight.
   const separatesToken = !IS_BROWSER && (sending.isForwarded || new Headers(init.headers).has("authorization"));
   const options = { ...SENDING, ...sending, separatesToken };
