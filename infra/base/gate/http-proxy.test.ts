@@ -248,6 +248,7 @@ describe("region choice", () => {
     door = await lab([edge]);
     const { text } = await (await door.client(`${POST}body`)).until(isOver);
     expect(text).toMatch(/^HTTP\/1.1 502 .*here closed the connection without a response/s);
+    expect(text).toContain("X-Mpreg-Attempts: 1");
     expect([edge.ends.length, edge.edge.inFlight]).toEqual([1, 0]);
   });
 

@@ -35,6 +35,8 @@ export class Refusal {
       `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
       ...(isLast ? ["Connection: close"] : []),
       ...(again ? [`Retry-After: ${again}`] : []),
+      // The runtime has got the request, so it may have passed it on to a cluster.
+      ...(status === 502 && !isVisitor ? ["X-Mpreg-Attempts: 1"] : []),
       `Content-Length: ${Buffer.byteLength(body)}`,
       `Content-Type: ${isVisitor ? "text/plain" : PROBLEM_TYPE}`,
     ];
