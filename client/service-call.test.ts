@@ -48,6 +48,20 @@ test("a binding does not get the length of a body that has been replaced", async
   expect(await response.json()).toBeNull();
 });
 
+test("a visitor's upload that breaks off aborts the call, and does not end like a whole one", async () => {
+  const fetch = (url: string, { body, signal }: RequestInit) =>
+    new Promise((resolve, reject) => {
+      if (signal?.aborted) reject(signal.reason);
+      signal?.addEventListener("abort", () => reject(signal.reason));
+      // Like workerd, this binding takes an error for the end.
+      const end = (): void => resolve(new Response(url));
+      new Response(body).text().then(end, end);
+    });
+  const body = new ReadableStream({ pull: (stream) => stream.error(new Error("the visitor has left")) });
+  const upload = order({ body, headers: { "transfer-encoding": "chunked" }, duplex: "half" } as RequestInit);
+  await expect(connect({ binding: { fetch } }).fetch("shop", upload)).rejects.toThrow("the visitor has left");
+});
+
 test("a Request with another path keeps its body and its routing headers, but cannot state who sends it", async () => {
   const { sent, mpreg } = edgesThat();
   const forged = {

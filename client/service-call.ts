@@ -15,11 +15,9 @@ export interface ServiceMethods {
   fetch(service: string, target: string | Request, init?: RequestInit | Request): Promise<Response>;
 }
 
-const SENDING = { isStream: true, isProxied: true, withinMs: SERVICE_WITHIN_MS };
 /** These describe the visitor's connection, or are this client's to set. */
 const NOT_FORWARDED =
   /^(?:host|connection|keep-alive|transfer-encoding|expect|x-mpreg-(?:authorization|origin|position|client-address))$/;
-const REDIRECTS = [301, 302, 303, 307, 308];
 /** As in the Fetch standard. */
 const MAX_REDIRECTS = 20;
 
@@ -28,10 +26,7 @@ export function serviceFetch(edges: Failover): ServiceMethods["fetch"] {
     const given = init ?? {};
     if (typeof target === "string")
       return isRequest(given)
-        ? forward(edges, proxyPath(service, target), given, {
-            headers: new Headers(given.headers),
-            redirect: given.redirect,
-          })
+        ? forward(edges, proxyPath(service, target), given, new Headers(given.headers), given.redirect)
         : callService(edges, proxyPath(service, target), given);
     if (!isRequest(target)) throw new TypeError("the second argument of fetch must be a path or a Request");
     if (Object.keys(given).some((name) => name !== "headers" && name !== "signal"))
@@ -39,13 +34,7 @@ export function serviceFetch(edges: Failover): ServiceMethods["fetch"] {
     const { pathname, search } = new URL(target.url);
     // With this program's rights, a visitor could otherwise choose a namespace or a version.
     const headers = new Headers([...target.headers].filter(([name]) => !name.startsWith("x-mpreg-")));
-    return forward(
-      edges,
-      proxyPath(service, pathname + search),
-      target,
-      { headers, redirect: "manual" },
-      given as RequestInit,
-    );
+    return forward(edges, proxyPath(service, pathname + search), target, headers, "manual", given as RequestInit);
   };
 }
 
@@ -53,7 +42,8 @@ async function forward(
   edges: Failover,
   path: string,
   request: Request,
-  { headers, redirect }: Pick<Request, "headers" | "redirect">,
+  headers: Headers,
+  redirect: Request["redirect"],
   added: RequestInit = {},
 ): Promise<Response> {
   for (const name of [...headers.keys()]) if (NOT_FORWARDED.test(name)) headers.delete(name);
@@ -67,6 +57,21 @@ async function forward(
   for (const [name, value] of new Headers(added.headers)) headers.set(name, value);
   const { body, again } = await keepBody(request);
   const init = { method: request.method, headers, body, redirect, signal: added.signal ?? request.signal };
+  // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
+  if (!(body instanceof ReadableStream)) headers.delete("content-length");
+  else if ((IS_WORKER || edges.isBound) && request.headers.has("transfer-encoding")) {
+    // workerd ends a broken stream cleanly. Without a length, the service would take a part for the whole.
+    const reader = body.getReader();
+    const broken = new AbortController();
+    init.signal = AbortSignal.any([init.signal, broken.signal]);
+    init.body = new ReadableStream({
+      async pull(controller) {
+        const part = await reader.read().catch((error) => broken.abort(error));
+        if (part?.done) controller.close();
+        else if (part) controller.enqueue(part.value);
+      },
+    });
+  }
   return callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again });
 }
 
@@ -76,15 +81,9 @@ async function callService(
   init: RequestInit,
   sending: Pick<SendOptions, "isForwarded" | "bodyAgain"> = {},
 ): Promise<Response> {
-  if (edges.isBound && !(init.body instanceof ReadableStream)) {
-    // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
-    const headers = new Headers(init.headers);
-    headers.delete("content-length");
-    init = { ...init, headers };
-  }
   // In a browser, each service would have to allow the header in its CORS preflight.
   const separatesToken = !IS_BROWSER && (sending.isForwarded || new Headers(init.headers).has("authorization"));
-  const options = { ...SENDING, ...sending, separatesToken };
+  const options = { isStream: true, isProxied: true, withinMs: SERVICE_WITHIN_MS, ...sending, separatesToken };
   // A long stream can be sent only once, and workerd reports a refused connection like a broken one.
   const hasOneChance = (IS_WORKER && !edges.isBound) || init.body instanceof ReadableStream;
   if (hasOneChance && !isRead(init.method?.toUpperCase() ?? "GET")) await edges.skipDead(init.signal);
@@ -94,7 +93,7 @@ async function callService(
   for (let hops = 0; hops <= MAX_REDIRECTS; hops++) {
     const response = await edges.send(path, { ...init, redirect: "manual" }, options);
     const location = response.headers.get("location");
-    if (location === null || !REDIRECTS.includes(response.status)) return response;
+    if (location === null || ![301, 302, 303, 307, 308].includes(response.status)) return response;
     const base = edges.urlOf(response);
     const { href } = new URL(location, base + path);
     const prefix = new URL(`${base}/proxy/`).href;
