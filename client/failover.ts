@@ -3,8 +3,8 @@
 import { BoundedMap } from "../hub-core/base/bounded-map.ts";
 import { Budget, RETRIES, RETRIES_PER_REQUEST } from "../hub-core/base/load/budget.ts";
 import { OVERLOADED } from "../hub-core/base/load/priorities.ts";
-import { priorityOfCall } from "../lib/http/priority.ts";
 import { randomUuid } from "../lib/http/random-ids.ts";
+import { ADDRESSED, isUrgent } from "../lib/http/urgent-calls.ts";
 import { UNSENT } from "../lib/proxy/ending.ts";
 import { pause, within } from "../lib/waits.ts";
 import { linkAbort, unlinkAfter } from "./abort-link.ts";
@@ -251,7 +251,7 @@ export class Failover {
    */
   #affords({ method, path }: Sent, failure: Failure, attempt: number): boolean {
     if (failure === "unsent" || (failure === "failed" && attempt < this.#edges.length)) return true;
-    return priorityOfCall(method, path).priority === "urgent" || this.#retries.take(steadyNow());
+    return isUrgent(method, path.replace(ADDRESSED, "").replace(/\?.*/, "")) || this.#retries.take(steadyNow());
   }
 
   /** Delay before the next attempt. Back-off starts only after every edge has been tried. */

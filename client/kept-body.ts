@@ -2,7 +2,9 @@
 import { within } from "../lib/waits.ts";
 
 export interface KeptBody {
-  readonly body: ReadableStream | ArrayBuffer | null;
+  readonly body: ReadableStream | ArrayBuffer | Blob | null;
+  /** Also aborts if a body of unknown length breaks off. */
+  readonly signal: AbortSignal;
   /** The whole of a streamed body, or null if it is too long or too slow. */
   again?(): Promise<Blob | null>;
 }
@@ -13,20 +15,37 @@ const BUFFERED_BYTES = 64 * 1_024;
 const KEPT_BYTES = 1_024 * 1_024;
 const ENDS_WITHIN_MS = 5_000;
 
-export async function keepBody(request: Request): Promise<KeptBody> {
+export async function keepBody(request: Request, signal: AbortSignal): Promise<KeptBody> {
   const { body } = request;
   if (request.bodyUsed) throw new TypeError("the request's body has been read: read that of request.clone() instead");
   const length = Number(request.headers.get("content-length") ?? Number.NaN);
-  if (body === null || length > KEPT_BYTES) return { body };
+  if (body === null || length > KEPT_BYTES) return { body, signal };
   // Firefox has no `body`.
   if (!body || length <= BUFFERED_BYTES) {
     const bytes = await request.arrayBuffer();
-    return { body: bytes.byteLength > 0 ? bytes : null };
+    return { body: bytes.byteLength > 0 ? bytes : null, signal };
   }
   // Unlike a stream of our own, a branch keeps its length in a Worker.
   const [first, spare] = body.tee();
   const kept = collect(spare.getReader()).catch(() => null);
-  return { body: first, again: () => within(ENDS_WITHIN_MS, kept) };
+  const again = (): Promise<Blob | null> => within(ENDS_WITHIN_MS, kept);
+  if (length > 0) return { body: first, again, signal };
+  // A request that a program has made from a text states no length, but is complete at once.
+  const whole = await within(0, kept);
+  return whole ? { body: whole, signal } : { ...guarded(first.getReader(), signal), again };
+}
+
+/** workerd ends a broken stream cleanly. Without a length, the service would take a part for the whole. */
+function guarded(reader: ReadableStreamDefaultReader, signal: AbortSignal): KeptBody {
+  const broken = new AbortController();
+  const body = new ReadableStream({
+    async pull(controller) {
+      const part = await reader.read().catch((error: unknown) => broken.abort(error));
+      if (part?.done) controller.close();
+      else if (part) controller.enqueue(part.value);
+    },
+  });
+  return { body, signal: AbortSignal.any([signal, broken.signal]) };
 }
 
 async function collect(reader: ReadableStreamDefaultReader<Uint8Array<ArrayBuffer>>): Promise<Blob | null> {

@@ -7,7 +7,7 @@ import type { Failover, SendOptions } from "./failover.ts";
 import { type IncidentMethods, incidentMethods } from "./incidents.ts";
 import { type LockMethods, lockMethods } from "./locks.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
-import { type Answer, cachedRead, forgetWritten } from "./read-cache.ts";
+import { type Answer, cachedRead, trackWrite } from "./read-cache.ts";
 import { askRoute, type RouteQuestion, toQuery } from "./route.ts";
 import { type ServiceMethods, serviceFetch } from "./service-call.ts";
 import { type SiteMethods, siteMethods } from "./sites.ts";
@@ -64,7 +64,8 @@ export function callerOf(edges: Failover, values: ValueOptions): (sending: SendO
   return (sending) => {
     const api = typed((input, init: RequestInit = {}) => {
       const path = String(input).slice(PATHS_ONLY.length);
-      return edges.send(path, withKey(init), sending).finally(() => forgetWritten(path, init));
+      const sent = edges.send(path, withKey(init), sending);
+      return init.method === "GET" ? sent : trackWrite(path, init, sent);
     });
     return async (made) => bodyOf(await answerOf(await made(api)), values) as never;
   };

@@ -2,7 +2,7 @@
  * The recent reads of keys, for `maxAgeMs` (CLIENT-4). All clients of an isolate share them, because a Worker may make
  * a client for each request, and may write through another binding than it reads.
  */
-import { Task } from "./background.ts";
+import { reportStoppedTasks, Task } from "./background.ts";
 import { steadyNow } from "./steady-clock.ts";
 
 /** Only text is kept. A response belongs to one request, and a parsed value could be changed by its reader. */
@@ -33,7 +33,7 @@ let characters = 0;
 
 /** A script that imports both `mpreg/client` and `mpreg/worker` has two copies of this module. */
 const COPIES = Symbol.for("mpreg.readCaches");
-const isolate = globalThis as { [COPIES]?: Set<typeof forgetWritten> };
+const isolate = globalThis as { [COPIES]?: Set<typeof forgetHere> };
 
 /** Concurrent calls share one `send`, which throws unless its answer may be kept. */
 export async function cachedRead(
@@ -42,6 +42,7 @@ export async function cachedRead(
   maxAgeMs: number,
   send: () => Promise<Answer>,
 ): Promise<Answer> {
+  reportStoppedTasks();
   const id = `${caller} ${path}`;
   const isUsable = (read: Read): boolean => {
     const ageMs = steadyNow() - read.sentAt;
@@ -61,13 +62,17 @@ export async function cachedRead(
   }
 }
 
-/** Call this when a request has ended in any way, because a write that has failed may have been applied too. */
-export function forgetWritten(path: string, init: RequestInit): void {
-  for (const forgetIn of isolate[COPIES] ?? []) forgetIn(path, init);
+/** Forgets what a write may change. A write that fails, or whose request ends first, may have been applied too. */
+export function trackWrite<T>(path: string, init: RequestInit, write: Promise<T>): Promise<T> {
+  const forgetWritten = (): void => {
+    for (const forgetIn of isolate[COPIES] ?? []) forgetIn(path, init);
+  };
+  forgetWritten();
+  new Task(write, forgetWritten);
+  return write.finally(forgetWritten);
 }
 
-function forgetHere(path: string, { method = "GET", body }: RequestInit): void {
-  if (method === "GET") return;
+function forgetHere(path: string, { method, body }: RequestInit): void {
   const { kind, name } = subjectOf(path);
   if (kind === "state") forgetIf(({ key }) => key === name);
   else if (path.startsWith("/api/transactions")) forgetIf(writtenBy(body));

@@ -58,7 +58,7 @@ test("a visitor's upload that breaks off aborts the call, and does not end like 
       new Response(body).text().then(end, end);
     });
   const body = new ReadableStream({ pull: (stream) => stream.error(new Error("the visitor has left")) });
-  const upload = order({ body, headers: { "transfer-encoding": "chunked" }, duplex: "half" } as RequestInit);
+  const upload = order({ body, duplex: "half" } as RequestInit);
   await expect(connect({ binding: { fetch } }).fetch("shop", upload)).rejects.toThrow("the visitor has left");
 });
 
@@ -100,11 +100,12 @@ test("a program's own PUT is not repeated after Cloudflare's 524", async () => {
 });
 
 test("a forwarded stream times out once it has ended", async () => {
+  const body = new ReadableStream({ start: (stream) => void setTimeout(() => stream.close(), 20) });
   const fetch = (_: string, { signal }: RequestInit) =>
     new Promise((_, reject) => signal?.addEventListener("abort", () => reject(signal.reason)));
-  await expect(connect({ binding: { fetch }, timeoutMs: 1 }).fetch("shop", order())).rejects.toThrow(
-    "no answer in time",
-  );
+  await expect(
+    connect({ binding: { fetch }, timeoutMs: 1 }).fetch("shop", order({ body, duplex: "half" } as RequestInit)),
+  ).rejects.toThrow("no answer in time");
 });
 
 test("a missing binding, and Cloudflare's error 1042, name their remedies", async () => {

@@ -55,23 +55,10 @@ async function forward(
   else headers.delete("cf-connecting-ip");
   if (redirect === "manual") headers.set("x-mpreg-origin", new URL(request.url).origin);
   for (const [name, value] of new Headers(added.headers)) headers.set(name, value);
-  const { body, again } = await keepBody(request);
-  const init = { method: request.method, headers, body, redirect, signal: added.signal ?? request.signal };
+  const { body, again, signal } = await keepBody(request, added.signal ?? request.signal);
+  const init = { method: request.method, headers, body, redirect, signal };
   // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
   if (!(body instanceof ReadableStream)) headers.delete("content-length");
-  else if ((IS_WORKER || edges.isBound) && request.headers.has("transfer-encoding")) {
-    // workerd ends a broken stream cleanly. Without a length, the service would take a part for the whole.
-    const reader = body.getReader();
-    const broken = new AbortController();
-    init.signal = AbortSignal.any([init.signal, broken.signal]);
-    init.body = new ReadableStream({
-      async pull(controller) {
-        const part = await reader.read().catch((error) => broken.abort(error));
-        if (part?.done) controller.close();
-        else if (part) controller.enqueue(part.value);
-      },
-    });
-  }
   return callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again });
 }
 

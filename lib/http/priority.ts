@@ -1,5 +1,6 @@
 /** The class of an HTTP request under overload. It follows from the first line, so it is known before any work is done. */
 import type { Priority } from "../../hub-core/base/load/priorities.ts";
+import { ADDRESSED, isUrgent } from "./urgent-calls.ts";
 
 export interface CallPriority {
   readonly priority: Priority;
@@ -7,17 +8,6 @@ export interface CallPriority {
   readonly subject: string;
 }
 
-const ADDRESSED = /^\/hubs\/[^/]+/;
-
-const URGENT_READS = /^\/(?:health$|metrics$|api\/(?:status|agent|active)$|admin\/(?:config|revocations|logs)$)/;
-const URGENT_WRITES = new RegExp(
-  `^/(?:${[
-    "api/clusters(?:/|$)",
-    "admin/(?!backup|restore)",
-    "api/(?:canaries|services|incidents|dns-records|sites)/",
-    "v1/(?:session/renew|agent|mpreg)/",
-  ].join("|")})`,
-);
 const LISTINGS = new RegExp(
   `^/(?:${[
     "api/(?:clusters|services|state|leases|incidents|sites|topology|paths|simulate|weak-spots|state/conflicts)$",
@@ -37,8 +27,7 @@ export function priorityOfCall(method: string, target: string): CallPriority {
   const path = whole.includes("?") ? whole.slice(0, whole.indexOf("?")) : whole;
   if (path.startsWith("/peer/")) return { priority: "peer", subject: path };
   const isRead = method === "GET" || method === "HEAD" || method === "OPTIONS";
-  const isRenewal = method === "PUT" && path.startsWith("/api/leases/");
-  if (isRenewal || (isRead ? URGENT_READS : URGENT_WRITES).test(path)) return { priority: "urgent", subject: path };
+  if (isUrgent(method, path)) return { priority: "urgent", subject: path };
   const isListing = isRead || path === "/api/simulate" || path === "/admin/backup";
   if (isListing && LISTINGS.test(path.startsWith("/v1/") ? whole : path)) return { priority: "listing", subject: "" };
   return { priority: isRead || LIKE_READS.test(path) ? "read" : "write", subject: "" };

@@ -67,6 +67,19 @@ export const ROWS: readonly Row[] = [
     steps: [put(1), { run: ({ state }, id) => void state.get(id, CACHED), is: null }, cached(1)],
   },
   {
+    title: "get with maxAgeMs sees a write that nobody has waited for",
+    steps: [
+      cached(null),
+      { run: ({ state }, id) => Promise.race([state.put(id, 1), sleep(3)]).then(() => null), is: null },
+      { run: ({ state }, id) => state.get(id, CACHED).then(() => sleep(1_000)), is: null },
+      {
+        run: async ({ state }, id) => (await state.get(id))?.value === (await state.get(id, CACHED))?.value,
+        is: true,
+        isEventual: true,
+      },
+    ],
+  },
+  {
     title: "apply and list",
     steps: [
       { run: ({ state }, id) => state.apply(`${id}-n`, { type: "counter", op: "increment" }), is: { value: 1 } },
