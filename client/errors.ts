@@ -43,7 +43,7 @@ export class ProxyError extends Error {
   override readonly name = "ProxyError";
 }
 
-/** What a Worker can use instead of the features that outlive a request. */
+/** The alternative in a Worker for each feature that outlives a request. */
 const INSTEAD = {
   "state.follow": "state.get with maxAgeMs",
   register: "a cluster with a health check and without ttl_ms",

@@ -2,7 +2,7 @@
 import type { Change, Client, Held, LiveView, RegisteredCluster } from "../../../client/index.ts";
 import { pause, sleep } from "../../../lib/waits.ts";
 
-/** What a program keeps between its steps. */
+/** The handles and the last failure, which a program keeps between its steps. */
 interface Kept {
   view: LiveView;
   watch: AsyncGenerator<Change, void>;
