@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import nodeModule from "node:module";
 import { fileURLToPath } from "node:url";
 import "./npm-shell.js";
+import { startReaper } from "./reaper.js";
 
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 
@@ -37,8 +38,13 @@ if (!isClone) {
   }
   const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url));
   const child = spawn(own, [main, ...process.argv.slice(2)], { stdio: "inherit" });
+  // SIGKILL cannot be forwarded, and this Node cannot replace itself with another program.
+  const reaper = startReaper(child.pid);
   // The child decides when to exit. It receives a Ctrl-C twice, and treats that as one request to stop.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"])
     process.on(signal, () => child.kill(signal));
-  child.on("exit", (code, signal) => process.exit(code ?? (signal ? 1 : 0)));
+  child.on("exit", (code, signal) => {
+    reaper.kill("SIGKILL");
+    process.exit(code ?? (signal ? 1 : 0));
+  });
 }

@@ -1,11 +1,13 @@
 /** One runtime process. It is killed when the process that started it ends, even by SIGKILL. */
-import { type ChildProcess, spawn } from "node:child_process";
+
+import { spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { NetConnectOpts, Socket } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ClockWatch } from "../../../hub-core/base/time/clock-watch.ts";
+import { startReaper } from "../../bin/reaper.js";
 import { readBatchedLines, withoutReadAhead } from "./batched-lines.ts";
 import { endingOf } from "./supervised-process.ts";
 import { FROZEN, watchForFreeze } from "./watchdog.ts";
@@ -148,15 +150,6 @@ export async function startRuntime(
       await exited;
     },
   };
-}
-
-/** Starts a shell that kills `pid` when its pipe from this process closes, which also happens on SIGKILL. */
-export function startReaper(pid: number): ChildProcess {
-  const reaper = spawn("/bin/sh", ["-c", 'read -r _; kill -9 "$1" 2>/dev/null', "mpreg-reaper", String(pid)], {
-    stdio: ["pipe", "ignore", "ignore"],
-    detached: true,
-  });
-  return reaper.on("error", console.error);
 }
 
 /** Waits until the runtime listens on the port or named socket. Throws if it exits or times out. */

@@ -1,6 +1,6 @@
 /** `mpreg dr-drill`: rehearses disaster recovery by restoring a backup into a fresh local planet. */
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -11,6 +11,7 @@ import type { Target } from "../../base/api.ts";
 import { CommandError, EXIT } from "../../base/errors.ts";
 import { programFile } from "../../base/layout.ts";
 import { counted } from "../../base/plural.ts";
+import { afterExit } from "../../bin/reaper.js";
 import type { FederationState } from "../../local/federation-state.ts";
 import { portIsFree } from "../../local/ports.ts";
 import { readBackup } from "../backup/backup-file.ts";
@@ -68,6 +69,8 @@ export function drillCommand(drill: Command): Command {
 async function run(file: string | undefined, options: DrillOptions): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), "mpreg-drill-"));
   const place = join(folder, "planet");
+  // The planet is detached and holds the backup's data, so it must not outlive a drill that is killed.
+  const reaper = afterExit('"$1" "$2" stop --state-dir "$3"; rm -rf "$4"', process.execPath, MPREG, place, folder);
   const stopping = new AbortController();
   onStopSignal(
     () => {
@@ -75,18 +78,20 @@ async function run(file: string | undefined, options: DrillOptions): Promise<voi
       stopping.abort();
     },
     () => {
+      reaper.kill("SIGKILL");
       progress(`left running: ${mpregLine("stop", place)} ends it`);
       process.exit(EXIT.failed);
     },
   );
   try {
-    const drill = await carriedOut(folder, file, options, stopping.signal);
+    const drill = await carriedOut(folder, file, options, stopping.signal, reaper);
     endSteps();
     print(options.json, drill, () => told(drill));
     if (!drill.ok) process.exitCode = EXIT.failed;
   } finally {
-    await mpreg("stop", "--state-dir", place);
+    await mpreg(reaper, "stop", "--state-dir", place);
     await rm(folder, { recursive: true, force: true });
+    reaper.kill("SIGKILL");
     // Exit explicitly, because pending hub requests would keep the process alive.
     if (stopping.signal.aborted) {
       progress("the drill was stopped, and has left nothing behind");
@@ -100,6 +105,7 @@ async function carriedOut(
   given: string | undefined,
   options: DrillOptions,
   stop: AbortSignal,
+  reaper: ChildProcess,
 ): Promise<Drill> {
   const phases: Phase[] = [];
   const stopped = new Promise<never>((_, reject) => {
@@ -125,7 +131,7 @@ async function carriedOut(
   const summary = await checked(file, secret);
   const planet = planetFor(summary, await clustersPerHub(readBackup(file, secret)));
   const began = Date.now();
-  const fresh = await timed("start", () => startPlanet(folder, planet, options));
+  const fresh = await timed("start", () => startPlanet(folder, planet, options, reaper));
   const oldest = Math.min(...summary.groups.map(({ taken_at }) => Date.parse(taken_at)));
   await timed("restore", () =>
     restoreFrom(file, secret, fresh, { takeOver: true, ignoreClock: true }, withoutWebhooks),
@@ -152,12 +158,17 @@ async function carriedOut(
   };
 }
 
-async function startPlanet(folder: string, planet: string, { port }: DrillOptions): Promise<Target> {
+async function startPlanet(
+  folder: string,
+  planet: string,
+  { port }: DrillOptions,
+  reaper: ChildProcess,
+): Promise<Target> {
   const topology = join(folder, "planet.yaml");
   await writeFile(topology, planet);
   const free = await freePort(wholeNumber(port, "--port", { least: 1, most: 65_535 }));
   const place = ["--state-dir", join(folder, "planet"), "--port", String(free), "--topology", topology];
-  const { code, stdout, stderr } = await mpreg("start", "--detach", "--json", ...place);
+  const { code, stdout, stderr } = await mpreg(reaper, "start", "--detach", "--json", ...place);
   if (code !== 0) throw new CommandError(`no fresh planet to restore into:\n${stderr}${stdout}`);
   const state = JSON.parse(stdout) as FederationState;
   return { url: state.url, token: state.tokens.admin };
@@ -169,15 +180,22 @@ async function freePort(first: number): Promise<number> {
   throw new CommandError(`no free port from ${first} on: name another with --port`);
 }
 
-function mpreg(...args: readonly string[]): Promise<{ code: number | null; stdout: string; stderr: string }> {
+/** The command keeps the reaper's input open, so that the reaper never meets a half-started planet. */
+function mpreg(
+  reaper: ChildProcess,
+  ...args: readonly string[]
+): Promise<{ code: number | null; stdout: string; stderr: string }> {
   return new Promise((resolve, reject) => {
     // Detached, so that Ctrl-C reaches only the drill, which then cleans up.
-    const child = spawn(process.execPath, [MPREG, ...args], { detached: true, stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn(process.execPath, [MPREG, ...args], {
+      detached: true,
+      stdio: ["ignore", "pipe", "pipe", reaper.stdin],
+    });
     const said = { stdout: "", stderr: "" };
-    child.stdout.on("data", (text: Buffer) => {
+    child.stdout?.on("data", (text: Buffer) => {
       said.stdout += text.toString();
     });
-    child.stderr.on("data", (text: Buffer) => {
+    child.stderr?.on("data", (text: Buffer) => {
       said.stderr += text.toString();
     });
     child.once("error", reject);

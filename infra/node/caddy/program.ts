@@ -2,7 +2,7 @@
 import { execFile, spawn } from "node:child_process";
 import { promisify } from "node:util";
 import { splitLines } from "../../base/runtime/lines.ts";
-import { startReaper } from "../../base/runtime/workerd-process.ts";
+import { startReaper } from "../../bin/reaper.js";
 
 interface CaddyProcess {
   /** Its log, which ends when it exits. */
