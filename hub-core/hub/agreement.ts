@@ -215,7 +215,10 @@ export class Agreement {
     const groupContext = this.#contextFor(consensus, ctx);
     const replyWithCaution: ConsensusContext["reply"] = (each, reply) =>
       groupContext.reply(each, this.#asFarAsKnown(reply));
-    const context = isVouchedFor(request) ? groupContext : { ...groupContext, reply: replyWithCaution };
+    // A group's keys depend on its own log alone, whichever other hubs are absent. A proposal may be in either group.
+    const sources = "group" in request ? [consensus] : this.all();
+    const isCertain = isVouchedFor(request) || sources.every(({ raft }) => raft.state.hasCaughtUp);
+    const context = isCertain ? groupContext : { ...groupContext, reply: replyWithCaution };
     consensus.request(id, request, context, recheck);
     this.#asked.add(consensus);
   }

@@ -182,6 +182,30 @@ test("ROUTE-69: an unsynced hub never answers 404 and refuses conditional cluste
     expect([request.kind, ...ask(request, later)]).toEqual([request.kind, 404, code]);
 });
 
+test.each(["r-west", "l-west-1"])("ROUTE-69: %s knows that a key is absent once it has its group's log", (id) => {
+  const world = new HubWorld(PLANET);
+  world.run(3_000);
+  const stored = storedBy(world, id);
+  world.kill(id);
+  world.run(5_000);
+  world.ask("l-west-2", "put", { kind: "state-put", group: "west", key: "missed", value: 1 });
+  world.run(3_000);
+  world.island = new Set([id]);
+  world.boot(id, stored);
+  const status = (key: string) => {
+    world.ask(id, key, { kind: "state-get", group: "west", key, consistency: "stale" });
+    world.run(0);
+    const reply = world.replies.get(key);
+    return reply?.ok ? reply.status : reply?.problem.status;
+  };
+  vi.spyOn((world.hubs.get(id) as Hub).catchUp, "done").mockReturnValue(false);
+  vi.spyOn((world.hubs.get(id) as Hub).catchUp, "nextDeadline").mockReturnValue(Number.POSITIVE_INFINITY);
+  expect(["missed", "absent"].map(status)).toEqual([503, 503]);
+  world.island = new Set();
+  world.run(10_000);
+  expect(["missed", "absent"].map(status)).toEqual([200, 404]);
+});
+
 test("ROUTE-69: no_quorum is marked as unsynced only shortly after a start", () => {
   const world = new HubWorld(PLANET);
   world.run(3_000);

@@ -73,6 +73,7 @@ export class Following {
     const last = prevIndex + entries.length;
     if (!this.#store(prevIndex, entries, out)) return this.#contradicted(from, message, out);
     s.commit = Math.max(s.commit, Math.min(message.commit, last, log.lastIndex));
+    s.leaderCommitted(message.commit);
     this.#quiet = message.quiesce && last === log.lastIndex && s.commit === last;
     this.#acknowledge(from, message, Math.max(last, Math.min(s.commit, log.lastIndex)), round, out);
   }

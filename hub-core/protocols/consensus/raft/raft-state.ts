@@ -52,6 +52,7 @@ export class RaftState {
   #commit: number;
   /** Index of the last entry that was loaded at startup and has not been truncated since. */
   #inherited: number;
+  #hasCaughtUp = false;
   leader: HubId | null = null;
   /** Peers suspected to be down, because membership does not report them alive or their link just closed. */
   readonly suspected = new Set<HubId>();
@@ -84,6 +85,17 @@ export class RaftState {
     invariant(index >= this.#commit, "the commit index never goes back");
     invariant(index <= this.log.lastIndex, "only stored entries are committed");
     this.#commit = index;
+    if (this.leader === this.self) this.leaderCommitted(index);
+  }
+
+  /** True once this replica has had, since its start, all entries that its leader had committed. */
+  get hasCaughtUp(): boolean {
+    return this.#hasCaughtUp;
+  }
+
+  /** A new leader's commit index lags until it has committed an entry of its own term (Raft §8). */
+  leaderCommitted(index: number): void {
+    this.#hasCaughtUp ||= this.commit >= index && this.log.termAt(this.commit) === this.term;
   }
 
   /** Number of command entries loaded at startup whose commit status is still unknown. */
