@@ -11,15 +11,23 @@ import {
   downGroupOf,
   type GroupId,
   type HubId,
+  type HubIdentity,
   type Json,
   type Millis,
   type RegionId,
   unreachable,
+  upGroupOf,
 } from "../base/types.ts";
-import { isGone } from "../base/wire/catalog.ts";
+import { type HubRecord, isGone } from "../base/wire/catalog.ts";
 import type { KeyValues } from "../base/wire/key-values.ts";
 import { GLOBAL_GROUP } from "../base/wire/log.ts";
-import { DECLARATIONS_SINCE, LARGE_STORE_SINCE, LEAVING_SINCE, OWN_ROOM_SINCE } from "../base/wire/versions.ts";
+import {
+  DECLARATIONS_SINCE,
+  KEPT_VOTES_SINCE,
+  LARGE_STORE_SINCE,
+  LEAVING_SINCE,
+  OWN_ROOM_SINCE,
+} from "../base/wire/versions.ts";
 import type { Registry } from "../catalog/registry/index.ts";
 import {
   Consensus,
@@ -67,7 +75,6 @@ export interface AgreementOptions {
   readonly exclusion: () => Reply | null;
   readonly isRemoved: (region: RegionId) => boolean;
   readonly witnesses: (group: GroupId) => readonly string[];
-  readonly successors: (group: GroupId, parent: HubId) => readonly string[];
   /** Whether this hub has caught up with the others since its start. */
   readonly isSynced: () => boolean;
   /** Whether this hub has only just started. */
@@ -302,7 +309,6 @@ export class Agreement {
     // A region that runs alone waits for a parent that never comes. No id has a blank.
     const parent = group.role === "up" ? (hub.parent ?? "a global hub") : hub.hubId;
     const dialledWithinMs = membership.redialIntervalMs + CONNECTS_WITHIN_MS;
-    const successors = (): readonly string[] => this.#o.successors(group.id, parent);
     return new Consensus({
       group: group.id,
       self: hub.hubId,
@@ -312,7 +318,7 @@ export class Agreement {
       incarnation: identity.incarnation,
       stored: stored.logs.get(group.id),
       mayBeCopy: isNode(config),
-      rollback: diskSince === undefined ? undefined : { diskSince, dialledWithinMs, successors },
+      rollback: diskSince === undefined ? undefined : { diskSince, dialledWithinMs },
       hasOldHub: () =>
         [...this.#o.registry.catalog.hubs()].some(
           ({ state, record }) => state !== "left" && /^0\.[12]\./.test(record?.softwareVersion ?? ""),
@@ -345,24 +351,30 @@ export class Agreement {
     const { catalog } = this.#o.registry;
     // Acting coordinators do not take part in the consensus of the group above.
     const own = membership.members().filter(({ standsIn }) => standsIn === null);
-    // Membership forgets a lost region at a restart, but its removal must still take its votes away.
-    const forgotten = (id === GLOBAL_GROUP ? this.#formerPeers : [])
-      .filter(({ hubId, region }) => this.#o.isRemoved(region) && !own.some((one) => one.identity.hubId === hubId))
+    // A removed region leaves only the global group. Its own group keeps working.
+    const isRemoved = ({ hubId, region }: HubIdentity, isDown: boolean): boolean =>
+      (id === GLOBAL_GROUP && this.#o.isRemoved(region)) || (isDown && this.#o.registry.wasRemoved(hubId));
+    // Membership forgets a lost hub at a restart, but its removal must still take its vote away.
+    const forgotten = this.#formerPeers
+      .filter((peer) => !membership.member(peer.hubId) && (upGroupOf(peer) === id || downGroupOf(peer) === id))
+      .filter((peer) => isRemoved(peer, true))
       .map((identity) => ({ identity, state: "left" as const, since: 0 }));
-    return [...own, ...forgotten].map(({ identity: { hubId, region, ...identity }, state, since }) => {
+    return [...own, ...forgotten].map(({ identity, state, since }) => {
+      const { hubId, region } = identity;
+      const isOut = isRemoved(identity, isGone(state));
       const record = catalog.hub(hubId)?.record ?? null;
       return {
         hubId,
         region,
         failureDomain: this.#o.config.failureDomains?.get(region),
-        isParent: downGroupOf({ ...identity, region }) === id,
+        isParent: downGroupOf(identity) === id,
         replica: record?.replica ?? 0,
         lineage: lineageIn(record, id),
-        // A removed region leaves only the global group. Its own group keeps working.
-        state: id === GLOBAL_GROUP && this.#o.isRemoved(region) ? "left" : state,
+        state: isOut ? "left" : state,
         stateSince: since,
         draining: record?.draining ?? false,
         leaving: record?.leaving ?? false,
+        keepsVote: !isOut && keepsVote(record, state === "left"),
       };
     });
   }
@@ -497,6 +509,12 @@ export class Agreement {
       },
     };
   }
+}
+
+/** A hub's departure can arrive before its last record. Until that arrives, the hub is expected back. */
+function keepsVote(record: HubRecord | null, hasLeft: boolean): boolean {
+  if (record?.leaving) return record.keepsVote;
+  return hasLeft && (record === null || record.protocol >= KEPT_VOTES_SINCE);
 }
 
 /** True if the answer reflects the group's committed log and not only this hub's replica. */

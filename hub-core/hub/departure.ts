@@ -62,6 +62,8 @@ interface Shutdown {
    * impossible, it refuses or cancels the shutdown.
    */
   readonly keepsQuorum?: boolean;
+  /** If true, the hub is expected back, and stays a voter of each group that does not need all its voters (RAFT-84). */
+  readonly keepsVote?: boolean;
 }
 
 export class Departure {
@@ -83,7 +85,7 @@ export class Departure {
 
   /** Starts the shutdown. Repeated calls report progress and can shorten the deadline, but not extend it. */
   begin(shutdown: Shutdown, ctx: StepContext): Reply<Departing | Departed> {
-    const { withinMs = FINISH_WITHIN_MS, keepsDrain = false, keepsQuorum = false } = shutdown;
+    const { withinMs = FINISH_WITHIN_MS, keepsDrain = false, keepsQuorum = false, keepsVote = false } = shutdown;
     if (this.#departed) return answered(this.#departed, 202);
     const objection = keepsQuorum ? this.#objection(ctx) : null;
     if (objection) return objection;
@@ -94,7 +96,7 @@ export class Departure {
       this.#wasDraining = this.#hub.registry.draining;
       // Clear the drain first, because the record of a leaving hub is no longer stored.
       if (!keepsDrain) this.#hub.registry.selfRecords.setDraining(false, ctx);
-      this.#hub.registry.setDraining("leaving", ctx);
+      this.#hub.registry.setDraining(keepsVote && !keepsQuorum ? "stopping" : "leaving", ctx);
       this.#hub.agreement.leaving(ctx);
       this.#hub.waits.dismiss(ctx);
       ctx.log("info", "hub_leaving", { within_ms: withinMs, ...logged(unfinished(this.#hub, ctx)) });

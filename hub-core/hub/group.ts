@@ -29,6 +29,7 @@ export interface GroupParts {
   readonly storeFor: (group: GroupId) => RumorStore;
   readonly isSource: (peer: HubId, origin: HubId, group: GroupId) => boolean;
   readonly outlines: Outlines;
+  readonly isVoter: (peer: HubId, group: GroupId) => boolean;
   readonly raiseIncarnation: (atLeast: number) => number;
   readonly random: Random;
   readonly metrics: Metrics;
@@ -75,6 +76,7 @@ export function openGroup(
       config: config.membership,
       beat,
       maxNeighbours: Math.floor((config.network.maxConnections - SPARE_LINKS) / 2),
+      isNeeded: (peer) => parts.isVoter(peer, id),
       raiseIncarnation: parts.raiseIncarnation,
       random,
       metrics,

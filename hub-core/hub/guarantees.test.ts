@@ -118,47 +118,16 @@ test.each(["c", "abc"])("FENCE-4: a copy revives no eventual key that its hub wr
   expect([...valuesOf("stays"), ...valuesOf("goes")]).toEqual(Array(6).fill(1));
 });
 
-/** Nodes hand over their votes when they stop, so the last one is the sole voter. */
-function withSoleVoter(): Servers {
-  const servers = new Servers(THREE_SERVERS, ["a", "b", "c"]).start("a", "b", "c");
-  for (const id of "cb") {
-    servers.api.ask(id, { kind: "shutdown", withinMs: 5_000 });
-    servers.world.run(5_000);
-    servers.stop(id);
-  }
-  return servers;
-}
-
-test("FENCE-5: a sole voter's copy serves nothing, neither alone nor when it meets the later log", () => {
-  const servers = withSoleVoter();
+test("FENCE-5: a sole voter's copy issues higher tokens while it is alone, and stops when it meets the later log", () => {
+  const servers = new Servers(THREE_SERVERS, ["a", "b", "c"]).start("a", "b", "c").shutDown("c", "b");
   const startCopy = servers.copyDisk("a");
-  expect(servers.start("b", "c").put("b", "later")).toBe(201);
-  servers.stop("a");
-  expect([startCopy("a").put("a", "k"), servers.get("a", "later"), servers.put("b", "k")]).toEqual([503, 503, 201]);
-  expect(servers.health("a")).toMatch(/earlier copy.*mpreg keep-log a/);
+  const later = tokenAt(servers.start("b", "c").stop("a"), "b", "later");
+  const alone = tokenAt(startCopy("a"), "a", "alone");
+  expect(alone).toBeGreaterThan(later);
   expect([servers.cutOff().put("a", "k"), servers.get("b", "later")]).toEqual([503, 200]);
   expect(servers.health("a")).toContain("contradict each other");
+  expect(tokenAt(servers, "b", "afterwards")).toBeGreaterThan(alone);
 });
-
-test.each(["its peers", "an operator"])(
-  "FENCE-5: a sole voter serves after a restart, and after a reboot needs %s",
-  (help) => {
-    const servers = withSoleVoter();
-    expect(servers.stop("a").start("a").put("a", "restarted")).toBe(201);
-    expect(servers.stop("a").reboot("a").start("a").put("a", "k")).toBe(503);
-    expect(servers.stop("a").start("a").put("a", "k")).toBe(503);
-    if (help === "its peers") expect(servers.reboot("b").start("b", "c").put("b", "k", "west")).toBe(201);
-    else
-      servers.api.ask("a", {
-        kind: "group-log-repair",
-        group: "global",
-        step: "resume",
-        keep: servers.lineage("a") ?? 0,
-      });
-    expect(servers.put("a", "k")).toBe(201);
-    expect(servers.stop("a").start("a").put("a", "k")).toBe(200);
-  },
-);
 
 test.each([
   ["", 201],

@@ -38,6 +38,12 @@ export class Servers {
     return this;
   }
 
+  setThreshold(threshold: number): this {
+    for (const [id, config] of this.#configs)
+      this.#configs.set(id, { ...config, consensus: { ...config.consensus, threshold } });
+    return this;
+  }
+
   start(...ids: HubId[]): this {
     return this.boot(...ids).cutOff(...this.world.island);
   }
@@ -54,19 +60,41 @@ export class Servers {
 
   /** Separates these hubs from the rest, introduces the seeds that can be reached, and lets the hubs settle. */
   cutOff(...ids: HubId[]): this {
+    this.world.island = new Set(ids);
+    return this.meet(20_000);
+  }
+
+  /** Introduces the seeds that can be reached, and lets the time pass. */
+  meet(forMs: number): this {
     const { world } = this;
-    world.island = new Set(ids);
     for (const [id, { config }] of world.hubs)
       for (const [other, { self }] of world.hubs)
-        if (config.seedUrls?.includes(self.address) && ids.includes(id) === ids.includes(other))
+        if (config.seedUrls?.includes(self.address) && world.island.has(id) === world.island.has(other))
           world.introduce(id, self);
-    world.run(20_000);
+    world.run(forMs);
     return this;
   }
 
   stop(...ids: HubId[]): this {
     for (const id of ids) this.world.kill(id);
     this.world.run(3_000);
+    return this;
+  }
+
+  /** Stops each hub as a node does after SIGTERM. */
+  signal(...ids: HubId[]): this {
+    return this.#leave(ids, true);
+  }
+
+  shutDown(...ids: HubId[]): this {
+    return this.#leave(ids, false);
+  }
+
+  #leave(ids: readonly HubId[], keepsVote: boolean): this {
+    for (const id of ids) {
+      while (answerOf(this.api.ask(id, { kind: "shutdown", keepsVote })).state !== "left") this.world.run(200);
+      this.world.kill(id);
+    }
     return this;
   }
 
@@ -96,10 +124,12 @@ export class Servers {
   }
 
   /** Unlike `copyDisk`, the returned function lets no time pass. */
-  snapshot(id: HubId): () => this {
+  snapshot(id: HubId): (isRebooted?: boolean) => this {
     const stored = this.#diskOf(id);
-    return () => {
-      this.reboot(id).world.boot(id, stored, this.world.now, { config: this.#configs.get(id) as HubConfig });
+    const earlier = this.#configs.get(id) as HubConfig;
+    return (isRebooted = true) => {
+      const config = isRebooted ? (this.reboot(id).#configs.get(id) as HubConfig) : earlier;
+      this.world.boot(id, stored, this.world.now, { config });
       return this;
     };
   }

@@ -253,7 +253,7 @@ export class Steps {
         // An agent without a TTL would notice the removal of its cluster only after a minute.
         if (body.kind === "tombstone" && !hub.registry.catalog.cluster(body.clusterId)) ctx.recallAgent(body.clusterId);
         if (isAboutPeer(hub, notice.rumor)) hub.splitGroups.hubChanged();
-        if (notice.from !== null) {
+        if (notice.from !== null || (body.kind === "hub-state" && body.isRemoved)) {
           this.#catalogStale = true;
           // Most rumors are about clusters, which cannot change who votes.
           this.#rosterStale ||= !isDetailKey(notice.rumor.key);

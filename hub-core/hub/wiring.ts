@@ -115,6 +115,8 @@ export function groupPartsOf(hub: Hub, { instance, random }: Setup): GroupParts 
     storeFor: (group) => hub.registry.storeFor(group),
     isSource: (peer, origin, group) => hub.registry.isSource(peer, origin, group),
     outlines: hub.registry.outlines,
+    isVoter: (peer, group) =>
+      hub.agreement.of(group)?.raft.state.configuration.voters.some(({ hubId }) => hubId === peer) ?? false,
     raiseIncarnation: (atLeast) => identity.raiseIncarnation(atLeast),
     random,
     metrics: hub.metrics,
@@ -125,7 +127,6 @@ export function openAgreement(hub: Hub, { options: { stored }, random }: Setup):
   const { config, identity } = hub;
   return new Agreement({
     witnesses: (group) => hub.founding.witnesses(group),
-    successors: (group, parent) => hub.founding.successors(group, parent, hub.decisions.removed),
     judge: (key, value) => hub.decisions.judge(key, value),
     refuse: (key) => hub.decisions.unknown(key),
     exclusion: () => hub.decisions.exclusion(),

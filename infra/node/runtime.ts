@@ -195,6 +195,7 @@ async function leave(access: Access, hubId: string, log: TopicLog): Promise<bool
     const { told, ...rest } = await departed(access, hubId, {
       withinMs: FINISHES_WITHIN_MS,
       keepsDrain: true,
+      keepsVote: true,
       progress: (answer) => {
         if (answer.state === "finishing") log("info", `takes no new work; still to finish: ${unfinishedText(answer)}`);
       },

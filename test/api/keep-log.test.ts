@@ -150,17 +150,11 @@ test.each([
   expect([servers.cutOff().get("a", "later"), servers.put("a", "more")]).toEqual([200, 201]);
 });
 
-test("FENCE-5: --force lets a rebooted sole voter and one peer go on without a hub that the peer remembers", async () => {
+test("RAFT-85: the command that health names ends the wait for a last voter whose disk is lost", async () => {
   const servers = new Servers(THREE_SERVERS, ["a", "b", "c"]).start("a", "b", "c");
-  for (const id of "bc") {
-    servers.api.ask(id, { kind: "shutdown", withinMs: 5_000 });
-    servers.world.run(5_000);
-    servers.stop(id);
-  }
-  const calls = callsTo(servers.stop("a").reboot("a").start("a", "b"));
-  const describe = (hub: string) => (hub === "c" ? Promise.reject(new Error("down")) : calls.describe(hub));
-  await expect(keep({ ...calls, describe }, "a")).rejects.toThrow("c does not show its log");
-  expect(servers.put("b", "k")).toBe(503);
-  expect(await keep({ ...calls, describe }, "a", { force: true })).toEqual([]);
-  expect(servers.put("b", "k")).toBe(201);
+  servers.put("a", "old");
+  servers.shutDown("a", "b", "c").swapDisk("c").start("a", "b", "c");
+  expect(servers.health("b")).toMatch(/lost their disks \(c\).*mpreg keep-log b --group global --force/);
+  await keep(callsTo(servers), "b", { force: true });
+  expect([servers.get("c", "old"), servers.put("a", "k")]).toEqual([200, 201]);
 });

@@ -1,17 +1,15 @@
 /** Fencing tokens of a node whose disk goes back to a snapshot, and whose backup is restored twice. */
-import { execFile } from "node:child_process";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { freePort } from "../ports.ts";
 import { until } from "./local-planet.ts";
-import { COMMAND, NodeProcesses } from "./node-process.ts";
+import { NodeProcesses } from "./node-process.ts";
 import { PATIENCE_MS } from "./questions.ts";
 
 const NODE = "{ id: hub, region: us-east, hub_tier: global, coordinates: { latitude: 39, longitude: -77 } }";
 
-test("fencing tokens rise after a disk's snapshot, which waits for its seed or an operator, and after each restore of one backup", async () => {
+test("fencing tokens rise after a disk's snapshot, which does not wait for a silent seed, and after each restore of one backup", async () => {
   const [processes, port] = [await NodeProcesses.open(), await freePort()];
   onTestFinished(() => processes.close());
   const file = await processes.file("node", NODE, port);
@@ -28,13 +26,9 @@ test("fencing tokens rise after a disk's snapshot, which waits for its seed or a
   };
   const tokens: number[] = [];
   /** Starts the node, takes some locks after `first`, and stops it. */
-  const run = async (
-    first: () => Promise<string> = async () => "",
-    args: string[] = [],
-    path = "/api/state",
-  ): Promise<string> => {
+  const run = async (first: () => Promise<string> = async () => "", args: string[] = []): Promise<string> => {
     const node = processes.start("disk", ["--config", file, ...args]);
-    await until("the node answers", PATIENCE_MS, () => call("GET", path));
+    await until("the node answers", PATIENCE_MS, () => call("GET", "/api/state"));
     const result = await first();
     for (let n = 0; n < 3; n++)
       tokens.push(JSON.parse(await call("PUT", `/api/state/locks/${tokens.length}`, "1")).fencing_token);
@@ -49,15 +43,7 @@ test("fencing tokens rise after a disk's snapshot, which waits for its seed or a
   const backup = await run(() => call("POST", "/admin/backup"), silentSeed);
   await rm(disk, { recursive: true });
   await cp(snapshot, disk, { recursive: true });
-  const decide = async (): Promise<string> => {
-    await until("the copy says why it waits", PATIENCE_MS, async () =>
-      (await call("GET", "/health")).includes("keep-log hub"),
-    );
-    await expect(call("PUT", "/api/state/early", "1")).rejects.toThrow("may be an earlier copy");
-    const args = [COMMAND, "keep-log", "hub", "--url", url, "--token", token];
-    return (await promisify(execFile)(process.execPath, args, { cwd: processes.directory })).stdout;
-  };
-  await run(decide, silentSeed, "/health");
+  await run(undefined, silentSeed);
   for (let restores = 0; restores < 2; restores++) {
     await rm(disk, { recursive: true });
     await run(() => call("POST", "/admin/restore", backup));

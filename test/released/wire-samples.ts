@@ -59,6 +59,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       declaredStamp: 14,
       isLean: true,
       dataCentre: { code: "i", coordinates: { latitude: 15.5, longitude: 16.5 } },
+      keepsVote: true,
     },
     bytes: {
       1: "01020161c08db701c096b1020101620163030405940a01016407",
@@ -68,6 +69,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       8: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e",
       12: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e01",
       13: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e01010169c08be40ec094de0f",
+      15: "01020161c08db701c096b1020101620163030405940a010164070108090101650a0b01016601670101680c0d000e01010169c08be40ec094de0f01",
     },
   },
   cluster: {
@@ -145,7 +147,10 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     sample: { clusterId: "a", incarnation: 0, namespace: "b", registration: 8, decisions },
     bytes: { 1: "09", 2: "0900", 14: "290161000162080101010203000401050601016107010809000a00" },
   },
-  "hub-state": { sample: { hubId: "a", incarnation: 1, state: "left", since: 2 }, bytes: { 1: "040161010402" } },
+  "hub-state": {
+    sample: { hubId: "a", incarnation: 1, state: "left", since: 2, isRemoved: true },
+    bytes: { 1: "040161010402", 15: "04016101040201" },
+  },
   links: {
     sample: { links: [{ peer: "a", rttMs: 1.5, loss: 2.5, utilisation: 3.5 }], updatedAt: 4, areBounds: true },
     bytes: { 1: "050101611ef40304", 2: "050101611ef403bc0504", 13: "050101611ef403bc050401" },

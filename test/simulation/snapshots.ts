@@ -55,12 +55,31 @@ export class Snapshots {
       yield* this.#random.below(3) === 0 ? this.#restore(backup, revision) : this.#rollBack();
       yield* this.#work();
     }
+    yield* this.#stopAndReboot();
     yield* this.#rollBackSoleVoter();
-    yield* this.#work();
     this.#isOver = true;
   }
 
-  /** The snapshot is taken while the other nodes are stopped, and starts with at most one that has stayed so. */
+  /** All nodes get a signal, and only a quorum of the global group's voters returns at first. */
+  *#stopAndReboot(): Script {
+    const [{ hubs }, commands, random] = [this.#world, this.#commands, this.#random];
+    const members = hubs.filter(({ identity }) => identity.tier !== "local");
+    const status = yield* this.#insist("a status", () => commands.ask({ kind: "consensus-status" }, members[0]));
+    const { voters = [], required_votes: needed = 0 } = status.groups[GLOBAL_GROUP] ?? {};
+    for (const hub of random.sample(hubs, hubs.length)) {
+      const signal = () => commands.ask({ kind: "shutdown", withinMs: SETTLE_MS, keepsVote: true }, hub);
+      yield* this.#insist("a stop", signal, ({ state }) => state === "left");
+      this.#world.kill(hub, "process");
+    }
+    // A learner may have replaced a stopped voter.
+    const returning = members.length > voters.length ? members : random.sample(members, needed);
+    yield* this.#restart(returning, () => undefined);
+    for (const hub of returning) yield* this.#lock(hub);
+    yield* this.#restart(hubs.filter((hub) => !hub.alive));
+    yield* this.#work();
+  }
+
+  /** The snapshot is taken while the other nodes are shut down. It starts beside the later log, and then alone. */
   *#rollBackSoleVoter(): Script {
     const [world, commands] = [this.#world, this.#commands];
     const victim = this.#random.pick(world.hubs.filter(({ identity }) => identity.tier !== "local")) as SimHub;
@@ -70,19 +89,21 @@ export class Snapshots {
       yield* commands.wait(SETTLE_MS);
     }
     const goBack = victim.storage.snapshot();
-    const members = others.filter(({ identity }) => identity.tier !== "local");
-    const stale = members.length > 1 && this.#random.below(2) === 0 ? [this.#random.pick(members) as SimHub] : [];
-    yield* this.#restart(others.filter((hub) => !stale.includes(hub)));
-    yield* this.#work(stale);
+    yield* this.#restart(others);
+    yield* this.#work();
     for (const hub of world.hubs) world.kill(hub, "process");
-    const goForward = victim.storage.snapshot();
-    const staleDisks = stale.map((hub) => hub.storage.snapshot());
+    const latest = new Map(world.hubs.map((hub) => [hub, hub.storage.snapshot()]));
+    yield* this.#restart(others);
+    if (others.some(({ identity }) => identity.tier !== "local")) {
+      yield* this.#restart([victim], goBack, 0);
+      if (yield* commands.ask({ kind: "state-put", group: GLOBAL_GROUP, key: "beside", value: 1 }, victim))
+        throw new Violation("copy-serves-nothing", `an earlier copy of ${victim.id} has accepted a write`);
+    }
+    for (const hub of others) world.kill(hub, "process");
     yield* this.#restart([victim], goBack);
-    yield* this.#restart(stale);
-    if (yield* commands.ask({ kind: "state-put", group: GLOBAL_GROUP, key: "alone", value: 1 }, victim))
-      throw new Violation("copy-serves-nothing", `an earlier copy of ${victim.id} has accepted a write`);
-    // The stale hub has accepted entries of the copy, so its disk must be put back too.
-    yield* this.#restart(world.hubs, (hub) => (hub === victim ? goForward() : staleDisks[stale.indexOf(hub)]?.()));
+    yield* this.#lock(victim);
+    yield* this.#restart(world.hubs, (hub) => latest.get(hub)?.());
+    yield* this.#work();
   }
 
   *#restore(backup: Backup, saved: number): Script {
@@ -118,13 +139,9 @@ export class Snapshots {
   }
 
   /** Takes a lock through every member of the global group, and changes the active cluster. */
-  *#work(stopped: readonly SimHub[] = []): Script {
+  *#work(): Script {
     const commands = this.#commands;
-    for (const hub of this.#world.hubs.filter((one) => one.identity.tier !== "local" && !stopped.includes(one))) {
-      const lock = () =>
-        commands.ask({ kind: "state-put", group: GLOBAL_GROUP, key: `locks/${++this.#keys}`, value: 1 }, hub);
-      this.#mustRise("token", (yield* this.#insist(`a lock at ${hub.id}`, lock)).fencing_token);
-    }
+    for (const hub of this.#world.hubs) if (hub.identity.tier !== "local") yield* this.#lock(hub);
     yield* commands.wait(SETTLE_MS);
     for (const to of CLUSTERS) {
       const promotion = { kind: "active-promote", ...DB, clusterId: to, force: true, skipPromotion: true } as const;
@@ -136,6 +153,12 @@ export class Snapshots {
     }
   }
 
+  *#lock(hub: SimHub): Script {
+    const lock = () =>
+      this.#commands.ask({ kind: "state-put", group: GLOBAL_GROUP, key: `locks/${++this.#keys}`, value: 1 }, hub);
+    this.#mustRise("token", (yield* this.#insist(`a lock at ${hub.id}`, lock)).fencing_token);
+  }
+
   #mustRise(what: "token" | "epoch", issued: number): void {
     const highest = this.#highest.get(what) ?? 0;
     if (!(issued > highest)) throw new Violation(`${what}-rises`, `the ${what} ${issued} was issued after ${highest}`);
@@ -143,7 +166,7 @@ export class Snapshots {
     this.#world.marks.reach(`snapshots:${what}`);
   }
 
-  *#restart(hubs: readonly SimHub[], changeDisk?: (hub: SimHub) => void): Script {
+  *#restart(hubs: readonly SimHub[], changeDisk?: (hub: SimHub) => void, settleMs = SETTLE_MS): Script {
     for (const hub of hubs) if (hub.alive) this.#world.kill(hub, "process");
     yield* this.#commands.wait(1_000 + this.#random.below(5_000));
     for (const hub of hubs) {
@@ -151,7 +174,7 @@ export class Snapshots {
       if (changeDisk) hub.config = { ...hub.config, diskSince: this.#world.clock.now };
       this.#world.start(hub);
     }
-    yield* this.#commands.wait(SETTLE_MS);
+    yield* this.#commands.wait(settleMs);
   }
 
   *#insist<T>(what: string, attempt: () => Script<T | undefined>, isGood = (_: T): boolean => true): Script<T> {

@@ -34,7 +34,7 @@ export function survives(
 ): GroupSurvives {
   const members = membership
     .members()
-    .filter(({ state }) => state !== "left")
+    .filter(({ identity, state }) => state !== "left" || voters?.includes(identity.hubId))
     .map(({ identity, state }) => ({
       hubId: identity.hubId,
       region: identity.region,

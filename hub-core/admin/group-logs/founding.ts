@@ -6,10 +6,8 @@ import {
   type HubId,
   type HubIdentity,
   type Millis,
-  type RegionId,
 } from "../../base/types.ts";
 import { type HubRecord, isGone, type MemberState } from "../../base/wire/catalog.ts";
-import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { AdminParts } from "../hub-parts.ts";
 
 /** Time allowed for learning about hubs that are not in the federation file. */
@@ -70,22 +68,6 @@ export class Founding {
       self.tier === "global" && tier === "local" && !known.some(({ hubId }) => hubId === parent) ? (parent ?? []) : [],
     );
     return [...new Set([...children, ...implied, ...seeds, ...this.#unaskedParent()])];
-  }
-
-  /** The hubs that may have continued a log since this hub was its sole voter. A seed that has left is expected back. */
-  successors(group: GroupId, parent: HubId, removed: ReadonlySet<RegionId>): string[] {
-    const { config, registry } = this.#hub;
-    const known = this.#hub.known();
-    const stateOf = (hubId: HubId): MemberState | undefined => registry.catalog.hub(hubId)?.state;
-    const peers = known
-      .filter(
-        (other) =>
-          (other.hubId === parent || other.parent === parent) && !(group === GLOBAL_GROUP && removed.has(other.region)),
-      )
-      .filter(({ hubId, address }) => stateOf(hubId) !== "left" || config.seedUrls?.includes(address));
-    // Any hub that runs has the records of this region's members, so a seed that is still unknown belongs to another.
-    const isInformed = group !== GLOBAL_GROUP && known.some(({ hubId }) => stateOf(hubId) === "alive");
-    return [...peers.map(({ hubId }) => hubId), ...(isInformed ? [] : this.#unknownSeeds(known))];
   }
 
   #unknownSeeds(known: readonly HubIdentity[]): string[] {

@@ -45,6 +45,7 @@ import {
   DECLARATIONS_SINCE,
   ENDPOINT_HEALTH_SINCE,
   EVIDENCE_SINCE,
+  KEPT_VOTES_SINCE,
   LEAN_SINCE,
   LEAVING_SINCE,
   OCCUPANCY_SINCE,
@@ -233,6 +234,8 @@ export const hubRecord = coreKind({
     isLean: since(LEAN_SINCE, bool, false),
     /** The data centre in which Cloudflare runs the hub, with its airport code. Null if unknown. */
     dataCentre: since(EVIDENCE_SINCE, nullable(struct({ code: id, coordinates })), null),
+    /** True while the hub is `leaving` only until its next start. */
+    keepsVote: since(KEPT_VOTES_SINCE, bool, false),
   },
 });
 
@@ -422,7 +425,14 @@ const hubStateRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "republish",
-  fields: { hubId: id, incarnation: uint, state: memberState, since: uint },
+  fields: {
+    hubId: id,
+    incarnation: uint,
+    state: memberState,
+    since: uint,
+    /** True if an operator has declared that the hub is gone for good. */
+    isRemoved: since(KEPT_VOTES_SINCE, bool, false),
+  },
 }));
 
 /** Round trips measured by the origin over its own links. */

@@ -25,6 +25,7 @@
  * 14: Adds the record `decision`, a cluster's `decisions` and `heldSince`, and a tombstone's `removal`.
  *    Adds a cluster's `cause`, `checkFailure` and `agent`, and the `cause` and `ejected` of its failing endpoints.
  * 15: Adds the record `occupancy`, the `usedSince` of clusters and tombstones, and the `lastContact` of confirmations.
+ *    Adds a hub's `keepsVote`, and the `isRemoved` of a hub's state.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.
@@ -51,6 +52,7 @@ export const REVOCATION_LEASES_SINCE = 13;
 export const EVIDENCE_SINCE = 13;
 export const DECISIONS_SINCE = 14;
 export const OCCUPANCY_SINCE = 15;
+export const KEPT_VOTES_SINCE = 15;
 /** The newest version of the previous release, which must read the stored records and slices after a rollback. */
 export const RELEASED_VERSION = 12;
 

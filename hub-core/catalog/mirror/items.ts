@@ -35,13 +35,13 @@ import { measuringPlace } from "../view/position-of.ts";
 
 const clusterBody = union({ cluster: clusterRecord });
 
-const { isLean: _, dataCentre: __, ...routedFields } = hubRecord.fields;
+const { isLean: _, dataCentre: __, keepsVote: ___, ...routedFields } = hubRecord.fields;
 const routedHub = union({ hub: variant(hubRecord.tag, routedFields) });
 
 /** Leaves out the newer fields, so that earlier builds read the slices that this one has stored. */
 const hubBody: Codec<HubRecord> = {
   write: routedHub.write,
-  read: (r) => ({ ...routedHub.read(r), isLean: false, dataCentre: null }),
+  read: (r) => ({ ...routedHub.read(r), isLean: false, dataCentre: null, keepsVote: false }),
 };
 
 const KINDS = ["hub", "cluster", "links", "latency", "coordinator"] as const;

@@ -368,9 +368,13 @@ export class Registry {
     this.#settle(ctx);
   }
 
-  setDraining(draining: boolean | "leaving", ctx: Context): void {
+  setDraining(draining: boolean | "leaving" | "stopping", ctx: Context): void {
     this.selfRecords.setDraining(draining, ctx);
     this.#settle(ctx);
+  }
+
+  wasRemoved(hubId: HubId): boolean {
+    return this.#catalog.directory.wasRemoved(hubId);
   }
 
   /** True while this draining hub is still handing clusters to other hubs. */

@@ -213,15 +213,13 @@ const LOST = "this hub has lost its data, and no other hub has given it back yet
 /** Apart from a split, consensus faults only degrade the hub. Stale reads still work, and writes report their errors. */
 function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "splitGroups" | "storage">, now: Millis): Fault[] {
   const faults = hub.agreement.all().flatMap((consensus): Fault[] => {
-    const { role, leader, quorum } = consensus.status(now);
+    const { role, cannot_write: cause } = consensus.status(now);
     const message = (what: string): Fault => ({ status: "degraded", message: `${consensus.group}: ${what}` });
     const split = hub.splitGroups.faultOf(consensus);
     if (split) return [{ ...message(split), status: "unhealthy" }];
-    const { obstacle } = consensus;
-    if (role === "none" && hub.storage.isLost) return [message(LOST)];
-    if (obstacle) return [message(obstacle)];
-    if (quorum.have < quorum.need) return [message(`no quorum, ${quorum.have} of ${quorum.need} votes`)];
-    return leader === null ? [message("no leader")] : [];
+    if (cause === undefined) return consensus.obstacle ? [message(consensus.obstacle)] : [];
+    const loss = role === "none" && hub.storage.isLost ? [message(LOST)] : [];
+    return [...loss, message(`${cause}. Until then, this hub cannot write to the group`)];
   });
   const { crashed, storage } = hub;
   if (storage.shortage !== null)

@@ -40,6 +40,7 @@ export type OperationRequest =
       readonly withinMs?: DurationMs;
       readonly keepsDrain?: boolean;
       readonly keepsQuorum?: boolean;
+      readonly keepsVote?: boolean;
       readonly idempotencyKey?: string | undefined;
     }
   /** Lists audit records, newest first. The runner adds the hub's own archive to the page. */

@@ -9,7 +9,6 @@ import type { Random } from "../../base/random.ts";
 import type { Metrics } from "../../base/telemetry/metrics.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../base/types.ts";
 import { inMillionths } from "../../base/voting/required-votes.ts";
-import { isGone } from "../../base/wire/catalog.ts";
 import type { Command, Replica } from "../../base/wire/log.ts";
 import {
   completed,
@@ -24,6 +23,7 @@ import { Forwarding } from "./forwarding.ts";
 import { GroupMaintenance } from "./group-maintenance.ts";
 import type { GroupState } from "./group-state.ts";
 import { LeaseGrace, onWallClock } from "./log-time.ts";
+import { obstacleOf } from "./obstacles.ts";
 import { inOwnRoom } from "./own-room.ts";
 import type { Sender } from "./pending-requests.ts";
 import { QuorumLoss } from "./quorum-loss.ts";
@@ -39,8 +39,6 @@ import { awaitedHubs, type RosterMember } from "./roster.ts";
 import { StartupLiveness } from "./startup-liveness.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
 import { type Recheck, revisionUnknown, Watchers } from "./watchers.ts";
-
-const RUNBOOK = 'See "A lost disk" in docs/operation/RUNBOOKS.md';
 
 export interface ConsensusConfig {
   /** Fraction of the voters that must agree, from 0 to 1. */
@@ -129,8 +127,8 @@ export class Consensus {
     this.options = { ...options, stored: undefined };
     this.group = options.group;
     this.state = options.state;
-    const { group, self, replica, stored, timing, random } = options;
-    this.replication = new Replication({ group, self, replica, stored, timing, random }, options.state);
+    const { group, self, replica, stored, timing, random, mayBeCopy = false } = options;
+    this.replication = new Replication({ group, self, replica, stored, timing, random, mayBeCopy }, options.state);
     const { raft } = this.replication;
     const { incarnation, state } = options;
     const retryMs = Math.min(MAX_RETRY_MS, timing.electionMs);
@@ -138,7 +136,7 @@ export class Consensus {
     const sessionId = options.mayBeCopy && incarnation > 1 ? 1 + random.uint48() : replica;
     this.#forwarding = new Forwarding({ group, self, sessionId, incarnation, retryMs, raft, state });
     this.#reading = new Reading({ group, incarnation, retryMs, raft });
-    this.rollbackGuard = new RollbackGuard(raft, options.rollback);
+    this.rollbackGuard = new RollbackGuard(raft, options.rollback, options.members);
     this.#watchers = new Watchers(group, options.state.keyValues);
     this.#maintenance = new GroupMaintenance(this);
     this.#startupLiveness = new StartupLiveness(timing.electionMs);
@@ -178,24 +176,15 @@ export class Consensus {
 
   /** Why this replica cannot work, if a count of votes would not explain it. */
   get obstacle(): string | null {
-    const rival = this.#rival();
-    if (rival)
-      return `the logs of ${this.options.self} and ${rival.hubId} contradict each other. Stop the hub whose disk went back to an earlier copy, delete its state directory, and start it`;
-    const successors = this.rollbackGuard.awaited;
-    if (successors.length > 0)
-      return `the disk of ${this.options.self} may be an earlier copy, and ${successors.join(", ")} may have later writes. Start them all. If the disk is the latest, run mpreg keep-log ${this.options.self} --group ${this.group}`;
-    if (this.lineage !== 0)
-      return this.voterLoss === "none" ? null : `too many voters have lost their disks. ${RUNBOOK}`;
-    const holders = this.options
-      .members()
-      .flatMap(({ hubId, lineage, state }) => (lineage && !isGone(state) ? hubId : []));
-    if (holders.length > 0) return `this hub has no log yet, and waits for that of ${holders.join(", ")}. ${RUNBOOK}`;
-    const { awaited } = this;
-    if (awaited.length === 0) return "not formed yet";
-    const remedy = awaited.some((name) => name.includes("://"))
-      ? `If a seed is gone for good, take it out of network.seeds of ${this.options.parent} and restart that node`
-      : RUNBOOK;
-    return `not formed yet, waiting for ${awaited.join(", ")}. Any of them may hold its data, so start them all. ${remedy}`;
+    return obstacleOf(this);
+  }
+
+  /** The replica whose log contradicts ours, until its hub returns with a new disk. */
+  get rival(): Replica | null {
+    const { rival } = this.raft.state;
+    const isBack = ({ hubId, replica }: Replica): boolean =>
+      hubId === rival?.hubId && ![0, rival.replica].includes(replica);
+    return rival && !this.options.members().some(isBack) ? rival : null;
   }
 
   /** True while this replica takes no part in its log, because the group has another one. */
@@ -222,7 +211,7 @@ export class Consensus {
   /** Stopping ends all waiting requests. */
   setStopped(isStopped: boolean, ctx: ConsensusContext): void {
     this.#begin(ctx);
-    this.#isOutdated &&= this.#rival() !== null;
+    this.#isOutdated &&= this.rival !== null;
     this.#isStopped = isStopped || this.#isOutdated;
     this.raft.forgetLeader(ctx.now);
     if (isStopped) {
@@ -259,6 +248,14 @@ export class Consensus {
     if (this.#showsLaterLog(message)) {
       state.rival = { hubId: from, replica: message.from };
       this.#isOutdated = true;
+      // A higher term causes an election, after which the other log's tokens exceed those that this copy has issued.
+      if (!this.rollbackGuard.isHolding)
+        ctx.send(from, {
+          kind: "raft-voted",
+          ...state.envelope(message.from, message.term + 1),
+          pre: false,
+          granted: false,
+        });
       return this.setStopped(true, ctx);
     }
     if (message.kind === "raft-appended" && message.match === BEYOND_ANY_LOG) return;
@@ -434,14 +431,6 @@ export class Consensus {
       before = after;
     }
     this.replication.compact(ctx);
-  }
-
-  /** The replica whose log contradicts ours, until its hub returns with a new disk. */
-  #rival(): Replica | null {
-    const { rival } = this.raft.state;
-    const isBack = ({ hubId, replica }: Replica): boolean =>
-      hubId === rival?.hubId && ![0, rival.replica].includes(replica);
-    return rival && !this.options.members().some(isBack) ? rival : null;
   }
 
   /** While a sole voter leads, no other replica can be elected, or have committed entries that it lacks (RAFT-83). */

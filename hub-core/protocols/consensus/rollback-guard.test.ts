@@ -3,15 +3,8 @@ import { expect, test } from "vitest";
 import { Servers, THREE_SERVERS } from "../../hub/servers.test-helper.ts";
 import { answerOf } from "../../sites/apply/sites.test-helper.ts";
 
-/** Nodes hand over their votes when they stop, so `a` remains as the sole voter. */
 function withSoleVoter(seeds?: readonly string[]): Servers {
-  const servers = new Servers(THREE_SERVERS, seeds).start("a", "b", "c");
-  for (const id of "cb") {
-    servers.api.ask(id, { kind: "shutdown", withinMs: 5_000 });
-    servers.world.run(5_000);
-    servers.stop(id);
-  }
-  return servers;
+  return new Servers(THREE_SERVERS, seeds).start("a", "b", "c").shutDown("c", "b");
 }
 
 /** Only `c` has the key `later`. Returns with all hubs stopped, and a function that boots the earlier copy of `a`. */
@@ -29,18 +22,17 @@ const votersAt = ({ world }: Servers, id: string): string[] | undefined =>
     ?.agreement.of("global")
     ?.raft.state.configuration.voters.map(({ hubId }) => hubId);
 
-test("FENCE-5: a copy serves nothing, through no hub, if the first hub that it meets also lacks the later writes", () => {
+test("FENCE-5: a copy serves nothing, through no hub, if a hub with later writes runs", () => {
   const [servers, bootCopy] = withLaterLog(SEEDS);
-  bootCopy().start("b");
+  bootCopy().start("b", "c");
   for (const id of "ab")
     for (const request of [
       { kind: "state-put", group: "global", key: "k", value: 1 },
       { kind: "state-get", group: "global", key: "later", consistency: "linearizable" },
     ] as const)
-      expect(servers.api.ask(id, request)).toMatchObject({ problem: { code: "no_quorum" } });
-  expect(servers.health("a")).toContain("http://c.test may have later writes");
+      expect(servers.api.ask(id, request)).toMatchObject({ ok: false });
+  expect(servers.health("b")).toContain("cannot write");
   expect(votersAt(servers, "b")).toEqual(["a"]);
-  expect(servers.start("c").put("a", "k")).toBe(503);
   expect(servers.health("a")).toContain("contradict each other");
 });
 
@@ -65,24 +57,22 @@ test.each(["abc", "acb", "bac", "bca", "cab", "cba"])(
   },
 );
 
-test("FENCE-5: a hub that has accepted the log need not run until the last one has", () => {
-  const servers = withSoleVoter(SEEDS).stop("a").reboot("a").start("a", "b");
-  expect(servers.stop("b").start("c").put("c", "k")).toBe(201);
-});
-
-test("FENCE-5: an operator can do without a missing hub, and no refused write appears afterwards", () => {
-  const servers = withSoleVoter(SEEDS).stop("a").reboot("a").start("a", "b");
-  expect(servers.stop("a").start("a").put("b", "refused")).toBe(503);
-  const keep = servers.lineage("a") ?? 0;
-  answerOf(servers.api.ask("a", { kind: "group-log-repair", group: "global", step: "resume", keep }));
-  expect([servers.cutOff().put("b", "k"), servers.get("b", "refused")]).toEqual([201, 404]);
-  expect(votersAt(servers, "a")).toEqual(["a", "b"]);
+test.each([0, 1, 2, 9])("RAFT-83: a copy that has gained a voter is contradicted after %i writes", (writes) => {
+  const servers = withSoleVoter(SEEDS);
+  const bootCopy = servers.snapshot("a");
+  // After a restart, the original leads the same term as its copy will.
+  servers.stop("a").start("a", "c").put("c", "later");
+  servers.stop("a", "c");
+  bootCopy().start("b");
+  for (let n = 0; n < writes; n++) expect(servers.put("b", `k${n}`)).toBe(201);
+  expect(servers.start("c").health("c")).toContain("contradict each other");
+  expect([servers.get("c", "later"), servers.put("b", "k")]).toEqual([503, 201]);
 });
 
 test("FENCE-5: a waiting hub shuts down without handing over its vote", () => {
-  const { world, api } = withSoleVoter(SEEDS).stop("a").reboot("a").start("a", "b");
+  const { world, api } = withSoleVoter(SEEDS).stop("a").reboot("a").boot("a", "b").meet(1_000);
   const shutDown = (): unknown => answerOf(api.ask("a", { kind: "shutdown", withinMs: 30_000 }));
   shutDown();
   world.run(5_000);
-  expect(shutDown()).toMatchObject({ state: "left" });
+  expect(shutDown()).toMatchObject({ state: "left", last_voter_of: ["global"] });
 });

@@ -1,35 +1,35 @@
 /**
  * A sole voter needs nobody to commit, so an earlier copy of its disk would serve beside the hubs that have continued
- * its log. If the disk may have been exchanged, it therefore waits until all of them have accepted its log (FENCE-5).
- * One is not enough, because the log may have continued while that one was stopped.
+ * its log. If the disk may have been exchanged, the members that run must therefore accept its log first (FENCE-5).
+ * It does not wait for the others, because every reboot looks like this. `RevisionFloor` keeps tokens rising instead.
  */
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { isGone } from "../../base/wire/catalog.ts";
 import { isMajority } from "./raft/configuration.ts";
 import type { Raft } from "./raft/index.ts";
 import type { RaftLog } from "./raft/log.ts";
+import type { RosterMember } from "./roster.ts";
 
 export interface RollbackOptions {
   /** The last moment at which the disk can have been exchanged. */
   readonly diskSince: Millis;
   /** Hubs that the disk does not know of dial this one within that time. */
   readonly dialledWithinMs: DurationMs;
-  /** The hubs and seeds that may have continued the log. */
-  readonly successors: () => readonly string[];
 }
-
-const CHECK_EVERY_MS: DurationMs = 1_000;
 
 export class RollbackGuard {
   readonly #raft: Raft;
+  readonly #members: () => readonly RosterMember[];
   /** Null once the log is trusted. */
   #doubt: RollbackOptions | null;
   #dialledBy: Millis | null = null;
   #checkAt: Millis = Number.POSITIVE_INFINITY;
-  #awaited: readonly string[] = [];
+  #awaited: readonly HubId[] = [];
   /** The replica ids of the hubs that have accepted the log. */
-  readonly #accepted = new Map<string, number>();
+  readonly #accepted = new Map<HubId, number>();
 
-  constructor(raft: Raft, options: RollbackOptions | undefined) {
+  constructor(raft: Raft, options: RollbackOptions | undefined, members: () => readonly RosterMember[]) {
+    this.#members = members;
     this.#raft = raft;
     const { log, self } = raft.state;
     this.#doubt = options && isUnusedSoleLog(log, self, options.diskSince) ? options : null;
@@ -41,7 +41,7 @@ export class RollbackGuard {
   }
 
   /** Empty during the first seconds, in which requests wait instead of failing. */
-  get awaited(): readonly string[] {
+  get awaited(): readonly HubId[] {
     return this.#awaited;
   }
 
@@ -53,10 +53,11 @@ export class RollbackGuard {
     if (!this.#doubt) return;
     if (!this.#raft.state.isSoleVoter) return this.trust();
     this.#noteAcceptances();
-    if (this.#dialledBy === null || this.#checkAt <= now) this.#checkAt = now + CHECK_EVERY_MS;
     this.#dialledBy ??= now + this.#doubt.dialledWithinMs;
+    this.#checkAt = now < this.#dialledBy ? this.#dialledBy : Number.POSITIVE_INFINITY;
     if (now < this.#dialledBy) return;
-    this.#awaited = this.#doubt.successors().filter((name) => !this.#accepted.has(name));
+    const running = this.#members().flatMap(({ hubId, state }) => (isGone(state) ? [] : hubId));
+    this.#awaited = running.filter((hubId) => hubId !== this.#raft.state.self && !this.#accepted.has(hubId));
     if (this.#awaited.length === 0 && !this.#isContradicted()) this.trust();
   }
 

@@ -25,6 +25,8 @@ export interface RosterMember extends Electable {
   readonly draining: boolean;
   /** True while the member shuts down. It is then `draining` too. */
   readonly leaving: boolean;
+  /** True if the member is leaving or has left, and is expected back. */
+  readonly keepsVote?: boolean;
 }
 
 /** A voter that is down for this long is replaced by a learner, if there is one. */
@@ -50,7 +52,7 @@ export interface RosterView {
  * `caughtUp`. A failed voter is removed only if another replaces it, so failures never shrink a group.
  */
 export function nextConfiguration(present: Configuration, view: RosterView): Configuration | null {
-  const byId = new Map(view.members.map((member) => [member.hubId, member]));
+  const byId = withKeptVotes(present, view.members);
   const still = present.voters.filter((voter) => isSameReplica(voter, byId.get(voter.hubId)));
   const promotable = present.learners.filter(({ hubId, replica }) => {
     const member = byId.get(hubId);
@@ -73,6 +75,27 @@ export function nextConfiguration(present: Configuration, view: RosterView): Con
   const sameVoters = equal(voters, [...present.voters].sort(byHubId));
   const same = sameVoters && equal(learners, [...present.learners].sort(byHubId)) && threshold === present.threshold;
   return same ? null : { voters, outgoing: sameVoters ? null : present.voters, learners, threshold };
+}
+
+/** True if the group could not commit while any one of these voters is stopped. */
+export function needsEveryVoter(voters: number, threshold: number): boolean {
+  return requiredVotes(voters, threshold) >= voters;
+}
+
+/**
+ * Returns the members by id. A voter that keeps its vote counts as running until it has left, and as failed from then
+ * on, so an orderly stop leaves the same voters as a crash (RAFT-84).
+ */
+export function withKeptVotes(
+  { voters, threshold }: Configuration,
+  members: readonly RosterMember[],
+): Map<HubId, RosterMember> {
+  const counted = (member: RosterMember): RosterMember => {
+    if (!member.keepsVote || !voters.some(({ hubId }) => hubId === member.hubId)) return member;
+    if (isHere(member) && needsEveryVoter(voters.length, threshold)) return member;
+    return { ...member, state: isHere(member) ? member.state : "failed", draining: false, leaving: false };
+  };
+  return new Map(members.map((member) => [member.hubId, counted(member)]));
 }
 
 /** Chooses the voters among the remaining ones and the learners that can be promoted. */
@@ -151,12 +174,9 @@ function canCommit(voters: readonly Replica[], byId: ReadonlyMap<HubId, RosterMe
 }
 
 /** True if a draining hub is still required for quorum and is about to be removed from the voters. */
-export function isStillRequired(
-  { voters, threshold }: Configuration,
-  members: readonly RosterMember[],
-  hubId: HubId,
-): boolean {
-  const byId = new Map(members.map((member) => [member.hubId, member]));
+export function isStillRequired(configuration: Configuration, members: readonly RosterMember[], hubId: HubId): boolean {
+  const { voters, threshold } = configuration;
+  const byId = withKeptVotes(configuration, members);
   return (
     voters.some((voter) => voter.hubId === hubId) &&
     !withoutDraining(voters, byId, threshold).some((voter) => voter.hubId === hubId)

@@ -3,6 +3,7 @@
 import type { HubId, Millis } from "../../base/types.ts";
 import { requiredVotes } from "../../base/voting/required-votes.ts";
 import type { Consensus } from "./consensus.ts";
+import { whyNoWrites } from "./obstacles.ts";
 
 export interface GroupStatus {
   readonly role: "leader" | "candidate" | "follower" | "learner" | "none";
@@ -16,6 +17,8 @@ export interface GroupStatus {
   readonly required_votes: number;
   /** Reachable and required votes, as this hub sees them. */
   readonly quorum: { readonly have: number; readonly need: number };
+  /** Present while this hub cannot write to the group. Names the cause, the awaited hubs and the remedy. */
+  readonly cannot_write?: string;
   readonly commit_index: number;
   readonly applied_index: number;
   readonly log_entries: number;
@@ -28,6 +31,7 @@ export function statusOf(consensus: Consensus, now: Millis): GroupStatus {
   const { state } = raft;
   const { voters, learners, outgoing } = state.configuration;
   const name = ({ hubId }: { readonly hubId: HubId }): HubId => hubId;
+  const cause = whyNoWrites(consensus, now);
   return {
     role: state.lineage === 0 ? "none" : consensus.votes ? raft.role.kind : "learner",
     term: state.term,
@@ -38,6 +42,7 @@ export function statusOf(consensus: Consensus, now: Millis): GroupStatus {
     threshold: state.configuration.threshold / 1_000_000,
     required_votes: voters.length === 0 ? 0 : requiredVotes(voters.length, state.configuration.threshold),
     quorum: raft.quorum(now),
+    ...(cause !== null && { cannot_write: cause }),
     commit_index: state.commit,
     applied_index: replication.applied,
     log_entries: state.log.length,

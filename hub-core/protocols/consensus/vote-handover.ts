@@ -8,10 +8,10 @@ import { isGone } from "../../base/wire/catalog.ts";
 import { MAX_VOTERS, type Replica } from "../../base/wire/log.ts";
 import { voterSets } from "./raft/configuration.ts";
 import type { RaftState } from "./raft/raft-state.ts";
-import { isLeaving, type RosterMember } from "./roster.ts";
+import { isLeaving, needsEveryVoter, type RosterMember, withKeptVotes } from "./roster.ts";
 
 export type VoteHandover =
-  /** The group can do without this hub. */
+  /** This hub is no voter, or the threshold lets it keep its vote while it is stopped. */
   | { readonly kind: "done" }
   /** The leader is about to remove this hub from the voters. */
   | { readonly kind: "pending" }
@@ -29,8 +29,10 @@ export function voteHandover(
   const { configuration } = log;
   const sets = [configuration, log.configurationAt(commit)].flatMap(voterSets).map(idsOf);
   if (!sets.flat().includes(self)) return { kind: "done" };
+  const isNeeded = sets.some((set) => set.includes(self) && needsEveryVoter(set.length, configuration.threshold));
+  if (!isNeeded && members.some(({ hubId, keepsVote }) => hubId === self && keepsVote)) return { kind: "done" };
 
-  const byId = new Map(members.map((member) => [member.hubId, member]));
+  const byId = withKeptVotes(configuration, members);
   const isUp = (hubId: HubId): boolean => hubId === self || !isGone(byId.get(hubId)?.state ?? "failed");
   const stays = (hubId: HubId): boolean => {
     const member = byId.get(hubId);

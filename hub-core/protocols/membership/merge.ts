@@ -102,7 +102,8 @@ export class Merge {
       if (isLive(state) || since >= before || contacts.isPinned(identity.hubId)) continue;
       roster.forget(identity.hubId);
       // A dead region has data, so its hub must be listed as failed after a restart too.
-      if (identity.tier !== "regional") ctx.persist({ table: "peer", hubId: identity.hubId, value: null });
+      if (identity.tier !== "regional" && !options.isNeeded?.(identity.hubId))
+        ctx.persist({ table: "peer", hubId: identity.hubId, value: null });
       ctx.log("info", "member_forgotten", { group: options.group, hub_id: identity.hubId, age_ms: ctx.now - since });
     }
   }
@@ -240,7 +241,7 @@ export class Merge {
     return true;
   }
 
-  /** Persists the members to redial after a restart, which are all except those that left. */
+  /** Persists the members to redial after a restart, which are all except those that left and are not needed. */
   #remember(
     identity: HubIdentity,
     knewIdentity: HubIdentity | undefined,
@@ -249,7 +250,7 @@ export class Merge {
     out: Outbox,
   ): void {
     const { hubId } = identity;
-    if (state === "left") {
+    if (state === "left" && !this.#shared.options.isNeeded?.(hubId)) {
       if (from !== "left") out.persist({ table: "peer", hubId, value: null });
     } else if (knewIdentity !== identity || from === "left") out.persist({ table: "peer", hubId, value: identity });
   }

@@ -41,6 +41,8 @@ export interface MembershipOptions {
   readonly config: MembershipConfig;
   readonly beat: Beat;
   readonly maxNeighbours: number;
+  /** True for a member whose address must stay stored after it has left, because a quorum may need it. */
+  readonly isNeeded?: (hubId: HubId) => boolean;
   /** Persists and returns a new incarnation number of at least `atLeast`. */
   readonly raiseIncarnation: (atLeast: number) => number;
   readonly random: Random;

@@ -35,6 +35,8 @@ interface Leaving extends Following<Departure> {
   readonly keepsDrain?: boolean;
   /** If true, the hub refuses to leave a group without a quorum. */
   readonly keepsQuorum?: boolean;
+  /** If true, the hub stays a voter of each group that does not need all its voters. */
+  readonly keepsVote?: boolean;
 }
 
 export class HubRefused extends Error {
@@ -97,8 +99,8 @@ export function byTier(hubs: readonly { readonly id: string; readonly tier: stri
  * only until the hub's groups can do without it, because the hub may refuse until then.
  */
 export function departed(access: Access, hub: string, { once, ...following }: Leaving): Promise<Departure> {
-  const { withinMs, keepsDrain = false, keepsQuorum = false } = following;
-  const verb = `shutdown?keep_drain=${keepsDrain}&keep_quorum=${keepsQuorum}`;
+  const { withinMs, keepsDrain = false, keepsQuorum = false, keepsVote = false } = following;
+  const verb = `shutdown?keep_drain=${keepsDrain}&keep_quorum=${keepsQuorum}${keepsVote ? "&keep_vote=true" : ""}`;
   const ask = (): Promise<Departure> => post(access, hub, verb, { timeout_ms: withinMs });
   const isDone = ({ state, groups = [] }: Departure): boolean =>
     state === "left" || (once === true && (groups.length === 0 || !keepsQuorum));

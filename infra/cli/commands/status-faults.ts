@@ -42,6 +42,17 @@ export function hubFaultLines(hubs: readonly ReportedHealth[]): string[] {
   return section("not healthy", lines);
 }
 
+/** Leaves out the causes that `shown` already has. */
+export function blockedGroupLines(groups: HubStatus["consensus"], shown: readonly string[]): string[] {
+  const lines = Object.entries(groups).flatMap(([group, { cannot_write: cause }]) =>
+    cause ? `${group}: ${cause}` : [],
+  );
+  return section(
+    "cannot write",
+    lines.filter((line) => !shown.some((fault) => fault.startsWith(line))),
+  );
+}
+
 type Shedding = HubStatus["shedding"];
 
 const REQUESTS_OF: Readonly<Record<Shedding[number]["priority"], string>> = {

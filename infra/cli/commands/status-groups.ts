@@ -13,11 +13,17 @@ export type Agreement = Readonly<Record<string, GroupStatus>>;
 /** The status is null if none of the group's hubs responded. */
 type Line = readonly [group: string, status: GroupStatus | null];
 
-/** Asks the regional hubs, which together cover all groups. One that does not answer is left out, because the hub table shows it. */
+/**
+ * Asks the regional hubs, which together cover all groups, and a local hub in each region without one. A hub that does
+ * not answer is left out, because the hub table shows it.
+ */
 export async function regionalStatuses(target: Target, hubs: readonly NamedHub[]): Promise<HubStatus[]> {
   const alive = hubs.filter(({ state }) => state === "alive");
   const regional = alive.filter(({ tier }) => tier === "regional");
-  const asked = regional.length > 0 ? regional : alive.slice(0, 1);
+  const others = alive.filter(({ tier, region }) =>
+    tier === "global" ? regional.length === 0 : !regional.some((hub) => hub.region === region),
+  );
+  const asked = [...regional, ...new Map(others.map((hub) => [`${hub.tier} ${hub.region}`, hub])).values()];
   const statusAt = (hub: string): Promise<HubStatus[]> =>
     callOk(target, ({ api }) => api.status.$get(), { hub }).then(
       (status) => [status],

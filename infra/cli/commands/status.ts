@@ -19,6 +19,7 @@ import { openIncidents } from "./open-incidents.ts";
 import { decidedStates, stayingHubs } from "./regions.ts";
 import {
   answeringHub,
+  blockedGroupLines,
   damagedLines,
   expiringTokens,
   faultLines,
@@ -107,6 +108,10 @@ export function statusCommand(command: Command): Command {
           summary(registry, regions, consensus, target, !options.all && registry.hubs.length > MOST_HUBS),
           ...faultLines(regions),
           ...hubFaultLines(health ? [health, ...others] : others),
+          ...blockedGroupLines(consensus, [
+            ...regions.flatMap(({ faults }) => faults),
+            ...[health ?? {}, ...others].flatMap(faultsOf),
+          ]),
           ...sheddingLines(shedding),
           ...nearlyFullLines(full),
           ...placementLines(registry.hubs),
@@ -120,7 +125,12 @@ export function statusCommand(command: Command): Command {
         ].join("\n\n"),
       );
       const hubs = await stayingHubs(target, registry.hubs);
-      if (hubs.some((hub) => hub.state !== "alive") || health?.status === "unhealthy") process.exitCode = EXIT.failed;
+      // After a restart, the hubs that have not returned are not listed yet.
+      const lacksVoters = Object.values(consensus).some(
+        ({ voters, quorum }) => voters.length > 0 && quorum?.have < quorum?.need,
+      );
+      if (lacksVoters || hubs.some((hub) => hub.state !== "alive") || health?.status === "unhealthy")
+        process.exitCode = EXIT.failed;
     });
 }
 

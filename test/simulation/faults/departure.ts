@@ -1,4 +1,5 @@
-/** A hub is shut down in order and started again, as for an update; whatever else strikes meanwhile. */
+/** A hub is shut down, or stopped as by a signal, and starts again. A node may reboot. Other faults strike meanwhile. */
+import { isNode } from "../../../hub-core/base/config/hub-config.ts";
 import type { Fault } from "./fault.ts";
 
 const LONGEST_AWAY_MS = 30_000;
@@ -11,12 +12,14 @@ export const departure: Fault = {
     if (!hub) return false;
     const { run } = hub;
     const withinMs = Math.round(theatre.between(0, 30_000));
+    const keepsVote = theatre.between(0, 3) >= 1;
+    const reboots = isNode(hub.config) && theatre.between(0, 2) >= 1;
     hub.trouble();
-    world.note(hub.id, "is shut down", withinMs);
+    world.note(hub.id, keepsVote ? "gets a signal" : "is shut down", withinMs);
     const look = (): void => {
       // Another fault may have killed it on the way.
       if (hub.run !== run || !hub.alive) return;
-      world.ask(hub, { kind: "shutdown", withinMs }, (reply) => {
+      world.ask(hub, { kind: "shutdown", withinMs, keepsVote }, (reply) => {
         const { state } = (reply.ok ? reply.value : {}) as { readonly state?: string };
         if (state !== "left") return world.clock.after(500, look);
         world.marks.reach("workload:hub-left");
@@ -26,6 +29,7 @@ export const departure: Fault = {
     look();
     theatre.endAfter(theatre.between(withinMs + 1_000, withinMs + LONGEST_AWAY_MS), () => {
       if (hub.run === run) world.kill(hub, "process");
+      if (!hub.alive && reboots) hub.config = { ...hub.config, diskSince: world.hubNow(hub) };
       if (!hub.alive) world.start(hub);
       hub.relieve(world.clock.now);
     });

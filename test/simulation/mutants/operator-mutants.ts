@@ -23,10 +23,10 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     withinSeeds: 6,
   },
   {
-    name: "lets the snapshot of a sole voter serve alone",
+    name: "lets the snapshot of a sole voter serve beside the later log",
     file: "hub-core/protocols/consensus/rollback-guard.ts",
-    find: "this.#doubt.successors()",
-    replace: "[]",
+    find: "options.diskSince) ? options : null",
+    replace: "options.diskSince) ? null : null",
     scenario: SNAPSHOTS,
     withinSeeds: 6,
   },

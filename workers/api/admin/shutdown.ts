@@ -37,6 +37,9 @@ const shutdownQuery = z.object({
   keep_quorum: choice(["true", "false"]).optional().openapi({
     description: "true: answer 409 quorum_needed and keep running if a group would have no quorum without the hub",
   }),
+  keep_vote: choice(["true", "false"]).optional().openapi({
+    description: "true: stay a voter of each group that does not need all its voters. keep_quorum=true overrides it",
+  }),
 });
 
 const departureSchema = z
@@ -103,6 +106,7 @@ export const shutdownRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
       ...(withinMs === undefined ? {} : { withinMs }),
       keepsDrain: query.keep_drain === "true",
       keepsQuorum: query.keep_quorum === "true",
+      keepsVote: query.keep_vote === "true",
       idempotencyKey,
     } as const;
     // Do not fail over: if the hub is slow, that would shut down a second hub.

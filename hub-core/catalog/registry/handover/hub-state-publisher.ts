@@ -55,7 +55,7 @@ export class HubStatePublisher {
     if (this.#wakeAt <= ctx.now) this.#publishAll(ctx);
   }
 
-  /** Declares that a failed hub has left, so that deletions do not wait for it for ever (REG-102). */
+  /** Declares that a hub is gone for good, so that neither deletions nor its groups wait for it (REG-102, RAFT-42). */
   remove(hubId: HubId, ctx: Context): Reply<RegistryAnswers["hub-remove"]> {
     const { catalog, configured, log } = this.#o;
     const census = catalog.directory.census(configured);
@@ -64,7 +64,11 @@ export class HubStatePublisher {
     if (state === undefined) return refused(404, "hub_unknown", `No hub named ${hubId} is known. Known: ${known}.`);
     if (!isGone(state)) return refused(409, "hub_running", `${hubId} is running. Use "mpreg shutdown" instead.`);
     const incarnation = catalog.directory.incarnationOf(hubId);
-    publishHubState(log, { kind: "hub-state", hubId, incarnation, state: "left", since: ctx.now }, ctx);
+    publishHubState(
+      log,
+      { kind: "hub-state", hubId, incarnation, state: "left", since: ctx.now, isRemoved: true },
+      ctx,
+    );
     return answered({ hub_id: hubId, state: "left" });
   }
 
@@ -130,7 +134,12 @@ export class HubStatePublisher {
     if (!shouldPublish) return;
     // A first "alive" only confirms what the others assume.
     const priority = !published && state === "alive" ? "normal" : "urgent";
-    publishHubState(log, { kind: "hub-state", hubId, incarnation, state, since: ctx.now }, ctx, priority);
+    publishHubState(
+      log,
+      { kind: "hub-state", hubId, incarnation, state, since: ctx.now, isRemoved: false },
+      ctx,
+      priority,
+    );
   }
 }
 

@@ -96,7 +96,11 @@ export class OrphanRegionProber {
     const state = answered ? "alive" : "failed";
     const published = publishedStateOf(this.#o.log, hubId);
     if (view.state === state && (published ? published.state === state : true)) return;
-    publishHubState(this.#o.log, { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now }, ctx);
+    publishHubState(
+      this.#o.log,
+      { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now, isRemoved: false },
+      ctx,
+    );
   }
 
   #begun(probes: Probes, now: Millis): void {

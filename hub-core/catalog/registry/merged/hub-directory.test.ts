@@ -5,7 +5,7 @@ import { HubDirectory } from "./hub-directory.ts";
 
 const SELF = hub("self", "regional", "here", "g");
 const word = (incarnation: number, state: "alive" | "failed" | "left", since: number) =>
-  ({ kind: "hub-state", hubId: "l", incarnation, state, since }) as const;
+  ({ kind: "hub-state", hubId: "l", incarnation, state, since, isRemoved: false }) as const;
 
 let changes: string[];
 let directory: HubDirectory;

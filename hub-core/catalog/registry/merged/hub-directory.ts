@@ -86,6 +86,12 @@ export class HubDirectory {
     return known?.view?.state ?? (known && hasLeft(known, this.incarnationOf(id)) ? "left" : "failed");
   }
 
+  /** True if an operator has removed the hub, and it has not run since. */
+  wasRemoved(id: HubId): boolean {
+    const reports = [...(this.#known.get(id)?.reports.values() ?? [])];
+    return reports.some(({ isRemoved, incarnation }) => isRemoved && incarnation >= this.incarnationOf(id));
+  }
+
   /** Returns the time of the latest report that the hub has left, or 0. */
   leftAt(id: HubId): Millis {
     const reports = [...(this.#known.get(id)?.reports.values() ?? [])];

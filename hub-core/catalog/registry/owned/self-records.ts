@@ -44,6 +44,7 @@ export class SelfRecords {
   #startedAt: Millis = 0;
   #draining = false;
   #leaving = false;
+  #keepsVote = false;
   #cutOffSince: Millis | null = null;
   #logs: HubRecord["logs"] = [];
   /** Stored in the record's `logs` under names that no group can have, so that every build can read the record. */
@@ -96,11 +97,12 @@ export class SelfRecords {
     this.#publishHub(ctx);
   }
 
-  /** "leaving" drains the hub too, but does not persist across a restart. The other values end it. */
-  setDraining(draining: boolean | "leaving", ctx: Context): void {
+  /** "leaving" and "stopping" drain the hub too, but only until it restarts. A stopping hub keeps its votes. */
+  setDraining(draining: boolean | "leaving" | "stopping", ctx: Context): void {
     if (draining === this.#draining && !this.#leaving) return;
-    this.#leaving = draining === "leaving";
-    if (draining !== "leaving") this.#draining = draining;
+    this.#leaving = typeof draining === "string";
+    this.#keepsVote = draining === "stopping";
+    if (typeof draining === "boolean") this.#draining = draining;
     this.#publishHub(ctx);
   }
 
@@ -256,6 +258,7 @@ export class SelfRecords {
       declaredStamp: this.#declaredStamp,
       isLean: this.#publishedIsLean,
       dataCentre: this.#dataCentre,
+      keepsVote: this.#keepsVote,
     };
     // Do not store the record while leaving. Otherwise the hub would still be draining after its next start.
     const durable = !this.#leaving;

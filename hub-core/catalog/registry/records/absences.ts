@@ -67,7 +67,7 @@ export class Absences {
     if (oldest !== undefined && this.#since.size >= MAX_ORIGINS) this.#forget(oldest, ctx);
     this.#since.set(hubId, since);
     const key = ABSENCE_PREFIX + hubId;
-    const body = { kind: "hub-state", hubId, incarnation: 0, state: "failed", since } as const;
+    const body = { kind: "hub-state", hubId, incarnation: 0, state: "failed", since, isRemoved: false } as const;
     const rumor = { origin: self, seq: 1, key, priority: "bulk", expiresAt: null, body } as const;
     ctx.persist({ table: "record", key, ...spareForm(self, key, rumor) });
     return since;

@@ -46,6 +46,7 @@ export function hubRecord(more: Partial<HubRecord> = {}): HubRecord {
     declaredStamp: 0,
     isLean: false,
     dataCentre: null,
+    keepsVote: false,
     replica: 1,
     logs: [],
     leads: [],

@@ -95,7 +95,14 @@ export class Leadership {
 
   /** Returns the number of reachable voters and the number that a commit requires. */
   quorum(now: Millis): QuorumView {
-    return quorumView(this.#s.configuration, (member) => this.#isReachable(member, now));
+    return quorumView(this.#s.configuration, (member) => this.isReachable(member, now));
+  }
+
+  isReachable(member: Replica, now: Millis): boolean {
+    if (this.#isSelf(member)) return true;
+    const progress = this.#progress.get(member.hubId);
+    if (progress?.member.replica !== member.replica || this.#s.suspected.has(member.hubId)) return false;
+    return this.#quiet || now - progress.heardAt < 2 * this.#s.timing.electionMs;
   }
 
   /** True if a live follower is still behind `index` or is receiving a snapshot. */
@@ -114,7 +121,7 @@ export class Leadership {
 
   /** True if this leader is still in contact with a majority. */
   isInContact(now: Millis): boolean {
-    return isMajority(this.#s.configuration, (member) => this.#isReachable(member, now));
+    return isMajority(this.#s.configuration, (member) => this.isReachable(member, now));
   }
 
   // ── Operations ─────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -353,16 +360,22 @@ export class Leadership {
     for (const member of members) {
       if (!this.#progress.has(member.hubId)) {
         const progress = new Progress(member, s.log.lastIndex + 1, now);
-        progress.needsComparison = s.isSoleVoter;
+        progress.needsComparison = this.#mayDiffer(member);
         this.#progress.set(member.hubId, progress);
       }
     }
   }
 
-  /** A sole voter repeats the entry that seems to match, so that the follower can compare it (RAFT-83). */
+  /** The copy of a sole voter can have led a term for the second time, and have gained voters since. */
+  #mayDiffer({ hubId }: Replica): boolean {
+    const { configuration, isSoleVoter, mayBeCopy } = this.#s;
+    return isSoleVoter || (mayBeCopy && configuration.learners.some((learner) => learner.hubId === hubId));
+  }
+
+  /** Repeats the entry that seems to match, so that the follower can compare it (RAFT-83). */
   #probe(progress: Progress, agreed: number, ctx: Context): void {
     progress.needsComparison = false;
-    progress.backTo(this.#s.isSoleVoter && agreed > this.#s.log.snapshotIndex ? agreed : agreed + 1);
+    progress.backTo(this.#mayDiffer(progress.member) && agreed > this.#s.log.snapshotIndex ? agreed : agreed + 1);
     this.#replicate(progress, ctx);
   }
 
@@ -401,13 +414,6 @@ export class Leadership {
 
   #isSelf({ hubId, replica }: Replica): boolean {
     return hubId === this.#s.self && replica === this.#s.replica;
-  }
-
-  #isReachable(member: Replica, now: Millis): boolean {
-    if (this.#isSelf(member)) return true;
-    const progress = this.#progress.get(member.hubId);
-    if (progress?.member.replica !== member.replica || this.#s.suspected.has(member.hubId)) return false;
-    return this.#quiet || now - progress.heardAt < 2 * this.#s.timing.electionMs;
   }
 
   #majorityResponded(now: Millis): boolean {

@@ -24,6 +24,8 @@ export interface RaftOptions {
   /** The replica id, which identifies this hub's storage. See `StoredIdentity.replica`. */
   readonly replica: number;
   readonly stored: StoredLog | undefined;
+  /** True if the storage could be an earlier copy. */
+  readonly mayBeCopy?: boolean;
   readonly timing: RaftTiming;
   readonly random: Random;
 }
@@ -46,6 +48,7 @@ export class RaftState {
   readonly replica: number;
   readonly timing: RaftTiming;
   readonly random: Random;
+  readonly mayBeCopy: boolean;
   readonly log: RaftLog;
   /** The snapshot loaded from storage. It is set to null once it has been applied. */
   snapshot: Snapshot | null;
@@ -69,6 +72,7 @@ export class RaftState {
     this.replica = options.replica;
     this.timing = options.timing;
     this.random = options.random;
+    this.mayBeCopy = options.mayBeCopy ?? false;
     const { log, snapshot } = loadLog(options.group, options.stored ?? { snapshot: null, entries: [] });
     this.log = log;
     this.snapshot = snapshot;
