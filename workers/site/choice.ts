@@ -2,18 +2,21 @@
 
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
+import { SUSPICION_MS } from "../../hub-core/sites/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
 import { type Ending, isOfCloudflare } from "../../lib/proxy/ending.ts";
 import type { Choice } from "../../lib/proxy/failover.ts";
 import { isSameEndpoint, keyOf } from "../../lib/proxy/outliers.ts";
 import type { Service, SiteCatalog } from "./catalog.ts";
+import type { Cautioned } from "./endpoints.ts";
 import type { Follower, Scope } from "./follower.ts";
 import { kindOf, type Trial } from "./sampling.ts";
 import type { Visit } from "./visit.ts";
 
 /** How often a read that waits for its response checks whether its cluster has failed meanwhile. */
 export const RECONSIDER_MS: DurationMs = 2_000;
+const MAX_PEERS_TRIED = 32;
 
 export interface SiteChoice extends Choice {
   readonly trial: Trial;
@@ -76,30 +79,46 @@ export function choiceFor(
     const standing = isStopped ? "stopped" : catalog().standing(service, cluster_id, Date.now());
     return decide(DECISIONS.keep, { standing, hasBetter, isCutOff: follower.isCutOff });
   };
+  /** The peer that gets a request which would almost certainly fail at `own` (PASSIVE-10). */
+  const peerFor = (own: Cautioned, preferred: Target | undefined): Target | undefined => {
+    const now = Date.now();
+    const isDue = (target: Target): boolean => service.sampler.tries(target, true, true, now);
+    const isLost = own.kinds.includes(kindOf(visit)) && Math.abs(now - own.changedAt) <= SUSPICION_MS;
+    if (!isLost || isDue(own)) return undefined;
+    if (own.state === "suspect" && preferred && !stateOf(preferred)) return preferred;
+    // No peer is known to work, and any of them may be repaired first. The router names only a few at a time.
+    for (const passed: ClusterId[] = []; passed.length < MAX_PEERS_TRIED; ) {
+      const next = ranked(passed);
+      const due = next.find(
+        (each) => !isSameEndpoint(each, own) && !catalog().isStopped(service, each.cluster_id) && isDue(each),
+      );
+      if (due || next.length === 0) return due;
+      passed.push(...next.map(({ cluster_id }) => cluster_id));
+    }
+    return undefined;
+  };
 
   // A visitor whose endpoint is ejected has no session left to lose.
   const first = best([], !pinned || stateOf(pinned) === "ejected");
   const kept = pinned && mayKeep(pinned, first) ? pinned : null;
   const open = orLastResorts(first);
   const isRefusing = (): boolean => kept !== null && outliers.isRefusing(keyOf(kept));
-  const doubt = kept && cautionOf(kept);
-  const [peer] = first;
+  const own = kept ?? first[0];
+  const doubt = own && cautionOf(own);
   // Only a visitor can show that a peer does better. The cookie stays as it is.
-  const triesPeer =
-    doubt?.failsAll === true &&
-    doubt.kinds.includes(kindOf(visit)) &&
-    peer !== undefined &&
-    !stateOf(peer) &&
-    !service.sampler.tries(doubt, true, true, Date.now());
+  const peer = doubt?.failsAll && !active && (kept || doubt.state === "failing") ? peerFor(doubt, first[0]) : undefined;
+  const lead = peer ?? kept;
   return {
-    trial: triesPeer ? "peer" : (kept ? doubt?.failsAll : peer && stateOf(peer)) ? "doubted" : null,
-    named: kept && !triesPeer ? [kept, ...open.filter((each) => !isSameEndpoint(each, kept))] : open,
+    trial: peer ? "peer" : (kept ? doubt?.failsAll : doubt) ? "doubted" : null,
+    named: lead ? [lead, ...open.filter((each) => !isSameEndpoint(each, lead))] : open,
     stats: service,
     page: visit.path,
     mayEject: rules.passive_health !== false,
     hasAffinity,
     isLastResort: first.length === 0,
-    keepsFirst: kept !== null && decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: isRefusing() }),
+    keepsFirst: kept
+      ? decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: isRefusing() })
+      : peer !== undefined,
     moves(target, ending) {
       const holdsSession = target === pinned;
       const isKept = kept !== null && mayKeep(kept, [target]);

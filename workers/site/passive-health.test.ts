@@ -177,6 +177,48 @@ test.each([
   expect(judge.health.sick).toMatchObject([{ clusterId: "b" }]);
 });
 
+/** All copies fail every page for 45 s, after `a` has failed alone for `gapS` seconds. One visitor comes each second. */
+async function totalOutage(copies: string, gapS: number, rules: Partial<ServiceRules> = {}) {
+  const { world, judge, browse } = await shop(rules);
+  for (const id of copies.slice(2)) world.put(id, { at: FAR });
+  world.does.a = fails;
+  await browse(gapS, undefined, 1_000);
+  const cookie = (await world.visit("/page")).headers.get("set-cookie")?.split(";")[0];
+  const visit = (seconds: number) => browse(seconds, () => (cookie ? { cookie } : {}), 1_000);
+  for (const id of copies) world.does[id] = fails;
+  await visit(45);
+  return { world, judge, visit };
+}
+
+test.each<[string, number, string, Partial<ServiceRules>]>([
+  ["ab", 0, "b", {}],
+  ["ab", 0, "b", { affinity: "none" }],
+  ["ab", 30, "a", {}],
+  ["ab", 30, "a", { affinity: "none" }],
+  ["abcde", 0, "e", {}],
+])(
+  "PASSIVE-10: the copies %s fail %i s apart, all stay sick, and visitors find the repaired %s (%j)",
+  async (copies, gapS, repaired, rules) => {
+    const { world, judge, visit } = await totalOutage(copies, gapS, rules);
+    await visit(15 * (copies.length - 2));
+    for (let n = 0; n < 18; n++) {
+      expect(judge.health.sick.map(({ clusterId }) => clusterId)).toEqual([...copies]);
+      await visit(5);
+    }
+    world.does[repaired] = undefined;
+    await visit(10 * copies.length);
+    expect(await visit(10)).toEqual(Array(10).fill(repaired));
+  },
+);
+
+test("PASSIVE-10: visitors keep their sessions when all copies recover together", async () => {
+  const { world, judge, visit } = await totalOutage("ab", 0);
+  Object.assign(world.does, { a: undefined, b: undefined });
+  expect((await visit(90)).slice(5)).toEqual(Array(85).fill("a"));
+  expect(judge.states).not.toContain("ejected");
+  expect(judge.health.sick).toEqual([]);
+});
+
 test("PASSIVE-6: a copy stays ejected while its peer fails only writes", async () => {
   const { world, judge, browse } = await shop();
   world.does.a = fails;

@@ -159,12 +159,14 @@ export class Sampling implements Observer {
     const endpoints = this.#catalog.endpointsOf(this.#o.service);
     const state = endpoints.cautionOf(target, now)?.state;
     const { sampler } = this.#o.service;
-    const isTrial = state === "ejected" || (state === "suspect" && this.trial !== null);
+    const isTrial = state === "ejected" || this.trial !== null;
     if (result === "served" && ms < WAITING_MARKS_MS[0]) {
       if (isTrial && endpoints.isTelling(sample.kind)) sampler.notePassedTrial(target);
     } else if (state === "ejected" && result !== "refused") sampler.noteRequest(target, true);
     const isNews = sampler.isAlarming(sample) && state !== "ejected" && state !== "failing";
-    const isUrgent = isNews || endpoints.cautioned.some((each) => each.state === "suspect");
+    const mayEndOutage =
+      result === "served" && endpoints.cautioned.some((each) => each.failsAll && each.kinds.includes(sample.kind));
+    const isUrgent = isNews || mayEndOutage || endpoints.cautioned.some((each) => each.state === "suspect");
     this.#o.follower.traffic.sample(sample, isUrgent);
     if (isUrgent) this.#o.follower.afterResponse(this.#o.scope, this.#o.visit.position, now);
   }

@@ -72,7 +72,7 @@ export class PassiveHealth {
   readonly #o: PassiveHealthOptions;
   /** The endpoint that has had no sample for the longest time comes first. */
   readonly #watched = new Map<string, Watched>();
-  /** Suspicions are neither stored nor gossiped. */
+  /** Suspicions, and the latest findings about failing endpoints. They are neither stored nor gossiped. */
   readonly #suspects = new Map<string, Caution>();
   readonly #published = new Map<HubId, readonly Verdict[]>();
   /** The latest verdict on each endpoint. This hub's own may not be published yet. */
@@ -190,8 +190,6 @@ export class PassiveHealth {
       if (isOver || (url === undefined && isComplete)) {
         this.#latest.delete(key);
         if (!isOver) this.#forgive(key);
-      } else if (mayEnd && this.#isLastChance(verdict, endpoints, ctx.now)) {
-        this.#end(verdict, ctx.now, false);
       } else if (mayEnd && this.#isUntried(verdict, endpoints, ctx.now)) {
         this.#end(verdict, ctx.now);
       } else if (url !== undefined && isSick(verdict)) {
@@ -216,7 +214,7 @@ export class PassiveHealth {
 
   /** No visitor tries a standby, so it could never show its recovery (PASSIVE-6). */
   #isUntried(verdict: Verdict, endpoints: Endpoints, now: Millis): boolean {
-    const since = this.#untriedSince(verdict);
+    const since = Math.max(verdict.changedAt, this.#watched.get(keyOf(verdict))?.sampledAt ?? 0);
     const served = this.#peersOf(verdict, endpoints)
       .map((key) => (this.#isSick(key) ? undefined : this.#watched.get(key)))
       .flatMap((peer) => (peer?.doubtedSince === null ? peer.history.recent(now) : []))
@@ -224,30 +222,16 @@ export class PassiveHealth {
     return now - since > (verdict.state === "failing" && served.length >= RECOVERY.served ? IDLE_MS : REMEMBER_MS);
   }
 
-  /** Visitors with a peer's cookie are sent only to an endpoint without a verdict, even if that peer serves nothing. */
-  #isLastChance(verdict: Verdict, endpoints: Endpoints, now: Millis): boolean {
-    const since = this.#untriedSince(verdict);
-    const peers = this.#peersOf(verdict, endpoints);
-    if (now - since <= IDLE_MS || !peers.every((key) => this.#isSick(key))) return false;
-    const theirs = peers.flatMap((key) => {
-      const from = Math.max(since, this.#latest.get(key)?.verdict.since ?? 0);
-      return (
-        this.#watched
-          .get(key)
-          ?.history.recent(now)
-          .filter(({ at }) => at > from) ?? []
-      );
-    });
-    return theirs.filter(({ isBad }) => isBad).length >= Math.max(FAILING.leastBad, FAILING.leastShare * theirs.length);
+  /** The minimum length of an ejection protects visitors only while a peer serves them. */
+  #mustStayOut(verdict: Verdict, endpoints: Endpoints, now: Millis): boolean {
+    const { state, changedAt, ejections } = verdict;
+    const isEarly = Math.abs(now - changedAt) < Math.min(WINDOW_MS, FIRST_EJECTION_MS * 2 ** (ejections - 1));
+    return state === "ejected" && isEarly && this.#peersOf(verdict, endpoints).some((key) => !this.#isSick(key));
   }
 
-  #untriedSince(verdict: Verdict): Millis {
-    return Math.max(verdict.changedAt, this.#watched.get(keyOf(verdict))?.sampledAt ?? 0);
-  }
-
-  #end(verdict: Verdict, now: Millis, isGradual = verdict.state === "ejected"): void {
+  #end(verdict: Verdict, now: Millis): void {
     this.#forgive(keyOf(verdict));
-    this.#decide({ ...verdict, state: isGradual ? "returning" : "well" }, now);
+    this.#decide({ ...verdict, state: verdict.state === "ejected" ? "returning" : "well" }, now);
   }
 
   #judge(watched: Watched, endpoints: Endpoints, now: Millis): void {
@@ -255,8 +239,8 @@ export class PassiveHealth {
     const key = keyOf(name);
     const verdict = this.#latest.get(key)?.verdict;
     this.#suspects.delete(key);
-    if (verdict && isSick(verdict) && hasRecovered(verdict, tellingFor(verdict, watched, now), now))
-      return this.#end(verdict, now);
+    const mayEnd = verdict && isSick(verdict) && !this.#mustStayOut(verdict, endpoints, now);
+    if (mayEnd && hasRecovered(verdict, tellingFor(verdict, watched, now), now)) return this.#end(verdict, now);
     if (verdict?.state === "ejected") return;
     const isFailing = verdict?.state === "failing";
     if (isFailing && history.recent(now).some(({ at, isBad }) => isBad && at > verdict.changedAt + RENEW_MS))
@@ -293,10 +277,11 @@ export class PassiveHealth {
       writes.acquit();
       return history.acquit();
     }
-    if (found.peers !== "alike" && peers.length > 0 && !servesAgain(found) && this.#suspects.size < MAX_VERDICTS)
+    const isSuspect = found.peers !== "alike" && peers.length > 0;
+    if ((isSuspect || this.#isSick(key)) && !servesAgain(found) && this.#suspects.size < MAX_VERDICTS)
       this.#suspects.set(key, {
         ...name,
-        state: "suspect",
+        state: isSuspect ? "suspect" : "failing",
         changedAt: (bad.at(-1) as Judged).at,
         kinds,
         failsAll: lastedMs >= EJECT_AFTER_MS && failsAll(found, IN_A_ROW.toTryPeers),
@@ -451,13 +436,8 @@ function isWrite(kind: number): boolean {
 }
 
 /** Other pages prove a recovery only after a while, because a sick application often still serves its files (PASSIVE-6). */
-function hasRecovered(
-  { state, changedAt, ejections, kinds }: Verdict,
-  recent: readonly Judged[],
-  now: Millis,
-): boolean {
+function hasRecovered({ state, changedAt, kinds }: Verdict, recent: readonly Judged[], now: Millis): boolean {
   const lastedMs = Math.abs(now - changedAt);
-  if (state === "ejected" && lastedMs < Math.min(WINDOW_MS, FIRST_EJECTION_MS * 2 ** (ejections - 1))) return false;
   const later = recent.filter(({ at }) => changedAt > now || at >= changedAt);
   const served = later.slice(later.findLastIndex(({ isBad }) => isBad) + 1);
   if (lastedMs >= WINDOW_MS && served.length > 0 && served.length === later.length) return true;

@@ -53,7 +53,7 @@ export interface Caution extends EndpointName {
   readonly changedAt: Millis;
   /** Kinds of requests that have failed, and that are no long polls. */
   readonly kinds: readonly number[];
-  /** A suspect fails nearly all requests of these kinds, so even a visitor with a session loses little by trying a peer. */
+  /** It fails nearly all requests of these kinds, so even a visitor with a session loses little by trying a peer. */
   readonly failsAll?: boolean;
 }
 
