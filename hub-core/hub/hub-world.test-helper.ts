@@ -58,6 +58,8 @@ export class HubWorld {
   /** Cuts single pairs of hubs in the same way. */
   isCut: (a: HubId, b: HubId) => boolean = () => false;
   now: Millis = 1_000_000;
+  /** How far the clocks of single hubs are ahead of `now` in their steps. */
+  readonly aheadMs: Record<HubId, number> = {};
   answerCheck: (clusterId: string, url: string) => CheckOutcome = () => ({
     kind: "answered",
     status: 200,
@@ -175,7 +177,7 @@ export class HubWorld {
   }
 
   #step(id: HubId, event: HubEvent): void {
-    const effects = this.hubs.get(id)?.step(event, this.now) ?? [];
+    const effects = this.hubs.get(id)?.step(event, this.now + (this.aheadMs[id] ?? 0)) ?? [];
     this.trace.push({ hub: id, at: this.now, event, effects });
     for (const effect of effects) this.#carryOut(id, effect);
   }
@@ -189,7 +191,11 @@ export class HubWorld {
       case "open-link":
         return this.#open(id, effect.peer);
       case "set-timer":
-        return this.#schedule(effect.at - this.now, id, { kind: "timer", timer: effect.timer, token: effect.token });
+        return this.#schedule(effect.at - this.now - (this.aheadMs[id] ?? 0), id, {
+          kind: "timer",
+          timer: effect.timer,
+          token: effect.token,
+        });
       case "reply":
         this.replies.set(effect.id, effect.reply);
         return;

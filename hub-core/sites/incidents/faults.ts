@@ -174,7 +174,7 @@ function* lostRegions(scene: Scene): Iterable<Found> {
   }
 }
 
-function failedCluster(cluster: ClusterView, { catalog, now }: Scene): Found {
+function failedCluster(cluster: ClusterView, { catalog, now, stateBeganAt }: Scene): Found {
   const { clusterId, namespace, region, services, stateSince, checkViews } = cluster.record;
   return {
     kind: "cluster",
@@ -190,17 +190,17 @@ function failedCluster(cluster: ClusterView, { catalog, now }: Scene): Found {
       : [seenBy(cluster.owner, cluster.record.reason, catalog)],
     occurrence: stateSince,
     notBefore: Math.max(
-      afterRegistration(cluster.record, now),
-      afterReturn(cluster.record, now),
+      afterRegistration(cluster.record, stateBeganAt),
+      afterReturn(cluster.record, stateBeganAt),
       afterJoin(cluster.record, catalog, now),
     ),
   };
 }
 
-function* endpointFaults({ catalog, serving, now }: Scene): Iterable<Found> {
+function* endpointFaults({ catalog, serving, now, stateBeganAt }: Scene): Iterable<Found> {
   const about = (record: ClusterRecord): Omit<Found, "services" | "since" | "seen"> => {
     const { clusterId, namespace, region, stateSince: occurrence } = record;
-    const notBefore = afterReturn(record, now);
+    const notBefore = afterReturn(record, stateBeganAt);
     return { kind: "endpoint", name: clusterId, namespace, region, clusterId, end: null, occurrence, notBefore };
   };
   for (const { owner, record } of catalog.clusters()) {
@@ -224,7 +224,7 @@ function* endpointFaults({ catalog, serving, now }: Scene): Iterable<Found> {
 
 /** The services without a healthy cluster. `mayServe` is true if a failing cluster may still answer a site's visitors. */
 export function* downServices(
-  { catalog, serving, now, hasSite, absence }: Scene,
+  { catalog, serving, stateBeganAt, hasSite, absence }: Scene,
   onlyOfSites = false,
 ): Iterable<Found & { mayServe: boolean }> {
   const visited = new Set<string>();
@@ -253,9 +253,9 @@ export function* downServices(
         occurrence: since,
         mayServe,
         notBefore: Math.max(
-          Math.min(...failing.map((cluster) => afterRegistration(cluster.record, now))),
-          ...failing.map((cluster) => afterReturn(cluster.record, now)),
-          mayServe && Math.abs(now - since) < EVIDENCE_MS ? since + EVIDENCE_MS : 0,
+          Math.min(...failing.map((cluster) => afterRegistration(cluster.record, stateBeganAt))),
+          ...failing.map((cluster) => afterReturn(cluster.record, stateBeganAt)),
+          mayServe ? Math.max(...clusters.map((cluster) => stateBeganAt(cluster.record))) + EVIDENCE_MS : 0,
           // A hub that runs again does not know yet what the visitors get.
           mayServe && absence ? absence.until + RETURN_GRACE_MS : 0,
         ),
@@ -328,9 +328,10 @@ function afterStart(failed: readonly HubView[], { startedAt }: Scene): Millis {
 }
 
 /** A cluster may register before it is ready, as Consul's services do. */
-function afterRegistration({ stateSince, registeredAt }: ClusterRecord, now: Millis): Millis {
+function afterRegistration(record: ClusterRecord, beganAt: Scene["stateBeganAt"]): Millis {
+  const { stateSince, registeredAt } = record;
   const isNew = stateSince <= registeredAt && registeredAt - stateSince < 1_000;
-  return isNew && Math.abs(now - stateSince) < START_GRACE_MS ? stateSince + START_GRACE_MS : 0;
+  return isNew ? beganAt(record) + START_GRACE_MS : 0;
 }
 
 /** The sites file names a server before its node joins. Its application can pass a check only after that. */
@@ -347,11 +348,12 @@ function afterJoin({ endpoints, stateSince }: ClusterRecord, catalog: CatalogVie
 }
 
 /** A cluster that is critical from the end of its drain or window may only have failed a check while it restarted. */
-function afterReturn({ stateSince, directedAt, registeredAt, maintenance, ttlMs }: ClusterRecord, now: Millis): Millis {
+function afterReturn(record: ClusterRecord, beganAt: Scene["stateBeganAt"]): Millis {
+  const { stateSince, directedAt, registeredAt, maintenance, ttlMs } = record;
   const isUndrained = directedAt > registeredAt && stateSince <= directedAt && directedAt - stateSince < 1_000;
   const hasReturned = isUndrained || (maintenance !== null && Math.abs(stateSince - maintenance.endsAt) < 1_000);
   const graceMs = Math.min(START_GRACE_MS, RETURN_GRACE_MS + (ttlMs ?? 0));
-  return hasReturned && Math.abs(now - stateSince) < graceMs ? stateSince + graceMs : 0;
+  return hasReturned ? beganAt(record) + graceMs : 0;
 }
 
 /** An application outlives its agent, unless the agent carries its traffic. */

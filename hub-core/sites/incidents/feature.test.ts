@@ -854,6 +854,21 @@ test.each(["pause", "restart"])("INC-18: no duration is claimed for what the onl
   expect(outage()).toMatch(/recovered after \d+ s\./);
 });
 
+test.each(["east", "west"])("INC-2: an undrained cluster gets its 10 s although the clock of %s is ahead", (hub) => {
+  const lab = new Lab();
+  lab.world.aheadMs[hub] = 25_000;
+  lab.world.run(10_000);
+  lab.do("west", { kind: "cluster-drain", clusterId: "web-west" });
+  lab.dead.add("web-west");
+  lab.world.run(5_000);
+  lab.do("west", { kind: "cluster-undrain", clusterId: "web-west" });
+  lab.do("east", { kind: "cluster-drain", clusterId: "web-east" });
+  lab.world.run(7_000);
+  expect(lab.texts).toEqual([]);
+  lab.world.run(5_000);
+  expect(lab.list().map(faultsOf)).toEqual([["cluster web-west", "service web"]]);
+});
+
 test("INC-2: a copy that dies while all hubs restart does not get the time of an added server", () => {
   const servers = new Servers(THREE_SERVERS).start("a", "b");
   const { api, world } = servers;

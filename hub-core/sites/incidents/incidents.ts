@@ -31,6 +31,7 @@ import { expiryText } from "./outside-faults.ts";
 import { fitting, Recorder, type Revision } from "./recorder.ts";
 import { alarmsRecord, type ErrorAlarm, type LedgerRecord, type MachineWarning, type QuorumAlarm } from "./records.ts";
 import type { Scene } from "./scene.ts";
+import { StateTimes } from "./state-times.ts";
 import { Tallies } from "./tallies.ts";
 import { severityOf, summaryOf } from "./wording.ts";
 
@@ -56,6 +57,7 @@ export class Incidents {
   readonly #ledger: Ledger;
   readonly #errors: ErrorRates;
   readonly tallies: Tallies;
+  readonly #stateTimes = new StateTimes();
   readonly #recorder: Recorder;
   /** The incidents that were open at the last review. */
   #open: readonly string[] = [];
@@ -251,6 +253,7 @@ export class Incidents {
       catalog,
       serving: { ...servingIn(this.#hub), catalog: { clustersOffering } },
       alarms: this.#ledger.alarms,
+      stateBeganAt: this.#stateTimes.review(now, this.#hub.config.state.maxClockSkewMs),
       isSettled,
       targets: this.#targets,
       outside: [],

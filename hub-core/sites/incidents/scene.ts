@@ -2,6 +2,7 @@
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { HubId, HubIdentity, Millis } from "../../base/types.ts";
+import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import type { Target } from "../outside/targets.ts";
 import type { AddressVerdict } from "../outside/verdict.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
@@ -32,6 +33,8 @@ export interface Scene {
   readonly outside: readonly AddressVerdict[];
   /** True while a live hub lacks the newer kinds of faults and alarms. */
   readonly hasOldHub: boolean;
+  /** When the cluster got its state, by this hub's clock. */
+  stateBeganAt(record: ClusterRecord): Millis;
   isSettled(alarm: ErrorAlarm): boolean;
   /** True if a site sends its visitors to this service. */
   hasSite(namespace: string, service: string): boolean;
