@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { HeaderList } from "./header-list.ts";
 import { Incoming } from "./incoming.ts";
-import { RequestTurns, STARTS_PER_TURN } from "./request-turns.ts";
+import { ACCEPTING_TURNS, RequestTurns, STARTS_PER_TURN } from "./request-turns.ts";
 
 function visit(host: string): Incoming {
   const channel = { address: "192.0.2.1", interim() {}, respond() {}, breakOff() {} };
@@ -17,12 +17,12 @@ function crowded(): { turns: RequestTurns; started: Incoming[]; crowd: Incoming[
   return { turns, started, crowd };
 }
 
-test("a turn starts few requests, and fewer while connections arrive", async () => {
+test("a turn starts few requests, and none while connections arrive", async () => {
   const { turns, started } = crowded();
   expect(started.length).toBe(STARTS_PER_TURN);
   turns.accepted();
   await nextTurn();
-  expect(started.length).toBe(STARTS_PER_TURN + 2);
+  expect(started.length).toBe(STARTS_PER_TURN);
   await expect.poll(() => started.length).toBe(1_000);
 });
 
@@ -41,4 +41,31 @@ test("a visitor who has waited too long gets 503 with Retry-After", async () => 
   await nextTurn();
   clock.mockRestore();
   expect([crowd.at(-1)?.answer?.status, crowd.at(-1)?.answer?.headers.get("retry-after")]).toEqual([503, "1"]);
+});
+
+test("refusals wait while connections arrive, and a flood of connections does not stop the service", async () => {
+  const { turns, started, crowd } = crowded();
+  const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 60_000);
+  onTestFinished(() => clock.mockRestore());
+  const late = visit("quiet.example");
+  turns.submit(late);
+  let accepted = 0;
+  for (; !crowd.at(-1)?.answer && accepted < 2 * ACCEPTING_TURNS.most; accepted++) {
+    turns.accepted();
+    await nextTurn();
+  }
+  expect([accepted, started.at(-1) === late]).toEqual([ACCEPTING_TURNS.most + 1, true]);
+});
+
+test("a thousand visitors who wait for a second are all served", async () => {
+  const { turns, started } = crowded();
+  const start = performance.now();
+  const clock = vi.spyOn(performance, "now");
+  for (let ms = 100; ms <= 1_000; ms += 100) {
+    clock.mockReturnValue(start + ms);
+    turns.submit(visit("busy.example"));
+  }
+  await nextTurn();
+  clock.mockRestore();
+  await expect.poll(() => started.length).toBe(1_010);
 });

@@ -2,14 +2,17 @@
  * Starts only a few requests in each turn of the event loop, and lets the others wait in fair order.
  *
  * Node accepts one connection in each turn. If a turn served a thousand busy connections, a new visitor would wait for
- * many seconds in the kernel's queue.
+ * many seconds in the kernel's queue. So while connections arrive, turns do nothing but accept them. Even refusals wait,
+ * because their clients would fill the next turn with new requests.
  */
 import { Admission, type Ticket } from "../../../hub-core/base/load/admission.ts";
 import { type Handler, type Incoming, ownAnswer } from "./incoming.ts";
 
 export const STARTS_PER_TURN = 32;
-/** After an accepted connection, more are likely to wait. */
-const STARTS_AFTER_ACCEPT = 2;
+/** The most turns in a row that only accept. Other turns earn them back, so that a flood of connections stops no service. */
+export const ACCEPTING_TURNS = { most: 2_048, earned: 2 * STARTS_PER_TURN };
+/** A refusal costs nearly as much as forwarding, so refusing from a shorter queue would only serve fewer visitors. */
+const HARMLESS_QUEUE = 2_048;
 const WAITS_AT_MOST_MS = 10_000;
 const LOG_EVERY_MS = 10_000;
 const REFUSAL = "Service Unavailable: this server is overloaded, and has not passed the request on\n";
@@ -22,18 +25,21 @@ export class RequestTurns {
   readonly #admission: Admission<Waiting>;
   #left = STARTS_PER_TURN;
   #hasAccepted = false;
+  #acceptingTurns = ACCEPTING_TURNS.most;
+  readonly #toRefuse: Incoming[] = [];
   #isTurnPlanned = false;
   #refused = 0;
 
   constructor(handler: Handler) {
     this.#admission = new Admission({
+      harmlessQueue: HARMLESS_QUEUE,
       hasRoom: () => this.#left > 0,
       start: ({ incoming }) => {
         if (incoming.aborted) return;
         this.#left -= 1;
         void incoming.runWith(handler);
       },
-      refuse: ({ incoming }) => queueMicrotask(() => this.#refuse(incoming)),
+      refuse: ({ incoming }) => void this.#toRefuse.push(incoming),
     });
   }
 
@@ -55,9 +61,16 @@ export class RequestTurns {
     this.#isTurnPlanned = true;
     setImmediate(() => {
       this.#isTurnPlanned = false;
-      this.#left = this.#hasAccepted && this.#admission.waiting > 0 ? STARTS_AFTER_ACCEPT : STARTS_PER_TURN;
+      const onlyAccepts = this.#hasAccepted && this.#acceptingTurns > 0;
       this.#hasAccepted = false;
+      if (onlyAccepts) {
+        this.#acceptingTurns -= 1;
+        return this.#planTurn();
+      }
+      this.#acceptingTurns = Math.min(ACCEPTING_TURNS.most, this.#acceptingTurns + ACCEPTING_TURNS.earned);
+      this.#left = STARTS_PER_TURN;
       this.#admission.resume(performance.now());
+      for (const incoming of this.#toRefuse.splice(0)) this.#refuse(incoming);
       if (this.#left < STARTS_PER_TURN) this.#planTurn();
     });
   }
