@@ -3,13 +3,19 @@ import { createHash, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createServer } from "node:http";
+import { createConnection } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { connect } from "node:tls";
 import { chromium } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import type { Incoming } from "../../infra/base/http/incoming.ts";
+import { HttpServer } from "../../infra/base/http/server.ts";
 import { authorityOf, certificateFor } from "../../infra/base/mesh/authority.ts";
 import { listen } from "../../infra/base/runtime/listen.ts";
-import { servingConfig } from "../../infra/node/caddy/config.ts";
+import { SOCKETS, servingConfig } from "../../infra/node/caddy/config.ts";
+import { SiteServer } from "../../infra/node/site/site-server.ts";
+import type { SiteEnv } from "../../workers/site/env.ts";
 import { executable } from "../console/browser.ts";
 import { until } from "../planet/local-planet.ts";
 import { type Copy, type Echo, SHOP, sitesFile, startCopy } from "../planet/visitors.ts";
@@ -133,6 +139,72 @@ ${documented(PAGE, "yaml", { "8000": String(sites) })}`;
       .toContain("The disk of hub hub-1 is nearly full");
   });
 });
+
+for (const program of ["caddy", "current-caddy"])
+  describeWith([program], `uploads through a node's own ${program}`, () => {
+    const sandbox = new Sandbox();
+    const sites = new SiteServer({} as SiteEnv, { isPublicOnly: true, gateway: undefined }, []);
+    const seen: Incoming[] = [];
+    const server = new HttpServer((incoming) => {
+      seen.push(incoming);
+      // This host is refused without a catalog.
+      incoming.headers.set("Host", "no host");
+      return incoming.target === "/read" ? incoming.body?.discard() : sites.serve(incoming, "caddy");
+    });
+    let port: number;
+
+    beforeAll(async () => {
+      port = await freePort();
+      await server.listen({ path: join(sandbox.folder, SOCKETS.sites) });
+      const { stdout: version } = await sandbox.run(program, ["version"]);
+      const ports = { httpPort: port, httpsPort: await freePort(), trustedProxies: [] };
+      const config = JSON.parse(JSON.stringify(servingConfig(ports, "http://127.0.0.1", version)));
+      config.apps = {
+        http: { servers: { http: { ...config.apps.http.servers.http, listen: [`127.0.0.1:${port}`] } } },
+      };
+      sandbox.start(program, ["run", "--config", sandbox.write("caddy.json", JSON.stringify(config))]);
+      await until("Caddy answers", WITHIN_MS, () => fetch(`http://127.0.0.1:${port}`));
+    }, WITHIN_MS);
+
+    afterAll(() => server.close(0));
+
+    async function begin(path: string, framing: string) {
+      seen.length = 0;
+      const socket = createConnection(port, "127.0.0.1");
+      onTestFinished(() => void socket.destroy());
+      socket.write(`POST ${path} HTTP/1.1\r\nHost: ${SHOP}\r\n${framing}\r\n\r\n1\r\nx\r\n`);
+      await until("the upload has begun", WITHIN_MS, async () => Boolean(seen[0]?.body?.bytes));
+      return socket;
+    }
+
+    test.each([
+      ["/read", "Content-Length: 100"],
+      ["/read", "Content-Length: 5000000"],
+      ["/read", "Transfer-Encoding: chunked"],
+      ["/refuse", "Content-Length: 100"],
+    ])("a stalled upload to %s with %s loses its connection", async (path, framing) => {
+      // Caddy 2.6 closes the connection in a race, which it rarely loses.
+      const sockets = [];
+      for (let n = 0; n < (program === "caddy" ? 3 : 1); n++) sockets.push(await begin(path, framing));
+      server.sweep(61_000);
+      expect(await Promise.any(sockets.map((socket) => text(socket)))).toMatch(/^HTTP.1.1 408/);
+    });
+
+    test.each(["Content-Length: 5000000", "Transfer-Encoding: chunked"])(
+      "a refusal does not wait for a stalled upload with %s",
+      async (framing) => expect(String(await once(await begin("/refuse", framing), "data"))).toMatch(/^HTTP.1.1 400/),
+    );
+
+    test("a slow upload gets its response", async () => {
+      const socket = await begin("/refuse", "Content-Length: 9");
+      for (const bytes of [7, 8, 9]) {
+        server.sweep(40_000);
+        socket.write("x");
+        await until("the byte has arrived", WITHIN_MS, async () => seen[0]?.body?.bytes === bytes);
+      }
+      expect(String(await once(socket, "data"))).toMatch(/^HTTP.1.1 400/);
+    });
+  });
 
 describeWith(["current-caddy"], "a Caddy that gets `permission` instead of `ask`", () => {
   const sandbox = new Sandbox();

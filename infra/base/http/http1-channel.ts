@@ -5,7 +5,7 @@ import { breakOff } from "./break-off.ts";
 import { type Channel, type Handler, Incoming, STATUS_CODES } from "./incoming.ts";
 import { allowsBody, type Head, MalformedMessage, MessageReader, type MessageReceiver } from "./message-reader.ts";
 import { batchWrites, writeStreamed, writeWhole } from "./message-writer.ts";
-import type { AnswerHead, OriginAnswer } from "./messages.ts";
+import { type AnswerHead, EARLY_HEADER, type OriginAnswer } from "./messages.ts";
 import { UnreadOutput } from "./sweep.ts";
 import { splice } from "./upgraded.ts";
 
@@ -169,7 +169,8 @@ export class Http1Channel implements Channel, MessageReceiver {
   #refuse(status: number, reason: string): void {
     if (this.#incoming ? this.#incoming.isAnswered : this.#upload) return this.breakOff();
     const text = `${STATUS_CODES[status]}: ${reason}\n`;
-    const fields = `Connection: close\r\nContent-Type: text/plain\r\nContent-Length: ${text.length}`;
+    const mark = status === 408 ? `${EARLY_HEADER}: 1\r\n` : "";
+    const fields = `${mark}Connection: close\r\nContent-Type: text/plain\r\nContent-Length: ${text.length}`;
     this.#socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${fields}\r\n\r\n${text}`, "latin1");
     this.#linger();
     this.#finish(false);

@@ -48,3 +48,6 @@ export interface Sender {
 export function isGrpc(headers: HeaderList): boolean {
   return /^application\/grpc($|[+;])/i.test(headers.get("content-type") ?? "");
 }
+
+/** Marks a response that begins before its upload has ended, so that a proxy in front does not wait for the rest. */
+export const EARLY_HEADER = "X-Mpreg-Early";

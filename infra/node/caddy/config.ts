@@ -1,5 +1,6 @@
 /** Caddy's configurations, as JSON for version 2.6 and later. Paths start at its working directory. */
 import type { CaddySettings } from "../../../hub-core/base/config/caddy.ts";
+import { EARLY_HEADER } from "../../base/http/messages.ts";
 import { CADDY_IDLE_MS } from "../../base/runtime/hand-over.ts";
 
 export const SOCKETS = {
@@ -14,8 +15,25 @@ export const KEEPER_PID = "keeper.pid";
 export const CHALLENGE_PATH = "/.well-known/acme-challenge/";
 export const STORAGE = "storage";
 
-/** A site process marks a response that begins before its upload has ended. */
-export const EARLY_HEADER = "X-Mpreg-Early";
+/** After a 408, Go may go on waiting for a short rest of the upload, even if the handler aborts. A deadline ends that. */
+const END_STALLED = [
+  {
+    match: { status_code: [408], headers: { [EARLY_HEADER]: ["1"] } },
+    routes: [
+      {
+        handle: [
+          { handler: "request_body", read_timeout: 1 },
+          { handler: "static_response", status_code: 408 },
+        ],
+      },
+    ],
+  },
+];
+
+/** A replacer for `JSON.stringify`. It leaves out the parts that are not worth the restart of a running Caddy. */
+export function onlyEssentials(_: string, value: unknown): unknown {
+  return value === END_STALLED ? undefined : value;
+}
 
 /** The public ports, and the proxies that may name a visitor there. */
 export type Ports = Pick<CaddySettings, "httpPort" | "httpsPort" | "trustedProxies">;
@@ -53,10 +71,10 @@ export function servingConfig({ httpPort, httpsPort, trustedProxies }: Ports, ke
     ...proxyTo(SOCKETS.sites, transport),
     trusted_proxies: trustedProxies,
   });
-  const routeWith = (earlyHeaders: object): object => {
+  const routeWith = (earlyHeaders: object, more: object = {}): object => {
     const response = { require: { headers: { [EARLY_HEADER]: ["1"] } }, delete: [EARLY_HEADER], set: earlyHeaders };
     // Caddy repeats only GET requests, as after the death of a site process.
-    return { handle: [{ ...toSites(), load_balancing: { retries: 1 }, headers: { response } }] };
+    return { handle: [{ ...toSites(), load_balancing: { retries: 1 }, headers: { response }, ...more }] };
   };
   const sites = routeWith({});
   // An unknown challenge may be the application's own.
@@ -66,12 +84,17 @@ export function servingConfig({ httpPort, httpsPort, trustedProxies }: Ports, ke
     routes: [{ handle: [{ ...proxyTo(SOCKETS.challenges), handle_response: [unknown] }] }],
     errors: { routes: [sites] },
   };
+  // Other versions refuse the key `read_timeout`.
+  const stalled = isAtLeast(version, "2.8.0") && !isAtLeast(version, "2.11.5") ? { handle_response: END_STALLED } : {};
   const grpc = { header: { "Content-Type": ["application/grpc", "application/grpc+*", "application/grpc;*"] } };
   const routes = [
     { match: [{ method: ["GET"], path: [`${CHALLENGE_PATH}*`] }], handle: [challenges] },
     { match: [grpc], handle: [toSites({ versions: ["h2c", "2"] })] },
     // To keep a connection of HTTP/1.1 open, Go discards the next 256 KiB of an upload when the response begins.
-    { match: [{ protocol: "http/1.1" }], ...routeWith({ Connection: ["close"] }) },
+    {
+      match: [{ protocol: "http/1.1" }],
+      ...routeWith({ Connection: ["close"] }, stalled),
+    },
     sites,
   ];
   // The default for headers is 1 MB or 16 KB, depending on the version. This is the limit of the site processes.

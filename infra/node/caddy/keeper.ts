@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { programFile } from "../../base/layout.ts";
 import { splitLines } from "../../base/runtime/lines.ts";
 import { FROZEN, watchForFreeze } from "../../base/runtime/watchdog.ts";
-import { KEEPER_PID, type Ports, SOCKETS, servingConfig } from "./config.ts";
+import { KEEPER_PID, onlyEssentials, type Ports, SOCKETS, servingConfig } from "./config.ts";
 import { caddyVersion } from "./program.ts";
 
 export interface Keeper {
@@ -77,7 +77,7 @@ export async function refuseUsedPorts({ httpPort, httpsPort }: Ports): Promise<v
 export async function holdCaddy(home: string, ports: Ports, output: (line: string) => void): Promise<Keeper> {
   const version = await caddyVersion();
   const facts = [servingConfig(ports, "http://keeper", version), version, home, process.getuid?.()];
-  const fingerprint = createHash("sha256").update(JSON.stringify(facts)).digest("hex");
+  const fingerprint = createHash("sha256").update(JSON.stringify(facts, onlyEssentials)).digest("hex");
   const running = await hold(home, fingerprint, output);
   if (running) return running;
   await refuseUsedPorts(ports);

@@ -10,10 +10,9 @@ import { siteWorker } from "../../../workers/site/worker.ts";
 import { escapedBytes, type HeaderList } from "../../base/http/header-list.ts";
 import { type Incoming, ownAnswer } from "../../base/http/incoming.ts";
 import { allowsBody } from "../../base/http/message-reader.ts";
-import { isGrpc } from "../../base/http/messages.ts";
 import { ClusterAnswer } from "../../base/http/transport.ts";
-import { EARLY_HEADER } from "../caddy/config.ts";
 import type { AccessLog } from "./access-log.ts";
+import { prepareEarlyAnswer } from "./early-answer.ts";
 import { type Network, NodeVisitor } from "./node-visitor.ts";
 import { asForwarded, behindProxies } from "./trusted-proxies.ts";
 
@@ -50,8 +49,9 @@ export class SiteServer {
     const authority = absolute?.[1] ?? headers.get("host") ?? "";
     const written = absolute ? `/${absolute[2]}` : target;
     const path = written === "*" && method === "OPTIONS" ? "/" : written;
-    if (method === "CONNECT") return showPage(incoming, plainPage(405, requestIdOf(headers)));
-    if (path[0] !== "/" || !AUTHORITY.test(authority)) return showPage(incoming, plainPage(400, requestIdOf(headers)));
+    if (method === "CONNECT") return send(incoming, plainPage(405, requestIdOf(headers)), socket);
+    if (path[0] !== "/" || !AUTHORITY.test(authority))
+      return send(incoming, plainPage(400, requestIdOf(headers)), socket);
     let visitor: Visitor<ClusterAnswer> | undefined;
     const visitorOf = (): Visitor<ClusterAnswer> => {
       const scheme = isFromEdge && headers.get(SCHEME_HEADER) === "https" ? "https" : "http";
@@ -66,12 +66,7 @@ export class SiteServer {
       return visitor;
     };
     const answer = await this.#worker.respond(visitorOf, this.#env, BACKGROUND);
-    const isEarly = socket === "caddy" && incoming.body?.isOver === false && !isGrpc(headers);
-    // After a refusal, the rest of the upload is not needed.
-    if (isEarly && answer instanceof ClusterAnswer && answer.status < 300) answer.headers.set(EARLY_HEADER, "1");
-    if (answer instanceof ClusterAnswer)
-      answer.deliver(incoming, socket === "caddy" && allowsBody(answer.status) ? keepUntyped : undefined);
-    else showPage(incoming, answer);
+    await send(incoming, answer, socket);
     if (this.#accessLog)
       incoming.whenDone(() => visitor && this.#accessLog?.add(incoming, visitor.visit, visitor.trail));
   }
@@ -88,6 +83,12 @@ function keepUntyped(headers: HeaderList): void {
   if (!headers.has("content-type") && headers.has("x-content-type-options")) headers.set("Content-Type", "");
 }
 
-function showPage(incoming: Incoming, { status, headers, text }: Page): void {
-  incoming.respond(ownAnswer(status, Object.entries(headers).flat(), text));
+async function send(incoming: Incoming, given: ClusterAnswer | Page, socket: string): Promise<void> {
+  const isForCaddy = socket === "caddy";
+  const answer =
+    given instanceof ClusterAnswer ? given : ownAnswer(given.status, Object.entries(given.headers).flat(), given.text);
+  if (isForCaddy && incoming.body) await prepareEarlyAnswer(incoming, answer);
+  if (answer instanceof ClusterAnswer)
+    answer.deliver(incoming, isForCaddy && allowsBody(answer.status) ? keepUntyped : undefined);
+  else incoming.respond(answer);
 }
