@@ -31,6 +31,7 @@ import { Directory } from "./directory.ts";
 import type { StepContext } from "./effects.ts";
 import { type Group, openGroups } from "./group.ts";
 import { GroupLookup } from "./group-lookup.ts";
+import { HubsAbove } from "./hubs-above.ts";
 import { Identity } from "./identity.ts";
 import { KeptCounts } from "./kept-counts.ts";
 import { Claims } from "./lean/claims.ts";
@@ -68,6 +69,7 @@ export class Hub {
   readonly agreement: Agreement;
   readonly splitGroups: SplitGroups = new SplitGroups(this);
   readonly coordination: Coordination;
+  readonly hubsAbove: HubsAbove;
   readonly actingCoordinator: ActingCoordinator;
   readonly decisions: Decisions;
   readonly eventual: EventualState;
@@ -139,6 +141,7 @@ export class Hub {
     this.audit = new AuditTrail(self.hubId, this.registry.audits, stored, metrics);
     const parts = groupPartsOf(this, setup);
     this.groupLookup.groups = openGroups(parts);
+    this.hubsAbove = new HubsAbove(this, stored.peers);
     this.actingCoordinator = new ActingCoordinator(this, parts);
 
     this.lean = new LeanRole(this);

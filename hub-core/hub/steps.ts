@@ -178,6 +178,7 @@ export class Steps {
     if (hub.catchUp.nextDeadline() <= now) hub.catchUp.tick(ctx);
     this.#cleanup.tick(ctx);
     hub.actingCoordinator.tick(ctx);
+    hub.hubsAbove.review(ctx);
     if (hub.lean.review(ctx)) this.#overlayStale = true;
     hub.claims.review(ctx);
     hub.decided.review();
