@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import type { Reply } from "../base/problem.ts";
 import { LONGEST_PATIENCE_MS, PATIENCE_MS } from "../base/time/patience.ts";
 import { plainQuestion } from "../catalog/routing/testing/question.ts";
 import { FEATURES } from "../features.ts";
@@ -195,7 +196,7 @@ test.each(["r-west", "l-west-1"])("ROUTE-69: %s knows that a key is absent once 
   const status = (key: string) => {
     world.ask(id, key, { kind: "state-get", group: "west", key, consistency: "stale" });
     world.run(0);
-    const reply = world.replies.get(key);
+    const reply = world.replies.get(key) as Reply | undefined;
     return reply?.ok ? reply.status : reply?.problem.status;
   };
   vi.spyOn((world.hubs.get(id) as Hub).catchUp, "done").mockReturnValue(false);

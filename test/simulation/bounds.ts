@@ -1,5 +1,6 @@
 /** The time limits that the invariants enforce, derived from the configuration. */
 import type { HubConfig } from "../../hub-core/base/config/hub-config.ts";
+import { PATIENCE_MS, STALLED_AFTER_MS } from "../../hub-core/base/time/patience.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { timingOf } from "../../hub-core/hub/agreement.ts";
 import { dialTimeout } from "../../hub-core/hub/wiring.ts";
@@ -45,6 +46,25 @@ export function convergenceBound(config: HubConfig, groupSize: number): Duration
   const { adoptAfterMs } = config.registry;
   const repair = 6 * config.gossip.antiEntropyIntervalMs;
   return reunionBound(config, groupSize) + detectionBound(config) + repair + 2 * adoptAfterMs;
+}
+
+/**
+ * From the end of all faults, or from the start of the last hub of a quorum, until requests succeed. A request to a
+ * hub's own group needs only a leader. Any other may wait for the catalog of a hub that stays away.
+ */
+export function servingBounds(
+  config: HubConfig,
+  hubs: number,
+  occasion: "healing" | "restart",
+): { readonly ownGroupMs: DurationMs; readonly anythingMs: DurationMs } {
+  const electedMs = Math.max(5_000, 3 * timingOf(config.membership.probeIntervalMs).electionMs);
+  const ownGroupMs = electedMs + (occasion === "healing" ? reunionBound(config, hubs) : 0);
+  return { ownGroupMs, anythingMs: ownGroupMs + PATIENCE_MS };
+}
+
+/** REG-12: a hub with a new disk offers no log while it asks for its lost one. A late log prolongs its peers' wait. */
+export function newDiskBound(config: HubConfig): DurationMs {
+  return 3 * config.gossip.antiEntropyIntervalMs + STALLED_AFTER_MS;
 }
 
 /** RAFT-67: the longest time for which a healthy coordinator waits to lead its group again. */

@@ -26,6 +26,7 @@ import { membersDiffer } from "./convergence.ts";
 import { Violation } from "./failure.ts";
 import { Theatre } from "./faults/fault.ts";
 import { type FaultPlan, unleash } from "./faults/plan.ts";
+import { Liveness } from "./liveness/liveness.ts";
 import { CLEAN } from "./network/paths.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
@@ -102,7 +103,9 @@ export class Histories {
     world.note("world", "heals");
     theatre.healAll();
     world.network.paths.frames = CLEAN;
+    const liveness = new Liveness(world, "healing");
     this.#settle();
+    liveness.finish();
 
     for (const subject of workload.subjects) this.#send(subject, workload.last(subject));
     world.run(1_000);

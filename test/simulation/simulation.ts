@@ -1,4 +1,4 @@
-/** Runs one seed: start, settle, inject faults while checking invariants, heal and converge. */
+/** Runs one seed: start, settle, inject faults while checking invariants, heal, converge and restart. */
 
 import { type DurationMs, invariant } from "../../hub-core/base/types.ts";
 import { STAY_FULL_MS } from "../../hub-core/hub/lean/role.ts";
@@ -16,6 +16,8 @@ import { Histories, type HistoryOptions } from "./histories.ts";
 import { reportedErrors, untrueIncidents } from "./incidents.ts";
 import { inspect } from "./inspector.ts";
 import { allInvariants } from "./invariants/index.ts";
+import { Liveness } from "./liveness/liveness.ts";
+import { restartQuorum } from "./liveness/restart.ts";
 import type { Machine, MachineKind } from "./machine.ts";
 import { CLEAN } from "./network/paths.ts";
 import { asNodes, introduceSeeds, replaceDisks } from "./nodes.ts";
@@ -121,10 +123,10 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
     if (alone) {
       startHubs(world);
       awaitAgreement(world, "formation", settlingTime(world), () => undefined);
-      return alone.run(plan, options.minutes * 60_000);
-    }
-    if (options.snapshots) return new Snapshots(world).run(options.minutes * 60_000);
-    convergedAfterMs = play(world, options, plan, stage);
+      alone.run(plan, options.minutes * 60_000);
+    } else if (options.snapshots) new Snapshots(world).run(options.minutes * 60_000);
+    else convergedAfterMs = play(world, options, plan, stage);
+    restartQuorum(world);
     if (stage.operator)
       recover(stage.operator, world, new World({ seed: options.seed, topology: options.topology, kind, trace }));
   });
@@ -226,9 +228,11 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   theatre.healAll();
   world.network.paths.frames = CLEAN;
   invariant(theatre.active === 0, "all faults end at the healing");
+  const liveness = new Liveness(world, "healing");
   awaitQuiet(world, "alerts-are-closed", bound + LAST_EPISODE_MS, () => outages?.complaint() ?? null);
   awaitQuiet(world, "dns-is-right", bound + LONGEST_DAMPING_MS, () => dns?.complaint() ?? null);
   const converged = awaitConvergence(world, bound, () => told("convergence", 1));
+  liveness.finish();
   awaitQuiet(world, "tenants-are-served", bound, () => population.complaint());
   awaitQuiet(world, "clients-are-served", bound, () => demand?.complaint() ?? null);
   awaitQuiet(world, "a-cluster-is-active", bound, () => singleActive?.complaint() ?? null);

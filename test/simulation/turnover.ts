@@ -12,6 +12,7 @@ import { Violation } from "./failure.ts";
 import { Theatre } from "./faults/fault.ts";
 import { type FaultPlan, unleash } from "./faults/plan.ts";
 import { strike } from "./histories.ts";
+import { Liveness } from "./liveness/liveness.ts";
 import { CLEAN } from "./network/paths.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
@@ -64,7 +65,9 @@ export class Turnover {
     world.network.paths.frames = CLEAN;
     this.deploy(spanMs / 3);
     end();
+    const liveness = new Liveness(world, "healing");
     this.judge();
+    liveness.finish();
   }
 
   /** Registers, drains and removes instances at all running hubs. */

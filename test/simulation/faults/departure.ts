@@ -1,5 +1,8 @@
 /** A hub is shut down, or stopped as by a signal, and starts again. A node may reboot. Other faults strike meanwhile. */
 import { isNode } from "../../../hub-core/base/config/hub-config.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import type { SimHub } from "../sim-hub.ts";
+import type { World } from "../world.ts";
 import type { Fault } from "./fault.ts";
 
 const LONGEST_AWAY_MS = 30_000;
@@ -16,17 +19,7 @@ export const departure: Fault = {
     const reboots = isNode(hub.config) && theatre.between(0, 2) >= 1;
     hub.trouble();
     world.note(hub.id, keepsVote ? "gets a signal" : "is shut down", withinMs);
-    const look = (): void => {
-      // Another fault may have killed it on the way.
-      if (hub.run !== run || !hub.alive) return;
-      world.ask(hub, { kind: "shutdown", withinMs, keepsVote }, (reply) => {
-        const { state } = (reply.ok ? reply.value : {}) as { readonly state?: string };
-        if (state !== "left") return world.clock.after(500, look);
-        world.marks.reach("workload:hub-left");
-        if (hub.run === run) world.kill(hub, "process");
-      });
-    };
-    look();
+    shutDown(world, hub, { withinMs, keepsVote });
     theatre.endAfter(theatre.between(withinMs + 1_000, withinMs + LONGEST_AWAY_MS), () => {
       if (hub.run === run) world.kill(hub, "process");
       if (!hub.alive && reboots) hub.config = { ...hub.config, diskSince: world.hubNow(hub) };
@@ -36,3 +29,19 @@ export const departure: Fault = {
     return true;
   },
 };
+
+/** Ends the hub's process once it has left. */
+export function shutDown(world: World, hub: SimHub, how: { withinMs: DurationMs; keepsVote: boolean }): void {
+  const { run } = hub;
+  const look = (): void => {
+    // Another fault may have killed it on the way.
+    if (hub.run !== run || !hub.alive) return;
+    world.ask(hub, { kind: "shutdown", ...how }, (reply) => {
+      const { state } = (reply.ok ? reply.value : {}) as { readonly state?: string };
+      if (state !== "left") return world.clock.after(500, look);
+      world.marks.reach("workload:hub-left");
+      if (hub.run === run) world.kill(hub, "process");
+    });
+  };
+  look();
+}

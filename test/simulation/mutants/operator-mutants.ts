@@ -2,6 +2,7 @@
 import type { Mutant } from "./mutant.ts";
 
 const SMALL = "--operator --hubs 3 --regions 2 --clusters 0 --clients 0 --state-writes 1 --faults none --minutes 1";
+const RESTART = ["--nodes", "--regions", "2", "--minutes", "0.1", "--faults", "none", "--clients", "0"];
 const SNAPSHOTS = "--snapshots --hubs 3 --regions 2 --minutes 6".split(" ");
 const acting = (actions: string): string[] => [...SMALL.split(" "), "--actions", actions];
 
@@ -21,6 +22,22 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     replace: "saved + REVISIONS_SKIPPED",
     scenario: SNAPSHOTS,
     withinSeeds: 6,
+  },
+  {
+    name: "gives up its vote at a signal",
+    file: "hub-core/hub/departure.ts",
+    find: '? "stopping" : "leaving"',
+    replace: '? "leaving" : "leaving"',
+    scenario: [...RESTART, "--hubs", "3"],
+    withinSeeds: 12,
+  },
+  {
+    name: "forgets the way to the group above at a restart",
+    file: "hub-core/hub/steps.ts",
+    find: "hub.hubsAbove.review(ctx);",
+    replace: "",
+    scenario: [...RESTART, "--hubs", "7"],
+    withinSeeds: 12,
   },
   {
     name: "lets the snapshot of a sole voter serve beside the later log",

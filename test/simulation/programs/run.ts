@@ -13,6 +13,8 @@ import { realHubs } from "../hub-kind.ts";
 import type { Profile } from "../hub-settings.ts";
 import { inspect } from "../inspector.ts";
 import { allInvariants } from "../invariants/index.ts";
+import { Liveness } from "../liveness/liveness.ts";
+import { restartQuorum } from "../liveness/restart.ts";
 import { CLEAN } from "../network/paths.ts";
 import { awaitQuiet, failureOf, type Outcome, outcomeOf, type SimulationOptions, startHubs } from "../simulation.ts";
 import { Trace } from "../trace.ts";
@@ -49,6 +51,7 @@ export async function simulatePrograms(options: SimulationOptions, profile: Prof
   const plan = drawPlan(names, world.random("plan"), options.exactly ?? false, options.every ?? null);
   const troubleMs = options.minutes * 60_000;
   const programs = new Programs(null, (invariant, detail) => new Violation(invariant, detail));
+  let liveness: Liveness | undefined;
   const failure = await onVirtualTime(world, profile, troubleMs + 2 * RECOVERY_MS, async (internet, groups) => {
     const { edges } = internet;
     for (const [at, edge] of edges.entries())
@@ -61,11 +64,17 @@ export async function simulatePrograms(options: SimulationOptions, profile: Prof
     await Promise.race([programs.violated, pause(troubleMs)]);
     theatre.healAll();
     world.network.paths.frames = CLEAN;
+    liveness = new Liveness(world, "healing");
     await programs.finish(RECOVERY_MS);
-  }).then(
-    () => null,
-    (error: unknown) => failureOf(world, error),
-  );
+  })
+    .then(() => {
+      liveness?.finish();
+      restartQuorum(world);
+    })
+    .then(
+      () => null,
+      (error: unknown) => failureOf(world, error),
+    );
   const outcome = outcomeOf(world, describePlan(plan), failure);
   const counts = Object.entries(programs.counts).filter(([, count]) => count > 0);
   return {
