@@ -53,6 +53,7 @@ import { isRevocation } from "../protocols/reserved-keys/revocations.ts";
 import { FULLEST_BYTES, StrongKeyValues } from "../protocols/state/strong/index.ts";
 import { asFarAsKnown } from "./catch-up.ts";
 import type { StoredState } from "./contract.ts";
+import { Directory } from "./directory.ts";
 import type { Group } from "./group.ts";
 import type { Identity } from "./identity.ts";
 import { versionNeeded } from "./requests/version-needed.ts";
@@ -90,8 +91,8 @@ export class Agreement {
   readonly relay: Relay;
   readonly #o: Omit<AgreementOptions, "stored">;
   #all: readonly Consensus[];
-  /** The hubs that this one had met before its start. */
-  readonly #formerPeers: StoredState["peers"];
+  /** The hubs that this one had met before its start, or has lost since. */
+  readonly #formerPeers: Directory;
   /** Groups that received requests in this step and have not processed them yet. */
   readonly #asked = new Set<Consensus>();
   /** The leader and term last reported to `Coordination`, by group. */
@@ -100,7 +101,7 @@ export class Agreement {
   constructor(options: AgreementOptions) {
     const { stored, ...kept } = options;
     this.#o = kept;
-    this.#formerPeers = stored.peers;
+    this.#formerPeers = new Directory(kept.config.hub.hubId, stored.peers);
     const { config, groups, registry, metrics } = kept;
     const membershipOf = (id: GroupId) => groups().find((group) => group.id === id)?.membership;
     this.relay = new Relay({
@@ -140,9 +141,11 @@ export class Agreement {
   }
 
   /** Passes a membership change to the group's consensus. */
-  judged(group: GroupId, hubId: HubId, alive: boolean, ctx: ReplyContext): void {
+  judged(group: GroupId, member: HubIdentity, alive: boolean, ctx: ReplyContext): void {
     const consensus = this.of(group);
     if (!consensus) return;
+    const { hubId } = member;
+    if (!alive) this.#formerPeers.remember(member);
     const groupContext = this.#contextFor(consensus, ctx);
     consensus.setSuspected(hubId, !alive, groupContext);
     // The hub may have restarted and know no leader, and a quiesced leader would not contact it otherwise.
@@ -354,8 +357,9 @@ export class Agreement {
     // A removed region leaves only the global group. Its own group keeps working.
     const isRemoved = ({ hubId, region }: HubIdentity, isDown: boolean): boolean =>
       (id === GLOBAL_GROUP && this.#o.isRemoved(region)) || (isDown && this.#o.registry.wasRemoved(hubId));
-    // Membership forgets a lost hub at a restart, but its removal must still take its vote away.
+    // Membership forgets a lost hub at a restart or after a day, but its removal must still take its vote away.
     const forgotten = this.#formerPeers
+      .all()
       .filter((peer) => !membership.member(peer.hubId) && (upGroupOf(peer) === id || downGroupOf(peer) === id))
       .filter((peer) => isRemoved(peer, true))
       .map((identity) => ({ identity, state: "left" as const, since: 0 }));

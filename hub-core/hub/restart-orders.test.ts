@@ -145,6 +145,21 @@ test.each(["", "ab"])("RAFT-42: a stopped node loses its vote when it is removed
   expect(groupAt(servers.start("c").signal("c").cutOff(), "b").voters).toEqual([..."abc"]);
 });
 
+test("RAFT-42: a removal takes the vote of a node that membership has forgotten", () => {
+  const servers = three();
+  for (const { config } of servers.world.hubs.values()) Object.assign(config.membership, { reclaimAfterMs: 10_000 });
+  servers.signal("c").meet(30_000);
+  expect(servers.world.hubs.get("a")?.groups[0]?.membership.member("c")).toBeUndefined();
+  answerOf(servers.api.ask("a", { kind: "hub-remove", hubId: "c" }));
+  expect(groupAt(servers.meet(1_000), "b").voters).toEqual([..."ab"]);
+});
+
+test("RAFT-42: a removal that waits for a quorum outlasts a restart", () => {
+  const servers = three().signal("c", "b");
+  answerOf(servers.api.ask("a", { kind: "hub-remove", hubId: "c" }));
+  expect(groupAt(servers.stop("a").start("a", "b"), "b").voters).toEqual([..."ab"]);
+});
+
 test.each([
   ["stopped", (servers: Servers) => servers.signal("b", "c")],
   ["were killed", (servers: Servers) => servers.stop("b", "c")],

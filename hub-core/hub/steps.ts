@@ -233,7 +233,7 @@ export class Steps {
         hub.splitGroups.hubChanged();
         this.#overlayStale = true;
         if (hub.departure.state !== "leaving")
-          hub.agreement.judged(notice.group, notice.hub.hubId, notice.to === "alive", ctx);
+          hub.agreement.judged(notice.group, notice.hub, notice.to === "alive", ctx);
         return hub.registry.memberChanged(notice, ctx);
       case "coordinator-changed":
         hub.lean.changed();

@@ -421,7 +421,7 @@ const hubStateRecord = /* @__PURE__ */ hubsKind(() => ({
   key: { prefix: "hub-state/", fits: (key, { hubId }) => key === recordKeys.hubState(hubId) },
   lifetime: "withdrawable",
   isCompacted: true,
-  storage: "basic",
+  storage: "whole",
   quota: "catalog",
   reach: "everywhere",
   recovery: "republish",
