@@ -39,6 +39,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   propagation: "the time until a change reaches the edges of five regions",
   redeploys: "the routes that fail while agents are replaced, stopped and killed in random orders",
   "region-memory": "the memory of a full region",
+  "region-returns": "what the default planet refuses under light load while two regions die and return",
   "route-quality": "how often running edges choose the wrong cluster, judged by real round trips",
   "route-steps": "where the time of a route goes, from a constant string to the edge",
   routing: "the CPU time of one routing decision",

@@ -7,6 +7,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { Bystanders, type Harm } from "./overload/bystanders.ts";
+import { CORES_NOTE, onOwnCore } from "./overload/cores.ts";
 import { Generator } from "./overload/generator.ts";
 import { etcdTarget, KINDS, type Kind, nodesTarget, planetTarget, type Target } from "./overload/targets.ts";
 import { processUse } from "./process-use.ts";
@@ -30,7 +31,9 @@ const { values } = parseArgs({
   },
 });
 const SECONDS = Number(values.seconds);
-const [WARM_UP_SECONDS, CAPACITY_SECONDS] = quick ? [1, 2] : [8, 6];
+const [WARM_UP_SECONDS, CAPACITY_SECONDS] = quick ? [1, 2] : [8, 4];
+/** Writes are batched, so more clients get more answers, until the servers begin to refuse. */
+const CLIENTS = quick ? [256] : [64, 256, 768];
 const RECOVERS_WITHIN_MS = 2_000;
 const COLUMNS = [
   ...[
@@ -55,10 +58,11 @@ interface Capacity {
   readonly residentMiB: number;
 }
 
+const machine = thisMachine();
 for (const name of values.on.split(",")) {
   const start = TARGETS[name];
   if (!start) throw new Error(`There is no target "${name}". Choose from ${Object.keys(TARGETS).join(", ")}.`);
-  const target = await start();
+  const target = await onOwnCore(start);
   const generator = new Generator(target);
   const bystanders = target.tokens && new Bystanders(target, target.tokens.others);
   try {
@@ -67,14 +71,12 @@ for (const name of values.on.split(",")) {
     const rows: (string | number)[][] = [];
     for (const kind of kinds) rows.push(...(await measureKind(target, generator, kind, bystanders)));
     const notes = [
-      `Capacity is what 64 waiting clients get. Each load lasts ${SECONDS} s. Rates are per second.`,
+      CORES_NOTE,
+      `Capacity is the best rate that ${CLIENTS.join(" or ")} waiting clients get for ${CAPACITY_SECONDS} s. Each load lasts ${SECONDS} s. Rates are per second.`,
       "Per CPU second and memory cover all of the servers' processes, at capacity and under the load.",
       "A cluster and a lease with a TTL of 6 s fall silent when the load begins. The last column says when both were found.",
     ];
-    printReport(
-      { title: `Overload: ${target.name}`, machine: thisMachine(), columns: COLUMNS, rows, notes },
-      values.json,
-    );
+    printReport({ title: `Overload: ${target.name}`, machine, columns: COLUMNS, rows, notes }, values.json);
   } finally {
     bystanders?.stop();
     await generator.stop();
@@ -88,16 +90,7 @@ async function measureKind(
   kind: Kind,
   bystanders: Bystanders | null,
 ): Promise<(string | number)[][]> {
-  await generator.run("capacity", kind, WARM_UP_SECONDS);
-  const before = processUse(target.pids);
-  const perSecond = await generator.run("capacity", kind, CAPACITY_SECONDS);
-  const { cpuMs, residentMiB } = processUse(target.pids);
-  await generator.run("close");
-  const capacity = {
-    perSecond,
-    residentMiB,
-    perCpuSecond: (1_000 * perSecond * CAPACITY_SECONDS) / (cpuMs - before.cpuMs),
-  };
+  const capacity = await bestRate(target, generator, kind);
   const rows = [];
   for (const clients of values.clients.split(","))
     for (const times of values.times.split(",").map(Number)) {
@@ -114,6 +107,24 @@ async function measureKind(
       rows.push(row);
     }
   return rows;
+}
+
+async function bestRate(target: Target, generator: Generator, kind: Kind): Promise<Capacity> {
+  await generator.run("capacity", kind, WARM_UP_SECONDS, median(CLIENTS));
+  const rates: Capacity[] = [];
+  for (const clients of CLIENTS) {
+    const before = processUse(target.pids);
+    const perSecond = await generator.run("capacity", kind, CAPACITY_SECONDS, clients);
+    const { cpuMs, residentMiB } = processUse(target.pids);
+    rates.push({
+      perSecond,
+      residentMiB,
+      perCpuSecond: (1_000 * perSecond * CAPACITY_SECONDS) / (cpuMs - before.cpuMs),
+    });
+    console.error(`${kind}: ${clients} clients get ${Math.round(perSecond)} answers a second`);
+  }
+  await generator.run("close");
+  return rates.reduce((a, b) => (a.perSecond > b.perSecond ? a : b));
 }
 
 async function overload(

@@ -13,7 +13,7 @@ const loadFor = (kind: Kind, retries = false): Load => {
 };
 
 const TASKS = {
-  capacity: (kind: Kind, seconds: number) => capacityOf(loadFor(kind).attempt, seconds),
+  capacity: (kind: Kind, seconds: number, clients: number) => capacityOf(loadFor(kind).attempt, seconds, clients),
   /** Opens as many connections as one second of the load has requests. */
   prepare: async (kind: Kind, perSecond: number, retries: boolean) =>
     void (await loadFor(kind, retries).prepare(Math.min(perSecond, MOST_OPEN))),

@@ -16,7 +16,6 @@ export interface Offered {
   readonly unsent: number;
 }
 
-const CLIENTS = 64;
 const PATIENCE_MS = 10_000;
 const RETRIES = { attempts: 3, patienceMs: 2_000 };
 /** Keeps the generator within its file descriptors. */
@@ -25,20 +24,20 @@ const TICK_MS = 5;
 /** A generator that tried to catch up further would send in bursts, and read its answers late. */
 const MOST_BEHIND_MS = 100;
 
-/** Returns the requests per second that 64 clients get answered. */
-export async function capacityOf(attempt: Attempt, seconds: number): Promise<number> {
-  const end = performance.now() + 1_000 * seconds;
+/** Returns the requests per second that clients get answered if each waits for its answer. */
+export async function capacityOf(attempt: Attempt, seconds: number, clients = 64): Promise<number> {
+  const start = performance.now();
   let [sent, served] = [0, 0];
   const client = async (): Promise<void> => {
-    while (performance.now() < end) if (isServed(await attempt(sent++, PATIENCE_MS))) served += 1;
+    while (performance.now() - start < 1_000 * seconds) if (isServed(await attempt(sent++, PATIENCE_MS))) served += 1;
   };
-  await Promise.all(Array.from({ length: CLIENTS }, client));
-  return served / seconds;
+  await Promise.all(Array.from({ length: clients }, client));
+  return (1_000 * served) / (performance.now() - start);
 }
 
 /**
- * Returns when the load ends. A client that retries makes up to three attempts of 2 s, and obeys `Retry-After`. It has no
- * budget, so the offered load triples.
+ * Returns when the last attempt has ended. A client that retries makes up to three attempts of 2 s, and obeys
+ * `Retry-After`. It has no budget, so the offered load triples.
  */
 export async function offer(attempt: Attempt, perSecond: number, seconds: number, retries: boolean): Promise<Offered> {
   const result = { latencies: [] as number[], refused: 0, timedOut: 0, failed: 0, unsent: 0 };
@@ -56,7 +55,7 @@ export async function offer(attempt: Attempt, perSecond: number, seconds: number
       if (open >= MOST_OPEN) return void result.unsent++;
       const sentAt = performance.now();
       const outcome = await once(n);
-      if (isOver()) return;
+      if (isServed(outcome) && isOver()) return;
       if (isServed(outcome)) return void result.latencies.push(performance.now() - sentAt);
       if (outcome.status === 429 || outcome.status === 503) result.refused += 1;
       else result[outcome.status === TIMED_OUT ? "timedOut" : "failed"] += 1;
@@ -69,6 +68,8 @@ export async function offer(attempt: Attempt, perSecond: number, seconds: number
     result.unsent += missed;
     for (sent += missed; sent < due; sent++) void client(sent);
   }
+  // The attempts that are still open are the most likely to time out.
+  while (open > 0) await sleep(TICK_MS);
   return result;
 }
 
