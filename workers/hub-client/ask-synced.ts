@@ -1,7 +1,8 @@
+import { isShed } from "../../hub-core/base/load/priorities.ts";
 import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import { sleep } from "../../lib/waits.ts";
+import { sleep, within } from "../../lib/waits.ts";
 import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
 import type { HubContext } from "./context.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
@@ -14,11 +15,15 @@ const DEATH_NOTICED_WITHIN_MS: DurationMs = 5_000;
 const POLL_MS: DurationMs = 250;
 /** How long a request waits for starting hubs: longer than a typical startup, shorter than client timeouts. */
 const STARTED_WITHIN_MS: DurationMs = 8_000;
+/** How long a route waits for hubs that are probably catching up, before it also goes to another region. */
+const DETOUR_AFTER_MS: DurationMs = 1_000;
 const PAUSE: Backoff = { firstMs: POLL_MS, longestMs: 1_000 };
 
 export interface SyncedOptions extends AskOptions {
   /** Also try other regions if no hub here responds. Defaults to true for requests that are safe to repeat. */
   readonly whenSilent?: boolean;
+  /** For a route: the edge has no complete catalog, so slow hubs are probably catching up. */
+  readonly lacksCatalog?: boolean;
 }
 
 /**
@@ -46,18 +51,28 @@ export async function askSynced<K extends RequestKind>(
 async function askOnce<K extends RequestKind>(
   c: HubContext,
   question: RequestOf<K>,
-  { whenSilent, ...options }: SyncedOptions,
+  { whenSilent, lacksCatalog, ...options }: SyncedOptions,
 ): Promise<ReplyTo<K>> {
   const { addressed, handover, otherRegions } = c.env;
   const mayRepeat = (options.instead?.method ?? c.req.method) === "GET" || HARMLESS.has(question.kind);
-  const here =
-    addressed === null ? await askOwner(c, question, mayRepeat, options) : await askNearest(c, question, options);
+  const askElsewhere = (isStartingHere: boolean): Promise<Elsewhere<K>> =>
+    otherRegions.ask(c, question, { ...options, mayRepeat, isStartingHere });
+  const detour = question.kind === "route" && addressed === null && !c.env.session ? otherRegions.detour : null;
+  const askHere = (): Promise<Asked<K>> =>
+    addressed === null ? askOwner(c, question, mayRepeat, options) : askNearest(c, question, options);
+  const asking = detour?.takes(Date.now()) ? null : askHere();
+  const skipsHere = !asking || (detour && lacksCatalog && !(await within(DETOUR_AFTER_MS, asking)));
+  const first = skipsHere ? await askElsewhere(true) : null;
+  if (first?.answer && !isShed(first.answer.reply)) {
+    if (asking) detour?.begin(Date.now());
+    return answeredBy(c, first.answer);
+  }
+  const here = await (asking ?? askHere());
   const isRefused = isIncomplete(here.reply);
+  if (first || !(isRefused || isSilent(here))) detour?.end();
   if (!isRefused && !((whenSilent ?? mayRepeat) && isSilent(here))) return answeredBy(c, here);
-  const there =
-    addressed === null
-      ? await otherRegions.ask(c, question, { ...options, mayRepeat, isStartingHere: isRefused })
-      : UNASKED;
+  const there = first ?? (addressed === null ? await askElsewhere(isRefused) : UNASKED);
+  if (isRefused && there.answer?.reply.ok) detour?.begin(Date.now());
   if (there.answer) return answeredBy(c, there.answer);
   // Accept an unsynced hub if no other region will know more. Registrations and heartbeats never wait for one.
   const isUpToUs = !there.isStarting || HARMLESS.has(question.kind);

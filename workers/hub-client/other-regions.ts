@@ -4,6 +4,7 @@ import type { DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import type { RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { type AskOptions, askHub, askNearest } from "./ask.ts";
 import type { HubContext } from "./context.ts";
+import { Detour } from "./detour.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import { membersElsewhere } from "./members.ts";
 
@@ -44,6 +45,7 @@ export interface ElsewhereOptions extends AskOptions {
 
 /** Sends requests to other regions while this region's hubs cannot answer. Each isolate has one instance. */
 export class OtherRegions {
+  readonly detour = new Detour();
   /** Hubs that failed recently, with the end of their back-off. */
   readonly #resting = new BoundedMap<HubId, { readonly until: Millis; readonly failure: Failure }>(MAX_REMEMBERED);
   #underWay = 0;

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import type { RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import { quiet } from "../../../base/telemetry/quiet.test-helper.ts";
-import { FROM_CLIENT } from "../../../hub-client/index.ts";
+import { FROM_CLIENT, OtherRegions } from "../../../hub-client/index.ts";
 import type { Decided } from "../../../isolate/edge-router.ts";
 import { anyone } from "../../../pipeline/auth/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../../../pipeline/edge-env.ts";
@@ -21,6 +21,7 @@ test("a hub decides only if the edge has a doubt, and the edge's decision is the
       telemetry: quiet(),
       decider: async () => ({ reply: answered(MEMORY), hubId: "h", doubt }),
       deployment: { hosted: ["h"] },
+      otherRegions: new OtherRegions(),
       handover: FROM_CLIENT,
       hubs: { ask: async () => ({ hubId: "h", reply: hub }) },
     };

@@ -54,7 +54,8 @@ async function hubsDecision(
   // For a proxied request, another region must receive a route query instead of the original request.
   const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
   const whenSilent = own === null;
-  const theirs = await askSynced(c, { kind: "route", question }, { whenSilent, ...(instead && { instead }) });
+  const options = { whenSilent, lacksCatalog: own === null || isIncomplete(own.reply), ...(instead && { instead }) };
+  const theirs = await askSynced(c, { kind: "route", question }, options);
   if (!own || !isAway(theirs)) return theirs;
   return own.reply === TOKEN_REVOKED ? own.reply : answeredBy(c, counted(c, own));
 }
