@@ -8,6 +8,7 @@ afterEach(() => void vi.useRealTimers());
 
 const LIST: Request = { kind: "cluster-list" };
 const WRITE: Request = { kind: "state-put", group: "global", key: "k", value: 1 };
+const READ: Request = { kind: "cluster-get", clusterId: "c" };
 const HEARTBEAT: Request = { kind: "cluster-heartbeat", clusterId: "c" };
 
 /** A hub that starts six requests in a turn, and at which a listing takes a quarter of the limit. */
@@ -77,6 +78,21 @@ test("LOAD-4: a request that is cancelled while it waits is dropped, and does no
   wait.deadline = 0;
   vi.advanceTimersByTime(5);
   expect([steps(), events.flatMap(({ shed }) => shed)]).toEqual([["abcdef"], []]);
+});
+
+test.each([
+  { request: WRITE, lateMs: 1_000, perSecond: 20, refuses: false },
+  { request: READ, lateMs: 4_000, perSecond: 20, refuses: false },
+  { request: WRITE, lateMs: 1_000, perSecond: 500, refuses: true },
+  { request: READ, lateMs: 4_000, perSecond: 500, refuses: true },
+])("LOAD-10: a hub that is behind refuses $perSecond of $request.kind a second: $refuses", (load) => {
+  const { reply, submit } = queuedHub();
+  for (let n = 0; n < 5 * load.perSecond; n++) {
+    const since = Date.now() - load.lateMs;
+    submit(load.request, "a", { since, deadline: since + 3_000 });
+    vi.advanceTimersByTime(1_000 / load.perSecond);
+  }
+  expect(reply.mock.calls.length > 0).toBe(load.refuses);
 });
 
 test("a listing that waits for answers which never come is refused at its deadline", () => {

@@ -5,7 +5,8 @@
  */
 
 import { flowOf } from "../hub-core/base/caller.ts";
-import { Admission, type Ticket } from "../hub-core/base/load/admission.ts";
+import { Admission, CATCHES_UP_MS, STANDING_MS, type Ticket } from "../hub-core/base/load/admission.ts";
+import { Demand } from "../hub-core/base/load/demand.ts";
 import { overloaded, type Priority } from "../hub-core/base/load/priorities.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
 import type { DurationMs, Millis } from "../hub-core/base/types.ts";
@@ -38,8 +39,9 @@ class Queued implements Ticket {
   readonly bytes: number;
   readonly isSignOfLife: boolean;
   readonly #wait: Wait;
+  readonly #isLight: boolean;
 
-  constructor(asked: Asked, wait: Wait, bytes: number) {
+  constructor(asked: Asked, wait: Wait, bytes: number, isLight: boolean) {
     const subject = REQUESTS.keptAliveBy(asked.request);
     this.asked = asked;
     this.priority = REQUESTS.priorityOf(asked.request, bytes);
@@ -48,11 +50,14 @@ class Queued implements Ticket {
     this.bytes = bytes > SMALL_ANSWER_BYTES ? bytes : 0;
     this.isSignOfLife = subject !== null;
     this.#wait = wait;
+    this.#isLight = isLight;
   }
 
-  /** A heartbeat or a renewal is still evidence after its caller has given up. */
   get deadline(): Millis {
     const { kind } = this.asked.request;
+    // An edge in the hub's process is just as late, so it still waits, and would pass the refusal on (LOAD-10).
+    if (this.#isLight && this.priority === "read" && this.#wait.deadline > this.since) return Number.POSITIVE_INFINITY;
+    // A heartbeat or a renewal is still evidence after its caller has given up.
     return kind === "cluster-heartbeat" || kind === "lease-renew" ? Number.POSITIVE_INFINITY : this.#wait.deadline;
   }
 }
@@ -60,7 +65,9 @@ class Queued implements Ticket {
 export class RequestQueue {
   readonly #hub: QueuedHub;
   readonly #perTurn: number;
+  readonly #demand = new Demand();
   readonly #admission = new Admission<Queued>({
+    intervalMs: () => (this.#demand.isLight ? CATCHES_UP_MS : STANDING_MS),
     hasRoom: (priority) => this.#left > 0 && (priority !== "listing" || this.#bytes < MAX_ANSWER_BYTES),
     start: (work) => this.#start(work),
     refuse: (work) => void this.#refused.push(work),
@@ -87,8 +94,11 @@ export class RequestQueue {
   submit(all: readonly (readonly [Asked, Wait])[], delayMs: DurationMs = 0): void {
     const now = this.#hub.now();
     this.#delayMs = Math.max(this.#delayMs, delayMs);
-    for (const [asked, wait] of all)
-      this.#admission.submit(new Queued(asked, wait, this.#hub.answerBytes(asked.request)), now);
+    for (const [asked, wait] of all) {
+      const work = new Queued(asked, wait, this.#hub.answerBytes(asked.request), this.#demand.isLight);
+      this.#demand.arrived(work.priority, now);
+      this.#admission.submit(work, now);
+    }
     this.#step();
   }
 

@@ -1,11 +1,10 @@
 /** Tracks what this hub, and the edges and the gate before it, refuse under overload (LOAD-9). */
+import { EPISODE_ENDS_AFTER_MS } from "../base/load/episodes.ts";
 import type { Priority, Stage } from "../base/load/priorities.ts";
 import type { Counts, Metrics } from "../base/telemetry/metrics.ts";
 import { isoTime } from "../base/time/iso-time.ts";
-import type { DurationMs, HubId, Millis } from "../base/types.ts";
+import type { HubId, Millis } from "../base/types.ts";
 
-/** Longer than the time that an edge takes to report its counts. */
-const OVER_AFTER_MS: DurationMs = 15_000;
 const METRIC = "federation_requests_shed_total";
 
 /** The refusals of one class at one stage, since they began. */
@@ -48,7 +47,7 @@ export class Shedding {
   /** Is empty unless a request was refused recently. */
   status(hubId: HubId, now: Millis): Shed[] {
     return [...this.#refusals.values()]
-      .filter(({ lastAt }) => now - lastAt <= OVER_AFTER_MS)
+      .filter(({ lastAt }) => now - lastAt <= EPISODE_ENDS_AFTER_MS)
       .map(({ since, lastAt, ...counted }) => ({
         hub_id: hubId,
         ...counted,
@@ -60,7 +59,7 @@ export class Shedding {
   #note(stage: Stage, priority: Priority, more: number, now: Millis): void {
     const key = `${stage} ${priority}`;
     const before = this.#refusals.get(key);
-    const { since = now, requests = 0 } = before && now - before.lastAt <= OVER_AFTER_MS ? before : {};
+    const { since = now, requests = 0 } = before && now - before.lastAt <= EPISODE_ENDS_AFTER_MS ? before : {};
     this.#refusals.set(key, { refused_by: stage, priority, requests: requests + more, since, lastAt: now });
   }
 }

@@ -127,5 +127,6 @@ test("a hub that stands still under a flood refuses it truthfully, and keeps its
   const shed = problems.filter(({ code }) => code === "overloaded" || code === "too_many_connections");
   // The gate reports its refusals in several parts.
   await expect.poll(counted, { timeout: PATIENCE_MS }).toBeGreaterThanOrEqual(shed.length);
+  await expect.poll(() => node.events.filter(({ event }) => event === "shedding_load").length).toBe(1);
   expect(await metrics()).toMatch(/^registry_cluster_transitions_total\{.*to="critical".*\} 1$/m);
 });

@@ -7,7 +7,7 @@ import type { GateNote } from "../../hub-core/base/load/gate-note.ts";
 import { PRIORITIES } from "../../hub-core/base/load/priorities.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { type Awaitable, andThen } from "../base/awaitable.ts";
-import { isolateMetrics } from "../base/telemetry/index.ts";
+import { countShed } from "../base/shed.ts";
 import { FROM_CLIENT, type Handover } from "../hub-client/index.ts";
 import { isPeer } from "../peers/is-peer.ts";
 import { clientRefusal, type HeaderReader, type RequestHead } from "../pipeline/http/index.ts";
@@ -51,7 +51,7 @@ export function gateReport({ cf }: Request): Response | null {
   if (!refused) return null;
   for (const priority of PRIORITIES) {
     const requests = refused[priority];
-    if (requests) isolateMetrics.count("federation_requests_shed_total", requests, { stage: "gate", priority });
+    if (requests) countShed("gate", priority, requests);
   }
   return new Response(null, { status: 204 });
 }

@@ -2,6 +2,7 @@ import { isShed } from "../../hub-core/base/load/priorities.ts";
 import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import type { AnswerTo, Request as HubRequest, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
+import { logShed } from "../base/shed.ts";
 import type { HubContext } from "./context.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 import type { Asked, Hubs } from "./hubs.ts";
@@ -95,7 +96,10 @@ export async function askHub<K extends RequestKind>(
 
 export function answeredBy<K extends RequestKind>(c: HubContext, { hubId, reply }: Asked<K>): ReplyTo<K> {
   c.header(HUB_HEADER, hubId);
-  if (isShed(reply)) c.env.noteShed?.();
+  if (!reply.ok && isShed(reply)) {
+    logShed(reply.problem);
+    c.env.noteShed?.();
+  }
   return reply;
 }
 

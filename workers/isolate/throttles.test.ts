@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { FIRST_REQUESTS } from "../../hub-core/base/load/throttles.ts";
 import { HeaderCopy } from "../../lib/http/request-head.ts";
 import { edgeThrottles } from "./throttles.ts";
 
@@ -32,9 +33,18 @@ test("LOAD-2: a throttle holds back neither another token, nor another class, no
   const beat = (id: string) => put("a", `/api/clusters/${id}/heartbeat`);
   for (const head of [put("a"), beat("busy")]) throttles.answered(head, true, 0);
   const passes = [put("a"), beat("busy"), put("b"), { ...put("a"), method: "GET" }, beat("quiet")].map(
-    (head) => [1, 2, 3].filter(() => throttles.admits(head, 0)).length,
+    (head) => Array.from({ length: 99 }).filter(() => throttles.admits(head, 0)).length,
   );
-  expect(passes).toEqual([1, 1, 3, 3, 3]);
+  expect(passes).toEqual([FIRST_REQUESTS, FIRST_REQUESTS, 99, 99, 99]);
+});
+
+test("LOAD-10: one refusal causes no others in a flow of 20 requests a second whose answers take 500 ms", () => {
+  const throttles = edgeThrottles();
+  throttles.answered(put("a"), true, 0);
+  for (let now = 0; now < 3_000; now += 50) {
+    expect(throttles.admits(put("a"), now)).toBe(true);
+    if (now >= 500) throttles.answered(put("a"), false, now);
+  }
 });
 
 test.each([

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Random } from "../random.ts";
-import { Admission, type Ticket } from "./admission.ts";
+import { Admission, CATCHES_UP_MS, STANDING_MS, type Ticket } from "./admission.ts";
 import { PRIORITIES, type Priority } from "./priorities.ts";
 
 interface Source {
@@ -14,16 +14,19 @@ const CAPACITY = 1_000;
 
 /** Offers work to a server that does one piece in each millisecond. Returns what became of each source's work. */
 function serve(sources: readonly Source[], forMs = 5_000, { pauseMs = 0, harmlessQueue = 0 } = {}) {
-  const results = sources.map(() => ({ waits: [] as number[], refusedAt: [] as number[] }));
+  const results = sources.map(() => ({ waits: [] as number[], refusedAt: [] as number[], expiredAt: [] as number[] }));
   let [now, room] = [0, 0];
   const admission = new Admission<Ticket & { source: number }>({
-    harmlessQueue,
+    intervalMs: (waiting) => (waiting < harmlessQueue ? CATCHES_UP_MS : STANDING_MS),
     hasRoom: () => room > 0,
     start: ({ source, since }) => {
       room -= 1;
       results[source]?.waits.push(now - since);
     },
-    refuse: ({ source }) => results[source]?.refusedAt.push(now),
+    refuse: ({ source, since }) => {
+      results[source]?.refusedAt.push(now);
+      if (since < now) results[source]?.expiredAt.push(now);
+    },
   });
   for (; now < forMs; now++) {
     room = now < pauseMs ? 0 : 1;
@@ -34,10 +37,11 @@ function serve(sources: readonly Source[], forMs = 5_000, { pauseMs = 0, harmles
         admission.submit({ source, priority, flow, since: now, deadline: now + 3_000 }, now);
     }
   }
-  return results.map(({ waits, refusedAt }) => ({
+  return results.map(({ waits, refusedAt, expiredAt }) => ({
     served: waits.length,
     refused: refusedAt.length,
     lastRefusedAt: refusedAt.at(-1) ?? 0,
+    lastExpiredAt: expiredAt.at(-1) ?? 0,
     worstMs: Math.max(...waits),
     lastMs: waits.at(-1),
     worstOfLastHalfMs: Math.max(...waits.slice(waits.length / 2)),
@@ -60,6 +64,18 @@ test("LOAD-3: a short queue survives a pause of two seconds, and a flood is stil
   const options = { pauseMs: 2_000, harmlessQueue: 128 };
   expect(serve([{ perSecond: 50 }], 5_000, options)).toMatchObject([{ served: 250, refused: 0 }]);
   expect(serve([{ perSecond: 2 * CAPACITY }], 5_000, options)[0]?.worstMs).toBeLessThan(1_000);
+});
+
+test("LOAD-10: harmless work is shed too if the server stays behind", () => {
+  const after = (ms: number) => serve([{ perSecond: 1.2 * CAPACITY }], ms, { harmlessQueue: Infinity })[0];
+  expect(after(10_000)?.refused).toBe(0);
+  expect(after(15_000)?.lastMs).toBeLessThanOrEqual(200);
+});
+
+test("LOAD-3: a lasting flood is refused when it arrives, and not after it was queued", () => {
+  const [flood] = serve([{ perSecond: 5 * CAPACITY }]);
+  expect(flood?.refused).toBeGreaterThan(19 * CAPACITY);
+  expect(flood?.lastExpiredAt).toBeLessThan(2_500);
 });
 
 test("LOAD-3: within a second after the load has ended, nothing waits and nothing is refused", () => {

@@ -17,8 +17,8 @@ export interface Ticket {
 }
 
 export interface Server<T> {
-  /** With less waiting work, a class tolerates a pause of the server, which will soon have done it all. */
-  readonly harmlessQueue?: number;
+  /** For how long a class tolerates long waits, given its queue. The default is `STANDING_MS`. */
+  intervalMs?(waiting: number, waitedMs: DurationMs): DurationMs;
   /** Call `resume` when this may have become true. */
   hasRoom(priority: Priority): boolean;
   start(work: T): void;
@@ -45,12 +45,14 @@ const RULES: Readonly<Record<Priority, Rule>> = {
 
 /** CoDel's interval. New work must find a long wait for this time, so neither a burst nor a pause is refused. */
 export const STANDING_MS: DurationMs = 250;
-/** CoDel's target. While a class sheds load, a flow that has waited longer than this gets no further work queued. */
-export const TARGET_MS: DurationMs = 100;
+/** CoDel's target. While a class sheds load, a flow whose queue takes longer than this gets no further work queued. */
+export const TARGET_MS: DurationMs = 150;
 /** A class sheds load until it has refused nothing for this time. */
 const CALM_MS: DurationMs = 1_000;
-/** A longer wait begins the shedding even if the queue is short. */
-const LONGEST_PAUSE_MS: DurationMs = 3_000;
+/** The interval under light load (LOAD-10). A server that is behind for longer than this is not just catching up. */
+export const CATCHES_UP_MS: DurationMs = 10_000;
+/** Work starts in batches of up to 256. */
+const AVERAGED_STARTS = 512;
 export const MAX_WAITING = 8_192;
 
 const NEVER: Millis = Number.NEGATIVE_INFINITY;
@@ -67,6 +69,9 @@ class Lane<T extends Ticket> {
   #arrivals = 0;
   /** For each flow with waiting work: `#arrivals` before its queue began, and its own arrivals since. */
   readonly #offers = new Map<Flow<T>, { readonly before: number; own: number }>();
+  /** A moving average over the time in which work has waited. */
+  #msPerStart: DurationMs = 0;
+  #startedAt: Millis = NEVER;
   #lateSince: Millis = NEVER;
   #lateAt: Millis = NEVER;
   #shedsUntil: Millis = NEVER;
@@ -80,15 +85,21 @@ class Lane<T extends Ticket> {
   }
 
   /** Notes how long the oldest work has waited when new work arrives. */
-  observe(waitedMs: DurationMs, harmless: number, now: Millis): void {
-    const isPause = this.waiting.size < harmless && waitedMs < LONGEST_PAUSE_MS && now >= this.#shedsUntil;
-    if (waitedMs <= this.rule.patienceMs || isPause) {
+  observe(waitedMs: DurationMs, intervalMs: DurationMs, now: Millis): void {
+    if (waitedMs <= this.rule.patienceMs) {
       this.#lateAt = NEVER;
       return;
     }
-    if (now - this.#lateAt > STANDING_MS) this.#lateSince = now;
+    if (this.#lateAt === NEVER || now - this.#lateAt > Math.max(STANDING_MS, intervalMs / 4)) this.#lateSince = now;
     this.#lateAt = now;
-    if (now - this.#lateSince >= STANDING_MS) this.#shedsUntil = now + CALM_MS;
+    if (now - this.#lateSince >= intervalMs) this.#shedsUntil = now + CALM_MS;
+  }
+
+  started({ since }: T, now: Millis): void {
+    // Neither a pause nor a step of the clock says anything about the pace.
+    const ms = Math.min(TARGET_MS, Math.abs(now - Math.max(since, this.#startedAt)));
+    this.#msPerStart += (ms - this.#msPerStart) / AVERAGED_STARTS;
+    this.#startedAt = now;
   }
 
   /** Whether new work must be refused at once. */
@@ -96,7 +107,11 @@ class Lane<T extends Ticket> {
     if (now >= this.#shedsUntil) return false;
     const own = this.flows.find(flow);
     const [first] = own?.items ?? [];
-    if (!own || !first || now - first.since <= TARGET_MS || this.#isModest(own)) return false;
+    if (!own || !first) return false;
+    // Work that is queued only to be refused later costs several times as much as work that is refused at once.
+    const ahead = Math.min(this.waiting.size, (own.items.size - 1) * this.#offers.size);
+    const waitMs = Math.max(now - first.since, ahead * this.#msPerStart);
+    if (waitMs <= TARGET_MS || this.#isModest(own)) return false;
     this.#arrived(own);
     return this.#keepShedding(now);
   }
@@ -185,7 +200,8 @@ export class Admission<T extends Ticket> {
   /** Starts, queues or refuses the work. */
   submit(work: T, now: Millis): void {
     const lane = this.#laneOf(work);
-    lane.observe(now - (lane.oldest ?? work).since, this.#server.harmlessQueue ?? 0, now);
+    const waitedMs = now - (lane.oldest ?? work).since;
+    lane.observe(waitedMs, this.#server.intervalMs?.(lane.waiting.size, waitedMs) ?? STANDING_MS, now);
     if (lane.waiting.size === 0 && this.#server.hasRoom(work.priority))
       return lane.isOverdue(work, now) ? this.#server.refuse(work) : this.#server.start(work);
     if (lane.isClosedTo(work.flow, now)) return this.#server.refuse(work);
@@ -207,7 +223,7 @@ export class Admission<T extends Ticket> {
   /** Starts as much work as has room. It also enforces deadlines, so call it regularly while work waits. */
   resume(now: Millis): void {
     if (this.#waiting === 0) return;
-    for (const lane of this.#lanes.values()) this.#expire(lane, now);
+    for (const lane of this.#lanes.values()) if (lane.waiting.size > 0) this.#expire(lane, now);
     for (let lane = this.#nextLane(); lane; lane = this.#nextLane()) {
       const work = lane.flows.takeTurn().items.values().next().value as T;
       if (lane.isOverdue(work, now)) {
@@ -216,6 +232,7 @@ export class Admission<T extends Ticket> {
       }
       this.#virtualNow = lane.turnAt;
       lane.turnAt += 1 / lane.rule.weight;
+      lane.started(work, now);
       this.cancel(work);
       this.#server.start(work);
     }

@@ -38,8 +38,11 @@ export class Flow<T> {
   takeTurn(): Flow<T> {
     const [child] = this.#children.values();
     if (!child) return this;
-    this.#children.delete(child.#name);
-    this.#children.set(child.#name, child);
+    // V8 allocates a new table for a map that has become empty.
+    if (this.#children.size > 1) {
+      this.#children.delete(child.#name);
+      this.#children.set(child.#name, child);
+    }
     return child.takeTurn();
   }
 

@@ -12,7 +12,11 @@ const SENT_PER_ANSWER = 1.1;
  * adds beyond that is refused later, at a higher cost.
  */
 const THROTTLE: BudgetOptions = { max: 1_024, perSecond: 4 };
+/** A flood uses these up at once. A light flow earns them back, so one refusal does not cause more (LOAD-10). */
+export const FIRST_REQUESTS = 16;
 const ENDS_AFTER_MS: DurationMs = 1_000;
+/** Reordering the throttles for each refusal would be a large part of its cost. */
+const PROLONG_EVERY_MS: DurationMs = 50;
 const MAX_THROTTLES = 1_024;
 
 interface Throttle {
@@ -30,13 +34,17 @@ export class Throttles<Work> {
     this.#flowOf = flowOf;
   }
 
-  /** Returns false if the work must be refused. */
+  /** Returns false if the work must be refused, which prolongs its throttle. */
   admits(work: Work, now: Millis): boolean {
     for (const [flow, { refusedAt }] of this.#throttles) {
       if (Math.abs(now - refusedAt) <= ENDS_AFTER_MS) break;
       this.#throttles.delete(flow);
     }
-    return this.#throttles.size === 0 || this.#throttles.get(this.#flowOf(work))?.budget.take(now) !== false;
+    if (this.#throttles.size === 0) return true;
+    const throttle = this.#throttles.get(this.#flowOf(work));
+    if (!throttle || throttle.budget.take(now)) return true;
+    if (Math.abs(now - throttle.refusedAt) > PROLONG_EVERY_MS) this.answered(work, true, now);
+    return false;
   }
 
   /** `wasShed` is true if a later stage has refused the work for overload. */
@@ -47,6 +55,6 @@ export class Throttles<Work> {
     if (!wasShed) return budget?.earn(SENT_PER_ANSWER);
     this.#throttles.delete(flow);
     if (flow !== null && this.#throttles.size < MAX_THROTTLES)
-      this.#throttles.set(flow, { budget: budget ?? new Budget(THROTTLE, 1), refusedAt: now });
+      this.#throttles.set(flow, { budget: budget ?? new Budget(THROTTLE, FIRST_REQUESTS), refusedAt: now });
   }
 }

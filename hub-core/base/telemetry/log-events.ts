@@ -116,6 +116,7 @@ const TRACED = {
 const EDGE = {
   hub_unreachable: warn("A hub of this region did not answer"),
   region_unreachable: warn("The edge of another region did not answer"),
+  shedding_load: warn("The edge, its gate or a hub refuses requests for overload, after 15 s without a refusal"),
   upload_broken_off: warn("The edge stopped reading an oversized request body"),
   mirror_unreadable: error("The edge cannot decode a hub's catalog updates, so it sends requests to the hubs instead"),
   issuer_away: warn("The token issuer's keys could not be fetched, so the cached keys stay in use"),

@@ -8,7 +8,8 @@ import { UnreadOutput } from "../http/sweep.ts";
 import { accepts } from "./accepts.ts";
 import { callers, tokenOf } from "./callers.ts";
 import { Exchange, type ExchangeListener } from "./exchange.ts";
-import { OVERLOAD, Refusal, refusalHoldMs } from "./refusal.ts";
+import { OVERLOAD, Refusal } from "./refusal.ts";
+import { RefusalPace } from "./refusal-pace.ts";
 import type { Client } from "./request-head.ts";
 import type { Caller, Shares, Use } from "./shares.ts";
 import type { SiteRoute } from "./site-route.ts";
@@ -34,6 +35,8 @@ const TOO_MANY = new Refusal(
   "too_many_connections",
   "This client already has its share of the connections. Nothing was applied.",
 );
+
+const refusalPace = new RefusalPace((send) => accepts.refuse(send));
 
 /**
  * - `waiting`: for a request's headers.
@@ -71,6 +74,7 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
   #leftMs = SILENT_MS;
   /** Set from the head of a request that is refused at once until the end of that event. */
   #refusal: Refusal | null = null;
+  #heldRefusal: Refusal | null = null;
   #isLast = false;
   #isHead = false;
   /** Whether the latest request was for a site. */
@@ -219,14 +223,16 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
   }
 
   shed(refusal: Refusal): void {
-    const holdMs = refusalHoldMs(performance.now());
     this.#endExchange();
     if (!this.#early) return this.#sendOverload(refusal);
     this.#enter("shedding", SILENT_MS);
-    const send = (): void => void (this.#stage === "shedding" && this.#sendOverload(refusal));
-    if (holdMs === 0) accepts.refuse(send);
-    else setTimeout(() => accepts.refuse(send), Math.ceil(holdMs / 10) * 10);
+    this.#heldRefusal = refusal;
+    refusalPace.add(this.#sendHeld, performance.now());
   }
+
+  readonly #sendHeld = (): void => {
+    if (this.#stage === "shedding" && this.#heldRefusal) this.#sendOverload(this.#heldRefusal);
+  };
 
   /** The connection stays open if the whole request has arrived, because a new one would cost more than the refusal. */
   #sendOverload(refusal: Refusal): void {

@@ -50,18 +50,3 @@ export const OVERLOAD = Object.fromEntries(
     return [priority, new Refusal(status, code, detail, extra)];
   }),
 ) as Readonly<Record<Priority, Refusal>>;
-
-/** At this rate, refusals take about a third of a core. */
-const REFUSAL_EVERY_MS = 1 / 5;
-const BURST_MS = 250;
-const LONGEST_HOLD_MS = 1_000;
-let pacedUntil = 0;
-
-/**
- * Returns for how long to hold back a refusal. Clients that ignore `Retry-After` would otherwise keep the gate busy with
- * refusals, and delay the requests that it admits.
- */
-export function refusalHoldMs(now: number): number {
-  pacedUntil = Math.min(Math.max(pacedUntil, now - BURST_MS) + REFUSAL_EVERY_MS, now + LONGEST_HOLD_MS);
-  return Math.max(0, pacedUntil - now);
-}

@@ -1,9 +1,11 @@
 /** The queue before a runtime that is too slow, seen through sockets. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { LIGHT } from "../../../hub-core/base/load/demand.ts";
+import { FIRST_REQUESTS } from "../../../hub-core/base/load/throttles.ts";
 import { problemBody } from "../../../lib/http/problem.ts";
 import { WAITS_AT_MOST_MS } from "./exchange.ts";
 import { type End, type Lab, lab, type Upstream, upstream } from "./lab.test-helper.ts";
-import { MAX_UNREAD, nextWindow, PROBE } from "./upstream.ts";
+import { MAX_UNREAD, MAX_UNREAD_READS, nextWindow, PROBE } from "./upstream.ts";
 
 const OK = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 const call = (line: string, token = "a"): string => `${line} HTTP/1.1\r\nAuthorization: Bearer ${token}\r\n\r\n`;
@@ -23,10 +25,11 @@ const answer = async (end: End | undefined): Promise<void> => {
 const settled = async (): Promise<void> => void (await (await door.client("\x01")).until(({ text }) => text !== ""));
 
 beforeEach(async () => {
-  const real = performance.now.bind(performance);
-  vi.spyOn(performance, "now").mockImplementation(() => real() + skippedMs);
+  vi.spyOn(performance, "now").mockImplementation(() => 1 + skippedMs);
   runtime = await upstream("here");
   door = await lab([runtime], undefined, null);
+  // The load is not light, until a test lets time pass.
+  for (let n = 0; n <= LIGHT.max; n++) runtime.edge.sheds({ priority: "read", flow: [] }, performance.now());
   for (let n = 0; n < MAX_UNREAD; n++) await door.client(call("GET /api/watch"));
   await expect.poll(() => open().length).toBe(MAX_UNREAD);
 });
@@ -44,11 +47,34 @@ test("LOAD-5: a request waits while the runtime has not read the earlier ones, b
 });
 
 test("LOAD-5: the gate's own delay widens the window, and only the runtime's narrows it", () => {
-  const settledAt = (from: number, isPrompt: boolean, probeMs: number) =>
-    Array.from({ length: 50 }).reduce<number>((window) => nextWindow(window, isPrompt, probeMs), from);
+  const settledAt = (from: number, isPrompt: boolean, probeMs: number, isLight = false) =>
+    Array.from({ length: 50 }).reduce<number>((window) => nextWindow(window, isPrompt, probeMs, isLight), from);
   expect(settledAt(4, true, 200)).toBe(256);
   expect(settledAt(256, false, 5)).toBe(MAX_UNREAD);
   expect(settledAt(256, false, 200)).toBe(4);
+  expect(settledAt(4, false, 200, true)).toBe(MAX_UNREAD);
+  expect(settledAt(256, false, 2_000, true)).toBe(8);
+});
+
+test("LOAD-10: under light load, a bounded number of routes pass the heartbeats that wait for a slow runtime", async () => {
+  skippedMs += 3_000;
+  await door.client(call("PUT /api/clusters/a/heartbeat"));
+  for (let n = 0; n < MAX_UNREAD_READS + 5; n++) await door.client(call("GET /api/route"));
+  await settled();
+  await expect.poll(() => open().length).toBe(MAX_UNREAD + MAX_UNREAD_READS);
+  expect(open().filter(({ text }) => text.startsWith("PUT"))).toEqual([]);
+});
+
+test("LOAD-9: the gate logs each episode of refusals once, even if the runtime reads no report", () => {
+  const log = vi.spyOn(console, "error").mockImplementation(() => undefined);
+  for (const laterMs of [0, 10_000, 10_000, 20_000]) {
+    for (let ms = 0; ms < laterMs; ms += 1_000) {
+      skippedMs += 1_000;
+      runtime.edge.sweep();
+    }
+    runtime.edge.countRefused("write");
+  }
+  expect(log.mock.calls.flat()).toEqual(Array(2).fill("overloaded: the gate refuses requests for here (class write)"));
 });
 
 test("LOAD-1: waiting requests start in the order of their classes", async () => {
@@ -96,6 +122,7 @@ test("LOAD-9: refusals whose report gets no response are part of the next report
   await expect.poll(() => runtime.edge.sweep() ?? reports()[1]?.text).toContain('{"gateRefused":{"write":3}}');
 });
 
+const BURST = FIRST_REQUESTS + 2;
 const ours = (code: string): string => JSON.stringify(problemBody({ status: 503, code, detail: "" }));
 const REFUSALS = {
   overloaded: ours("overloaded"),
@@ -104,15 +131,14 @@ const REFUSALS = {
 };
 
 test.each<[string, keyof typeof REFUSALS, number]>([
-  ["PUT /api/state/a", "overloaded", 1],
-  ["PUT /api/clusters/a/heartbeat", "overloaded", 1],
-  ["POST /api/clusters", "overloaded", 3],
-  ["GET /api/agent", "overloaded", 3],
-  ["PUT /api/state/a", "no_quorum", 3],
-  ["PUT /proxy/shop/", "overloaded", 3],
-  ["POST /basket", "an application's own code overloaded", 3],
-])("LOAD-6: after the runtime has answered %s with %s, it gets %i of three more", async (line, code, passed) => {
-  vi.mocked(performance.now).mockReturnValue(performance.now());
+  ["PUT /api/state/a", "overloaded", FIRST_REQUESTS],
+  ["PUT /api/clusters/a/heartbeat", "overloaded", FIRST_REQUESTS],
+  ["POST /api/clusters", "overloaded", BURST],
+  ["GET /api/agent", "overloaded", BURST],
+  ["PUT /api/state/a", "no_quorum", BURST],
+  ["PUT /proxy/shop/", "overloaded", BURST],
+  ["POST /basket", "an application's own code overloaded", BURST],
+])("LOAD-6: after the runtime has answered %s with %s, it gets %i more of a burst", async (line, code, passed) => {
   const like = (token: string): End[] => open().filter(({ text }) => text.startsWith(call(line, token).slice(0, -2)));
   for (const end of open()) await answer(end);
   const first = await door.client(call(line));
@@ -121,7 +147,7 @@ test.each<[string, keyof typeof REFUSALS, number]>([
   await refused?.take(refused.received.length);
   refused?.send(`HTTP/1.1 503 Service Unavailable\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
   await first.until(({ text }) => text.endsWith(body));
-  for (const token of ["a", "a", "a", "other", "other"]) await door.client(call(line, token));
+  for (const token of [...Array(BURST).fill("a"), "other", "other"]) await door.client(call(line, token));
   await expect.poll(() => like("other").length).toBe(2);
   expect(like("a").length).toBe(passed);
 });

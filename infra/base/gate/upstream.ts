@@ -5,7 +5,9 @@
  * or refuse it. The gate therefore lets only a few requests be unread. It cannot count unanswered requests instead,
  * because a long poll or a write without a quorum costs the runtime nothing while it waits.
  */
-import { Admission, type Ticket } from "../../../hub-core/base/load/admission.ts";
+import { Admission, CATCHES_UP_MS, STANDING_MS, type Ticket } from "../../../hub-core/base/load/admission.ts";
+import { costOf, Demand } from "../../../hub-core/base/load/demand.ts";
+import { Episodes } from "../../../hub-core/base/load/episodes.ts";
 import { GATE_REPORT_PATH, type GateNote } from "../../../hub-core/base/load/gate-note.ts";
 import { PRIORITIES, type Priority } from "../../../hub-core/base/load/priorities.ts";
 import { Throttles } from "../../../hub-core/base/load/throttles.ts";
@@ -23,10 +25,12 @@ const MIN_UNREAD = 4;
  * runtime whose turns take longer than this therefore gets fewer requests at a time.
  */
 const TURN_MS = 40;
+/** Under light load, long turns come from the runtime's own work, such as catching up. Fewer requests hardly shorten them. */
+const IF_LIGHT = { turnMs: 400, minUnread: 8 };
+/** Under light load, reads have this limit to themselves, so routes never wait behind links, heartbeats or writes. */
+export const MAX_UNREAD_READS = 128;
 /** A runtime that has just started reads nothing for a second or two, and then serves this many in a fraction of that. */
 const HARMLESS_QUEUE = 128;
-/** A listing can take as long as hundreds of other requests. */
-const UNREAD_PER_LISTING = 8;
 /** workerd answers a request without `Host` in its turn, but runs no script for it. */
 export const PROBE = "GET / HTTP/1.1\r\n\r\n";
 
@@ -37,7 +41,7 @@ export interface RuntimeKind {
   /** The first limit of unread requests. */
   readonly window: number;
   /** Returns the limit after a probe. */
-  nextWindow(window: number, isPrompt: boolean, probeMs: number): number;
+  nextWindow(window: number, isPrompt: boolean, probeMs: number, isLight: boolean): number;
 }
 
 /** One repeat covers an idle connection that has just closed. More would help only a request that crashes runtimes. */
@@ -49,9 +53,17 @@ const HUBS: RuntimeKind = { repeats: 1, window: MAX_UNREAD, nextWindow };
  */
 export const SITE_PROCESSES: RuntimeKind = { repeats: 4, window: MAX_UNREAD_IF_IDLE, nextWindow: (window) => window };
 
+/** The cost of the requests that the runtime may not have read yet. */
+interface Unread {
+  beforeProbe: number;
+  sinceProbe: number;
+}
+
 export interface Waiting extends Ticket {
   /** The round of probes in which it was sent, or -1 while it waits. */
   round: number;
+  /** The count that includes it, once it was sent. */
+  unread?: Unread;
   start(): void;
   /** Must not call the upstream before it returns. */
   refuse(): void;
@@ -68,13 +80,18 @@ export class Upstream {
   inFlight = 0;
   /** The edge would refuse the same requests, at a much higher cost. */
   readonly throttles = new Throttles<Pick<Ticket, "priority" | "flow">>(({ priority, flow }) => `${priority} ${flow}`);
+  readonly #demand = new Demand();
   readonly #admission = new Admission<Waiting>({
-    harmlessQueue: HARMLESS_QUEUE,
-    hasRoom: () => this.#unread.beforeProbe + this.#unread.sinceProbe < this.#window && accepts.mayStart(this.#resume),
+    intervalMs: (waiting) => (this.#demand.isLight || waiting < HARMLESS_QUEUE ? CATCHES_UP_MS : STANDING_MS),
+    hasRoom: (priority) => {
+      if (this.#countFor(priority) === this.#lightReads) return true;
+      return !this.#isFull && (this.#demand.isLight || accepts.mayStart(this.#resume));
+    },
     start: (request) => {
       accepts.started();
       request.round = this.#round;
-      this.#unread.sinceProbe += costOf(request);
+      request.unread = this.#countFor(request.priority);
+      request.unread.sinceProbe += costOf(request.priority);
       request.start();
     },
     refuse: (request) => {
@@ -82,12 +99,13 @@ export class Upstream {
       request.refuse();
     },
   });
-  /** The cost of the requests that the runtime may not have read yet. */
-  readonly #unread = { beforeProbe: 0, sinceProbe: 0 };
+  readonly #unread: Unread = { beforeProbe: 0, sinceProbe: 0 };
+  readonly #lightReads: Unread = { beforeProbe: 0, sinceProbe: 0 };
   #window: number;
   /** Counts the probes. */
   #round = 0;
   #refused: Partial<Record<Priority, number>> = {};
+  readonly #episodes = new Episodes();
   #isProbing = false;
   #isReporting = false;
   #isClosed = false;
@@ -102,11 +120,9 @@ export class Upstream {
 
   /** Returns true if the request must be refused without being queued. */
   sheds(request: Pick<Ticket, "priority" | "flow">, now: number): boolean {
+    this.#demand.arrived(request.priority, now);
     const isThrottled = !this.throttles.admits(request, now);
-    if (isThrottled) {
-      this.throttles.answered(request, true, now);
-      this.#admission.passedBy(request);
-    }
+    if (isThrottled) this.#admission.passedBy(request);
     const isShed = isThrottled || this.#admission.isClosedTo(request, now);
     if (isShed) this.countRefused(request.priority);
     return isShed;
@@ -119,9 +135,10 @@ export class Upstream {
 
   /** Call when the response has begun, or when the request has ended without one. */
   release(request: Waiting): void {
-    if (request.round < 0) return void this.#admission.cancel(request);
-    if (request.round === this.#round) this.#unread.sinceProbe -= costOf(request);
-    else if (request.round === this.#round - 1 && this.#isProbing) this.#unread.beforeProbe -= costOf(request);
+    const { round, unread, priority } = request;
+    if (!unread) return void this.#admission.cancel(request);
+    if (round === this.#round) unread.sinceProbe -= costOf(priority);
+    else if (round === this.#round - 1 && this.#isProbing) unread.beforeProbe -= costOf(priority);
     this.#resume();
   }
 
@@ -159,6 +176,19 @@ export class Upstream {
   /** Adds requests to the next report of refusals, from which the runtime's metrics and status know of them. */
   countRefused(priority: Priority, requests = 1): void {
     this.#refused[priority] = (this.#refused[priority] ?? 0) + requests;
+    // The edge logs the report too, but a runtime that stands still never reads it.
+    if (!this.#isClosed && this.#episodes.begins(performance.now()))
+      console.error(`overloaded: the gate refuses requests for ${this.name} (class ${priority})`);
+  }
+
+  #countFor(priority: Priority): Unread {
+    const reads = this.#lightReads;
+    const isLightRead = priority === "read" && this.#demand.isLight;
+    return isLightRead && reads.beforeProbe + reads.sinceProbe < MAX_UNREAD_READS ? reads : this.#unread;
+  }
+
+  get #isFull(): boolean {
+    return this.#unread.beforeProbe + this.#unread.sinceProbe >= this.#window;
   }
 
   readonly #resume = (): void => {
@@ -168,11 +198,13 @@ export class Upstream {
 
   /** The runtime reads its sockets in the order in which they got data, so it has read all that was sent before a probe. */
   #probe(): void {
-    if (this.#isProbing || this.#admission.waiting === 0) return;
+    if (this.#isProbing || this.#admission.waiting === 0 || !this.#isFull) return;
     this.#isProbing = true;
     this.#round += 1;
-    this.#unread.beforeProbe = this.#unread.sinceProbe;
-    this.#unread.sinceProbe = 0;
+    for (const unread of [this.#unread, this.#lightReads]) {
+      unread.beforeProbe = unread.sinceProbe;
+      unread.sinceProbe = 0;
+    }
     const sentAt = performance.now();
     // An answer that is there in the gate's next turn has taken the gate's time, and not the runtime's.
     let isPrompt = true;
@@ -180,9 +212,10 @@ export class Upstream {
       isPrompt = false;
     });
     this.#ask(PROBE, () => {
-      this.#window = this.kind.nextWindow(this.#window, isPrompt, performance.now() - sentAt);
+      this.#window = this.kind.nextWindow(this.#window, isPrompt, performance.now() - sentAt, this.#demand.isLight);
       this.#isProbing = false;
       this.#unread.beforeProbe = 0;
+      this.#lightReads.beforeProbe = 0;
       this.#resume();
     });
   }
@@ -209,12 +242,10 @@ export class Upstream {
   }
 }
 
-export function nextWindow(window: number, isPrompt: boolean, probeMs: number): number {
+export function nextWindow(window: number, isPrompt: boolean, probeMs: number, isLight: boolean): number {
+  if (isLight)
+    return Math.min(MAX_UNREAD, Math.max(IF_LIGHT.minUnread, window * (probeMs > IF_LIGHT.turnMs ? 0.75 : 2)));
   if (isPrompt) return Math.min(MAX_UNREAD_IF_IDLE, window * 1.25);
   if (probeMs > TURN_MS || window > MAX_UNREAD) return Math.max(MIN_UNREAD, window * 0.75);
   return Math.min(MAX_UNREAD, window * 1.25);
-}
-
-function costOf({ priority }: Ticket): number {
-  return priority === "listing" ? UNREAD_PER_LISTING : 1;
 }

@@ -5,7 +5,7 @@
  * many seconds in the kernel's queue. So while connections arrive, turns do nothing but accept them. Even refusals wait,
  * because their clients would fill the next turn with new requests.
  */
-import { Admission, type Ticket } from "../../../hub-core/base/load/admission.ts";
+import { Admission, STANDING_MS, type Ticket } from "../../../hub-core/base/load/admission.ts";
 import { type Handler, type Incoming, ownAnswer } from "./incoming.ts";
 
 export const STARTS_PER_TURN = 32;
@@ -13,6 +13,7 @@ export const STARTS_PER_TURN = 32;
 export const ACCEPTING_TURNS = { most: 2_048, earned: 2 * STARTS_PER_TURN };
 /** A refusal costs nearly as much as forwarding, so refusing from a shorter queue would only serve fewer visitors. */
 const HARMLESS_QUEUE = 2_048;
+const HARMLESS_WAIT_MS = 3_000;
 const WAITS_AT_MOST_MS = 10_000;
 const LOG_EVERY_MS = 10_000;
 const REFUSAL = "Service Unavailable: this server is overloaded, and has not passed the request on\n";
@@ -32,7 +33,8 @@ export class RequestTurns {
 
   constructor(handler: Handler) {
     this.#admission = new Admission({
-      harmlessQueue: HARMLESS_QUEUE,
+      intervalMs: (waiting, waitedMs) =>
+        waiting < HARMLESS_QUEUE && waitedMs < HARMLESS_WAIT_MS ? Infinity : STANDING_MS,
       hasRoom: () => this.#left > 0,
       start: ({ incoming }) => {
         if (incoming.aborted) return;
