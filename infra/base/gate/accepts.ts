@@ -16,6 +16,11 @@ export class Accepts {
   /** Oldest first. */
   readonly #refusals = new Set<() => void>();
 
+  /** Whether further connections are likely to wait in the kernel. */
+  get areWaiting(): boolean {
+    return this.#startsLeft !== Number.POSITIVE_INFINITY;
+  }
+
   accepted(): void {
     this.#hasAccepted = true;
     if (this.#startsLeft === Number.POSITIVE_INFINITY) this.#limitTurn();

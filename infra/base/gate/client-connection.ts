@@ -11,6 +11,7 @@ import { Exchange, type ExchangeListener } from "./exchange.ts";
 import { OVERLOAD, Refusal } from "./refusal.ts";
 import { RefusalPace } from "./refusal-pace.ts";
 import type { Client } from "./request-head.ts";
+import { Rests } from "./rests.ts";
 import type { Caller, Shares, Use } from "./shares.ts";
 import type { SiteRoute } from "./site-route.ts";
 import type { Upstream } from "./upstream.ts";
@@ -36,6 +37,7 @@ const TOO_MANY = new Refusal(
   "This client already has its share of the connections. Nothing was applied.",
 );
 
+const rests = new Rests(accepts);
 const refusalPace = new RefusalPace((send) => accepts.refuse(send));
 
 /**
@@ -227,7 +229,9 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     if (!this.#early) return this.#sendOverload(refusal);
     this.#enter("shedding", SILENT_MS);
     this.#heldRefusal = refusal;
-    refusalPace.add(this.#sendHeld, performance.now());
+    const now = performance.now();
+    rests.refused(now);
+    refusalPace.add(this.#sendHeld, now);
   }
 
   readonly #sendHeld = (): void => {

@@ -3,7 +3,7 @@
  * refusals, and delay the requests that it admits.
  */
 
-/** At this rate, refusals take about a fifth of a slow core. */
+/** At this rate, refusals take about a third of a core. */
 const REFUSAL_EVERY_MS = 1 / 5;
 const BURST_MS = 250;
 const LONGEST_HOLD_MS = 1_000;
