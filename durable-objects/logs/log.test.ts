@@ -63,6 +63,26 @@ test.each([
   expect(redacted(text)).toBe(logged);
 });
 
+test.each(["Basic Support", "prices/basic monthly", "Bearer Bonds", "ssh://git@host/a", "eyJoe.tar.gz"])(
+  "the audit line has the name %s as it is",
+  (name) => {
+    const { sink, last } = written();
+    jsonLog("info", HUB, sink)("info", "change_made", { subject: name, target: name, error: "Basic hush" });
+    expect(last()).toMatchObject({ subject: name, target: name, error: "Basic [redacted]" });
+  },
+);
+
+test.each([
+  ["eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJhIn0.c2ln", "[token]"],
+  ["https://ada:secret@example.com", "https://[redacted]@example.com"],
+  [`Basic ${btoa("ada:secret")}`, "Basic [redacted]"],
+  ["Bearer 0123456789abcdef", "Bearer [redacted]"],
+])("the credential %s is hidden even within a key", (credential, logged) => {
+  const { sink, last } = written();
+  jsonLog("info", HUB, sink)("info", "change_made", { target: `sessions/${credential}` });
+  expect(last().target).toBe(`sessions/${logged}`);
+});
+
 test("the deployment's variable wins over the federation file, unless it is no level", () => {
   expect(logLevelOf("debug", "warn")).toBe("debug");
   expect(logLevelOf(" ERROR", "warn")).toBe("error");

@@ -1,9 +1,10 @@
 /** Structured logging: one JSON object per line, filtered by level and rate-limited per event. */
 
 import type { Log, LogEvent, LogFields, LogLevel } from "../../hub-core/base/telemetry/log-events.ts";
+import { NAME_FIELDS } from "../../hub-core/base/telemetry/log-fields.ts";
 import { LOG_LEVELS } from "../../hub-core/base/telemetry/log-levels.ts";
 import type { RecentLines } from "./recent-lines.ts";
-import { mayHaveSecret, redacted } from "./redacted.ts";
+import { mayHaveSecret, redacted, withoutCredentials } from "./redacted.ts";
 import { Throttle } from "./throttle.ts";
 
 /** Fields included in every log line. */
@@ -43,7 +44,7 @@ function lineOf(standard: LogFields, fields: LogFields): string {
   if (plain !== null && !mayHaveSecret(plain)) return plain;
   const safe = Object.entries(fields).map(([name, value]) => [
     collides(name) ? `field_${name}` : name,
-    redacted(value),
+    NAME_FIELDS.includes(name) ? withoutCredentials(value) : redacted(value),
   ]);
   return JSON.stringify({ ...standard, ...Object.fromEntries(safe) });
 }
