@@ -7,6 +7,7 @@ import MimeNode from "nodemailer/lib/mime-node";
 import SMTPConnection from "nodemailer/lib/smtp-connection";
 import type { DurationMs } from "../hub-core/base/types.ts";
 import { type MailServer, mailServerOf } from "../hub-core/sites/declaration/mail-server.ts";
+import { mailboxOf } from "../hub-core/sites/declaration/mailbox.ts";
 import type { Mail, Post, PostOutcome } from "../hub-core/sites/notifications/index.ts";
 import { isTimeout } from "../lib/checks/response.ts";
 import { endpointOf, mayFetch, type Reach } from "../lib/proxy/endpoint.ts";
@@ -23,6 +24,8 @@ const ADVICE: Readonly<Record<string, string>> = {
 
 /** The server lacks the command AUTH, or its mechanisms for passwords (RFC 4954 §4). */
 const NO_SUCH_LOGIN = [500, 502, 503, 504];
+/** A server would give this reply to an invalid address (RFC 5321 §4.2.2). */
+const BAD_MAILBOX = 553;
 
 const CONNECTS_WITHIN_MS: DurationMs = 15_000;
 /** The server has the message by then, so another attempt would deliver it twice (RFC 5321 §4.5.3.2.6). */
@@ -51,19 +54,26 @@ export async function sendMail(
     clock = setTimeout(() => reject(new DOMException("timed out", "TimeoutError")), ms);
   };
   try {
+    const valid = mail.to.filter(envelopeAddress);
+    if (valid.length === 0 || !envelopeAddress(mail.from))
+      return replied(BAD_MAILBOX, `Nothing was sent. Correct the address in ${valid.length === 0 ? "to" : "from"}`);
     allow(Math.min(post.timeoutMs, CONNECTS_WITHIN_MS));
     // The library's sockets cannot use this network, which alone refuses a name that resolves to a private address.
     const probe = reach.mayBePrivate ? undefined : network?.connect(`${server.host}:${server.port}`);
     probe?.closed.catch(() => undefined);
     await Promise.race([probe?.opened, expired]).finally(() => void probe?.close().catch(() => undefined));
-    const refusals = await submit(server, messageOf(post, mail), post.timeoutMs, { expired, allow });
+    const refusals = await submit(server, messageOf(post, { ...mail, to: valid }), post.timeoutMs, { expired, allow });
     const deferred = mail.to.filter((to) => {
-      const [address] = new MimeNode().setHeader({ to }).getEnvelope().to;
+      const address = envelopeAddress(to);
       return refusals.some(({ recipient, responseCode = 0 }) => recipient === address && responseCode < 500);
     });
     const counts = Object.entries({ refused: refusals.length - deferred.length, deferred: deferred.length });
     const text = counts.flatMap(([verb, count]) => (count > 0 ? `${verb} ${count}` : [])).join(" and ");
-    return replied(250, text && `The server ${text} of the ${mail.to.length} recipients`, deferred);
+    const invalid = mail.to.length - valid.length;
+    const faults = [text && `The server ${text}`, invalid > 0 && `The address is invalid for ${invalid}`].filter(
+      Boolean,
+    );
+    return replied(250, faults.map((fault) => `${fault} of the ${mail.to.length} recipients`).join(". "), deferred);
   } catch (error) {
     const { responseCode = 0, command = "" } = error as { responseCode?: number; command?: string };
     if (command.startsWith("AUTH") && NO_SUCH_LOGIN.includes(responseCode))
@@ -79,8 +89,15 @@ function replied(status: number, text: string, deferred: readonly string[] = [])
   return { kind: "answered", status, retryAfterMs: 0, text, deferred };
 }
 
+/** Undefined if the library would leave the mailbox out. */
+function envelopeAddress(mailbox: string): string | undefined {
+  return new MimeNode().setHeader({ to: mailboxOf(mailbox) }).getEnvelope().to[0];
+}
+
 function messageOf({ id, body }: Post, { from, to, subject, thread }: Mail): MimeNode {
-  const message = new MimeNode("text/plain; charset=utf-8").setContent(body).setHeader({ from, to: [...to], subject });
+  const message = new MimeNode("text/plain; charset=utf-8")
+    .setContent(body)
+    .setHeader({ from: mailboxOf(from), to: to.map(mailboxOf), subject });
   const idOf = (text: string): string =>
     `<${createHash("sha256").update(text).digest("hex").slice(0, 32)}@${domainOf(message)}>`;
   // A retry has the same id, so that a mailbox can drop it. RFC 3834 keeps out-of-office replies away.

@@ -69,7 +69,7 @@ export function changeableName(typed: string): string {
 /** Accepts what the file accepts, such as `500ms` for 0.5 seconds. */
 export function parseSetting(name: string, text: string): unknown {
   const path = name.split(".");
-  const { value } = fromText(schemaAt(hotSettings, path), path, text, true);
+  const { value } = fromText(schemaAt(hotSettings, path), text, true);
   const { error } = hotSettings.safeParse(withSetting({}, name, value));
   if (!error) return value;
   const reasons = error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);

@@ -1,7 +1,9 @@
 /** Renders the federation file and the sites file of `mpreg init`. */
 import { Document, isSeq } from "yaml";
 import { areasNear } from "../../hub-core/base/config/index.ts";
+import { escapeTexts } from "../../hub-core/base/config/to-text.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
+import { sitesFileSchema } from "../../hub-core/sites/files/sites-file.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { hasProxiedPort, isInZone } from "../../lib/proxy/overrides.ts";
 import { HARMLESS_PATHS } from "./open-paths.ts";
@@ -101,10 +103,11 @@ export function sitesText({ name, hosts, copies, check, delivery }: Answers): st
   );
   file.commentBefore =
     " Your site and its servers. After a change, run mpreg apply. For a new host or server, run mpreg deploy.";
-  // In the file, a single $ may begin a variable.
-  return oneLineEach(file, [["sites"], ["services", 0, "clusters"]])
-    .replaceAll("$", "$$$$")
-    .replace(/^ {2}token: DNS_TOKEN$/m, `  token: "\${DNS_TOKEN}"`);
+  escapeTexts(file, sitesFileSchema);
+  return oneLineEach(file, [["sites"], ["services", 0, "clusters"]]).replace(
+    /^ {2}token: DNS_TOKEN$/m,
+    `  token: "\${DNS_TOKEN}"`,
+  );
 }
 
 /** Hosting platforms that find an application by the name that they gave it. */

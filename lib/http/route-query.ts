@@ -1,6 +1,7 @@
 /** The parameters of a routing question, which `GET /api/route` takes from the query and the proxies from headers. */
 import { z } from "@hono/zod-openapi";
 import { idSchema, tagSchema } from "../../hub-core/base/input/schemas.ts";
+import { asName } from "../../hub-core/base/input/text-fields.ts";
 import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import { MAX_PATHS_OF_SERVICE, type MeasuredPath } from "../../hub-core/catalog/routing/evidence.ts";
@@ -50,8 +51,7 @@ export const routeQuerySchema = z
     tag: list(tagSchema, MAX_TAGS, (tag) => [tag])
       .optional()
       .openapi({ type: "string", description: "One more tag, which may contain commas. It can be repeated" }),
-    version: z
-      .string()
+    version: asName(z.string())
       .max(128)
       // An empty range matches every version, as in npm. Older hubs understand only `*`.
       .overwrite((text) => (text.trim() === "" ? "*" : text))

@@ -5,14 +5,18 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import fc from "fast-check";
 import type { Miniflare } from "miniflare";
+import addressparser from "nodemailer/lib/addressparser";
 import { SMTPServer, type SMTPServerOptions } from "smtp-server";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { mailboxSchema } from "../../hub-core/sites/declaration/receivers.ts";
 import { postOf } from "../../hub-core/sites/notifications/formats.ts";
 import type { Notification } from "../../hub-core/sites/notifications/records.ts";
 import { afterAttempt, type PostOutcome } from "../../hub-core/sites/notifications/responses.ts";
 import { bundleWorker } from "../../infra/base/runtime/bundle.ts";
 import { loadPlatformSettings } from "../../infra/base/runtime/platform-settings.ts";
+import { awkward } from "../text/fields.ts";
 import { type Certificate, CertificateAuthority } from "./certificates.ts";
 
 const LOGIN = "me@shop.example:p/a#s@s";
@@ -68,7 +72,7 @@ const refusal = (responseCode: number): Error => Object.assign(new Error(`not fo
 
 async function send(
   options: SMTPServerOptions,
-  { login = `${LOGIN}@`, query = "", path = "/", timeoutMs = 15_000 } = {},
+  { login = `${LOGIN}@`, query = "", path = "/", timeoutMs = 15_000, to = TO, phase = SENT.phase } = {},
 ) {
   const received: { secure: boolean; to: string[]; raw: string }[] = [];
   let logins = 0;
@@ -91,14 +95,14 @@ async function send(
   const url = `smtp${options.secure ? "s" : ""}://${login}localhost:${(server.server.address() as AddressInfo).port}${query}`;
   const post = postOf(
     SENT,
-    { name: "team", type: "email", url, from: "MPREG <mpreg@shop.example>", to: TO },
+    { name: "team", type: "email", url, from: "MPREG <mpreg@shop.example>", to },
     "https://edge.example",
   );
   const response = await runtime.dispatchFetch(`http://worker${path}`, {
     method: "POST",
     body: JSON.stringify({ ...post, timeoutMs }),
   });
-  const { state, detail } = afterAttempt(SENT, "email", (await response.json()) as PostOutcome);
+  const { state, detail } = afterAttempt({ ...SENT, phase }, "email", (await response.json()) as PostOutcome);
   return { state, detail, received, logins };
 }
 
@@ -146,6 +150,27 @@ test("only a temporary refusal is retried, and none shows the server's text", as
   expect(
     await send({ onRcptTo: ({ address }, _, done) => done(address === TO[0] ? null : refusal(550)) }),
   ).toMatchObject({ state: "delivered", detail: "SMTP 250. The server refused 1 of the 2 recipients" });
+});
+
+test("CONFIG-56: every accepted recipient gets the message under its name", async () => {
+  const names = ["On call (EU", "a\\", "US$ [x", ...fc.sample(awkward, 100).map((text) => `a${text}z`)];
+  const accepted = names
+    .map((name, i) => ({ name, address: `o'$+${i}@shop.example` }))
+    .filter(({ name, address }) => mailboxSchema.safeParse(`${name} <${address}>`).success);
+  const { received } = await send({}, { to: accepted.map(({ name, address }) => `${name} <${address}>`) });
+  expect(received[0]?.to).toEqual(accepted.map(({ address }) => address));
+  const shown = addressparser(/^To:(.*)/m.exec(received[0]?.raw.replace(/\r\n(?=[ \t])/g, "") ?? "")?.[1] ?? "");
+  expect(shown).toEqual(expect.arrayContaining(accepted.filter(({ name }) => /^[ -~]+$/.test(name))));
+});
+
+test("a stored address that is invalid is reported and fails a test, and the others get the message", async () => {
+  const broken = "ops@[shop.example";
+  expect(await send({}, { to: [...TO, broken], phase: "test" })).toMatchObject({
+    state: "failed",
+    detail: "SMTP 250. The address is invalid for 1 of the 3 recipients",
+    received: [{ to: TO }],
+  });
+  expect(await send({}, { to: [broken] })).toMatchObject({ state: "failed", logins: 0 });
 });
 
 test("a silent server times out, and a private one needs proxy.private_endpoints", async () => {

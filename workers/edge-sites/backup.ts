@@ -7,7 +7,7 @@ import { ACTIVE_PREFIX, savedDecisionSchema } from "../../hub-core/sites/active/
 import type { SavedDeclaration } from "../../hub-core/sites/apply/plan.ts";
 import { savedRunSchema } from "../../hub-core/sites/canary/restore.ts";
 import { type Declaration, emptyDeclaration } from "../../hub-core/sites/declaration/declaration.ts";
-import { declarationSchema } from "../../hub-core/sites/declaration/declaration-schema.ts";
+import { storedDeclarationSchema } from "../../hub-core/sites/declaration/declaration-schema.ts";
 import { needsConfirmation, type TakenOver } from "../../hub-core/sites/dns/answers.ts";
 import { clusters } from "../api/admin/backup/clusters.ts";
 import { notEmpty } from "../api/admin/backup/not-empty.ts";
@@ -157,7 +157,7 @@ async function applyAll(c: HubContext, all: readonly SavedDeclaration[], options
 function parsed(entries: NonNullable<GroupBackup["declarations"]>): Reply<SavedDeclaration[]> {
   const saved: SavedDeclaration[] = [];
   for (const { declaration, ...rest } of entries) {
-    const { data, error } = declarationSchema.safeParse(declaration);
+    const { data, error } = storedDeclarationSchema.safeParse(declaration);
     if (!data)
       return refused(
         422,

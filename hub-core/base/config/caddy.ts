@@ -1,5 +1,6 @@
 /** The section of a node file that lets the node run Caddy. */
 import { z } from "zod";
+import { asName } from "../input/text-fields.ts";
 import { pemFile, port } from "./sections.ts";
 
 export const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
@@ -8,8 +9,8 @@ export const caddySection = z.strictObject({
   enabled: z.boolean().optional(),
   http_port: port.optional(),
   https_port: port.optional(),
-  email: z.email().optional(),
-  acme_directory: z.url({ protocol: /^https$/ }).optional(),
+  email: asName(z.email()).optional(),
+  acme_directory: asName(z.url({ protocol: /^https$/ }), "url").optional(),
   acme_root: pemFile.optional(),
   certificates: z
     .array(z.strictObject({ cert_file: pemFile, key_file: pemFile }))
@@ -37,7 +38,8 @@ export function resolveCaddy(
     httpsPort: input.https_port ?? 443,
     trustedProxies,
     email: input.email ?? null,
-    acmeDirectory: input.acme_directory ?? LETS_ENCRYPT,
+    // Caddy would read braces as a placeholder.
+    acmeDirectory: input.acme_directory?.replace(/[{}]/g, encodeURIComponent) ?? LETS_ENCRYPT,
     acmeRoot: input.acme_root ?? null,
     certificates: (input.certificates ?? []).map(({ cert_file: cert, key_file: key }) => ({ cert, key })),
   };

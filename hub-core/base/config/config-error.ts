@@ -1,6 +1,7 @@
 /** One configuration error, with enough detail to fix it without reading the schema. */
 import { z } from "zod";
-import { type Path, schemaAt } from "./schema-walk.ts";
+import { textFieldOf } from "../input/text-fields.ts";
+import { bareSchema, fieldIn, isMisplaced, type Path, schemaAt } from "./schema-walk.ts";
 
 export interface ConfigError {
   /** 1-based position in the file; null when the value came from the environment or a flag. */
@@ -25,7 +26,6 @@ export const MAX_ERRORS = 50;
 
 export const REDACTED = "<redacted>";
 
-const SECRET_KEY = /(secret|password|passphrase|credential|private(?!_networks)|header|^token$)/i;
 /** The user name and password of a URL, which may lack its scheme. */
 const CREDENTIALS = /^("[^/@]*\/\/|"(?=[^/@]*:)).*@/;
 const LONGEST_VALUE = 80;
@@ -39,25 +39,18 @@ export function dotted(path: Path): string {
   return text;
 }
 
-export function isSecret(path: Path): boolean {
-  // The URL of a receiver is a secret, also if it is written in the wrong place.
-  if (path[0] === "notifications") return path[2] !== "name" && path[2] !== "type";
-  return path.some((step) => typeof step === "string" && SECRET_KEY.test(step));
-}
-
-const SECRETS = z.registry<{ readonly isSecret: true }>();
-
-/** Returns a schema whose values no error shows, whatever the name of its key. */
-export function redacted(schema: z.ZodType): z.ZodType {
-  return schema.clone().register(SECRETS, { isSecret: true });
-}
-
+/** True for a secret, and for a value that may be a secret in the wrong place. */
 export function isRedacted(root: z.core.$ZodType, path: Path): boolean {
-  return isSecret(path) || path.some((_, i) => SECRETS.get(schemaAt(root, path.slice(0, i + 1)) ?? root));
+  const schema = schemaAt(root, path);
+  if (schema === undefined) return isMisplaced(root, path);
+  return fieldIn(schema)?.isUnquotable ?? (path.length > 0 && hasSecretKey(schema));
 }
 
-export function isHeaderValue(path: Path): boolean {
-  return path.at(-2) === "headers" || path.at(-2) === "request_headers";
+/** Users write a secret instead of the mapping that holds it, such as a receiver's URL instead of the receiver. */
+function hasSecretKey(schema: z.core.$ZodType): boolean {
+  if (schema instanceof z.ZodArray) return hasSecretKey(bareSchema(schema.element));
+  if (!(schema instanceof z.ZodObject)) return false;
+  return Object.values(schema.shape).some((each) => textFieldOf(bareSchema(each))?.kind === "secret");
 }
 
 /** Formats a value for an error message. Redacts secrets and truncates long values. */

@@ -1,5 +1,6 @@
 /** The federation file, which lists all regions, hubs and clusters, and their common settings. */
 import { z } from "zod";
+import { asName } from "../input/text-fields.ts";
 import { type Coordinates, type HubId, invariant, type RegionId, TIERS, type Tier } from "../types.ts";
 import type { Parsed } from "./config-error.ts";
 import { platformUrl, scriptUrl, sharedScriptOf } from "./edge-address.ts";
@@ -42,7 +43,7 @@ const region = z.strictObject({
   location_hint: z.enum(LOCATION_HINTS).optional(),
   jurisdiction: z.enum(JURISDICTIONS).optional(),
   /** Base URL of the region's edge. `mpreg start` uses its own local URLs instead. */
-  url: z.url({ protocol: /^https?$/ }).optional(),
+  url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
 });
 
 const hub = z.strictObject({
@@ -53,13 +54,13 @@ const hub = z.strictObject({
   /** Defaults to the region's coordinates. */
   coordinates: coordinates.optional(),
   /** Base URL of the hub, when it is not behind its region's edge. */
-  url: z.url({ protocol: /^https?$/ }).optional(),
+  url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
 });
 
 const service = z.strictObject({
   name: identifier,
-  version: z.string().min(1).max(128).optional(),
-  tags: z.array(z.string().min(1).max(128)).max(32).optional(),
+  version: asName(z.string()).min(1).max(128).optional(),
+  tags: z.array(asName(z.string(), "tag").min(1).max(128)).max(32).optional(),
   weight: z.int().min(0).max(1_000_000).optional(),
   capacity: z.int().min(1).max(1_000_000_000).optional(),
 });
@@ -70,7 +71,7 @@ const cluster = z.strictObject({
   coordinates,
   services: z.array(service).min(1).max(128),
   namespace: identifier.optional(),
-  jurisdiction: z.string().min(1).max(128).optional(),
+  jurisdiction: asName(z.string()).min(1).max(128).optional(),
 });
 
 const latency = z.strictObject({
@@ -83,13 +84,12 @@ export const federationFileSchema = z.strictObject({
     name: identifier,
     profile: z.enum(PROFILES).optional(),
     /** The account's workers.dev subdomain. A region without a `url` is at mpreg-{region}.{subdomain}.workers.dev. */
-    workers_subdomain: z
-      .string()
+    workers_subdomain: asName(z.string())
       .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, "a part of a host name")
       .optional(),
     /** Whether a deployment includes the gateway. `tunnel_url` implies it. */
     tunnels: z.boolean().optional(),
-    tunnel_url: z.url({ protocol: /^https?$/ }).optional(),
+    tunnel_url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
   }),
   profile: z.enum(PROFILES).optional(),
   regions: z.array(region).min(1).max(50),

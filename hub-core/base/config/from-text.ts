@@ -1,10 +1,9 @@
 /** Converts text to the type that its key expects: quoted numbers, `yes` to true, `INFO` to info, `30s` to 30. */
 import { z } from "zod";
+import { textFieldOf } from "../input/text-fields.ts";
 import { type TypedKind, typedValue } from "../input/typed-value.ts";
 import { parseJson } from "../json/parse-json.ts";
-import { isHeaderValue } from "./config-error.ts";
-import { literalKind } from "./literal-text.ts";
-import { bareSchema, type Path } from "./schema-walk.ts";
+import { bareSchema } from "./schema-walk.ts";
 import { factorOf, type Unit, unitOf } from "./units.ts";
 
 export interface Read {
@@ -18,8 +17,12 @@ export interface Read {
  * Converts `text` to the type that `schema` expects. `isOutside` means that the text comes from a variable or flag, and
  * may therefore encode a list or mapping.
  */
-export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: string, isOutside: boolean): Read {
-  if (schema === undefined || literalKind(schema) !== null) return { value: text };
+export function fromText(schema: z.core.$ZodType | undefined, text: string, isOutside: boolean): Read {
+  if (schema === undefined) return { value: text };
+  const form = textFieldOf(schema)?.form;
+  // Docker's --env-file keeps the quotes around a variable's value.
+  if (form) return cleaned(text, form === "tag" && isOutside ? "name" : form);
+  if (form === null || schema instanceof z.ZodString) return { value: text };
   // NFKC converts the full-width letters and digits of Chinese and Japanese keyboards.
   const typed = text.normalize("NFKC").trim();
   if (schema instanceof z.ZodNumber) return { value: numberIn(typed, unitOf(schema)) ?? text };
@@ -27,19 +30,24 @@ export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: 
   if (schema instanceof z.ZodEnum) return { value: optionNamed(typed, schema.options) ?? text };
   if (schema instanceof z.ZodLiteral) return { value: optionNamed(typed, [...schema.values]) ?? text };
   if (schema instanceof z.ZodUnion) {
-    const all = schema.options.map((option) => ({ option, ...fromText(bareSchema(option), path, text, isOutside) }));
+    const all = schema.options.map((option) => ({ option, ...fromText(bareSchema(option), text, isOutside) }));
     const valid = all.find(({ option, value, fault }) => fault === undefined && z.safeParse(option, value).success);
     // If no option fits, the first one says what is wrong with the text.
     const { value, fault } = valid ?? { ...all[0], value: text };
     return fault === undefined ? { value } : { value, fault };
   }
-  if (schema instanceof z.ZodString || schema instanceof z.ZodURL) return cleaned(text, kindOf(schema, path));
   if (!isOutside) return { value: text };
+  // NFKC would also change the texts in a list, so it applies only to a list that is invalid without it.
+  const exact = collectionIn(schema, text.trim());
+  const isValid = typed === text.trim() || (exact.fault === undefined && z.safeParse(schema, exact.value).success);
+  return isValid ? exact : collectionIn(schema, typed);
+}
+
+function collectionIn(schema: z.core.$ZodType, text: string): Read {
   // An IPv6 address with a port begins with a bracket too.
-  if (/^[[{]/.test(typed) && !/^\[[\da-f:.]+\]:/i.test(typed)) return { value: parseJson(typed) ?? text };
+  if (/^[[{\uFF3B\uFF5B]/.test(text) && !/^\[[\da-f:.]+\]:/i.test(text)) return { value: parseJson(text) ?? text };
   if (!(schema instanceof z.ZodArray)) return { value: text };
-  const { element } = schema;
-  const parts = typed.split(",").map((part, i) => fromText(bareSchema(element), [...path, i], part.trim(), true));
+  const parts = text.split(/[,\uFF0C]/).map((part) => fromText(bareSchema(schema.element), part.trim(), true));
   const fault = parts.find((part) => part.fault !== undefined)?.fault;
   return { value: parts.map(({ value }) => value), ...(fault !== undefined && { fault }) };
 }
@@ -47,14 +55,6 @@ export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: 
 function cleaned(text: string, kind: TypedKind): Read {
   const read = typedValue(text, kind);
   return read.ok ? { value: read.value } : { value: text, fault: read.reason };
-}
-
-function kindOf(schema: z.core.$ZodType, path: Path): TypedKind {
-  if (schema instanceof z.ZodURL) return "url";
-  if (isHeaderValue(path)) return "header";
-  const key = path.findLast((step) => typeof step === "string");
-  if (key === "token") return "token";
-  return key === "secret_key" || key === "previous_secret_keys" || key === "server_key" ? "secret" : "name";
 }
 
 const NUMBER = /^([+-]?(?:\d+(?:_\d+)*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)\s*([a-z]*)$/i;

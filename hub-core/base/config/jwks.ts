@@ -1,5 +1,6 @@
 /** Schema of a JSON Web Key Set (RFC 7517) with the public key types that can verify user tokens. */
 import { z } from "zod";
+import { asName } from "../input/text-fields.ts";
 
 const RSA_ALGORITHMS = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"] as const;
 /** The algorithm of each curve, and the length of its coordinates in base64url (RFC 7518 §3.4, §6.2.1). */
@@ -16,11 +17,11 @@ export const PUBLIC_KEY_ALGORITHMS: readonly string[] = [
   ...EDWARDS_ALGORITHMS,
 ];
 
-const base64url = z.string().regex(/^[A-Za-z0-9_-]+$/, "base64url (RFC 7517)");
+const base64url = asName(z.string()).regex(/^[A-Za-z0-9_-]+$/, "base64url (RFC 7517)");
 const common = {
-  kid: z.string().min(1).max(256).optional(),
+  kid: asName(z.string()).min(1).max(256).optional(),
   use: z.literal("sig").optional(),
-  key_ops: z.array(z.string().max(32)).max(8).optional(),
+  key_ops: z.array(asName(z.string()).max(32)).max(8).optional(),
 };
 
 /** 2048 bits in base64url (RFC 7518 §3.3). */
@@ -55,7 +56,11 @@ function isForEncryption({ use, alg }: Readonly<Record<string, unknown>>): boole
 
 /** Keeps only a key's public fields. Private and symmetric keys are rejected, because the file gets deployed. */
 const key = z
-  .looseObject({ kid: z.string().optional(), use: z.string().optional(), alg: z.string().optional() })
+  .looseObject({
+    kid: asName(z.string()).optional(),
+    use: asName(z.string()).optional(),
+    alg: asName(z.string()).optional(),
+  })
   .refine(
     (jwk) => !("d" in jwk || "k" in jwk),
     "a public key: this one is private or secret, so anyone who reads it can sign tokens. Generate a new key, and omit its fields d and k",

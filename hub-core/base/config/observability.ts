@@ -1,10 +1,13 @@
 /** The federation file's settings for the logs and traces that Cloudflare collects, stores and exports over OTLP. */
 import { z } from "zod";
+import { asName } from "../input/text-fields.ts";
 
 const signal = {
   sampling_rate: z.number().min(0).max(1).optional(),
   otlp_destinations: z
-    .array(z.string().regex(/^[^:/]{1,128}$/, "the name of a destination in Cloudflare's dashboard, not its URL"))
+    .array(
+      asName(z.string()).regex(/^[^:/]{1,128}$/, "the name of a destination in Cloudflare's dashboard, not its URL"),
+    )
     .max(16)
     .optional(),
   persist: z.boolean().optional(),

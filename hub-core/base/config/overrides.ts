@@ -75,7 +75,7 @@ function fromEnvironment(table: Readonly<Record<string, Path>>, env: Environment
 export function withOverrides(input: unknown, overrides: readonly Override[], schema: z.core.$ZodType): unknown {
   let value: unknown = input === null ? undefined : input;
   for (const { path, text } of overrides)
-    value = placed(value, path, fromText(schemaAt(schema, path), path, text.trim(), true).value);
+    value = placed(value, path, fromText(schemaAt(schema, path), text.trim(), true).value);
   return value;
 }
 

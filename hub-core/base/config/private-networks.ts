@@ -1,5 +1,6 @@
 /** The section `private_networks` of a federation file: networks that Workers reach through a Cloudflare Tunnel. */
 import { z } from "zod";
+import { asName } from "../input/text-fields.ts";
 import { bindingOf, overlap } from "../network/network-addresses.ts";
 import type { Contradiction } from "./read-file.ts";
 
@@ -11,15 +12,13 @@ const HOST = /^(?=.{1,253}$)(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z_][a-z0-9_-]{0,62}$/
 const ADDRESS = z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6(), z.string().regex(HOST)]);
 
 const network = z.strictObject({
-  name: z
-    .string()
+  name: asName(z.string())
     .toLowerCase()
     .regex(/^[a-z0-9][a-z0-9_-]{0,39}$/, "up to 40 letters, digits, - and _"),
-  tunnel_id: z.guid("the UUID that cloudflared tunnel list shows").toLowerCase(),
+  tunnel_id: asName(z.guid("the UUID that cloudflared tunnel list shows")).toLowerCase(),
   addresses: z
     .array(
-      z
-        .string()
+      asName(z.string())
         .overwrite((text) => text.trim().toLowerCase().replace(/\.$/, ""))
         .refine(
           (text) => ADDRESS.safeParse(text).success,

@@ -11,6 +11,7 @@ import { located, type Origin, schemaErrors, valueAt, withinUnion } from "./sche
 import { type Path, schemaAt } from "./schema-walk.ts";
 import type { Environment } from "./variables.ts";
 import { readYaml } from "./yaml-source.ts";
+import { EXACT_TAG } from "./yaml-structure.ts";
 
 /** A conflict between values that are each valid on their own. */
 export interface Contradiction {
@@ -40,6 +41,12 @@ export function readFile<S extends z.ZodType>(
   const actual = kindOfKeys(keys) ?? kind;
   if (actual !== kind) return { ok: false, errors: [wrongKind(source, keys, actual, kind)] };
   const origin: Origin = { source, overrides };
+  // A deployment bundles this file as JSON, which has no tags.
+  if (kind === "federation" && source.firstExact) {
+    const expected = "$$ for a dollar sign, or a variable";
+    const message = `a federation file cannot have ${EXACT_TAG}, expected ${expected}`;
+    return { ok: false, errors: [located(origin, source.firstExact, { value: EXACT_TAG, expected, message })] };
+  }
   const unusable = source.unusable.map(({ error }) => error);
   if (unusable.length > MAX_ERRORS) return { ok: false, errors: unusable.slice(0, MAX_ERRORS) };
   const waiting = source.unusable.map(({ path }) => path).filter((path) => schemaAt(schema, path) !== undefined);

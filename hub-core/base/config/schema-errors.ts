@@ -1,6 +1,7 @@
 /** Converts zod issues to errors with the line, the value, the expectation and a spelling suggestion. */
 import type { z } from "zod";
-import { type ConfigError, dotted, isHeaderValue, MAX_ERRORS, REDACTED, shown } from "./config-error.ts";
+import { textFieldOf } from "../input/text-fields.ts";
+import { type ConfigError, dotted, MAX_ERRORS, REDACTED, shown } from "./config-error.ts";
 import { nearestOf } from "./edit-distance.ts";
 import { unified } from "./from-text.ts";
 import type { Override } from "./overrides.ts";
@@ -49,7 +50,8 @@ export function schemaErrors(
   const telling = issues.filter(({ code, path }) => code === "invalid_type" || !mistyped.includes(path.join(".")));
   return telling.flatMap((issue) => {
     const path = issue.path.filter((step): step is string | number => typeof step !== "symbol");
-    const isNoHeader = isHeaderValue(path) && (issue.code === "invalid_key" || valueAt(input, path) === null);
+    const isHeader = textFieldOf(schemaAt(root, path))?.form === "header";
+    const isNoHeader = isHeader && (issue.code === "invalid_key" || valueAt(input, path) === null);
     if (isNoHeader) return [notAHeader(path, origin)];
     return issue.code === "unrecognized_keys"
       ? issue.keys.slice(0, MAX_ERRORS).map((key) => unknownKey(root, path, key, origin))

@@ -1,5 +1,6 @@
 /** Looks up subschemas and known keys in a zod schema by path. */
 import { z } from "zod";
+import { type TextField, textFieldOf } from "../input/text-fields.ts";
 
 export type Path = readonly (string | number)[];
 
@@ -36,4 +37,26 @@ export function knownKeys(root: z.core.$ZodType, path: Path): readonly string[] 
   const schema = schemaAt(root, path);
   const options = schema instanceof z.ZodUnion ? schema.options : [schema];
   return options.flatMap((each) => (each instanceof z.ZodObject ? Object.keys(each.shape) : []));
+}
+
+export function keySchemaOf(schema: z.core.$ZodType | undefined): z.core.$ZodType | undefined {
+  return schema instanceof z.ZodRecord ? schema.keyType : undefined;
+}
+
+/** The declaration of a text, or of the texts in a list or a table, which one variable may hold together. */
+export function fieldIn(schema: z.core.$ZodType | undefined): TextField | undefined {
+  if (schema instanceof z.ZodUnion) return schema.options.map((each) => fieldIn(bareSchema(each))).find(Boolean);
+  if (schema instanceof z.ZodArray || schema instanceof z.ZodRecord) return fieldIn(schemaBelow(schema, 0));
+  return textFieldOf(schema);
+}
+
+/** True if the schema allows no value at `path`. It allows any within metadata, for example. */
+export function isMisplaced(root: z.core.$ZodType, path: Path): boolean {
+  let schema: z.core.$ZodType | undefined = bareSchema(root);
+  for (const step of path) {
+    if (schema instanceof z.ZodUnknown) return false;
+    if (schema instanceof z.ZodObject && !(schema.def.catchall instanceof z.ZodNever)) return false;
+    schema = schemaBelow(schema, step);
+  }
+  return schema === undefined;
 }

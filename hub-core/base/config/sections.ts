@@ -1,5 +1,6 @@
 /** Schemas of the sections that node and federation files share. Keys are snake_case, and durations are in seconds. */
 import { z } from "zod";
+import { asFreeText, asName, asSecret, tidied } from "../input/text-fields.ts";
 import { versionMatcher } from "../input/version-range.ts";
 import { LOG_LEVELS } from "../telemetry/log-events.ts";
 import {
@@ -22,8 +23,7 @@ import { bytes, milliseconds, seconds } from "./units.ts";
 
 export const port = z.int().min(1).max(65_535);
 const count = (least: number, most: number) => z.int().min(least).max(most);
-export const identifier = z
-  .string()
+export const identifier = asName(z.string())
   .min(1)
   .max(128)
   .regex(/^[A-Za-z0-9][A-Za-z0-9._-]*$/, "letters, digits, '.', '_' and '-', starting with a letter or a digit");
@@ -32,40 +32,40 @@ export const coordinates = z.strictObject({
   longitude: z.number().min(-180).max(180),
 });
 
-const seed = z
-  .string()
+const seed = asName(z.string())
   .max(2_048)
   .refine(
     (text) => parseSeed(text, "http") !== null,
     "an address as in hub.example.com:8080 or https://hub.example.com",
   );
 
-export const ipAddress = z.string().refine((text) => z.ipv4().or(z.ipv6()).safeParse(text).success, "an IP address");
+export const ipAddress = asName(z.string()).refine(
+  (text) => z.ipv4().or(z.ipv6()).safeParse(text).success,
+  "an IP address",
+);
 
 const ADDRESSES = [z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()];
-const addressOrNetwork = z
-  .string()
-  .refine(
-    (text) => ADDRESSES.some((form) => form.safeParse(text).success),
-    "an IP address or a network, as in 127.0.0.1 or 10.0.0.0/8",
-  );
+const addressOrNetwork = asName(z.string()).refine(
+  (text) => ADDRESSES.some((form) => form.safeParse(text).success),
+  "an IP address or a network, as in 127.0.0.1 or 10.0.0.0/8",
+);
 
 const networkSection = z.strictObject({
-  listen_host: z.string().min(1).max(253).optional(),
+  listen_host: asName(z.string()).min(1).max(253).optional(),
   listen_port: port.optional(),
   gossip_port: port.optional(),
   membership_port: port.optional(),
   consensus_port: port.optional(),
-  site_host: z.string().min(1).max(253).optional(),
+  site_host: asName(z.string()).min(1).max(253).optional(),
   site_port: port.optional(),
   tunnel_port: port.optional(),
-  tunnel_url: z.url({ protocol: /^https?$/ }).optional(),
+  tunnel_url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
   site_processes: count(1, MAX_PROXY_PROCESSES).optional(),
-  access_log: z.string().min(1).optional(),
+  access_log: asName(z.string()).min(1).optional(),
   public_addresses: z.array(ipAddress).max(MAX_ENTRANCE_ADDRESSES).optional(),
   trusted_proxies: z.array(addressOrNetwork).max(64).optional(),
   /** Base URL under which other machines reach this node; by default its listen address. */
-  advertise_url: z.url({ protocol: /^https?$/ }).optional(),
+  advertise_url: asName(z.url({ protocol: /^https?$/ }), "url").optional(),
   /** Hubs on other machines, through which this node joins. */
   seeds: z.array(seed).max(64).optional(),
   /** At least 2, because with one link a parent could reach only one child. */
@@ -123,7 +123,9 @@ const registrySection = z.strictObject({
 const stateSection = z.strictObject({
   /** Conflict resolution strategies by key prefix. */
   strategies: z
-    .array(z.strictObject({ prefix: z.string().min(1).max(256), strategy: z.enum(CONFLICT_STRATEGIES) }))
+    .array(
+      z.strictObject({ prefix: asFreeText(z.string(), "line").min(1).max(256), strategy: z.enum(CONFLICT_STRATEGIES) }),
+    )
     .max(256)
     .optional(),
   max_clock_skew: seconds(0.1, 3_600).optional(),
@@ -132,12 +134,15 @@ const stateSection = z.strictObject({
 
 const arm = z
   .strictObject({
-    version: z
-      .string()
+    version: tidied(asName(z.string()))
       .max(64)
       .refine((text) => versionMatcher(text) !== null, "a version or a range, such as ^2, 2.x or blue")
       .optional(),
-    tags: z.array(z.string().min(1).max(64)).min(1).max(16).optional(),
+    tags: z
+      .array(tidied(asName(z.string(), "tag")).min(1).max(64))
+      .min(1)
+      .max(16)
+      .optional(),
     /** Fraction of the clients. 0.05 means one in twenty. */
     share: z.number().min(0).max(1),
   })
@@ -150,7 +155,7 @@ const routingSection = z.strictObject({
   /** Traffic splits by service. Clients outside the listed shares go to the clusters that match no entry. */
   splits: z
     .record(
-      z.string().min(1).max(128),
+      asName(z.string()).min(1).max(128),
       z
         .array(arm)
         .min(1)
@@ -206,13 +211,12 @@ const limitsSection = z.strictObject({
   cleanup_interval: seconds(1, 86_400).optional(),
 });
 
-const role = z.string().min(1).max(128);
+const role = asName(z.string()).min(1).max(128);
 /** RFC 7518 §3.2 requires 32 bytes for HS256. Shorter keys are accepted for compatibility. */
-export const secretKey = z.string().min(LEAST_KEY_LENGTH).max(4_096);
+export const secretKey = asSecret(z.string(), "secret").min(LEAST_KEY_LENGTH).max(4_096);
 
 const ORIGIN = "an origin such as https://app.example.com, without a path, or *";
-const origin = z
-  .string()
+const origin = asName(z.string())
   .max(255)
   .regex(/^(\*|https?:\/\/[^/?#\s*@]+\/?)$/i, ORIGIN)
   .refine((text) => text === "*" || URL.canParse(text), ORIGIN);
@@ -223,19 +227,19 @@ const corsSection = z.strictObject({
   max_age: seconds(0, 86_400).optional(),
 });
 
-const issuerUrl = z.url({ protocol: /^https?$/ }).max(2_048);
+const issuerUrl = asName(z.url({ protocol: /^https?$/ }), "url").max(2_048);
 
 const oidcSection = z.strictObject({
   issuer: issuerUrl,
-  client_id: z.string().min(1).max(255),
-  audience: z.string().min(1).max(255).optional(),
-  scopes: z.array(z.string().min(1).max(255)).min(1).max(32).optional(),
+  client_id: asName(z.string()).min(1).max(255),
+  audience: asName(z.string()).min(1).max(255).optional(),
+  scopes: z.array(asName(z.string()).min(1).max(255)).min(1).max(32).optional(),
 });
 
 /** A group's name may be an LDAP path. */
-const claimValues = z.array(z.string().min(1).max(512)).max(64).optional();
+const claimValues = z.array(asName(z.string()).min(1).max(512)).max(64).optional();
 
-export const pemFile = z.string().min(1).max(4_096);
+export const pemFile = asName(z.string()).min(1).max(4_096);
 
 const securitySection = z.strictObject({
   tls_enabled: z.boolean().optional(),
@@ -256,8 +260,8 @@ const securitySection = z.strictObject({
       token_expiry: seconds(60, 31_536_000).optional(),
       /** Maximum lifetime of service tokens, which are read-only or limited to namespaces. */
       service_token_expiry: seconds(60, 31_536_000).optional(),
-      issuer: z.string().min(1).max(255).optional(),
-      audience: z.string().min(1).max(255).optional(),
+      issuer: asName(z.string()).min(1).max(255).optional(),
+      audience: asName(z.string()).min(1).max(255).optional(),
       clock_tolerance: seconds(0, 300).optional(),
     })
     .optional(),
@@ -268,7 +272,7 @@ const securitySection = z.strictObject({
       highest_binding_role: z.enum(["viewer", "operator", "admin"]).optional(),
       admin_roles: z.array(role).min(1).max(32).optional(),
       operator_roles: z.array(role).min(1).max(32).optional(),
-      roles_claim: z.string().min(1).max(255).optional(),
+      roles_claim: asName(z.string()).min(1).max(255).optional(),
       role_mapping: z.strictObject({ admin: claimValues, operator: claimValues, viewer: claimValues }).optional(),
       /** Paths that need no token. All others require at least the viewer role. */
       open: z.array(z.enum(OPEN_PATHS)).max(OPEN_PATHS.length).optional(),

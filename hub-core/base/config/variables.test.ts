@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { fillVariables, foreignPlaceholder, namedVariables } from "./variables.ts";
 
 const ENV = { HOST: "db.example", EMPTY: "", PORT: "8080", DOLLAR: "$HOST and ${HOST}" };
-const filled = (text: string, isFreeText = false) => fillVariables(text, ENV, isFreeText);
+const filled = (text: string, isSecret = false) => fillVariables(text, ENV, isSecret ? "password" : "strict");
 
 test.each([
   ["${HOST}", "db.example"],
@@ -61,7 +61,7 @@ test("CONFIG-31: a passphrase may have dollar signs, and no error shows a part o
     "@A@b",
   ]) {
     expect(filled(secret, true), secret).toEqual({ text: secret, faults: [] });
-    expect(foreignPlaceholder(secret, true), secret).toBeNull();
+    expect(foreignPlaceholder(secret, "password"), secret).toBeNull();
   }
   expect(filled("$${HOST}", true).text).toBe("${HOST}");
   expect(filled("$$HOST", true).text).toBe("$HOST");
@@ -90,13 +90,16 @@ test.each([
   "<your-secret-key>",
 ])("CONFIG-31: %s, which another tool should have filled in, is named", (text) => {
   const written = text.replace(/^a |http:\/\/|\/$/g, "");
-  for (const isFreeText of text.includes("http") ? [false] : [false, true])
-    expect(foreignPlaceholder(text, isFreeText)).toMatchObject({ written, reason: expect.stringContaining(written) });
+  for (const isSecret of text.includes("http") ? [false] : [false, true])
+    expect(foreignPlaceholder(text, isSecret ? "password" : "strict")).toMatchObject({
+      written,
+      reason: expect.stringContaining(written),
+    });
 });
 
 test("what is percent-encoded, and braces of JSON, are no placeholders", () => {
   for (const text of ["/a%20b%20c", "%C3%BC%C3%A4", '{"a":{"b":{}}}', "100%", "<5%"])
-    expect(foreignPlaceholder(text, false), text).toBeNull();
+    expect(foreignPlaceholder(text, "strict"), text).toBeNull();
 });
 
 test("all variables of a text are named, and whether they have a default", () => {

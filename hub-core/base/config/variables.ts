@@ -3,6 +3,8 @@
  * `${X?message}`. `$$` escapes a dollar sign. In secrets it does so only where a single `$` would start a variable,
  * because earlier releases kept `$$` as part of the key.
  */
+
+import type { TextField, Variables } from "../input/text-fields.ts";
 import { MAX_ERRORS } from "./config-error.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -46,11 +48,20 @@ const TOO_LONG: VariableFault = {
   reason: `has more than ${MAX_LENGTH} characters with its variables filled in`,
 };
 
-/**
- * Substitutes the variables in `text`. `isFreeText` marks a secret, in which a dollar sign followed by letters can be
- * literal text.
- */
-export function fillVariables(text: string, env: Environment, isFreeText = false, nesting = 0): Filled {
+/** Reads the text of a file as its field declares. Values that are no text, such as numbers, have no `field`. */
+export function expanded(
+  written: string,
+  env: Environment,
+  field?: Pick<TextField, "variables"> & Partial<TextField>,
+): Filled {
+  const { variables = "strict", form } = field ?? {};
+  if (variables === "none") return { text: written, faults: [] };
+  const placeholder = form === null ? null : foreignPlaceholder(written, variables);
+  const { text, faults } = fillVariables(written, env, variables);
+  return { text, faults: placeholder ? [placeholder, ...faults] : faults };
+}
+
+export function fillVariables(text: string, env: Environment, variables: Variables = "strict", nesting = 0): Filled {
   const faults: VariableFault[] = [];
   let filled = "";
   let from = 0;
@@ -61,20 +72,20 @@ export function fillVariables(text: string, env: Environment, isFreeText = false
     filled += text.slice(from, at);
     from = at + 1;
     if (text[from] === "$") {
-      filled += isFreeText && !isEscape(text, at) ? "$$" : "$";
+      filled += variables === "password" && !isEscape(text, at) ? "$$" : "$";
       from++;
     } else if (text[from] === "{") {
       const end = closingBrace(text, from);
       const written = text.slice(at, end + 1 || undefined);
       const value =
         end < 0
-          ? fault(isFreeText ? beginningOf(written) : written, "has no } at its end")
-          : filledIn(written, env, isFreeText, nesting);
+          ? fault(quotable(written, variables), "has no } at its end")
+          : filledIn(written, env, variables, nesting);
       filled += value.text;
       faults.push(...value.faults);
       from = at + written.length;
     } else {
-      const name = bareName(text, at, env, isFreeText);
+      const name = bareName(text, at, env, variables);
       if (name !== null) faults.push(withoutBraces(name));
       filled += "$";
     }
@@ -115,12 +126,12 @@ const FOREIGN = /\{\{[^{}]*\}\}|<%[\w\s.,:$@|'"()[\]=-]*%>|#\{\s*[\w.]+\s*\}|\$\
 const FOREIGN_WHOLE = /^(?:\$\(.+\)|([%@]|__)[A-Z][A-Z0-9_]*\1|<[A-Za-z]+(?:[ _-][A-Za-z]+)+>)$/s;
 
 /** Reports a placeholder that another tool should have substituted, or returns null. */
-export function foreignPlaceholder(text: string, isFreeText: boolean): VariableFault | null {
+export function foreignPlaceholder(text: string, variables: Variables): VariableFault | null {
   const [written] =
     FOREIGN.exec(text) ??
     FOREIGN_WHOLE.exec(text.trim()) ??
     // Match %NAME%, but not the percent-encoding of URLs.
-    (isFreeText ? null : /%(?![0-9A-Fa-f]{2})[A-Za-z_]\w*%/.exec(text)) ??
+    (variables !== "strict" ? null : /%(?![0-9A-Fa-f]{2})[A-Za-z_]\w*%/.exec(text)) ??
     [];
   if (written === undefined) return null;
   const expected = `a value, or a variable written as \${NAME}`;
@@ -143,16 +154,16 @@ function referenceIn(written: string): Reference | null {
   return name === undefined ? null : { name, operator, word };
 }
 
-function filledIn(written: string, env: Environment, isFreeText: boolean, nesting: number): Filled {
+function filledIn(written: string, env: Environment, variables: Variables, nesting: number): Filled {
   const reference = referenceIn(written);
-  if (!reference) return fault(isFreeText ? beginningOf(written) : written, "is not understood");
+  if (!reference) return fault(quotable(written, variables), "is not understood");
   const { name, operator, word } = reference;
   const value = env[name];
   // With a colon an empty variable counts as one that is not set.
   if (value !== undefined && !(value === "" && operator.startsWith(":"))) return { text: value, faults: [] };
   if (operator.endsWith("-")) {
     return nesting < MAX_NESTING
-      ? fillVariables(word, env, isFreeText, nesting + 1)
+      ? fillVariables(word, env, variables, nesting + 1)
       : fault(written, "is nested too deep");
   }
   const state = value === undefined ? "not set" : "empty";
@@ -174,7 +185,8 @@ function withoutBraces(name: string): VariableFault {
 }
 
 /** Errors show only the part of a passphrase that looks like the name of a variable. */
-function beginningOf(written: string): string {
+function quotable(written: string, variables: Variables): string {
+  if (variables === "strict") return written;
   return /^\$\{\s*[A-Z][A-Z0-9_]*/.exec(written)?.[0] ?? "${";
 }
 
@@ -182,12 +194,12 @@ function beginningOf(written: string): string {
  * Returns the name in `$NAME` if it is probably meant as a variable, because it is set, is the whole value or is upper
  * case. `?$select=id` in a URL and a secret like `pa$word` do not qualify.
  */
-function bareName(text: string, at: number, env: Environment, isFreeText: boolean): string | null {
+function bareName(text: string, at: number, env: Environment, variables: Variables): string | null {
   BARE.lastIndex = at;
   const name = BARE.exec(text)?.[1];
   if (name === undefined) return null;
   const isWhole = text.trim() === `$${name}`;
   const isCapital = name === name.toUpperCase();
-  const isMeant = isFreeText ? isWhole && isCapital : isWhole || isCapital;
+  const isMeant = variables !== "strict" ? isWhole && isCapital : isWhole || isCapital;
   return isMeant || env[name] !== undefined ? name : null;
 }

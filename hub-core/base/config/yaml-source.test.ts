@@ -66,8 +66,8 @@ test("CONFIG-19: a key that is no text is unknown, whatever is in it", () => {
 });
 
 test.each([
-  ["no anchor", "node: &a { id: x }\nx: *b\n", 2, 4, "the alias *b: no anchor &b is defined before it"],
-  ["an anchor that comes later", "x: *a\nnode: &a { id: x }\n", 1, 4, "no anchor &a is defined before it"],
+  ["no anchor", "node: &a { id: x }\ngossip: *b\n", 2, 9, "the alias *b: no anchor &b is defined before it"],
+  ["an anchor that comes later", "gossip: *a\nnode: &a { id: x }\n", 1, 9, "no anchor &a is defined before it"],
   ["its own collection", "node: &a { id: x, gossip: *a }\n", 1, 27, "it refers to a node that contains it"],
 ])("CONFIG-19: an alias with %s is an error where it stands", (_, written, line, column, said) => {
   const errors = errorsOf(written);

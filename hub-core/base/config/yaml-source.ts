@@ -61,7 +61,7 @@ export function readYaml(
     if (cause) return refused([cause]);
   }
   if (errors.length > 0) return refused(errors);
-  const structure = new YamlStructure(document);
+  const structure = new YamlStructure(document, schema);
   if (structure.faults.length > 0) return refused(structure.faults);
   const { holes, ...values } = valuesOf(document.contents, structure, env, schema);
   // Check again, because the size of the expanded aliases and variables is known only after the values are read.
@@ -107,6 +107,7 @@ const NOTHING: YamlSource = {
   unusable: [],
   substituted: new Map(),
   earlier: new Map(),
+  firstExact: null,
   position: () => START,
   keyPosition: () => START,
 };

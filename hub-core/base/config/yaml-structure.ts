@@ -12,7 +12,9 @@ import {
   visit,
   type YAMLMap,
 } from "yaml";
-import { isSecret } from "./config-error.ts";
+import type { z } from "zod";
+import { isRedacted } from "./config-error.ts";
+import { type Path, schemaAt } from "./schema-walk.ts";
 
 export interface YamlFault {
   readonly offset: number;
@@ -25,6 +27,14 @@ type Entries = ReadonlyMap<string, Pair>;
 export const MAX_VALUES = 300_000;
 const MAX_EXPANDED_CHARACTERS = 16 * 1_024 * 1_024;
 
+/** The reader neither tidies a text with this tag, nor looks for variables in it. */
+export const EXACT_TAG = "!exact";
+
+/** The path at which the schema of a visited node is found. All entries of a list have the schema of the first. */
+export function schemaPathOf(ancestors: readonly unknown[]): Path {
+  return ancestors.flatMap((node): Path => (isPair(node) ? [keyText(node)] : isSeq(node) ? [0] : []));
+}
+
 export class YamlStructure {
   readonly faults: YamlFault[] = [];
   readonly #targets = new Map<Alias, unknown>();
@@ -32,7 +42,7 @@ export class YamlStructure {
   #values = 0;
   #characters = 0;
 
-  constructor(document: Document) {
+  constructor(document: Document, schema: z.core.$ZodType) {
     const named = new Map<string, unknown>();
     const maps: YAMLMap[] = [];
     visit(document, {
@@ -46,7 +56,9 @@ export class YamlStructure {
         this.#targets.set(node, target);
         if (target !== undefined && !ancestors.includes(target as never)) return;
         if (node.source.startsWith(".")) return this.refuse(node, `*${node.source} needs quotes around it`);
-        if (isSecret(ancestors.filter(isPair).map(keyText)))
+        const path = schemaPathOf(ancestors);
+        const mayBeSecret = schemaAt(schema, path) === undefined || isRedacted(schema, path);
+        if (target === undefined && path.at(-1) !== "<<" && mayBeSecret)
           return this.refuse(node, "a value that begins with * needs quotes around it, unless it names an anchor");
         const why =
           target === undefined

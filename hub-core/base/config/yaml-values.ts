@@ -2,12 +2,11 @@
 import { isMap, isPair, isScalar, isSeq, type Pair, type Scalar } from "yaml";
 import { z } from "zod";
 import { parseExactly } from "../json/exact-json.ts";
-import { dotted, isRedacted, isSecret, MAX_ERRORS, shown } from "./config-error.ts";
+import { dotted, isRedacted, MAX_ERRORS, shown } from "./config-error.ts";
 import { fromText } from "./from-text.ts";
-import { literalKind } from "./literal-text.ts";
-import { bareSchema, type Path, schemaBelow } from "./schema-walk.ts";
-import { type Environment, fillVariables, foreignPlaceholder, namedVariables } from "./variables.ts";
-import { EXTENSION_KEY, keyText, offsetOf, type YamlStructure } from "./yaml-structure.ts";
+import { bareSchema, fieldIn, isMisplaced, keySchemaOf, type Path, schemaBelow } from "./schema-walk.ts";
+import { type Environment, expanded, namedVariables } from "./variables.ts";
+import { EXACT_TAG, EXTENSION_KEY, keyText, offsetOf, type YamlStructure } from "./yaml-structure.ts";
 
 /** A value that cannot be used, with the reason. */
 export interface Hole {
@@ -26,6 +25,8 @@ export interface Values {
   readonly substituted: ReadonlyMap<string, string>;
   /** Secrets that earlier releases parsed differently, with their former values, by path. */
   readonly earlier: ReadonlyMap<string, string>;
+  /** The first value that has `EXACT_TAG`. */
+  readonly firstExact: Path | null;
 }
 
 /** Converts a parsed YAML document to plain values. If `env` is null, variables are not substituted. */
@@ -37,16 +38,27 @@ export function valuesOf(
 ): Values {
   const walk = new Walk(structure, env, schema);
   const value = walk.value(root, bareSchema(schema), []);
-  return { value, holes: walk.holes, substituted: walk.substituted, earlier: walk.earlier };
+  return {
+    value,
+    holes: walk.holes,
+    substituted: walk.substituted,
+    earlier: walk.earlier,
+    firstExact: walk.firstExact,
+  };
 }
 
 /** Maximum nesting depth after aliases are expanded. */
 const MAX_DEPTH = 64;
 
+const PLAIN_KEY = /^[a-z][\w-]*$/i;
+/** Text without a schema, such as metadata, may be anything, even a secret. */
+const UNDECLARED = { variables: "lenient" } as const;
+
 class Walk {
   readonly holes: Hole[] = [];
   readonly substituted = new Map<string, string>();
   readonly earlier = new Map<string, string>();
+  firstExact: Path | null = null;
   readonly #structure: YamlStructure;
   readonly #env: Environment | null;
   readonly #root: z.core.$ZodType;
@@ -59,7 +71,7 @@ class Walk {
 
   value(written: unknown, schema: z.core.$ZodType | undefined, path: Path): unknown {
     const node = this.#structure.resolved(written);
-    // The work for a value grows with its path too, because every key on it may mark a secret.
+    // The work for a value grows with its path too, because substitutions and errors are kept by path.
     const length = dotted(path).length + (isScalar(node) ? (node.source?.length ?? 0) : 0);
     if (!this.#structure.count(written, 1, length)) return undefined;
     if (path.length > MAX_DEPTH) return this.#structure.refuse(written, `nested more than ${MAX_DEPTH} levels deep`);
@@ -72,8 +84,7 @@ class Walk {
     if (split) return this.#structure.refuse(split.key, SPLIT_NUMBER);
     for (const [key, pair] of this.#structure.entries(node)) {
       if (path.length === 0 && schema instanceof z.ZodObject && EXTENSION_KEY.test(key)) continue;
-      // An error would quote the key, which may be a part of a secret here.
-      const name = isSecret(path) ? key : this.#filled(key, pair.key, [...path, key]);
+      const name = this.#key(key, pair.key, schema, path);
       const below = schemaBelow(schema, name);
       const value = this.value(pair.value, below, [...path, name]);
       if (this.#structure.faults.length > 0) break;
@@ -84,30 +95,42 @@ class Walk {
     return Object.fromEntries(entries);
   }
 
+  #key(written: string, node: unknown, mapping: z.core.$ZodType | undefined, path: Path): string {
+    if (this.#isExact(node, path) || PLAIN_KEY.test(written)) return written;
+    // An error would quote the key, which may be a part of a secret here.
+    if (isRedacted(this.#root, path)) return written;
+    return this.#filled(written, node, [...path, written], keySchemaOf(mapping) ?? mapping);
+  }
+
+  #isExact(node: unknown, path: Path): boolean {
+    if (!isScalar(node) || node.tag !== EXACT_TAG) return false;
+    this.firstExact ??= path;
+    return true;
+  }
+
   #scalar(node: Scalar, schema: z.core.$ZodType | undefined, path: Path): unknown {
     const { value, source } = node;
     if (typeof value !== "string") {
-      return schema === undefined ? freeValue(value, source) : asWritten(value, source, schema, path);
+      return schema === undefined ? freeValue(value, source) : asWritten(value, source, schema);
     }
-    const literal = literalKind(schema);
-    const text = literal === "without variables" ? value : this.#filled(value, node, path, literal !== null);
+    // The schema reports a misplaced value without quoting it.
+    if (this.#isExact(node, path) || (schema === undefined && isMisplaced(this.#root, path))) return value;
+    const text = this.#filled(value, node, path, schema);
     const isOutside = text !== value && /^\s*\$\{.*\}\s*$/s.test(value);
-    const read = fromText(schema, path, text, isOutside);
+    const read = fromText(schema, text, isOutside);
     if (read.fault !== undefined) {
       const expected = "a value without that character";
       const quoted = shown(text, this.#root, path);
       this.#addHole({ path, offset: offsetOf(node), value: quoted, expected, reason: read.fault });
-    } else if (schema && isSecret(path) && read.value !== undefined) this.#noteEarlier(value, read.value, path);
+    } else if (fieldIn(schema)?.kind === "secret") this.#noteEarlier(value, read.value, path);
     return read.value;
   }
 
-  #filled(written: string, node: unknown, path: Path, isLiteral = false): string {
-    // The shell fills in a command's variables, some of which exist only when it runs.
-    if (this.#env === null || (path[0] === "services" && path[2] === "promote")) return written;
-    const isFreeText = isSecret(path);
-    const placeholder = isLiteral ? null : foreignPlaceholder(written, isFreeText);
-    const { text, faults } = fillVariables(written, this.#env, isFreeText);
-    for (const { written: value, expected, reason } of placeholder ? [placeholder, ...faults] : faults)
+  #filled(written: string, node: unknown, path: Path, schema: z.core.$ZodType | undefined): string {
+    if (this.#env === null) return written;
+    const field = fieldIn(schema) ?? (schema === undefined || isRedacted(this.#root, path) ? UNDECLARED : undefined);
+    const { text, faults } = expanded(written, this.#env, field);
+    for (const { written: value, expected, reason } of faults)
       this.#addHole({ path, offset: offsetOf(node), value, expected, reason });
     if (!this.#structure.count(node, 0, Math.max(0, text.length - written.length))) return "";
     if (text !== written)
@@ -155,10 +178,10 @@ function freeValue(value: unknown, source: string | undefined): unknown {
 }
 
 /** Values that look like numbers or dates may be names or versions: 007, 1.10, 2026-12. */
-function asWritten(value: unknown, source: string | undefined, schema: z.core.$ZodType, path: Path): unknown {
+function asWritten(value: unknown, source: string | undefined, schema: z.core.$ZodType): unknown {
   if (value === null || source === undefined || schema instanceof z.ZodNumber) return value;
   if (z.safeParse(schema, value).success) return value;
-  const read = fromText(schema, path, source, false).value;
+  const read = fromText(schema, source, false).value;
   const isText = schema instanceof z.ZodString || schema instanceof z.ZodURL;
   return isText || z.safeParse(schema, read).success ? read : value;
 }

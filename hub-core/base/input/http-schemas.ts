@@ -1,5 +1,6 @@
 /** Schemas for the parts of HTTP requests that users declare. Files and the API share them. */
 import { z } from "zod";
+import { asFreeText, asName, asSecret, tidied } from "./text-fields.ts";
 
 const MAX_HOST_LENGTH = 253;
 const LABEL = /^(?!-)[a-z0-9_-]{1,63}(?<!-)$/;
@@ -16,8 +17,7 @@ export function isHostName(name: string): boolean {
   return name.length <= MAX_HOST_LENGTH && name.split(".").every((label) => LABEL.test(label));
 }
 
-export const hostHeaderSchema = z
-  .string()
+export const hostHeaderSchema = tidied(asName(z.string()))
   .overwrite(asciiHost)
   .refine(
     (host) => isHostName(host.replace(/:\d{1,5}$/, "")),
@@ -30,8 +30,7 @@ const HEADER_NAME = /^[A-Za-z0-9][A-Za-z0-9!#$%&'*+.^_`|~-]{0,127}$/;
 /** These describe one connection or one body, so a fixed value would break requests. */
 const OF_THE_CONNECTION = "connection content-length expect host keep-alive te trailer transfer-encoding upgrade";
 
-export const headerValueSchema = z
-  .string()
+export const headerValueSchema = asSecret(z.string(), "header")
   .min(1)
   .max(4_096)
   .regex(/^[\t -~]*$/, "printable ASCII characters on one line");
@@ -39,7 +38,7 @@ export const headerValueSchema = z
 /** Headers by name, which becomes lower case. No message contains a value, because the values are secrets. */
 function headersWithout(reserved: string) {
   return z
-    .record(z.string().regex(HEADER_NAME), headerValueSchema)
+    .record(asName(z.string(), "name", { variables: "none" }).regex(HEADER_NAME), tidied(headerValueSchema))
     .superRefine((headers, context) => {
       const expect = (message: string, ...path: string[]): void => context.addIssue({ code: "custom", message, path });
       const names = Object.keys(headers);
@@ -62,8 +61,7 @@ export const requestHeadersSchema = headersWithout(
   `${OF_THE_CONNECTION} x-forwarded-for x-forwarded-host x-forwarded-proto`,
 );
 
-export const checkPathSchema = z
-  .string()
+export const checkPathSchema = tidied(asName(z.string()))
   .max(1_024)
   .regex(/^\/(?!\/)[^\s#\\]*$/, "a path that begins with a slash, such as /health");
 
@@ -75,7 +73,7 @@ export const checkFields = {
   host: hostHeaderSchema.optional(),
   headers: headersSchema.optional(),
   status: z.array(statusSchema).min(1).max(32).optional(),
-  body_contains: z.string().min(1).max(256).optional(),
+  body_contains: asFreeText(z.string()).min(1).max(256).optional(),
   interval_ms: z.int().min(500).max(86_400_000).optional(),
   timeout_ms: z.int().min(100).max(60_000).optional(),
 };

@@ -1,11 +1,11 @@
 /** Input schemas shared by the HTTP API and the agents' WebSocket protocol. */
 import { z } from "zod";
 import { LAST_TIER } from "./ranking-metadata.ts";
+import { asName, tidied } from "./text-fields.ts";
 import { VERSION_NAME } from "./version-name.ts";
 
 /** An id has at most 128 bytes, and no characters that need quoting in a path, a metric label or a log line. */
-export const idSchema = z
-  .string()
+export const idSchema = asName(z.string())
   .min(1)
   .max(128)
   .regex(/^[A-Za-z0-9][A-Za-z0-9._:@-]*$/, "letters, digits and . _ : @ - only, beginning with a letter or digit");
@@ -14,15 +14,13 @@ export const idSchema = z
  * A tag allows more characters than an id, because Traefik and Fabio read their routing rules from tags:
  * `urlprefix-/shop strip=/shop`.
  */
-export const tagSchema = z
-  .string()
+export const tagSchema = asName(z.string(), "tag")
   .min(1)
   .max(128)
   .regex(/^[!-~]([ -~]*[!-~])?$/, "printable ASCII characters only, with no space at either end");
 
 /** A service version. Only one of up to three numbers can be matched against ranges (ROUTE-7). */
-export const versionSchema = z
-  .string()
+export const versionSchema = asName(z.string())
   .min(1)
   .max(128)
   .regex(VERSION_NAME, "a version such as 1.2.3, blue or a1b2c3d, with letters, digits and . _ + - only");
@@ -55,7 +53,7 @@ export const endpointUrlSchema = publicUrl(
 ).refine(hasHostAndPort, "a host and a port, as in tcp://db.example.com:5432");
 
 function publicUrl(schema: z.ZodURL): z.ZodURL {
-  return schema
+  return tidied(asName(schema, "url"))
     .max(2_048)
     .refine((url) => !hasCredentials(url), "must not contain a user name or password, because addresses are public")
     .refine((url) => !url.includes("#"), "a fragment is never sent: leave it out");

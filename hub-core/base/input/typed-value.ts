@@ -9,9 +9,25 @@
  * - `url`
  * - `identifier`: one word, as the id of a hub
  * - `name`: one line that may have spaces, as the issuer of a token
- * - `header`: the value of an HTTP header; straight quotes belong to it, as in an ETag
+ * - `subject`: the holder of a token; all quotes belong to it
+ *
+ * Straight quotes belong to the following kinds, as in an ETag:
+ * - `header`: the value of an HTTP header
+ * - `tag`
+ * - `line`: free text on one line; spaces at its ends belong to it too
+ * - `command`: free text for a shell; tabs and line breaks belong to it too
  */
-export type TypedKind = "token" | "secret" | "url" | "identifier" | "name" | "header";
+export type TypedKind =
+  | "token"
+  | "secret"
+  | "url"
+  | "identifier"
+  | "name"
+  | "subject"
+  | "header"
+  | "tag"
+  | "line"
+  | "command";
 
 export type TypedValue =
   | { readonly ok: true; readonly value: string }
@@ -27,6 +43,7 @@ interface Rule {
   readonly impossible: RegExp;
 }
 
+const NOT_IN_NAME = /(?! )[\s\p{C}\uFFFD\u201C\u201D\u201E\u201F]/u;
 export const NOT_IN_SECRET = /(?![ \t\n])[\s\p{C}\uFFFD]|^[\u201C\u201D\u201E\u201F]|[\u201C\u201D\u201E\u201F]$/u;
 
 const RULES: Readonly<Record<TypedKind, Rule>> = {
@@ -34,13 +51,20 @@ const RULES: Readonly<Record<TypedKind, Rule>> = {
   secret: { called: "a secret", impossible: NOT_IN_SECRET },
   url: { called: "a URL", impossible: /[\s\p{C}\uFFFD"<>`\u2010-\u201F\u2026\u2212]/u },
   identifier: { called: "an identifier", impossible: /[\s\p{C}\uFFFD"'`\u2010-\u201F\u2026\u2212]/u },
-  name: { called: "a name", impossible: /(?! )[\s\p{C}\uFFFD\u201C\u201D\u201E\u201F]/u },
+  name: { called: "a name", impossible: NOT_IN_NAME },
+  subject: { called: "a subject", impossible: /[\p{Cc}\p{Cs}]/u },
+  tag: { called: "a tag", impossible: NOT_IN_NAME },
+  line: { called: "this text", impossible: NOT_IN_NAME },
+  command: { called: "a command", impossible: /(?![ \t\n])[\s\p{C}\uFFFD\u201C\u201D\u201E\u201F]/u },
   header: { called: "a header", impossible: /[^\t -~\u00A1-\u00FF]/u },
 };
 
 /** Word processors may replace either quote of a pair with a typographic quote of any language. */
 const DOUBLE_QUOTES = '"“”„‟«»＂';
 const SINGLE_QUOTES = "'‘’‚‛‹›`´";
+const STRAIGHT_QUOTES = "\"'`";
+const WITH_STRAIGHT_QUOTES: readonly TypedKind[] = ["header", "tag", "line", "command"];
+const OWN_SPACE: Partial<Record<TypedKind, RegExp>> = { line: /^ *$/, command: /^[ \t\n]*$/ };
 
 const NAMES: Readonly<Record<string, string>> = {
   "\t": "a tab",
@@ -89,8 +113,12 @@ export function typedValue(text: string, kind: TypedKind): TypedValue {
 
 /** Small scripts use this, because it needs no rules and no names of characters. */
 export function cleaned(text: string, kind: TypedKind): { value: string; start: number } {
+  // Most values begin and end with a character that is never removed.
+  if (kind !== "token" && kind !== "secret" && /^[\w/]{2}$/.test(text.charAt(0) + text.slice(-1)))
+    return { value: text, start: 0 };
   const characters = [...text];
   const { start, end } = kind === "token" ? withoutScheme(characters) : bare(characters, kind);
+  if (OWN_SPACE[kind]?.test(characters.toSpliced(start, end - start).join(""))) return { value: text, start: 0 };
   const written = characters.slice(start, end).join("");
   const value = kind === "secret" ? written.replace(/\r\n?/g, "\n") : written;
   return { value, start };
@@ -117,9 +145,18 @@ function bare(characters: readonly string[], kind: TypedKind, from = 0): Part {
     while (start < end && isInvisible(characters[start])) start++;
     while (start < end && isInvisible(characters[end - 1])) end--;
     if (end - start < 2 || !isQuoted(characters[start] ?? "", characters[end - 1] ?? "", kind)) return { start, end };
+    if (kind === "name" && closesEarly(characters, start, end)) return { start, end };
     start++;
     end--;
   }
+}
+
+/** In `"a" and "b"`, the first and the last quote are no pair. In `""a""` and `'O'Brien'`, they are. */
+function closesEarly(characters: readonly string[], start: number, end: number): boolean {
+  const [first = "", second = "", last = ""] = [characters[start], characters[start + 1], characters[end - 1]];
+  if (isInvisible(second) || isQuoted(second, second, "name")) return false;
+  const closing = characters.indexOf(last, start + 1);
+  return characters.slice(closing + 1, end - 1).includes(first);
 }
 
 /** Also strips the prefix of a token that was copied from a header (`Authorization: Bearer eyJ…`). */
@@ -134,7 +171,9 @@ function isInvisible(character = ""): boolean {
 }
 
 function isQuoted(first: string, last: string, kind: TypedKind): boolean {
-  if (kind === "header" && first === '"' && last === '"') return false;
+  if (kind === "subject") return false;
+  if (WITH_STRAIGHT_QUOTES.includes(kind) && STRAIGHT_QUOTES.includes(first) && STRAIGHT_QUOTES.includes(last))
+    return false;
   if (kind === "url" && first === "<" && last === ">") return true;
   return [DOUBLE_QUOTES, SINGLE_QUOTES].some((quotes) => quotes.includes(first) && quotes.includes(last));
 }

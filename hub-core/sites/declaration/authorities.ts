@@ -1,12 +1,12 @@
 /** The certificate authorities that a service trusts for its own endpoints. */
 import { z } from "zod";
+import { asFreeText } from "../../base/input/text-fields.ts";
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]{64,}-----END CERTIFICATE-----/g;
 const MAX_LENGTH = 16_384;
 
 /** Viewers can read the value, so it must contain nothing else, such as a private key. */
-export const authoritiesSchema = z
-  .string()
+export const authoritiesSchema = asFreeText(z.string())
   .max(MAX_LENGTH, `at most ${MAX_LENGTH} characters. Public authorities are trusted anyway`)
   .refine(
     (text) => text.trim() !== "" && text.replace(CERTIFICATE, "").trim() === "",

@@ -1,16 +1,26 @@
 /** Validates a declaration that arrives at the API. */
+import type { z } from "zod";
 import { MAX_ERRORS } from "../../base/config/config-error.ts";
 import type { Contradiction } from "../../base/config/read-file.ts";
 import { declarationContradictions } from "./contradictions.ts";
 import { type Declaration, LIMITS } from "./declaration.ts";
 import { mapping } from "./key.ts";
 import { TOP_LEVEL } from "./keys.ts";
+import { undeliverable } from "./receivers.ts";
 
-export const declarationSchema = mapping(TOP_LEVEL).superRefine((declaration, context) => {
-  const found = [...declarationContradictions(declaration), ...pageContradictions(declaration)];
+/** Accepts everything that an earlier release has stored, so that its backups can be restored. */
+export const storedDeclarationSchema = mapping(TOP_LEVEL).superRefine((declaration, context) =>
+  report([...declarationContradictions(declaration), ...pageContradictions(declaration)], context),
+);
+
+export const declarationSchema = storedDeclarationSchema.superRefine((declaration, context) =>
+  report(undeliverable(declaration), context),
+);
+
+function report(found: readonly Contradiction[], context: z.RefinementCtx): void {
   for (const { path, message } of found.slice(0, MAX_ERRORS))
     context.addIssue({ code: "custom", path: [...path], message });
-});
+}
 
 /** Each error points to the first site that uses the page. */
 export function pageContradictions({ sites, pages }: Pick<Declaration, "sites" | "pages">): Contradiction[] {

@@ -1,5 +1,6 @@
 /** The DNS providers, and the keys of the sites file that they use. `durable-objects/dns` makes their calls. */
 import { z } from "zod";
+import { asName, asSecret, tidied } from "../../base/input/text-fields.ts";
 import type { DurationMs } from "../../base/types.ts";
 import { DNS_SINCE } from "../versions.ts";
 import { KEPT_SECRET } from "./declaration.ts";
@@ -8,21 +9,30 @@ import { plain, type Stored, secret } from "./key.ts";
 import { isSigningSecret, SIGNING_SECRET_EXPECTED, secretUrlSchema } from "./receivers.ts";
 
 export const dnsValue = (expected: string): z.ZodString =>
-  z.string().refine((text) => recordValue(text) !== null, expected);
+  tidied(asName(z.string())).refine((text) => recordValue(text) !== null, expected);
 
 export const PROVIDER_KEYS = {
-  token: secret(z.string().trim().max(256).optional(), "For `cloudflare`: a token that may edit the zone's DNS."),
+  token: secret(
+    tidied(asSecret(z.string())).trim().max(256).optional(),
+    "For `cloudflare`: a token that may edit the zone's DNS.",
+  ),
   server: plain(
-    z.string().min(1).max(260).optional(),
+    tidied(asName(z.string())).min(1).max(260).optional(),
     "For `rfc2136`: the primary name server, as `HOST` or `HOST:PORT`.",
   ),
   zone: plain(
     dnsValue("a name such as shop.example").optional(),
     "The DNS zone. The hubs change no records of hosts outside this zone. Required for `rfc2136`.",
   ),
-  key_name: plain(z.string().min(1).max(253).optional(), "For `rfc2136`: the name of the TSIG key (hmac-sha256)."),
+  key_name: plain(
+    tidied(asName(z.string())).min(1).max(253).optional(),
+    "For `rfc2136`: the name of the TSIG key (hmac-sha256).",
+  ),
   url: secret(secretUrlSchema.optional(), "For `webhook`: its URL.", { sentTo: "its own URL" }),
-  secret: secret(z.string().trim().max(256).optional(), "The TSIG key in base64, or the webhook's signing secret."),
+  secret: secret(
+    tidied(asSecret(z.string())).trim().max(256).optional(),
+    "The TSIG key in base64, or the webhook's signing secret.",
+  ),
 };
 
 type ProviderKey = keyof typeof PROVIDER_KEYS;

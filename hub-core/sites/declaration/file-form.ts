@@ -1,6 +1,5 @@
 /** Derives the file's schema from declared keys, and converts between what a file says and what is stored. */
 import { z } from "zod";
-import { redacted } from "../../base/config/config-error.ts";
 import { bareSchema } from "../../base/config/schema-walk.ts";
 import { bytes, inMs, seconds, withUnit } from "../../base/config/units.ts";
 import { defaultOf, described, eachOf, type Key, type Keys, mappingIn, type Stored, type Values } from "./key.ts";
@@ -14,8 +13,7 @@ export function inFile(name: string): { readonly name: string; readonly unit?: "
 export function fileSchemaOf(keys: Keys): z.ZodObject {
   const shape = Object.entries(keys).map(([name, key]) => {
     const usual = usualSchema(name, key);
-    const own = key.file?.schema?.(usual) ?? usual;
-    const schema = key.isSecret ? redacted(own) : own;
+    const schema = key.file?.schema?.(usual) ?? usual;
     const isOptional = key.schema instanceof z.ZodOptional || key.schema instanceof z.ZodDefault;
     return [inFile(name).name, described(key, isOptional ? schema.optional() : schema)];
   });

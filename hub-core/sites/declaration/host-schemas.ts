@@ -1,6 +1,7 @@
 /** Schemas for the hosts and the path prefixes of a site. */
 import { z } from "zod";
 import { asciiHost, isHostName } from "../../base/input/http-schemas.ts";
+import { asName, tidied } from "../../base/input/text-fields.ts";
 
 /** Returns what was expected instead, or null for a valid host. */
 function siteHostFault(host: string): string | null {
@@ -21,7 +22,7 @@ function expecting(fault: (text: string) => string | null): (text: string, conte
   };
 }
 
-export const siteHostSchema = z.string().overwrite(asciiHost).superRefine(expecting(siteHostFault));
+export const siteHostSchema = tidied(asName(z.string())).overwrite(asciiHost).superRefine(expecting(siteHostFault));
 
 const NOT_IN_PREFIX = /[?#*\\]|\/\/|(^|\/)(\.|%2e){1,2}(\/|$)/i;
 
@@ -36,4 +37,7 @@ function prefixFault(prefix: string): string | null {
   return NOT_IN_PREFIX.test(prefix) ? "a plain path such as /api, without a host, a query, a pattern or dots" : null;
 }
 
-export const prefixSchema = z.string().max(256).overwrite(plainPrefix).superRefine(expecting(prefixFault));
+export const prefixSchema = tidied(asName(z.string()))
+  .max(256)
+  .overwrite(plainPrefix)
+  .superRefine(expecting(prefixFault));

@@ -1,6 +1,6 @@
 /** How a key of the sites file is declared, and what hubs derive from that. The keys themselves are in `keys.ts`. */
 import { z } from "zod";
-import { bareSchema } from "../../base/config/schema-walk.ts";
+import { bareSchema, fieldIn } from "../../base/config/schema-walk.ts";
 
 /** How the file writes a value, where that differs from the API. */
 export interface FileForm {
@@ -39,7 +39,7 @@ export function plain<S extends z.ZodType, const O extends Options = Options>(
   meaning: string,
   options?: O,
 ): Key<S> & NoInfer<O> {
-  return { ...(options as O), schema, meaning, isSecret: false };
+  return { ...(options as O), schema, meaning, isSecret: fieldIn(bareSchema(schema))?.kind === "secret" };
 }
 
 /** A secret text, or secret texts by name. The schema must accept `KEPT_SECRET`. */
@@ -47,7 +47,9 @@ export function secret<
   S extends z.ZodType<string | Record<string, string> | undefined>,
   const O extends Options = Options,
 >(schema: S, meaning: string, options?: O): Key<S> & NoInfer<O> {
-  return { ...plain(schema, meaning, options), isSecret: true };
+  const key = plain(schema, meaning, options);
+  if (!key.isSecret) throw new Error(`Declare the text of this key with asSecret(): ${meaning}`);
+  return key;
 }
 
 type NamesWith<K, Option> = { [N in keyof K]: K[N] extends Option ? N : never }[keyof K];

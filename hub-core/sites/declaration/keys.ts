@@ -4,7 +4,6 @@
  */
 
 import { z } from "zod";
-import { literal } from "../../base/config/literal-text.ts";
 import { seconds, withUnit } from "../../base/config/units.ts";
 import {
   checkFields,
@@ -21,6 +20,7 @@ import {
   offerFields,
   prioritySchema,
 } from "../../base/input/schemas.ts";
+import { asFreeText, asName, asSecret, tidied } from "../../base/input/text-fields.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
 import { authoritiesSchema } from "./authorities.ts";
 import { LIMITS, PROMOTION_TIMEOUT_MS, RECEIVER_TYPES } from "./declaration.ts";
@@ -36,7 +36,7 @@ const EDGES = { edges: true } as const;
 const FILE_ONLY = { fileOnly: true } as const;
 
 const range = (least: number, most: number): z.ZodInt => z.int().min(least).max(most);
-const pageName = z.string().min(1).max(256);
+const pageName = tidied(asName(z.string())).min(1).max(256);
 
 export const CHECK = {
   path: plain(
@@ -57,7 +57,7 @@ export const CHECK = {
     },
   }),
   body_contains: plain(
-    literal(checkFields.body_contains.unwrap(), "with variables").optional(),
+    checkFields.body_contains,
     "A text of up to 256 characters that the response must contain. Letter case matters.",
   ),
   interval_ms: plain(checkFields.interval_ms, "The time between checks.", {
@@ -94,7 +94,7 @@ const coordinates = mapping({
 export const CLUSTER = {
   id: plain(idSchema, "The cluster's unique name.", { identifies: "in the file" }),
   // Its position is stored in `coordinates`, so that a new list of cities moves no cluster.
-  place: plain(z.string().min(1).max(128).optional(), "A city, an airport or a cloud region."),
+  place: plain(tidied(asName(z.string())).min(1).max(128).optional(), "A city, an airport or a cloud region."),
   coordinates: plain(coordinates.optional(), "The position, instead of `place`.", { otherwise: "that of its hub" }),
   region: plain(idSchema.optional(), "The cluster's region.", { otherwise: "that of the nearest hub" }),
   endpoints: plain(z.array(endpoint).min(1).max(16), "Where clients and the proxy reach the cluster."),
@@ -131,7 +131,7 @@ export const CLUSTER = {
 const promotion = mapping({
   type: plain(z.enum(["webhook", "agent"]), "Calls a webhook, or runs the command of the new cluster's agent."),
   url: secret(secretUrlSchema.optional(), "The webhook's URL.", { sentTo: "its own URL" }),
-  secret: secret(z.string().max(256).optional(), "The webhook's signing secret."),
+  secret: secret(tidied(asSecret(z.string())).max(256).optional(), "The webhook's signing secret."),
   timeout_ms: plain(range(1_000, 600_000).optional(), "The time limit of one attempt.", {
     otherwise: withUnit(PROMOTION_TIMEOUT_MS, "milliseconds"),
   }),
@@ -139,8 +139,7 @@ const promotion = mapping({
 
 const affinityCookie = mapping({
   domain: plain(
-    z
-      .string()
+    asName(z.string())
       .trim()
       .toLowerCase()
       .max(253)
@@ -203,17 +202,18 @@ export const SERVICE = {
     },
   ),
   host_header: plain(
-    hostHeaderSchema.optional(),
+    // Users may take this key for the place of a secret header.
+    asName(hostHeaderSchema.clone(), "name", { variables: "lenient", isUnquotable: true }).optional(),
     "The [`Host`](SITE-REQUESTS.md) and the TLS name that clusters get: `site`, `endpoint`, or a host name.",
     { edges: true, otherwise: "depends on the endpoint" },
   ),
   ca_file: plain(
-    z.string().min(1).optional(),
+    asName(z.string()).min(1).optional(),
     "A PEM file, relative to the sites file, with [authorities](SITE-REQUESTS.md#certificates) of the service's HTTPS endpoints.",
     FILE_ONLY,
   ),
   ca: plain(
-    literal(authoritiesSchema, "with variables").optional(),
+    authoritiesSchema.optional(),
     "The authorities' certificates as PEM text, instead of `ca_file`. `mpreg export` uses this key.",
     EDGES,
   ),
@@ -325,7 +325,10 @@ export const RECEIVER = {
       sentTo: "its own URL",
     },
   ),
-  secret: secret(z.string().max(256).optional(), "The signing secret of a webhook, or PagerDuty's integration key."),
+  secret: secret(
+    tidied(asSecret(z.string())).max(256).optional(),
+    "The signing secret of a webhook, or PagerDuty's integration key.",
+  ),
   from: plain(mailboxSchema.optional(), "For `email`: the sender, as `ADDRESS` or `NAME <ADDRESS>`."),
   to: plain(z.array(mailboxSchema).min(1).max(20).optional(), "For `email`: the recipients.", {
     file: {
@@ -355,7 +358,7 @@ export const TOP_LEVEL = {
     },
   ),
   pages: plain(
-    z.record(pageName, literal(z.string(), "without variables")).default({}),
+    z.record(pageName, asFreeText(z.string(), null, { variables: "none" })).default({}),
     "HTML pages by name. If `when_down.page` names an entry of this map, no file is read. Variables in these pages are not replaced.",
     EDGES,
   ),

@@ -1,41 +1,49 @@
 /** The URL and the secret that each type of receiver needs. */
 import { z } from "zod";
+import { dotted } from "../../base/config/config-error.ts";
 import type { Contradiction } from "../../base/config/read-file.ts";
-import { KEPT_SECRET, type Receiver } from "./declaration.ts";
+import { asName, asSecret, tidied } from "../../base/input/text-fields.ts";
+import { type Declaration, KEPT_SECRET, type Receiver } from "./declaration.ts";
 import { mailServerOf } from "./mail-server.ts";
+import { isDeliverable, isMailbox } from "./mailbox.ts";
 
 /** Standard Webhooks asks for a key of at least 24 bytes, which are 32 characters of base64. */
 const SIGNING_SECRET = /^(whsec_)?([A-Za-z0-9+/]{4}){8,}([A-Za-z0-9+/]{2}(==)?|[A-Za-z0-9+/]{3}=?)?$/;
 
 const isWebAddress = (text: string): boolean => /^https?:\/\/\S+$/i.test(text) && URL.canParse(text);
 
-export const secretUrlSchema = z
-  .string()
+export const secretUrlSchema = tidied(asSecret(z.string(), "name", { variables: "strict" }))
   .max(2_048)
   .refine((url) => url === KEPT_SECRET || isWebAddress(url), "a URL that begins with https:// or http://");
 
-export const receiverUrlSchema = z
-  .string()
+export const receiverUrlSchema = tidied(asSecret(z.string()))
   .max(2_048)
   .refine(
     (url) => url === KEPT_SECRET || isWebAddress(url) || /^smtps?:/i.test(url),
     "a URL that begins with https:// or http://, or with smtps:// or smtp:// for email",
   );
 
-const ADDRESS = String.raw`[^\s\p{C}@<>,;:"()]+@[^\s\p{C}@<>,;:"()]+`;
-const MAILBOX = new RegExp(String.raw`^(${ADDRESS}|("[^\p{C}"]*" *|[^\p{C}@<>,;:"]*)<${ADDRESS}>)$`, "u");
-
-export const mailboxSchema = z
-  .string()
-  .trim()
+export const mailboxSchema = tidied(asName(z.string(), "name", { variables: "lenient", isUnquotable: true }))
   .max(256)
-  .refine((text) => MAILBOX.test(text), "one e-mail address, such as ops@shop.example");
+  .refine(isMailbox, "one e-mail address, such as ops@shop.example");
 
 export const SIGNING_SECRET_EXPECTED =
   "a secret of at least 24 bytes in base64, with or without whsec_. Run openssl rand -base64 32";
 
 export function isSigningSecret(secret = ""): boolean {
   return secret === KEPT_SECRET || SIGNING_SECRET.test(secret);
+}
+
+/** A backup may contain such an address, so only an apply refuses it. */
+export function undeliverable({ notifications = [] }: Declaration): Contradiction[] {
+  const expected = "an address such as ops@shop.example, with a host name after the @ and no [, ] or \\ before it";
+  return notifications.flatMap(({ from, to = [] }, index) =>
+    [from, ...to].flatMap((mailbox, i) => {
+      if (mailbox === undefined || isDeliverable(mailbox)) return [];
+      const path = ["notifications", index, ...(i === 0 ? ["from"] : ["to", i - 1])];
+      return [{ path, expected, message: `${dotted(path)} is no valid e-mail address, expected ${expected}` }];
+    }),
+  );
 }
 
 /** No message contains a URL or a secret. */

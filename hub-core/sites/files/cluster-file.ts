@@ -7,6 +7,7 @@ import type { Path } from "../../base/config/schema-walk.ts";
 import { inMs, seconds } from "../../base/config/units.ts";
 import type { Environment } from "../../base/config/variables.ts";
 import { httpUrlSchema, idSchema, offerFields } from "../../base/input/schemas.ts";
+import { asFreeText, asName, asSecret } from "../../base/input/text-fields.ts";
 import { isHttp, tunnelUrl } from "../../base/network/endpoint-address.ts";
 import type { DurationMs } from "../../base/types.ts";
 import { checkContradictions } from "../declaration/contradictions.ts";
@@ -19,15 +20,21 @@ import {
 import { agentCheckSchema, checkOf } from "./check.ts";
 import { clusterContradictions, clusterOf, clusterSchema, type WrittenCluster } from "./cluster-description.ts";
 
+/** A shell would look for one program of that name, which would be noticed only during a failover. */
+const IN_QUOTES = /^(?=.*\s)("[^"]*"|'[^']*')$|^`[^`]*`$/s;
+
 const service = z.strictObject({
   name: idSchema,
   ...offerFields,
   health: agentCheckSchema.optional().describe("The health check that the agent runs"),
   load: httpUrlSchema.optional().describe("URL that returns {in_flight} or {load}. Defaults to the health URL"),
-  promote: z
-    .string()
-    .trim()
-    .min(1)
+  // The shell fills in a command's variables, some of which exist only when it runs.
+  promote: asFreeText(z.string(), "command", { variables: "none" })
+    .regex(/\S/, "a command")
+    .refine(
+      (command) => !IN_QUOTES.test(command.trim()),
+      "a command without quotes around all of it. If it is one path with a space, write exec before it",
+    )
     .optional()
     .describe("A line of shell that runs before this cluster becomes the active one"),
 });
@@ -36,8 +43,8 @@ export const clusterFileSchema = z.strictObject({
   cluster: clusterSchema,
   services: z.array(service).min(1).max(64),
   edges: z.array(httpUrlSchema).min(1).max(16).optional().describe("Edge URLs in order of preference"),
-  token: z.string().min(1).optional(),
-  token_file: z.string().min(1).optional().describe("File with the token, read again for each connection"),
+  token: asSecret(z.string(), "token").min(1).optional(),
+  token_file: asName(z.string()).min(1).optional().describe("File with the token, read again for each connection"),
   agent: z
     .strictObject({ interval: seconds(0.2, 300).optional(), drain_timeout: seconds(1, 3_600).optional() })
     .optional(),

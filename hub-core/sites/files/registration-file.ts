@@ -36,6 +36,7 @@ const apiBody = z.strictObject({
   deregister_after_ms: z.number(),
   jurisdiction: idSchema,
   namespace: idSchema,
+  metadata: z.unknown(),
 });
 
 const AGENT_KEYS = ["health", "load", "edges", "token", "token_file", "agent"];
@@ -67,13 +68,11 @@ export function agentKeysIn(text: string): string[] {
 
 function readApiBody(text: string, env: Environment): Parsed<unknown> {
   const source = readYaml(text, env, apiBody);
-  // `metadata` is not in the schema, so that its values stay exactly as they are written.
-  const known = apiBody.extend({ metadata: z.unknown() });
-  const issues = known.safeParse(source.value).error?.issues.filter(({ code }) => code === "unrecognized_keys") ?? [];
+  const issues = apiBody.safeParse(source.value).error?.issues.filter(({ code }) => code === "unrecognized_keys") ?? [];
   const errors = [
     ...source.errors,
     ...source.unusable.map(({ error }) => error),
-    ...schemaErrors(known, issues.slice(0, MAX_ERRORS), source.value, { source, overrides: [] }),
+    ...schemaErrors(apiBody, issues.slice(0, MAX_ERRORS), source.value, { source, overrides: [] }),
   ];
   return errors.length > 0 ? { ok: false, errors: errors.slice(0, MAX_ERRORS) } : { ok: true, value: source.value };
 }

@@ -1,9 +1,11 @@
 /** Writes a declaration as a sites file that needs no other file or variable, and that yields the same declaration. */
 import { Document, isScalar, Scalar, visit } from "yaml";
 import { findPlace } from "../../base/config/places.ts";
+import { escapeTexts } from "../../base/config/to-text.ts";
 import type { Declaration, DeclaredCluster } from "../declaration/declaration.ts";
 import { toFile } from "../declaration/file-form.ts";
 import { TOP_LEVEL } from "../declaration/keys.ts";
+import { sitesFileSchema } from "./sites-file.ts";
 
 /** Characters that a terminal would act on, or that an editor would hide. */
 const INVISIBLE = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
@@ -12,19 +14,13 @@ export function writeSitesFile({ namespace, pages, ...rest }: Declaration): stri
   const services = rest.services.map((service) => ({ ...service, clusters: service.clusters.map(withOnePosition) }));
   const written = { namespace, ...toFile(TOP_LEVEL, { ...rest, services }) };
   const document = new Document(written, { aliasDuplicateObjects: false });
-  // The reader fills in variables everywhere except in the text of pages.
-  visit(document, {
-    Scalar: (_, node) => {
-      node.value = escaped(node.value);
-    },
-  });
   if (Object.keys(pages).length > 0) {
     const key = Object.assign(new Scalar("pages"), {
       commentBefore: " Remove an entry to read that page from its file again.",
     });
-    const named = Object.entries(pages).map(([name, html]) => [escaped(name), html]);
-    document.set(key, document.createNode(Object.fromEntries(named)));
+    document.set(key, document.createNode(pages));
   }
+  escapeTexts(document, sitesFileSchema);
   visit(document, {
     Seq: (_, node) => {
       node.flow = node.items.every(isScalar);
@@ -36,10 +32,6 @@ export function writeSitesFile({ namespace, pages, ...rest }: Declaration): stri
   return document
     .toString({ lineWidth: 0, flowCollectionPadding: false, blockQuote: "literal", doubleQuotedAsJSON: true })
     .replace(INVISIBLE, (character) => `\\U${character.codePointAt(0)?.toString(16).padStart(8, "0")}`);
-}
-
-function escaped(value: unknown): unknown {
-  return typeof value === "string" ? value.split("$").join("$$") : value;
 }
 
 function withOnePosition({ id, place, coordinates, ...same }: DeclaredCluster): DeclaredCluster {

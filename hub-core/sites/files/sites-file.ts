@@ -11,6 +11,7 @@ import { pageContradictions } from "../declaration/declaration-schema.ts";
 import { hasRecords, isInZone } from "../declaration/dns.ts";
 import { fileSchemaOf, fromFile } from "../declaration/file-form.ts";
 import { TOP_LEVEL } from "../declaration/keys.ts";
+import { undeliverable } from "../declaration/receivers.ts";
 import { clusterContradictions, type WrittenCluster, withoutTunnel, withPosition } from "./cluster-description.ts";
 
 /** The parts of a file that are examined as they are written. */
@@ -72,7 +73,7 @@ function declarationOf(input: Input, pageNamed: (name: string) => Page): Declara
 
 function contradictions(input: Input, pageNamed: (name: string) => Page): Contradiction[] {
   const declaration = declarationOf(input, pageNamed);
-  const found = declarationContradictions(declaration);
+  const found = [...declarationContradictions(declaration), ...undeliverable(declaration)];
   // A file that was cut off must not remove a site.
   if (input.sites === undefined && input.services === undefined) {
     const message = "the file declares nothing. To remove everything from the namespace, write services: []";

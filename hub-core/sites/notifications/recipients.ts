@@ -1,11 +1,11 @@
 /** Gives each recipient whom a mail server defers a queue of its own, so that the others neither wait nor get a message twice. */
 import { hash32 } from "../../base/random.ts";
+import { mailboxOf } from "../declaration/mailbox.ts";
 import type { Notification } from "./records.ts";
 
 /** A queue belongs to the address, so it outlasts a change of the display name or the letter case. */
 function suffixFor(recipient: string): string {
-  const address = /<([^<>]*)>\s*$/.exec(recipient)?.[1] ?? recipient;
-  return `/${hash32(address.trim().toLowerCase(), 1).toString(16)}`;
+  return `/${hash32(mailboxOf(recipient).address.trim().toLowerCase(), 1).toString(16)}`;
 }
 
 /** The end of an id that names one recipient. It is empty if the notification is for all. */

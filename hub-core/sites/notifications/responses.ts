@@ -39,7 +39,8 @@ export function afterAttempt(sent: Notification, type: Receiver["type"], outcome
   const { text, retryAfterMs } = outcome;
   if (type === "email") {
     // In SMTP, 4xx is temporary and 5xx is final (RFC 5321 §4.2.1).
-    const isAccepted = outcome.status < 300 && !(sent.phase === "test" && outcome.deferred?.length);
+    // After 250, a text means that a recipient was left out, and a test must reach all.
+    const isAccepted = outcome.status < 300 && !(sent.phase === "test" && (text || outcome.deferred?.length));
     const state = isAccepted ? "delivered" : outcome.status < 500 ? unlessFinal : "failed";
     return { ...tried, state, detail: `SMTP ${outcome.status}${text && `. ${text}`}` };
   }

@@ -20,7 +20,10 @@ const BROKEN = {
     `${NODE}\nnetwork: { listen_port: 9000, gossip_port: 9000 }`,
     "contradiction:2:44: network.gossip_port 9000 is taken: network.listen_port uses it too",
   ],
-  alias: ["node: &a { id: x }\nx: *b\n", "alias:2:4: not valid YAML: the alias *b: no anchor &b is defined before it"],
+  alias: [
+    "node: &a { id: x }\ngossip: *b\n",
+    "alias:2:9: not valid YAML: the alias *b: no anchor &b is defined before it",
+  ],
   empty: ["", "empty:1:1: the file is empty"],
 } as const;
 

@@ -2,6 +2,9 @@
 import { isIPv4 } from "node:net";
 import { type Document, parseDocument } from "yaml";
 import { hostAndPort } from "../../../hub-core/base/config/index.ts";
+import { nodeFileSchema } from "../../../hub-core/base/config/node-file.ts";
+import { fieldIn, schemaAt } from "../../../hub-core/base/config/schema-walk.ts";
+import { scalarFor } from "../../../hub-core/base/config/to-text.ts";
 import type { Coordinates } from "../../../hub-core/base/types.ts";
 import { usageError } from "../../base/errors.ts";
 import { FIRST_SECURITY } from "../first-files.ts";
@@ -70,6 +73,8 @@ export function joinText({ secrets, first, ports, servers }: Roster, server: Ser
 }
 
 function setAll(file: Document, path: readonly string[], value: unknown): void {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) file.setIn(path, value);
+  const schema = schemaAt(nodeFileSchema, path);
+  if (typeof value === "string" && fieldIn(schema)?.kind === "secret") file.setIn(path, scalarFor(value, schema));
+  else if (typeof value !== "object" || value === null || Array.isArray(value)) file.setIn(path, value);
   else for (const [key, inner] of Object.entries(value)) setAll(file, [...path, key], inner);
 }

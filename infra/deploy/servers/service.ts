@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import { parseNodeFile } from "../../../hub-core/base/config/index.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { INSTALLED_FILE, ROOT } from "../../base/layout.ts";
+import { unitCommand } from "../../base/quoted.ts";
 import { readText, writeWhole } from "../../base/runtime/files.ts";
 import { beside } from "../../node/certificates.ts";
 import { homeOf } from "../../node/node-access.ts";
@@ -100,10 +101,9 @@ export async function installService(
     await run("chown", "-R", `${USER}:`, SERVICE_STATE);
   }
   const unit = await readFile(join(ROOT, "infra/systemd", UNIT), "utf8");
-  const words = COMMAND.map((word) => JSON.stringify(word).replaceAll("%", "%%")).join(" ");
   await writeFile(
     join("/etc/systemd/system", UNIT),
-    unit.replace("/usr/bin/env mpreg", () => words),
+    unit.replace("/usr/bin/env mpreg", () => unitCommand(COMMAND)),
   );
   await run("systemctl", "daemon-reload");
   await run("systemctl", "enable", UNIT);

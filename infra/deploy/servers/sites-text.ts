@@ -12,7 +12,9 @@ import {
   type YAMLSeq,
 } from "yaml";
 import type { Declaration } from "../../../client/sites.ts";
+import { escapeTexts } from "../../../hub-core/base/config/to-text.ts";
 import { nodeAddressOf, nodeEndpoint } from "../../../hub-core/base/network/endpoint-address.ts";
+import { sitesFileSchema } from "../../../hub-core/sites/files/sites-file.ts";
 import { oneLineEach } from "../first-files.ts";
 import type { Roster, Server } from "./join-file.ts";
 
@@ -31,8 +33,8 @@ export function firstSitesText(hosts: readonly string[], check: string, { server
   });
   file.commentBefore =
     " Your site. After a change, run mpreg apply.\n ADDRESS.node.internal is the loopback interface of that server. mpreg servers edits these clusters.";
-  // In the file, a single $ may begin a variable.
-  return oneLineEach(file, [["sites"], ["services", 0, "clusters"]]).replaceAll("$", "$$$$");
+  escapeTexts(file, sitesFileSchema);
+  return oneLineEach(file, [["sites"], ["services", 0, "clusters"]]);
 }
 
 /** Adds a cluster to each service that runs on all of the `others`. */

@@ -1,5 +1,6 @@
 /** Routes that start, list, stop and clear canaries. Any one hub can carry them out. */
 import { createRoute, z } from "@hono/zod-openapi";
+import { asName } from "../../../hub-core/base/input/text-fields.ts";
 import { hash32 } from "../../../hub-core/base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
@@ -37,8 +38,7 @@ const canarySchema = z
   .openapi("Canary");
 
 const namespace = idSchema.default(DEFAULT_NAMESPACE);
-const version = z
-  .string()
+const version = asName(z.string())
   .trim()
   .regex(/^[ -~]{1,64}$/, "a version such as 2.5.0, or a range such as ^2.5, of at most 64 ASCII characters");
 

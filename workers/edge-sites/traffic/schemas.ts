@@ -1,5 +1,6 @@
 /** Request and response schemas of the routes for traffic. */
 import { z } from "@hono/zod-openapi";
+import { asName } from "../../../hub-core/base/input/text-fields.ts";
 import { hostName } from "../../../hub-core/sites/declaration/hosts.ts";
 import { MOST_CLUSTERS } from "../../../hub-core/sites/traffic/answers.ts";
 import { STEPS } from "../../../hub-core/sites/traffic/figures.ts";
@@ -17,7 +18,13 @@ const selection = {
   namespace: idSchema.optional(),
   service: idSchema.optional(),
   cluster: idSchema.optional(),
-  site: z.string().trim().min(1).max(512).transform(hostOf).optional().openapi({ description: "Any host of a site" }),
+  site: asName(z.string())
+    .trim()
+    .min(1)
+    .max(512)
+    .transform(hostOf)
+    .optional()
+    .openapi({ description: "Any host of a site" }),
 };
 
 const clusters = z
@@ -109,7 +116,7 @@ export const trafficSchema = z
 export const requestsQuerySchema = z.object({
   ...selection,
   site: selection.site.openapi({ description: "The host that the visitor used" }),
-  id: z.string().trim().min(1).max(64).optional().openapi({ description: "A request's id, or its beginning" }),
+  id: asName(z.string()).trim().min(1).max(64).optional().openapi({ description: "A request's id, or its beginning" }),
   kind: z.enum(TROUBLES).optional(),
   since: pastTimeSchema("A time in ISO 8601, or how long ago, such as `30m`, `12h` or `7d`"),
   limit: z.coerce.number<string>().int().min(1).max(1_000).default(100),

@@ -10,6 +10,7 @@ import {
   tagSchema,
   versionSchema,
 } from "../../../base/input/schemas.ts";
+import { asName } from "../../../base/input/text-fields.ts";
 import { anyJson, boundedJson } from "../../../base/json/json-value.ts";
 import { isTunnel, tunnelUrl } from "../../../base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE, type Json } from "../../../base/types.ts";
@@ -25,8 +26,7 @@ const LEAST_DEREGISTER_MS = 10_000;
 const fraction = z.number().min(0).max(1);
 const weight = z.int().min(0).max(WEIGHT_MAX).optional();
 
-const registeredUrl = z
-  .string()
+const registeredUrl = asName(z.string(), "url")
   .check((context) => {
     if (isTunnel(context.value)) return;
     const { data, error } = endpointUrlSchema.safeParse(context.value);
