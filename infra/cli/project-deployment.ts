@@ -15,7 +15,7 @@ import type { TargetOptions } from "./target.ts";
 export async function deploymentToken({ federation, userKey }: Deployable, role: Role): Promise<string | null> {
   const key = signingKey((userKey && process.env[userKey]) ?? "");
   const { security } = federation.settings;
-  const subject = process.env.USER ?? "mpreg";
+  const subject = process.env.USER || "mpreg";
   return key ? issueToken(key, security, { role, subject, expiresInMs: security.tokenExpiryMs }) : null;
 }
 

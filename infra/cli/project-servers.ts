@@ -33,7 +33,7 @@ export async function serversTarget({ url, region, token }: TargetOptions, role:
 export async function targetAmong(roster: Roster, chosen: readonly Server[], role: Role): Promise<Target> {
   await trustServers(roster.secrets);
   const { key, security } = signingOf(roster);
-  const request = { role, subject: process.env.USER ?? "mpreg", expiresInMs: security.tokenExpiryMs };
+  const request = { role, subject: process.env.USER || "mpreg", expiresInMs: security.tokenExpiryMs };
   const token = await issueToken(key, security, request);
   const servers = chosen.map(apiUrlOf);
   for (const until = performance.now() + ELECTION_MS; ; await sleep(POLL_MS)) {

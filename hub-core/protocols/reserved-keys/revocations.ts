@@ -1,5 +1,6 @@
 /** Revoked tokens, identified either by token id or by subject and issue time. */
 import type { Caller } from "../../base/caller.ts";
+import { comparedName } from "../../base/input/token-name.ts";
 import { type Reply, refused } from "../../base/problem.ts";
 import { hash32 } from "../../base/random.ts";
 import type { Millis } from "../../base/types.ts";
@@ -26,6 +27,8 @@ export class Revocations {
   readonly #tokens = new Map<string, Millis>();
   readonly #subjects = new Map<string, { readonly issuedUntil: Millis; readonly until: Millis }>();
   readonly #keys = new Map<string, Times>();
+  /** By the key with its `comparedName`. Several spellings of one name can be revoked. */
+  readonly #compared = new Map<string, Times[]>();
   #nextExpiry: Millis = Number.POSITIVE_INFINITY;
   #listed: { readonly revoked: RevokedKeys; readonly until: Millis } | null = null;
   #fingerprint = 0;
@@ -63,7 +66,7 @@ export class Revocations {
   }
 
   follow(decided: readonly Decided[]): void {
-    for (const known of [this.#tokens, this.#subjects, this.#keys]) known.clear();
+    for (const known of [this.#tokens, this.#subjects, this.#keys, this.#compared]) known.clear();
     for (const { key, value } of decided) {
       const parsed = isRevocation(key) ? revocation.safeParse(value) : null;
       if (parsed?.success) this.#add(key, timesOf(parsed.data));
@@ -76,16 +79,21 @@ export class Revocations {
   #add(key: string, times: Times): void {
     const [until, issuedUntil] = times;
     this.#keys.set(key, times);
-    if (key.startsWith(REVOKED_TOKENS)) this.#tokens.set(key.slice(REVOKED_TOKENS.length), until);
-    else this.#subjects.set(key.slice(REVOKED_SUBJECTS.length), { issuedUntil, until });
+    const prefix = key.startsWith(REVOKED_TOKENS) ? REVOKED_TOKENS : REVOKED_SUBJECTS;
+    const name = key.slice(prefix.length);
+    const compared = prefix + comparedName(name);
+    this.#compared.set(compared, [...(this.#compared.get(compared) ?? []), times]);
+    if (prefix === REVOKED_TOKENS) this.#tokens.set(name, until);
+    else this.#subjects.set(name, { issuedUntil, until });
   }
 
   /** Returns 401 `token_revoked` or null. A token without `iat` counts as issued before the revocation. */
   refusal({ subject, tokenId, issuedAt }: Caller, now: Millis): Reply<never> | null {
     if (this.#keys.size === 0) return null;
-    const ofSubject = this.#subjects.get(subject);
-    const bySubject = ofSubject && ofSubject.until > now && (issuedAt ?? 0) <= ofSubject.issuedUntil;
-    const byId = tokenId !== null && (this.#tokens.get(tokenId) ?? 0) > now;
+    const inForce = (prefix: string, name: string): Times[] =>
+      this.#compared.get(prefix + comparedName(name))?.filter(([until]) => until > now) ?? [];
+    const bySubject = inForce(REVOKED_SUBJECTS, subject).some(([, issuedUntil]) => (issuedAt ?? 0) <= issuedUntil);
+    const byId = tokenId !== null && inForce(REVOKED_TOKENS, tokenId).length > 0;
     return bySubject || byId ? TOKEN_REVOKED : null;
   }
 

@@ -2,9 +2,11 @@
 import type { Command } from "commander";
 import { decodeJwt, type JWTPayload } from "jose";
 import type { Revocation } from "../../../client/answers.ts";
+import { storedName } from "../../../hub-core/base/input/token-name.ts";
 import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
 import { callOk, segment } from "../../base/api.ts";
 import { usageError } from "../../base/errors.ts";
+import { quoted } from "../../base/quoted.ts";
 import { print, terminalWidth } from "../output.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
@@ -50,7 +52,7 @@ async function unrevoke(id: string | undefined, options: RevokeOptions): Promise
   const { token_id, subject } = named(id, options.subject);
   const param = {
     kind: subject === undefined ? "tokens" : "subjects",
-    id: segment(subject ?? token_id ?? ""),
+    id: segment(storedName(subject ?? token_id ?? "")),
   } as const;
   await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
     admin.revocations[":kind"][":id"].$delete({ param, header: {} }),
@@ -96,7 +98,7 @@ export function named(typed: string | undefined, subject: string | undefined): O
   if (claims === null) throw usageError("this looks like an incomplete token: copy the whole token, or give its id");
   if (claims.jti === undefined)
     throw usageError(
-      `the token has no id (jti), so it cannot be revoked individually: revoke all tokens of its subject with --subject ${claims.sub ?? "NAME"}`,
+      `the token has no id (jti), so it cannot be revoked individually: revoke all tokens of its subject with --subject ${quoted(storedName(String(claims.sub ?? "NAME")))}`,
     );
   return { token_id: claims.jti, ...(claims.exp && { expires_at: new Date(claims.exp * 1_000).toISOString() }) };
 }

@@ -88,7 +88,7 @@ export function tokenCommand(command: Command): Command {
       "with --role agent, a service that the agent may offer; may have one * and be repeated",
       separateNames,
     )
-    .option("--subject <name>", "whose token it is, for the audit log", process.env.USER ?? "mpreg")
+    .option("--subject <name>", "whose token it is, for the audit log", process.env.USER || "mpreg")
     .option("--namespace <name>", "limit the token to this namespace; may end in * and be repeated", several, [])
     .option("--verb <verb>", "limit the role to read, write or admin; may be repeated", several, [])
     .option("--audience <name>", "the aud claim (default: security.authentication.audience)")
@@ -119,7 +119,9 @@ async function issue(options: TokenOptions, command: Command): Promise<void> {
   const clusters = clustersOf(options);
   // Revocation by subject and the write limit then apply to one server, and not to everything that a person issued.
   const subject =
-    clusters && command.getOptionValueSource("subject") === "default" ? (clusters[0] as string) : options.subject;
+    clusters && command.getOptionValueSource("subject") === "default"
+      ? (clusters[0] as string)
+      : subjectOf(options.subject);
   const { key, security } = await signing(options);
   const signer: Signer | null =
     options.keyFile === undefined ? key : (await readKeyFile(options.keyFile, "token --key-file")).signer;
@@ -142,6 +144,13 @@ async function issue(options: TokenOptions, command: Command): Promise<void> {
   if (clusters && security.serviceTokenExpiryMs === null && (options.expires ?? options.expiresIn) === undefined)
     progress(`the token expires at ${expiresAt}; ${wayToLonger(security.rbacEnabled, null)}`);
   print(options.json, { token, role, subject, ...limits, expires_at: expiresAt }, () => token);
+}
+
+export function subjectOf(typed: string): string {
+  const read = typedValue(typed, "subject");
+  if (!read.ok) throw usageError(`--subject ${read.reason}`);
+  if (read.value === "") throw usageError("--subject is empty. Give a name by which the token can be revoked");
+  return read.value;
 }
 
 function clustersOf({ role, cluster, service }: TokenOptions): readonly string[] | null {

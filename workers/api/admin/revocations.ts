@@ -1,6 +1,8 @@
 /** Routes that revoke tokens before they expire. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { BINDING_SUBJECT } from "../../../hub-core/base/caller.ts";
+import { asName } from "../../../hub-core/base/input/text-fields.ts";
+import { storedName } from "../../../hub-core/base/input/token-name.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Json } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
@@ -20,13 +22,8 @@ import {
   sendProblem,
 } from "../../pipeline/http/index.ts";
 
-/** A token id or subject. It becomes part of a strong key, so it must be valid in one. */
-const name = z
-  .string()
-  .min(1)
-  .max(256)
-  // Use refine(), not regex(): the OpenAPI generator would emit the /u flag as part of the pattern.
-  .refine((text) => !/\p{Cc}/u.test(text), "no control characters");
+/** A token id or subject. It becomes part of a strong key. */
+const name = asName(z.string(), "subject").min(1).max(16_384).overwrite(storedName);
 const time = z.iso.datetime({ offset: true });
 
 export const revokeSchema = z
