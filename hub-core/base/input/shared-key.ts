@@ -3,13 +3,13 @@
  * key, and regions are updated at different times. Tokens are therefore signed as in that release, and verified with
  * and without the line break.
  */
-import { cleaned, NOT_IN_SECRET } from "./typed-value.ts";
+import { cleanedSecret, NOT_IN_SECRET } from "./typed-value.ts";
 
 const LINE_BREAK = /^\r?\n$/;
 
 /** Strips surrounding white space and quotes from a key. A key with invalid characters is returned unchanged. */
 export function bareKey(written: string): string {
-  const { value } = cleaned(written, "secret");
+  const { value } = cleanedSecret(written);
   return NOT_IN_SECRET.test(value) ? written : value;
 }
 

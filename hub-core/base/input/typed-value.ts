@@ -112,16 +112,23 @@ export function typedValue(text: string, kind: TypedKind): TypedValue {
 }
 
 /** Small scripts use this, because it needs no rules and no names of characters. */
-export function cleaned(text: string, kind: TypedKind): { value: string; start: number } {
-  // Most values begin and end with a character that is never removed.
-  if (kind !== "token" && kind !== "secret" && /^[\w/]{2}$/.test(text.charAt(0) + text.slice(-1)))
-    return { value: text, start: 0 };
+export function cleanedSecret(text: string): { value: string; start: number } {
   const characters = [...text];
-  const { start, end } = kind === "token" ? withoutScheme(characters) : bare(characters, kind);
+  const { start, end } = bare(characters);
+  return { value: characters.slice(start, end).join("").replace(/\r\n?/g, "\n"), start };
+}
+
+export function cleaned(text: string, kind: TypedKind): { value: string; start: number } {
+  if (kind === "secret") return cleanedSecret(text);
+  // Most values begin and end with a character that is never removed.
+  if (kind !== "token" && /^[\w/]{2}$/.test(text.charAt(0) + text.slice(-1))) return { value: text, start: 0 };
+  const characters = [...text];
+  const { start, end } =
+    kind === "token"
+      ? withoutScheme(characters)
+      : bare(characters, 0, (start, end) => isWrapped(characters, start, end, kind));
   if (OWN_SPACE[kind]?.test(characters.toSpliced(start, end - start).join(""))) return { value: text, start: 0 };
-  const written = characters.slice(start, end).join("");
-  const value = kind === "secret" ? written.replace(/\r\n?/g, "\n") : written;
-  return { value, start };
+  return { value: characters.slice(start, end).join(""), start };
 }
 
 /** Describes a character for an error message, for example "a right double quotation mark (U+201D)". */
@@ -138,14 +145,17 @@ interface Part {
 }
 
 /** Returns the range that remains after stripping surrounding white space, invisible characters and pairs of quotes. */
-function bare(characters: readonly string[], kind: TypedKind, from = 0): Part {
+function bare(
+  characters: readonly string[],
+  from = 0,
+  isPair = (start: number, end: number): boolean => isQuoted(characters[start] ?? "", characters[end - 1] ?? ""),
+): Part {
   let start = from;
   let end = characters.length;
   for (;;) {
     while (start < end && isInvisible(characters[start])) start++;
     while (start < end && isInvisible(characters[end - 1])) end--;
-    if (end - start < 2 || !isQuoted(characters[start] ?? "", characters[end - 1] ?? "", kind)) return { start, end };
-    if (kind === "name" && closesEarly(characters, start, end)) return { start, end };
+    if (end - start < 2 || !isPair(start, end)) return { start, end };
     start++;
     end--;
   }
@@ -154,26 +164,31 @@ function bare(characters: readonly string[], kind: TypedKind, from = 0): Part {
 /** In `"a" and "b"`, the first and the last quote are no pair. In `""a""` and `'O'Brien'`, they are. */
 function closesEarly(characters: readonly string[], start: number, end: number): boolean {
   const [first = "", second = "", last = ""] = [characters[start], characters[start + 1], characters[end - 1]];
-  if (isInvisible(second) || isQuoted(second, second, "name")) return false;
+  if (isInvisible(second) || isQuoted(second, second)) return false;
   const closing = characters.indexOf(last, start + 1);
   return characters.slice(closing + 1, end - 1).includes(first);
 }
 
 /** Also strips the prefix of a token that was copied from a header (`Authorization: Bearer eyJ…`). */
 function withoutScheme(characters: readonly string[]): Part {
-  const { start, end } = bare(characters, "token");
+  const { start, end } = bare(characters);
   const [scheme = ""] = /^(authorization\s*:\s*)?bearer\s+/i.exec(characters.slice(start, end).join("")) ?? [];
-  return scheme === "" ? { start, end } : bare(characters.slice(0, end), "token", start + [...scheme].length);
+  return scheme === "" ? { start, end } : bare(characters.slice(0, end), start + [...scheme].length);
 }
 
 function isInvisible(character = ""): boolean {
   return /^[\s\p{Cc}\p{Cf}]$/u.test(character);
 }
 
-function isQuoted(first: string, last: string, kind: TypedKind): boolean {
+function isWrapped(characters: readonly string[], start: number, end: number, kind: TypedKind): boolean {
+  const [first = "", last = ""] = [characters[start], characters[end - 1]];
   if (kind === "subject") return false;
   if (WITH_STRAIGHT_QUOTES.includes(kind) && STRAIGHT_QUOTES.includes(first) && STRAIGHT_QUOTES.includes(last))
     return false;
   if (kind === "url" && first === "<" && last === ">") return true;
+  return isQuoted(first, last) && !(kind === "name" && closesEarly(characters, start, end));
+}
+
+function isQuoted(first: string, last: string): boolean {
   return [DOUBLE_QUOTES, SINGLE_QUOTES].some((quotes) => quotes.includes(first) && quotes.includes(last));
 }
