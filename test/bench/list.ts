@@ -40,6 +40,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   redeploys: "the routes that fail while agents are replaced, stopped and killed in random orders",
   "region-memory": "the memory of a full region",
   "region-returns": "what the default planet refuses under light load while two regions die and return",
+  "restart-orders": "the time until a quorum writes again after stops, kills and reboots in every order, beside etcd",
   "route-quality": "how often running edges choose the wrong cluster, judged by real round trips",
   "route-steps": "where the time of a route goes, from a constant string to the edge",
   routing: "the CPU time of one routing decision",

@@ -23,21 +23,7 @@ export async function startEtcd(): Promise<Etcd | null> {
   const members = await Promise.all(
     MEMBERS.map(async (name) => ({ name, client: await address(), peer: await address() })),
   );
-  const cluster = members.map(({ name, peer }) => `${name}=${peer}`).join(",");
-  const processes = members.map(({ name, client, peer }): ChildProcess => {
-    const flags = {
-      name,
-      "data-dir": join(directory, name),
-      "listen-client-urls": client,
-      "advertise-client-urls": client,
-      "listen-peer-urls": peer,
-      "initial-advertise-peer-urls": peer,
-      "initial-cluster": cluster,
-      "initial-cluster-state": "new",
-    };
-    const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
-    return spawn("etcd", args, { stdio: "ignore" });
-  });
+  const processes = members.map((member) => spawnMember(member, members, directory));
   const stop = async (): Promise<void> => {
     for (const member of processes) member.kill("SIGKILL");
     await rm(directory, { recursive: true, force: true, maxRetries: 5 });
@@ -59,7 +45,28 @@ export async function startEtcd(): Promise<Etcd | null> {
   }
 }
 
-async function standingAt(url: string): Promise<{ readonly member: string; readonly leader: string }> {
+type Member = Readonly<Record<"name" | "client" | "peer", string>>;
+
+export function spawnMember(
+  { name, client, peer }: Member,
+  members: readonly Member[],
+  directory: string,
+): ChildProcess {
+  const flags = {
+    name,
+    "data-dir": join(directory, name),
+    "listen-client-urls": client,
+    "advertise-client-urls": client,
+    "listen-peer-urls": peer,
+    "initial-advertise-peer-urls": peer,
+    "initial-cluster": members.map((member) => `${member.name}=${member.peer}`).join(","),
+    "initial-cluster-state": "new",
+  };
+  const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
+  return spawn("etcd", args, { stdio: "ignore" });
+}
+
+export async function standingAt(url: string): Promise<{ readonly member: string; readonly leader: string }> {
   const response = await fetch(`${url}/v3/maintenance/status`, { method: "POST", body: "{}" });
   const { header, leader } = (await response.json()) as { header: { member_id: string }; leader?: string };
   return { member: header.member_id, leader: leader ?? "0" };
