@@ -18,7 +18,7 @@ export function hubsCommand(hubs: Command): Command {
   withTarget(hubs.command("show").description("Show one hub's health, links, groups and fullest limits."))
     .argument("<hub>", "id of the hub")
     .action(show);
-  withTarget(hubs.command("remove").description("Declare that a failed hub is gone for good."))
+  withTarget(hubs.command("remove").description("Declare that a failed or stopped hub is gone for good."))
     .argument("<hub>", "id of the hub")
     .action(remove);
   return hubs;
