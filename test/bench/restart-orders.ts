@@ -3,6 +3,7 @@
  *
  * --all            all 1,728 orders of three nodes, instead of one from each of their 108 classes
  * --only NAME      MPREG or etcd
+ * --match REGEXP   only the orders whose description matches, such as "leads, stop ., stop"
  * --command FILE   the `mpreg.js` of another build
  * --results FILE   keeps each outcome, and skips the orders that the file already has
  * --minutes N      begins no further order after this time
@@ -21,7 +22,7 @@ import { medianAndRange, printReport, thisMachine } from "./table.ts";
 
 const [flag, text] = [{ type: "boolean" }, { type: "string" }] as const;
 const { values } = parseArgs({
-  options: { all: flag, quick: flag, json: flag, only: text, command: text, results: text, minutes: text },
+  options: { all: flag, quick: flag, json: flag, only: text, match: text, command: text, results: text, minutes: text },
 });
 const SYSTEMS = { MPREG: (place: Place): System => mpreg(place, values.command ?? COMMAND), etcd };
 const systems = Object.entries(SYSTEMS).filter(([name]) => name.toLowerCase() === (values.only ?? name).toLowerCase());
@@ -30,7 +31,9 @@ if (systems.some(([name]) => name === "etcd") && spawnSync("etcd", ["--version"]
   throw new Error("The control needs etcd. Run apt-get install etcd-server, or pass --only MPREG.");
 
 const planned = [...(values.all ? everyOrder() : distinctOrders(1)), ...ordersOfFive(10, 1)];
-const orders = planned.filter((_, at) => !values.quick || at % 37 === 0);
+const orders = planned.filter(
+  (order, at) => (!values.quick || at % 37 === 0) && textOf(order).match(values.match ?? ""),
+);
 const outcomes: Record<string, Outcome> =
   values.results && existsSync(values.results) ? JSON.parse(readFileSync(values.results, "utf8")) : {};
 const keyOf = (name: string, order: Order): string => `${name}: ${textOf(order)}`;

@@ -37,7 +37,7 @@ export function mpreg({ size, port, directory }: Place, command: string): System
   const ids = Array.from({ length: size }, (_, node) => `hub-${node}`);
   const seeds = ids.map((_, node) => `http://127.0.0.1:${port + 10 * node}`);
   const homeOf = (node: number): string => join(directory, `hub-${node}`);
-  const security = { authentication: { secret_key: crypto.randomUUID() } };
+  const security = { authentication: { secret_key: crypto.randomUUID(), token_expiry: 86_400 } };
   for (const [n, id] of ids.entries()) {
     const tier = n === 0 ? { hub_tier: "global" } : { hub_tier: "regional", parent_hub: ids[0] };
     const node = { id, region: `region-${n}`, coordinates: { latitude: 10 * n, longitude: 0 }, ...tier };
