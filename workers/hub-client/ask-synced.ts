@@ -60,11 +60,16 @@ async function askOnce<K extends RequestKind>(
   const detour = question.kind === "route" && addressed === null && !c.env.session ? otherRegions.detour : null;
   const askHere = (): Promise<Asked<K>> =>
     addressed === null ? askOwner(c, question, mayRepeat, options) : askNearest(c, question, options);
-  const asking = detour?.takes(Date.now()) ? null : askHere();
+  const asking = lacksCatalog && detour?.takes(Date.now()) ? null : askHere();
   const skipsHere = !asking || (detour && lacksCatalog && !(await within(DETOUR_AFTER_MS, asking)));
-  const first = skipsHere ? await askElsewhere(true) : null;
+  const first = skipsHere ? await unlessAnswered(c, asking, askElsewhere(!asking)) : null;
   if (first?.answer && !isShed(first.answer.reply)) {
     if (asking) detour?.begin(Date.now());
+    // Hubs that were slow from overload must not pass their load on to other regions.
+    asking?.then(
+      ({ reply }) => isShed(reply) && detour?.end(),
+      () => undefined,
+    );
     return answeredBy(c, first.answer);
   }
   const here = await (asking ?? askHere());
@@ -79,6 +84,18 @@ async function askOnce<K extends RequestKind>(
   const isConditional = "onlyIfSynced" in question && question.onlyIfSynced === true;
   const mayDecide = isRefused && isConditional && isUpToUs && handover.passed.length === 0;
   return answeredBy(c, mayDecide ? await askNearest<K>(c, { ...question, onlyIfSynced: false }, options) : here);
+}
+
+/** Returns null as soon as this region's late answer turns out to be final. */
+function unlessAnswered<K extends RequestKind>(
+  c: HubContext,
+  here: Promise<Asked<K>> | null,
+  there: Promise<Elsewhere<K>>,
+): Promise<Elsewhere<K> | null> {
+  // A call that the runtime cancels with its request would keep its place among the concurrent ones for ever.
+  if (here) c.env.keep?.(there);
+  const final = here?.then((asked) => (isIncomplete(asked.reply) || isSilent(asked) ? there : null));
+  return Promise.race([there, final ?? there]);
 }
 
 /**

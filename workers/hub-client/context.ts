@@ -42,6 +42,8 @@ export interface HubAccess {
   readonly otherRegions: OtherRegions;
   /** Tells the edge that a hub or another edge has refused the request for overload. */
   readonly noteShed?: () => void;
+  /** Keeps work running after the response. */
+  readonly keep?: (work: Promise<unknown>) => void;
   readonly privateNetworks: PrivateNetworks;
   readonly checkEnv: CheckEnv & DnsAccess["env"] & { readonly MPREG_SELF_HOSTED?: unknown };
   /** The gateway through which the edge reaches tunnelled clusters. */

@@ -10,16 +10,23 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** An edge whose hubs catch up. `routes` returns the places at which each of three routes has asked. */
-function returningRegion({ hubsTakeMs = 0, lacksCatalog = true } = {}) {
+function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lacksCatalog = true } = {}) {
   const replies: { here: Reply; there: Reply | null } = { here: answered({ synced: false }), there: answered({}) };
   const asked: string[] = [];
   const ask = async (hubId: "here" | "there") => {
     asked.push(hubId);
-    if (hubId === "here" && hubsTakeMs > 0) await new Promise((resolve) => setTimeout(resolve, hubsTakeMs));
+    const takesMs = hubId === "here" ? hubsTakeMs : othersTakeMs;
+    if (takesMs > 0) await new Promise((resolve) => setTimeout(resolve, takesMs));
     return replies[hubId] && { hubId, reply: replies[hubId] };
   };
   const otherRegions = { detour: new Detour(), ask: async () => ({ answer: await ask("there"), isStarting: false }) };
-  const env = { addressed: null, handover: FROM_CLIENT, hubs: { ask: () => ask("here") }, otherRegions };
+  const env = {
+    addressed: null,
+    handover: FROM_CLIENT,
+    hubs: { ask: () => ask("here") },
+    otherRegions,
+    waitUntil: vi.fn(),
+  };
   const c = { env, req: { method: "GET" }, header: () => undefined } as unknown as HubContext;
   const route = async (): Promise<string> => {
     expect(await askSynced(c, { kind: "route", question: {} as RouteQuestion }, { lacksCatalog })).toMatchObject({
@@ -27,7 +34,7 @@ function returningRegion({ hubsTakeMs = 0, lacksCatalog = true } = {}) {
     });
     return asked.splice(0).join();
   };
-  return { replies, routes: async () => [await route(), await route(), await route()] };
+  return { replies, route, routes: async () => [await route(), await route(), await route()] };
 }
 
 test("ROUTE-70: one route each second asks hubs that catch up, and all do once those are synced", async () => {
@@ -63,4 +70,23 @@ test("ROUTE-70: a route that the other region refuses for overload goes to the h
   await routes();
   Object.assign(replies, { here: answered({}), there: refused(503, "overloaded", "") });
   expect(await routes()).toEqual(["there,here", "here", "here"]);
+});
+
+test("ROUTE-70: a late answer from here does not wait for a silent region", async () => {
+  const { replies, route } = returningRegion({ hubsTakeMs: 1_100, othersTakeMs: 3_000 });
+  replies.here = answered({});
+  const done = vi.fn();
+  void route().then(done);
+  await vi.advanceTimersByTimeAsync(1_100);
+  expect(done).toHaveBeenCalledWith("here,there");
+});
+
+test("ROUTE-70: the detour ends when the hubs here turn out to be overloaded", async () => {
+  const { replies, route } = returningRegion({ hubsTakeMs: 1_100 });
+  replies.here = refused(503, "overloaded", "");
+  for (let routes = 0; routes < 2; routes++) {
+    const asked = route();
+    await vi.advanceTimersByTimeAsync(1_100);
+    expect(await asked).toBe("here,there");
+  }
 });

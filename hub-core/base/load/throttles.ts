@@ -12,7 +12,7 @@ const SENT_PER_ANSWER = 1.1;
  * adds beyond that is refused later, at a higher cost.
  */
 const THROTTLE: BudgetOptions = { max: 1_024, perSecond: 4 };
-/** A flood uses these up at once. A light flow earns them back, so one refusal does not cause more (LOAD-10). */
+/** A flood uses these up at once. A flow with fewer open requests earns them back, and is not refused (LOAD-10). */
 export const FIRST_REQUESTS = 16;
 const ENDS_AFTER_MS: DurationMs = 1_000;
 /** Reordering the throttles for each refusal would be a large part of its cost. */
