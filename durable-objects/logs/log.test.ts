@@ -63,7 +63,7 @@ test.each([
   expect(redacted(text)).toBe(logged);
 });
 
-test.each(["Basic Support", "prices/basic monthly", "Bearer Bonds", "ssh://git@host/a", "eyJoe.tar.gz"])(
+test.each(["Basic Support", "Basic Only", "prices/basic monthly", "Bearer Bonds", "ssh://git@host/a", "eyJoe.tar.gz"])(
   "the audit line has the name %s as it is",
   (name) => {
     const { sink, last } = written();
@@ -76,6 +76,12 @@ test.each([
   ["eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJhIn0.c2ln", "[token]"],
   ["https://ada:secret@example.com", "https://[redacted]@example.com"],
   [`Basic ${btoa("ada:secret")}`, "Basic [redacted]"],
+  ["Bearer 12|AbCdEf0123456789", "Bearer [redacted]"],
+  ["Bearer AAAA%2F0123456789abcdefABC", "Bearer [redacted]"],
+  ["Bearer s3cr3t-t0ken", "Bearer [redacted]"],
+  ["Basic asO2cmc6c2VjcmV0", "Basic [redacted]"],
+  [`Basic ${btoa("a:b")}`, "Basic [redacted]"],
+  ["redis://hunter2@db", "redis://[redacted]@db"],
   ["Bearer 0123456789abcdef", "Bearer [redacted]"],
 ])("the credential %s is hidden even within a key", (credential, logged) => {
   const { sink, last } = written();

@@ -20,7 +20,7 @@ export function redacted<T>(value: T): T | string {
   return SECRETS.reduce<string>((text, [secret, instead]) => text.replace(secret, instead), value);
 }
 
-/** A name is logged as it is. But applications do put credentials into keys, so a complete one is still hidden. */
+/** Applications put credentials into keys, so a match within a name stays only if it is an ordinary word. */
 export function withoutCredentials<T>(value: T): T | string {
   if (typeof value !== "string" || !mayHaveSecret(value)) return value;
   return SECRETS.reduce<string>(
@@ -29,18 +29,19 @@ export function withoutCredentials<T>(value: T): T | string {
   );
 }
 
-/** A word such as `Support` or `git` is too short for a random token. */
-const RANDOM_TOKEN = /^(?=.*(\d|[a-z][A-Z]))[\w.~+/=-]{16,}/;
+/** Such as `Support` or `git`. */
+const SHORT_WORD = /^\p{L}{1,12}$/u;
+/** Without a user, the password must be longer, because `Only` decodes to `:yr`. */
+const USER_AND_PASSWORD = /^(?!.*[\p{C}\uFFFD])(.+:|:.{3})/su;
 
 function isCredential(found: string): boolean {
-  if (found.startsWith("eyJ")) return decoded(found).includes('"alg"');
-  if (found.startsWith("//")) return found.includes(":") || RANDOM_TOKEN.test(found.slice(2));
-  const [scheme = "", word = ""] = found.split(/\s+/);
-  return /basic/i.test(scheme) ? /^[ -~]*:[ -~]*$|^[ -~]{4,}:/.test(decoded(word)) : RANDOM_TOKEN.test(word);
+  if (found.startsWith("eyJ")) return !SHORT_WORD.test(found.replaceAll(".", ""));
+  const word = found.startsWith("//") ? found.slice(2, -1) : found.replace(/^\w+\s+/, "");
+  return !SHORT_WORD.test(word) || USER_AND_PASSWORD.test(decoded(word));
 }
 
-/** Decodes the base64 or base64url at the beginning of a text. */
+/** Decodes the base64 at the beginning of a word. */
 function decoded(text: string): string {
-  const [groups = ""] = /^([\w+/-]{4})*([\w+/-]{2,3})?/.exec(text) ?? [];
-  return atob(groups.replaceAll("-", "+").replaceAll("_", "/"));
+  const [groups = ""] = /^([a-z]{4})*([a-z]{2,3})?/i.exec(text) ?? [];
+  return new TextDecoder().decode(Uint8Array.from(atob(groups), (byte) => byte.charCodeAt(0)));
 }

@@ -12,6 +12,7 @@ import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { within } from "../../lib/waits.ts";
 import { Job } from "../base/job.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
+import { shellLine } from "./shell-line.ts";
 
 /** A silent edge must not use up the time that the promotion has. */
 const EDGE_TIMEOUT_MS: DurationMs = 1_500;
@@ -143,7 +144,7 @@ export async function failureOf(
   stop: AbortSignal,
 ): Promise<string | null> {
   let tail = "";
-  const job = await Job.start(["/bin/sh", "-c", command], env, (text) => {
+  const job = await Job.start(["/bin/sh", "-c", shellLine(command)], env, (text) => {
     tail = (tail + text).slice(-TAIL_CHARS);
   });
   const code = await within(timeoutMs, job.exited, stop);

@@ -95,6 +95,15 @@ test("a retry with the same Idempotency-Key gets the first answer, and another r
   expect((await send("bob")).status).toBe(422);
 });
 
+test.each([[["ada ", "ada"]], [["ada "]]])("DECIDE-10: undoing ada removes the spellings %j", async (spellings) => {
+  const [root, ada] = [await tokenOf("root", "r"), await tokenOf("ada", "a")];
+  for (const subject of [...spellings, "Ada"]) await revoke({ subject });
+  expect((await call("GET", "/api/status", ada)).status).toBe(401);
+  expect((await call("DELETE", "/admin/revocations/subjects/ada", root)).status).toBe(204);
+  expect((await call("GET", "/api/status", ada)).status).toBe(200);
+  expect((await call("GET", "/admin/revocations", root)).value).toMatchObject({ revocations: [{ subject: "Ada" }] });
+});
+
 test("revocations are paginated and can be undone by name", async () => {
   const root = await tokenOf("root", "r");
   for (const id of ["a", "b/c", "d e"]) await revoke({ token_id: id });

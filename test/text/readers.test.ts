@@ -1,17 +1,21 @@
 /** Each program that reads a text from us gets it back by decoding it once. test/hubs/mail.test.ts covers e-mail. */
 import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import fc from "fast-check";
 import { parse } from "smol-toml";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { type CaddySettings, caddySection, resolveCaddy } from "../../hub-core/base/config/caddy.ts";
 import { parseNodeFile } from "../../hub-core/base/config/node-file.ts";
 import { valueAt } from "../../hub-core/base/config/schema-errors.ts";
 import { checkPathSchema } from "../../hub-core/base/input/http-schemas.ts";
 import { RECEIVER_TYPES, type Receiver } from "../../hub-core/sites/declaration/declaration.ts";
 import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import { readRegistration } from "../../hub-core/sites/files/registration-file.ts";
 import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
 import { postOf } from "../../hub-core/sites/notifications/formats.ts";
 import type { Notification } from "../../hub-core/sites/notifications/records.ts";
+import { failureOf } from "../../infra/agent/promotion.ts";
 import { quoted, unitCommand } from "../../infra/base/quoted.ts";
 import { text as capnpText } from "../../infra/base/runtime/workerd-config.ts";
 import { deployable } from "../../infra/deploy/deployable.ts";
@@ -62,7 +66,7 @@ test.each([
   ['"/x/promote.sh" "$MPREG_SERVICE"\n', '"/x/promote.sh" "$MPREG_SERVICE"\n'],
   ["touch a\\ ", "touch a\\ "],
   ["“pg_ctl promote”\r\n", "pg_ctl promote"],
-  ['"pg_ctl promote"', undefined],
+  ['"pg_ctl promote"', '"pg_ctl promote"'],
   ["pg_ctl\u00A0promote", undefined],
   [" ", undefined],
 ])("CONFIG-55: the command %j is read as %j", (written, meant) => {
@@ -141,4 +145,41 @@ test("CONFIG-56: the files that init writes give back what they were given", () 
       value: { settings: { security: { secretKey: roster.secrets[0] } } },
     });
   }
+});
+
+test.each([
+  ['"DIR/ctl promote"', "1 promote"],
+  ["`DIR/ctl promote`", "1 promote"],
+  ['"$CMD"', "1 promote"],
+  ['"$PROGRAM"', "0 "],
+  ['"DIR/my ctl"', "0 "],
+  ['"DIR/ctl" "$MPREG_SERVICE"', "1 db"],
+  ['"DIR/my ctl" "$MPREG_SERVICE"', "1 db"],
+  ['"DIR/ctl -c "a b""', "2 -c a b"],
+  ['"true $(DIR/ctl once)"', "1 once"],
+])("CONFIG-55: the command %s runs its program once", async (written, called) => {
+  const dir = mkdtempSync(`${tmpdir()}/promote-`);
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  for (const name of ["ctl", "my ctl"])
+    writeFileSync(`${dir}/${name}`, `#!/bin/sh\necho "$# $*" >> ${dir}/calls`, { mode: 0o755 });
+  const env = { CMD: `${dir}/ctl promote`, PROGRAM: `${dir}/my ctl`, MPREG_SERVICE: "db" };
+  const command = promoteOf(written.replace("DIR", dir)) ?? "false";
+  expect(await failureOf(command, env, 20_000, new AbortController().signal)).toBeNull();
+  expect(readFileSync(`${dir}/calls`, "utf8")).toBe(`${called}\n`);
+});
+
+test("CONFIG-31: metadata keeps the dollar signs of a password, and reports an unfilled variable", () => {
+  const read = (metadata: object) => readRegistration(JSON.stringify({ metadata }), {});
+  expect(JSON.stringify(read({ password: "pa$$word", price: "$$5" }))).toContain(
+    '{"password":"pa$$word","price":"$5"}',
+  );
+  for (const url of ["http://$DB_HOST/x", "http://%HOST%/x"])
+    expect(read({ url })).toMatchObject({ errors: [{ path: "metadata.url" }] });
+});
+
+test("a new secret in a join file keeps the user's comment", () => {
+  const server = { name: "a", address: "192.0.2.1", key: "k", ...PLACE };
+  const roster: Roster = { secrets: ["new"], first: "a", ports: [], servers: [server] };
+  const earlier = "security:\n  authentication:\n    secret_key: old # in the vault\n";
+  expect(joinText(roster, server, earlier)).toContain("secret_key: new # in the vault");
 });

@@ -136,9 +136,10 @@ test.each([...new Set(namesOf(textFieldsOf(declarationSchema)))])(
       const written = file.ok ? file.value.declaration : undefined;
       if (written) expect(declarationSchema.parse(written)).toEqual(written);
       if (!api) return;
-      // A tag loses the quotes of its variable.
-      const filled =
-        field?.variables === "none" || field?.form === "tag" ? undefined : declared(json(`\${V}`), { V: text });
+      // A tag or a header loses the quotes of its variable.
+      const isUnwrapped =
+        field?.form === "tag" || (field?.form === "header" && /^["'`].*["'`]$/s.test(String(valueAt(api, path))));
+      const filled = field?.variables === "none" || isUnwrapped ? undefined : declared(json(`\${V}`), { V: text });
       for (const each of [written, filled]) if (each) expect(valueAt(each, path)).toBe(valueAt(api, path));
       if (field?.kind === "free text") expect(valueAt(api, path)).toBe(text);
       expect(JSON.stringify(withoutSecrets(api))).not.toContain("hush");
@@ -170,10 +171,10 @@ test("CONFIG-55: a list in a variable keeps its characters", () => {
     expect(declared(JSON.stringify(whole(mail({ to: `\${TO}` }))), { TO })?.notifications?.[0]?.to).toEqual(to);
 });
 
-const node = (more: string) =>
+const node = (more: string, env = {}) =>
   parseNodeFile(
     `node: { id: a, region: r, hub_tier: global, coordinates: { latitude: 1, longitude: 2 } }\n${more}`,
-    {},
+    env,
   );
 
 test("CONFIG-55: a prefix keeps its space, a name its two quoted words, and an exact text everything", () => {
@@ -211,4 +212,32 @@ test("an apply refuses an address that SMTP cannot name, and a restore accepts i
   const stored = storedDeclarationSchema.parse(whole(mail({ to: ["ops@[shop.example"] })));
   expect(declarationSchema.safeParse(stored).error?.issues).toMatchObject([{ path: ["notifications", 0, "to", 0] }]);
   expect(read(writeSitesFile(stored))).toMatchObject({ errors: [{ path: "notifications[0].to[0]" }] });
+});
+
+test.each([
+  ["'Bearer abc'", "Bearer abc"],
+  ['"Bearer abc"\r', "Bearer abc"],
+  ['"a", "b"', '"a", "b"'],
+])("CONFIG-34: the variable %j gives a header or a prefix the value %j", (V, meant) => {
+  const file = declared(JSON.stringify(cluster({ check: { path: "/", headers: { authorization: `\${V}` } } })), { V });
+  expect(file?.services[0]?.clusters[0]).toMatchObject({ check: { headers: { authorization: meant } } });
+  expect(prefixOf(`\${V}`, { V })).toBe(meant);
+});
+
+function prefixOf(prefix: string, env = {}): unknown {
+  const file = node(`state: ${JSON.stringify({ strategies: [{ prefix, strategy: "last_write_wins" }] })}`, env);
+  return file.ok ? valueAt(file.value, ["settings", "state", "strategies", 0, "prefix"]) : null;
+}
+
+test("CONFIG-55: a prefix is unchanged or refused", () => {
+  expect(["«a»", "'a'", "plan \n", "\u200Ba"].map((text) => prefixOf(text))).toEqual(["«a»", "'a'", null, null]);
+});
+
+test("CONFIG-34: full-width letters in a list variable name the ordinary mailbox", () => {
+  const to = ["ｏｐｓ@b.example", "Team² <ｃ@b.example>"];
+  for (const TO of [to.join(), JSON.stringify(to)])
+    expect(declared(JSON.stringify(whole(mail({ to: `\${TO}` }))), { TO })?.notifications?.[0]?.to).toEqual([
+      "ops@b.example",
+      "Team² <c@b.example>",
+    ]);
 });

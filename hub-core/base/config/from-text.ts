@@ -1,9 +1,9 @@
 /** Converts text to the type that its key expects: quoted numbers, `yes` to true, `INFO` to info, `30s` to 30. */
 import { z } from "zod";
 import { textFieldOf } from "../input/text-fields.ts";
-import { type TypedKind, typedValue } from "../input/typed-value.ts";
+import { cleaned as stripped, type TypedKind, typedValue } from "../input/typed-value.ts";
 import { parseJson } from "../json/parse-json.ts";
-import { bareSchema } from "./schema-walk.ts";
+import { bareSchema, fieldIn, schemaBelow } from "./schema-walk.ts";
 import { factorOf, type Unit, unitOf } from "./units.ts";
 
 export interface Read {
@@ -20,8 +20,7 @@ export interface Read {
 export function fromText(schema: z.core.$ZodType | undefined, text: string, isOutside: boolean): Read {
   if (schema === undefined) return { value: text };
   const form = textFieldOf(schema)?.form;
-  // Docker's --env-file keeps the quotes around a variable's value.
-  if (form) return cleaned(text, form === "tag" && isOutside ? "name" : form);
+  if (form) return cleaned(isOutside ? unwrapped(text, form) : text, form);
   if (form === null || schema instanceof z.ZodString) return { value: text };
   // NFKC converts the full-width letters and digits of Chinese and Japanese keyboards.
   const typed = text.normalize("NFKC").trim();
@@ -37,10 +36,30 @@ export function fromText(schema: z.core.$ZodType | undefined, text: string, isOu
     return fault === undefined ? { value } : { value, fault };
   }
   if (!isOutside) return { value: text };
-  // NFKC would also change the texts in a list, so it applies only to a list that is invalid without it.
   const exact = collectionIn(schema, text.trim());
-  const isValid = typed === text.trim() || (exact.fault === undefined && z.safeParse(schema, exact.value).success);
-  return isValid ? exact : collectionIn(schema, typed);
+  if (typed === text.trim()) return exact;
+  // NFKC would also change free text and secrets, so it applies to all of a list only if that is otherwise invalid.
+  const value = withPlainNames(schema, exact.value);
+  return exact.fault === undefined && z.safeParse(schema, value).success ? { value } : collectionIn(schema, typed);
+}
+
+/** Docker's --env-file keeps the quotes around a variable's value, and a shell keeps the CR of a Windows file. */
+function unwrapped(text: string, form: TypedKind): string {
+  if (form === "line") return /^(["'`])((?:(?!\1).)*)\1$/.exec(text.trim())?.[2] ?? text.replace(/[\r\n]+$/, "");
+  return form === "tag" || form === "header" ? stripped(text, "name").value : text;
+}
+
+/** Applies NFKC to the names in a value. In `Team² <a@b.example>`, only the address is a name. */
+function withPlainNames(schema: z.core.$ZodType | undefined, value: unknown): unknown {
+  if (typeof value === "string" && fieldIn(schema)?.kind === "name") {
+    const start = value.lastIndexOf("<") + 1;
+    return value.slice(0, start) + value.slice(start).normalize("NFKC");
+  }
+  if (schema === undefined || typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map((each, i) => withPlainNames(schemaBelow(schema, i), each));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, each]) => [key.normalize("NFKC"), withPlainNames(schemaBelow(schema, key), each)]),
+  );
 }
 
 function collectionIn(schema: z.core.$ZodType, text: string): Read {

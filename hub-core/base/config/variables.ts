@@ -48,6 +48,13 @@ const TOO_LONG: VariableFault = {
   reason: `has more than ${MAX_LENGTH} characters with its variables filled in`,
 };
 
+const SECRET_KEY = /secret|password|passphrase|credential|private(?!_networks)|header|^token$/i;
+
+/** Metadata has no schema that could declare a password, and deployed files rely on these keys to keep `pa$$word`. */
+export function undeclaredField(path: readonly PropertyKey[]): Pick<TextField, "variables"> {
+  return { variables: path.some((step) => SECRET_KEY.test(String(step))) ? "password" : "strict" };
+}
+
 /** Reads the text of a file as its field declares. Values that are no text, such as numbers, have no `field`. */
 export function expanded(
   written: string,

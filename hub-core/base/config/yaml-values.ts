@@ -5,7 +5,7 @@ import { parseExactly } from "../json/exact-json.ts";
 import { dotted, isRedacted, MAX_ERRORS, shown } from "./config-error.ts";
 import { fromText } from "./from-text.ts";
 import { bareSchema, fieldIn, isMisplaced, keySchemaOf, type Path, schemaBelow } from "./schema-walk.ts";
-import { type Environment, expanded, namedVariables } from "./variables.ts";
+import { type Environment, expanded, namedVariables, undeclaredField } from "./variables.ts";
 import { EXACT_TAG, EXTENSION_KEY, keyText, offsetOf, type YamlStructure } from "./yaml-structure.ts";
 
 /** A value that cannot be used, with the reason. */
@@ -51,8 +51,8 @@ export function valuesOf(
 const MAX_DEPTH = 64;
 
 const PLAIN_KEY = /^[a-z][\w-]*$/i;
-/** Text without a schema, such as metadata, may be anything, even a secret. */
-const UNDECLARED = { variables: "lenient" } as const;
+/** A text in place of a mapping with a secret may be that secret. */
+const MAYBE_SECRET = { variables: "lenient" } as const;
 
 class Walk {
   readonly holes: Hole[] = [];
@@ -99,6 +99,7 @@ class Walk {
     if (this.#isExact(node, path) || PLAIN_KEY.test(written)) return written;
     // An error would quote the key, which may be a part of a secret here.
     if (isRedacted(this.#root, path)) return written;
+    if (mapping === undefined && undeclaredField(path).variables === "password") return written;
     return this.#filled(written, node, [...path, written], keySchemaOf(mapping) ?? mapping);
   }
 
@@ -128,7 +129,8 @@ class Walk {
 
   #filled(written: string, node: unknown, path: Path, schema: z.core.$ZodType | undefined): string {
     if (this.#env === null) return written;
-    const field = fieldIn(schema) ?? (schema === undefined || isRedacted(this.#root, path) ? UNDECLARED : undefined);
+    const undeclared = schema === undefined ? undeclaredField(path) : undefined;
+    const field = fieldIn(schema) ?? (isRedacted(this.#root, path) ? MAYBE_SECRET : undeclared);
     const { text, faults } = expanded(written, this.#env, field);
     for (const { written: value, expected, reason } of faults)
       this.#addHole({ path, offset: offsetOf(node), value, expected, reason });

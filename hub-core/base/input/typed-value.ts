@@ -14,7 +14,7 @@
  * Straight quotes belong to the following kinds, as in an ETag:
  * - `header`: the value of an HTTP header
  * - `tag`
- * - `line`: free text on one line; spaces at its ends belong to it too
+ * - `line`: free text on one line; nothing is removed from it
  * - `command`: free text for a shell; tabs and line breaks belong to it too
  */
 export type TypedKind =
@@ -63,8 +63,7 @@ const RULES: Readonly<Record<TypedKind, Rule>> = {
 const DOUBLE_QUOTES = '"“”„‟«»＂';
 const SINGLE_QUOTES = "'‘’‚‛‹›`´";
 const STRAIGHT_QUOTES = "\"'`";
-const WITH_STRAIGHT_QUOTES: readonly TypedKind[] = ["header", "tag", "line", "command"];
-const OWN_SPACE: Partial<Record<TypedKind, RegExp>> = { line: /^ *$/, command: /^[ \t\n]*$/ };
+const WITH_STRAIGHT_QUOTES: readonly TypedKind[] = ["header", "tag", "command"];
 
 const NAMES: Readonly<Record<string, string>> = {
   "\t": "a tab",
@@ -120,6 +119,7 @@ export function cleanedSecret(text: string): { value: string; start: number } {
 
 export function cleaned(text: string, kind: TypedKind): { value: string; start: number } {
   if (kind === "secret") return cleanedSecret(text);
+  if (kind === "line") return { value: text, start: 0 };
   // Most values begin and end with a character that is never removed.
   if (kind !== "token" && /^[\w/]{2}$/.test(text.charAt(0) + text.slice(-1))) return { value: text, start: 0 };
   const characters = [...text];
@@ -127,7 +127,8 @@ export function cleaned(text: string, kind: TypedKind): { value: string; start: 
     kind === "token"
       ? withoutScheme(characters)
       : bare(characters, 0, (start, end) => isWrapped(characters, start, end, kind));
-  if (OWN_SPACE[kind]?.test(characters.toSpliced(start, end - start).join(""))) return { value: text, start: 0 };
+  if (kind === "command" && /^[ \t\n]*$/.test(characters.toSpliced(start, end - start).join("")))
+    return { value: text, start: 0 };
   return { value: characters.slice(start, end).join(""), start };
 }
 

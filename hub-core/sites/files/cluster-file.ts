@@ -20,9 +20,6 @@ import {
 import { agentCheckSchema, checkOf } from "./check.ts";
 import { clusterContradictions, clusterOf, clusterSchema, type WrittenCluster } from "./cluster-description.ts";
 
-/** A shell would look for one program of that name, which would be noticed only during a failover. */
-const IN_QUOTES = /^(?=.*\s)("[^"]*"|'[^']*')$|^`[^`]*`$/s;
-
 const service = z.strictObject({
   name: idSchema,
   ...offerFields,
@@ -31,10 +28,6 @@ const service = z.strictObject({
   // The shell fills in a command's variables, some of which exist only when it runs.
   promote: asFreeText(z.string(), "command", { variables: "none" })
     .regex(/\S/, "a command")
-    .refine(
-      (command) => !IN_QUOTES.test(command.trim()),
-      "a command without quotes around all of it. If it is one path with a space, write exec before it",
-    )
     .optional()
     .describe("A line of shell that runs before this cluster becomes the active one"),
 });

@@ -1,6 +1,6 @@
 /** Renders a server's join file, which is a node file that needs no other file or variable. */
 import { isIPv4 } from "node:net";
-import { type Document, parseDocument } from "yaml";
+import { type Document, isScalar, parseDocument } from "yaml";
 import { hostAndPort } from "../../../hub-core/base/config/index.ts";
 import { nodeFileSchema } from "../../../hub-core/base/config/node-file.ts";
 import { fieldIn, schemaAt } from "../../../hub-core/base/config/schema-walk.ts";
@@ -74,7 +74,14 @@ export function joinText({ secrets, first, ports, servers }: Roster, server: Ser
 
 function setAll(file: Document, path: readonly string[], value: unknown): void {
   const schema = schemaAt(nodeFileSchema, path);
-  if (typeof value === "string" && fieldIn(schema)?.kind === "secret") file.setIn(path, scalarFor(value, schema));
-  else if (typeof value !== "object" || value === null || Array.isArray(value)) file.setIn(path, value);
+  if (typeof value === "string" && fieldIn(schema)?.kind === "secret") {
+    const earlier = file.getIn(path, true);
+    const kept = isScalar(earlier) && {
+      comment: earlier.comment,
+      commentBefore: earlier.commentBefore,
+      anchor: earlier.anchor,
+    };
+    file.setIn(path, Object.assign(scalarFor(value, schema), kept));
+  } else if (typeof value !== "object" || value === null || Array.isArray(value)) file.setIn(path, value);
   else for (const [key, inner] of Object.entries(value)) setAll(file, [...path, key], inner);
 }

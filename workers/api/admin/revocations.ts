@@ -2,12 +2,13 @@
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { BINDING_SUBJECT } from "../../../hub-core/base/caller.ts";
 import { asName } from "../../../hub-core/base/input/text-fields.ts";
-import { storedName } from "../../../hub-core/base/input/token-name.ts";
-import type { Reply } from "../../../hub-core/base/problem.ts";
+import { comparedName, storedName } from "../../../hub-core/base/input/token-name.ts";
+import { answered, type Reply } from "../../../hub-core/base/problem.ts";
+import { hash32 } from "../../../hub-core/base/random.ts";
 import type { Json } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import { REVOKED, REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation } from "../../../hub-core/hub/index.ts";
-import { askGroup, type HubContext, writeKey } from "../../hub-client/index.ts";
+import { askGroup, type HubContext, reading, writeKey } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
@@ -130,19 +131,13 @@ export const revocationRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseIn
   })
   .openapi(listRevocations, async (c) => {
     const { limit, cursor } = c.req.valid("query");
-    const page = { prefix: REVOKED, limit, ...(cursor !== undefined && { cursor }) };
-    const question = { kind: "state-list", group: GLOBAL_GROUP, consistency: "stale", ...page } as const;
-    const reply = await askGroup(c, GLOBAL_GROUP, question, { effect: "read" });
-    if (!reply.ok) return sendProblem(c, reply.problem);
-    const { keys, next_cursor } = reply.value;
-    const stored = keys.map(({ key, value }) => told({ key, value: value as unknown as Revocation }));
-    const revocations = stored.filter(({ expires_at }) => Date.parse(expires_at) > Date.now());
-    return c.json({ revocations, next_cursor }, 200);
+    const reply = await pageOf(c, "stale", limit, cursor);
+    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(deleteRevocation, async (c) => {
     const { kind, id } = c.req.valid("param");
-    const reply = await write(c, { kind: "state-delete", key: `${REVOKED}${kind}/${id}` });
-    if (!reply.ok && reply.problem.code === "key_unknown") {
+    const reply = await undo(c, kind, id);
+    if (isAbsent(reply)) {
       const detail = `${id} is not among the revoked ${kind}`;
       return sendProblem(c, { status: 404, code: "revocation_unknown", detail });
     }
@@ -162,6 +157,66 @@ function write(c: HubContext, asked: Write): Promise<Reply> {
   const idempotencyKey = writeKey(c);
   const question = { ...asked, group: GLOBAL_GROUP, idempotencyKey };
   return askGroup(c, GLOBAL_GROUP, question, { effect: "write", idempotencyKey });
+}
+
+async function pageOf(
+  c: HubContext,
+  consistency: "stale" | "linearizable",
+  limit: number,
+  cursor: string | undefined,
+): Promise<Reply<RevocationPage>> {
+  const page = { prefix: REVOKED, limit, ...(cursor !== undefined && { cursor }) };
+  const question = { kind: "state-list", group: GLOBAL_GROUP, consistency, ...page } as const;
+  const from = cursor === undefined ? "" : `&cursor=${encodeURIComponent(cursor)}`;
+  const instead = reading(c, `/admin/revocations?limit=${limit}${from}`);
+  const reply = await askGroup(c, GLOBAL_GROUP, question, { effect: "read", instead });
+  if (!reply.ok) return reply;
+  // Another region's edge answers in the API's form.
+  if ("revocations" in reply.value) return answered(reply.value as unknown as RevocationPage);
+  const { keys, next_cursor } = reply.value;
+  const stored = keys.map(({ key, value }) => told({ key, value: value as unknown as Revocation }));
+  return answered({ revocations: stored.filter(({ expires_at }) => Date.parse(expires_at) > Date.now()), next_cursor });
+}
+
+/** Removes every spelling of the name, because each of them refuses the same tokens. */
+async function undo(c: HubContext, kind: "tokens" | "subjects", id: string): Promise<Reply> {
+  let result = await write(c, { kind: "state-delete", key: `${REVOKED}${kind}/${id}` });
+  if (!result.ok && !isAbsent(result)) return result;
+  let cursor: string | undefined;
+  do {
+    const page: Reply<RevocationPage> = await pageOf(c, "linearizable", 1_000, cursor);
+    if (!page.ok) return page;
+    const others = page.value.revocations
+      .flatMap(({ token_id, subject }) => (kind === "tokens" ? token_id : subject) ?? [])
+      .filter((other) => other !== id && comparedName(other) === comparedName(id));
+    for (const reply of await Promise.all(others.map((other) => removeSpelling(c, kind, other)))) {
+      if (reply.ok) result = reply;
+      else if (!isAbsent(reply)) return reply;
+    }
+    cursor = page.value.next_cursor ?? undefined;
+  } while (cursor !== undefined);
+  return result;
+}
+
+function removeSpelling(c: HubContext, kind: string, id: string): Promise<Reply> {
+  // Each write needs an idempotency key of its own, which stays the same in a retry.
+  const idempotencyKey = `${writeKey(c).slice(0, 40)}-${hash32(writeKey(c) + id)}`;
+  const question = {
+    kind: "state-delete",
+    key: `${REVOKED}${kind}/${id}`,
+    group: GLOBAL_GROUP,
+    idempotencyKey,
+  } as const;
+  const url = new URL(`/admin/revocations/${kind}/${encodeURIComponent(id)}`, c.req.url).href;
+  return askGroup(c, GLOBAL_GROUP, question, {
+    effect: "write",
+    idempotencyKey,
+    instead: { method: "DELETE", url, body: null },
+  });
+}
+
+function isAbsent(reply: Reply): boolean {
+  return !reply.ok && ["key_unknown", "revocation_unknown"].includes(reply.problem.code);
 }
 
 /** Builds the record to store. `longestMs` is the maximum token lifetime, after which the revocation can expire. */
