@@ -68,8 +68,10 @@ const read = (where: string | null, path: string) =>
 
 /** Returns the path of a ballot with one vote, which an operator has cast for a local hub. */
 async function writeTheRest(): Promise<string> {
-  await change(null, "POST", "/api/clusters", DATABASE);
-  for (const id of ["database", "london-1"]) await change("us-east", "POST", `/api/clusters/${id}/drain`);
+  // Only the hub that has passed a registration on knows of it at once (REG-76).
+  const clusters = "/hubs/local-nyc/api/clusters";
+  await change("us-east", "POST", clusters, DATABASE);
+  for (const id of ["database", "london-1"]) await change("us-east", "POST", `${clusters}/${id}/drain`);
   for (const { region } of planet.state.regions)
     await change(region, "PUT", HITS, { type: "counter", op: "increment" });
   const ballot = { kind: "ballot", group: "eu-west", key: "limit", value: 5, timeout_ms: 20 * DAY_MS };
