@@ -12,12 +12,11 @@ import type { Elsewhere } from "./other-regions.ts";
 const HARMLESS: ReadonlySet<RequestKind> = new Set(["cluster-heartbeat", "cluster-check", "cluster-register"]);
 
 const DEATH_NOTICED_WITHIN_MS: DurationMs = 5_000;
-const POLL_MS: DurationMs = 250;
 /** How long a request waits for starting hubs: longer than a typical startup, shorter than client timeouts. */
 const STARTED_WITHIN_MS: DurationMs = 8_000;
 /** How long a route waits for hubs that are probably catching up, before it also goes to another region. */
 const DETOUR_AFTER_MS: DurationMs = 1_000;
-const PAUSE: Backoff = { firstMs: POLL_MS, longestMs: 1_000 };
+const PAUSE: Backoff = { firstMs: 250, longestMs: 1_000 };
 
 export interface SyncedOptions extends AskOptions {
   /** Also try other regions if no hub here responds. Defaults to true for requests that are safe to repeat. */
@@ -120,10 +119,12 @@ async function askOwner<K extends RequestKind>(
   options: AskOptions,
 ): Promise<Asked<K>> {
   const deadline = Date.now() + DEATH_NOTICED_WITHIN_MS;
-  for (;;) {
+  for (let waits = 0; ; waits++) {
     const asked = await askNearest(c, question, options);
-    if (!isOwnerAway(asked, mayRepeat) || Date.now() + POLL_MS > deadline) return asked;
-    await sleep(POLL_MS);
+    // All heartbeats for a dead region wait here, just when the hubs are busy with adopting its clusters.
+    const pauseMs = delayOf(PAUSE, waits);
+    if (!isOwnerAway(asked, mayRepeat) || Date.now() + pauseMs > deadline) return asked;
+    await sleep(pauseMs);
   }
 }
 
