@@ -125,8 +125,8 @@ function selectHub(incoming: Incoming, scope: HttpScope): Outcome {
 
 /** Phase 3, admit: refuses what an overloaded hub would refuse, and applies the client's rate limit. */
 function admit(incoming: Incoming, address: Address, handover: Handover, scope: HttpScope): Outcome {
-  scope.wasShed = !scope.isolate.throttles.admits(incoming.head, scope.startedAt);
-  if (scope.wasShed) return counted(shed(priorityOfUrl(incoming.head).priority).problem, incoming, scope);
+  scope.wasThrottled = !scope.isolate.throttles.admits(incoming.head, scope.startedAt);
+  if (scope.wasThrottled) return counted(shed(priorityOfUrl(incoming.head).priority).problem, incoming, scope);
   const tooMany = tooManyRequests(incoming.head, address.path, scope, handover, incoming.edge.feature);
   return andThen(tooMany, (problem) =>
     problem ? counted(problem, incoming, scope) : dispatch(incoming, address, handover, scope),
@@ -180,7 +180,7 @@ async function dispatchTicket(
  * instead, because otherwise every probe would cause an extra billed request, and would extend the caller's chain.
  */
 function report({ head, target }: Incoming, response: Response, scope: HttpScope): void {
-  scope.isolate.throttles.answered(head, scope.wasShed, Date.now());
+  if (!scope.wasThrottled) scope.isolate.throttles.answered(head, scope.wasShed, Date.now());
   const isPeerTraffic = target.pathname.startsWith("/peer/") && (response.ok || head.headers.has(DEPTH_HEADER));
   if (!isPeerTraffic) scope.isolate.sync.reportSoon(scope);
 }

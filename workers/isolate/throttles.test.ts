@@ -20,12 +20,23 @@ test("LOAD-6: a hub that serves a fifth of a flood gets little more than that, a
       const second = Math.floor(now / 1_000);
       if (passes) got[second] = (got[second] ?? 0) + 1;
       if (passes && queued.length < 100) queued.push(now);
-      else throttles.answered(head, true, now);
+      else if (passes) throttles.answered(head, true, now);
     }
   }
   expect(got[2]).toBeGreaterThanOrEqual(1_000);
   expect(got[2]).toBeLessThan(1_150);
   expect(got[3]).toBe(500);
+});
+
+test("LOAD-6: two seconds after the hub's last refusal, a caller's bursts pass whole", () => {
+  const throttles = edgeThrottles();
+  throttles.answered(put("a"), true, 0);
+  const passed = [700, 1_400, 2_100].map((now) => {
+    const burst = Array.from({ length: 100 }).filter(() => throttles.admits(put("a"), now));
+    for (const _ of burst) throttles.answered(put("a"), false, now);
+    return burst.length;
+  });
+  expect(passed).toEqual([FIRST_REQUESTS, 20, 100]);
 });
 
 test("LOAD-2: a throttle holds back neither another token, nor another class, nor another cluster", () => {

@@ -32,6 +32,8 @@ export class HttpScope implements RequestScope {
   readonly telemetry: Telemetry;
   readonly waitedMs: () => DurationMs;
   wasShed = false;
+  /** True if the edge has refused the request in place of a hub. */
+  wasThrottled = false;
   #stubOf: StubOf | null = null;
 
   constructor(env: Env, isolate: Isolate, ctx: ExecutionContext, caller: Caller, request?: Request) {

@@ -14,9 +14,8 @@ const SENT_PER_ANSWER = 1.1;
 const THROTTLE: BudgetOptions = { max: 1_024, perSecond: 4 };
 /** A flood uses these up at once. A flow with fewer open requests earns them back, and is not refused (LOAD-10). */
 export const FIRST_REQUESTS = 16;
-const ENDS_AFTER_MS: DurationMs = 1_000;
-/** Reordering the throttles for each refusal would be a large part of its cost. */
-const PROLONG_EVERY_MS: DurationMs = 50;
+/** Within this time, a flood grows enough to be refused again. A throttle's own refusals are no sign of overload. */
+const ENDS_AFTER_MS: DurationMs = 2_000;
 const MAX_THROTTLES = 1_024;
 
 interface Throttle {
@@ -34,17 +33,14 @@ export class Throttles<Work> {
     this.#flowOf = flowOf;
   }
 
-  /** Returns false if the work must be refused, which prolongs its throttle. */
+  /** Returns false if the work must be refused. Do not report that to `answered`. */
   admits(work: Work, now: Millis): boolean {
     for (const [flow, { refusedAt }] of this.#throttles) {
       if (Math.abs(now - refusedAt) <= ENDS_AFTER_MS) break;
       this.#throttles.delete(flow);
     }
     if (this.#throttles.size === 0) return true;
-    const throttle = this.#throttles.get(this.#flowOf(work));
-    if (!throttle || throttle.budget.take(now)) return true;
-    if (Math.abs(now - throttle.refusedAt) > PROLONG_EVERY_MS) this.answered(work, true, now);
-    return false;
+    return this.#throttles.get(this.#flowOf(work))?.budget.take(now) ?? true;
   }
 
   /** `wasShed` is true if a later stage has refused the work for overload. */
