@@ -25,6 +25,7 @@ import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf, reachOf } from "./deployment/index.ts";
 import { dataCentreOf } from "./diagnostics/index.ts";
 import { callDns } from "./dns/index.ts";
+import { Inbox } from "./inbox.ts";
 import {
   CallBudget,
   MAX_POST_BYTES,
@@ -83,7 +84,7 @@ export class HubProcess {
   readonly #o: HubProcessOptions;
   readonly #store: Store;
   readonly #hub: Hub;
-  readonly #runner: Runner;
+  readonly #inbox: Inbox;
   readonly #checks: CheckQueue;
   readonly #awake: AwakeTime;
   readonly #freeSpace: FreeSpace;
@@ -94,7 +95,7 @@ export class HubProcess {
     now: () => Date.now(),
     after: (delayMs, callback) => void this.#after(delayMs, callback),
     answerBytes: (request) => this.#hub.answerBytes(request),
-    feed: (event) => this.#runner.feed(event),
+    feed: (event) => this.#inbox.feed(event),
     reply: (id, reply) => this.#reply(id, reply),
   });
   readonly #senders = new SenderClocks();
@@ -138,7 +139,8 @@ export class HubProcess {
       (ms) => metrics.count("federation_awake_seconds_total", ms / 1_000),
       () => this.#timers.replan(),
     );
-    this.#runner = new Runner(this.#hub, this.#world());
+    const runner = new Runner(this.#hub, this.#world());
+    this.#inbox = new Inbox({ after: this.#after, feed: (event) => runner.feed(event) });
     const mayHibernate = config.network.restMs > 0;
     const accept = options.env.MPREG_SELF_HOSTED && !mayHibernate ? acceptAwake(this) : acceptHibernating(ctx);
     this.links = this.#openLinks(accept, now);
@@ -163,7 +165,7 @@ export class HubProcess {
     this.#timers = this.#openTimers();
     this.#checks = new CheckQueue(
       (check, done, object) => void this.#awake.during(this.#check(check, object)).then(done),
-      ({ clusterId, token }, outcome) => this.#runner.feed({ kind: "checked", clusterId, token, outcome }),
+      ({ clusterId, token }, outcome) => this.#inbox.feed({ kind: "checked", clusterId, token, outcome }),
     );
     log("debug", "hub_loaded", { records: stored.records.size, peers: stored.peers.length });
   }
@@ -171,7 +173,7 @@ export class HubProcess {
   start(): void {
     // Take over the sockets that survived hibernation.
     const sockets = this.#o.ctx.getWebSockets();
-    this.#runner.feed({ kind: "start", kept: PeerLinks.peersOf(sockets) });
+    this.#inbox.feed({ kind: "start", kept: PeerLinks.peersOf(sockets) });
     for (const socket of sockets)
       this.polls.end(socket) || this.sessions.adopt(socket) || this.agents.adopt(socket) || this.links.adopt(socket);
     void this.#locate();
@@ -186,7 +188,7 @@ export class HubProcess {
     const place = code === null ? undefined : findAirport(code);
     if (code === null || !place) return;
     this.#locateAt = Infinity;
-    this.#runner.feed({ kind: "located", dataCentre: { code, coordinates: place.coordinates } });
+    this.#inbox.feed({ kind: "located", dataCentre: { code, coordinates: place.coordinates } });
   }
 
   /** Returns one reply per request, in request order. */
@@ -249,7 +251,7 @@ export class HubProcess {
     const shortage = await this.#awake.during(this.#freeSpace.shortage());
     if (shortage === this.#shortage) return;
     this.#shortage = shortage;
-    this.#runner.feed({ kind: "storage", shortage });
+    this.#inbox.feed({ kind: "storage", shortage });
   }
 
   received(socket: WebSocket, data: ArrayBuffer | string): void {
@@ -270,7 +272,7 @@ export class HubProcess {
   }
 
   introduce(hubs: readonly HubIdentity[]): void {
-    this.#runner.feed({ kind: "introduce", hubs });
+    this.#inbox.feed({ kind: "introduce", hubs });
   }
 
   #openSessions(accept: AcceptSocket, mayHibernate: boolean): SessionSockets {
@@ -314,7 +316,8 @@ export class HubProcess {
       maxFrameBytes: config.gossip.maxMessageBytes,
       metrics: this.#hub.metrics,
       log,
-      emit: (event) => this.#runner.feed(event),
+      emit: (event) => this.#inbox.feed(event),
+      receive: (frame) => this.#inbox.receive(frame),
     });
   }
 
@@ -371,7 +374,7 @@ export class HubProcess {
       },
       this.#o.alarmAt,
       (due) => {
-        for (const { timer, token } of due) this.#runner.feed({ kind: "timer", timer, token });
+        for (const { timer, token } of due) this.#inbox.feed({ kind: "timer", timer, token });
         void this.#measure();
       },
     );
@@ -425,7 +428,7 @@ export class HubProcess {
     };
     // Only nodes check by address, and the platform's limit on connections does not apply to them.
     const results = await this.#awake.during(check.at ? run() : this.calls.check(run));
-    this.#runner.feed({ kind: "checked-outside", url: check.url, token: check.at?.token, results });
+    this.#inbox.feed({ kind: "checked-outside", url: check.url, token: check.at?.token, results });
   }
 
   async #measure(): Promise<void> {
@@ -434,7 +437,7 @@ export class HubProcess {
     this.#measuredAt = Date.now();
     const isDiskLow = await this.#freeSpace.isLow();
     if (isDiskLow !== null)
-      this.#runner.feed({ kind: "measured", isDiskLow, certificate: JSON.parse(MPREG_CERTIFICATE) });
+      this.#inbox.feed({ kind: "measured", isDiskLow, certificate: JSON.parse(MPREG_CERTIFICATE) });
   }
 
   async #post(post: Post): Promise<void> {
@@ -443,7 +446,7 @@ export class HubProcess {
     // The mail library is evaluated at its first use, so that it delays no start.
     const send = post.mail ? (await import("./send-mail.ts")).sendMail : sendPost;
     const outcome = await this.#awake.during(send(post, reachOf(deployment, network), network));
-    this.#runner.feed({ kind: "posted", id: post.id, outcome });
+    this.#inbox.feed({ kind: "posted", id: post.id, outcome });
   }
 
   async #callDns(call: DnsCall): Promise<void> {
@@ -451,7 +454,7 @@ export class HubProcess {
     const access = { env, connect, reach: reachOf(deployment, env.CLUSTERS ?? null) };
     // Otherwise checks would queue behind a silent provider, time out, and blame their clusters.
     const outcome = await this.#awake.during(this.calls.check(() => callDns(call, access)));
-    this.#runner.feed({ kind: "called-dns", id: call.id, outcome });
+    this.#inbox.feed({ kind: "called-dns", id: call.id, outcome });
   }
 
   #persist(writes: readonly StoredWrite[]): void {

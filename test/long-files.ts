@@ -4,6 +4,7 @@
 export const LONG_HUB_FILES = [
   "agent",
   "binding",
+  "busy-link",
   "checks",
   "doubts",
   "drain",

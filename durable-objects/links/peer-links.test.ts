@@ -48,6 +48,7 @@ function linksThrough(ways: Dialler[], events: HubEvent[], posts = false): PeerL
     metrics: new Metrics(),
     log: () => {},
     emit: (event) => events.push(event),
+    receive: () => {},
   });
 }
 

@@ -5,7 +5,7 @@
 import type { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
 import { type PeerRefusal, refusePeer } from "../../hub-core/base/telemetry/peer-refusal.ts";
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/base/types.ts";
-import type { HubEvent, LinkId, PeerProof } from "../../hub-core/hub/contract.ts";
+import type { HubEvent, LinkFrame, LinkId, PeerProof } from "../../hub-core/hub/contract.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import type { AwakeTime } from "../awake-time.ts";
@@ -39,6 +39,8 @@ export interface PeerLinksOptions {
   readonly metrics: Metrics;
   readonly log: Log;
   readonly emit: (event: HubEvent) => void;
+  /** Takes a frame from a WebSocket, which may wait for others. */
+  readonly receive: (frame: LinkFrame) => void;
 }
 
 /** State stored with the socket, so that it survives hibernation. */
@@ -134,7 +136,7 @@ export class PeerLinks {
         awake: this.#o.awake,
         received: (frames) => {
           const open = this.#sockets.find(link);
-          if (open) this.#receivedFrames(open.link, frames);
+          if (open) this.#receivedPost(open.link, frames);
         },
         countSocketMessage: () => this.#o.metrics.count("federation_socket_messages_total"),
         over: () => {
@@ -209,15 +211,21 @@ export class PeerLinks {
     this.#o.metrics.count("federation_socket_messages_total");
     const open = this.#sockets.find(socket);
     if (!open) return;
-    if (data instanceof ArrayBuffer) this.#receivedFrames(open.link, [new Uint8Array(data)]);
-    else this.#expel(open.link, "text", 1003, "binary frames only");
+    if (!(data instanceof ArrayBuffer)) this.#expel(open.link, "text", 1003, "binary frames only");
+    else if (this.#fits(open.link, data)) this.#o.receive({ link: open.link, bytes: new Uint8Array(data) });
   }
 
-  #receivedFrames(link: LinkId, frames: readonly Uint8Array[]): void {
-    const [bytes, ...following] = frames;
-    if (frames.some(({ length }) => length > this.#o.maxFrameBytes))
-      this.#expel(link, "oversize", 1009, "frame over the limit");
-    else if (bytes) this.#o.emit({ kind: "frame", link, bytes, following });
+  /** These frames do not wait, so that the replies travel in the response. */
+  #receivedPost(link: LinkId, frames: readonly Uint8Array[]): void {
+    const [first, ...following] = frames.map((bytes) => ({ link, bytes }));
+    if (first && frames.every((bytes) => this.#fits(link, bytes))) this.#o.emit({ kind: "frame", ...first, following });
+  }
+
+  /** Closes the link if the frame is too large. */
+  #fits(link: LinkId, frame: ArrayBuffer | Uint8Array): boolean {
+    const fits = frame.byteLength <= this.#o.maxFrameBytes;
+    if (!fits) this.#expel(link, "oversize", 1009, "frame over the limit");
+    return fits;
   }
 
   ended(socket: WebSocket | PostedLink): void {

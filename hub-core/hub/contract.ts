@@ -38,6 +38,11 @@ export type { CheckOutcome, DialFailure, LinkId, PeerProof, StoredLog };
 
 export type TimerName = string;
 
+export interface LinkFrame {
+  readonly link: LinkId;
+  readonly bytes: Uint8Array;
+}
+
 export type HubEvent =
   | Added<"event">
   /** `kept` lists the peers whose sockets survived hibernation. A `link-opened` event follows for each. */
@@ -47,12 +52,7 @@ export type HubEvent =
   | { readonly kind: "link-closed"; readonly link: LinkId }
   | { readonly kind: "dial-failed"; readonly peer: HubId; readonly reason: DialFailure }
   /** `following` are the frames that arrived together with this one. One step for all saves most of the frames in reply. */
-  | {
-      readonly kind: "frame";
-      readonly link: LinkId;
-      readonly bytes: Uint8Array;
-      readonly following?: readonly Uint8Array[];
-    }
+  | ({ readonly kind: "frame"; readonly following?: readonly LinkFrame[] } & LinkFrame)
   | { readonly kind: "timer"; readonly timer: TimerName; readonly token: number }
   | { readonly kind: "checked"; readonly clusterId: ClusterId; readonly token: number; readonly outcome: CheckOutcome }
   /** Provides addresses of other hubs from an external source, such as an operator. */

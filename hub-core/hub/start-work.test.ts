@@ -24,7 +24,8 @@ test("REST-2: frames that arrive together are all handled, and answered in one f
   const options = { version: NEWEST_VERSION, maxBytes: 1e6, compression: false };
   const [bytes = new Uint8Array()] = encodeFrames([{ kind: "gossip-sent", number: 0 }], options).frames;
   const queued = vi.spyOn(hub.links, "queue");
-  const effects = hub.step({ kind: "frame", link, bytes, following: [bytes, bytes] }, world.now);
+  const frame = { link, bytes };
+  const effects = hub.step({ kind: "frame", ...frame, following: [frame, frame] }, world.now);
   expect(queued.mock.calls.filter(([, { kind }]) => kind === "gossip-ack")).toHaveLength(3);
   expect(effects.filter(({ kind }) => kind === "send")).toHaveLength(1);
 });

@@ -108,9 +108,9 @@ export class Steps {
         return hub.links.dialFailed(event.peer, event.reason, now, this.#linkEvents);
       case "frame":
         hub.links.received(event.link, event.bytes, this.#linkEvents, ctx);
-        for (const bytes of event.following ?? []) {
+        for (const { link, bytes } of event.following ?? []) {
           this.#settle(ctx);
-          hub.links.received(event.link, bytes, this.#linkEvents, ctx);
+          hub.links.received(link, bytes, this.#linkEvents, ctx);
         }
         return;
       case "timer":

@@ -6,10 +6,10 @@ import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import type { HubIdentity, Millis } from "../../hub-core/base/types.ts";
 import type { HubEvent, LinkId, TimerName } from "../../hub-core/hub/contract.ts";
 import { Disk } from "./disk.ts";
-import type { EdgeCalls } from "./edge-calls.ts";
 import { HubProcessor } from "./hub-processor.ts";
 import type { Machine } from "./machine.ts";
 import type { End } from "./network/connection.ts";
+import type { Shell } from "./shell.ts";
 import { Storage } from "./storage.ts";
 
 /** Where in the execution of a step's effects the process dies. */
@@ -46,7 +46,7 @@ export class SimHub {
   ownTimers: { set(timer: TimerName, at: Millis, token: number): void; eventHandled(): void } | null = null;
   /** The health check queue of the current process. */
   checks: CheckQueue | null = null;
-  calls: EdgeCalls | null = null;
+  shell: Shell | null = null;
   readonly ends = new Map<LinkId, End>();
   /** Extra time before each event is handled. */
   slowMs = 0;

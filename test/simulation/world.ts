@@ -15,7 +15,6 @@ import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
 import type { Post, PostOutcome } from "../../hub-core/sites/notifications/index.ts";
 import type { OutsideCheck, OutsideResult } from "../../hub-core/sites/outside/check.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";
-import { EdgeCalls, ShellTask } from "./edge-calls.ts";
 import type { Insight, Machine, MachineKind, ReplicaView, Usage, Versions } from "./machine.ts";
 import { Marks } from "./marks.ts";
 import { planetDelay } from "./network/latency.ts";
@@ -23,6 +22,7 @@ import { Network } from "./network/network.ts";
 import { Paths } from "./network/paths.ts";
 import { Processor } from "./processor.ts";
 import { type Departure, describeDeparture, describeEvent, Runner, type Surroundings } from "./runner.ts";
+import { Shell, ShellTask } from "./shell.ts";
 import { type DeathKind, SimHub } from "./sim-hub.ts";
 import type { Topology } from "./topology.ts";
 import { Trace } from "./trace.ts";
@@ -183,7 +183,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
       ({ clusterId, token }, outcome) => this.deliver(hub, run, { kind: "checked", clusterId, token, outcome }),
     );
     const refuse = (id: string, reply: Reply): void => this.#leave(hub, { kind: "reply", id, reply });
-    hub.calls = new EdgeCalls(this, hub, (event) => hub.run === run && this.#step(hub, event), refuse);
+    hub.shell = new Shell(this, hub, (event) => hub.run === run && this.#step(hub, event), refuse);
     hub.machine = this.#kind.create(
       {
         config: hub.config,
@@ -330,7 +330,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
     const { caller, withinMs } = asking;
     const asked = { id, request, ...(caller && { caller }) };
     if (withinMs === undefined) this.deliver(hub, hub.run, { kind: "requests", asked: [asked] });
-    else hub.calls?.send(asked, withinMs);
+    else hub.shell?.send(asked, withinMs);
   }
 
   // ── Interface for the runner ───────────────────────────────────────────────────────────────────────────────────────
@@ -427,7 +427,9 @@ export class World<M extends Machine = Machine> implements Surroundings {
       // The hub may have frozen while the event waited for its processor.
       if (hub.processor.costs && this.clock.now < hub.frozenUntil) return void hub.inbox.push(event);
       if (event instanceof ShellTask) event.run();
-      else this.#step(hub, event);
+      // If steps take no time, no frame ever waits for another.
+      else if (event.kind === "frame" && hub.processor.costs) hub.shell?.inbox.receive(event);
+      else hub.shell?.inbox.feed(event);
     });
   }
 

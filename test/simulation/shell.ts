@@ -1,4 +1,5 @@
-/** Takes requests through the real `RequestQueue`, with the times that an edge sends beside them. */
+/** Takes requests through the real `RequestQueue`, with the times that an edge sends, and events through the real `Inbox`. */
+import { Inbox } from "../../durable-objects/inbox.ts";
 import { RequestQueue } from "../../durable-objects/request-queue.ts";
 import type { Reply } from "../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
@@ -20,18 +21,21 @@ export class ShellTask {
   }
 }
 
-/** The queue of one run of a hub. */
-export class EdgeCalls {
+/** The queues of one run of a hub. */
+export class Shell {
+  readonly inbox: Inbox;
   readonly #now: () => number;
   readonly #deliver: (work: () => void) => void;
   readonly #queue: RequestQueue;
 
-  constructor(world: World, hub: SimHub, feed: (event: HubEvent) => void, reply: (id: string, reply: Reply) => void) {
+  constructor(world: World, hub: SimHub, step: (event: HubEvent) => void, reply: (id: string, reply: Reply) => void) {
     const { run } = hub;
     this.#now = () => world.hubNow(hub);
     this.#deliver = (work) => world.deliver(hub, run, new ShellTask(work));
     const after = (delayMs: DurationMs, work: () => void): void =>
       world.clock.after(delayMs, () => this.#deliver(work));
+    this.inbox = new Inbox({ after, feed: step });
+    const feed = (event: HubEvent): void => this.inbox.feed(event);
     this.#queue = new RequestQueue({ now: this.#now, after, answerBytes: () => 0, feed, reply }, REQUESTS_PER_TURN);
   }
 

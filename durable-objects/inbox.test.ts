@@ -1,0 +1,66 @@
+import { expect, test } from "vitest";
+import type { HubEvent } from "../hub-core/hub/contract.ts";
+import { FRAMES_PER_TURN, FULL_BATCH, Inbox } from "./inbox.ts";
+
+/** Numbers the frames by their link, and notes those of each step. */
+function lab() {
+  const steps: (number[] | HubEvent["kind"])[] = [];
+  const timers: (() => void)[] = [];
+  const inbox = new Inbox({
+    after: (_, callback) => timers.push(callback),
+    feed: (event) =>
+      steps.push(event.kind === "frame" ? [event, ...(event.following ?? [])].map(({ link }) => link) : event.kind),
+  });
+  let link = 0;
+  const receive = (frames: number, size = 1) => {
+    for (let i = 0; i < frames; i++) inbox.receive({ link: link++, bytes: new Uint8Array(size) });
+  };
+  const turn = () => timers.splice(0).map((fire) => fire()).length;
+  const sizes = () => steps.splice(0).map(({ length }) => length);
+  return { inbox, steps, receive, turn, sizes };
+}
+
+const SINGLE = Array.from({ length: FRAMES_PER_TURN }, () => 1);
+
+test("LOAD-11: frames that come one by one never wait, and need few timers", () => {
+  const { receive, turn, sizes } = lab();
+  let timers = 0;
+  for (let i = 0; i < 10 * FRAMES_PER_TURN; i++) {
+    receive(1);
+    expect(sizes()).toEqual([1]);
+    timers += turn();
+  }
+  expect(timers).toBe(10);
+});
+
+test("LOAD-11: a backlog takes two steps in each turn, until a turn has none", () => {
+  const { receive, turn, sizes } = lab();
+  receive(FRAMES_PER_TURN + 100);
+  expect(sizes()).toEqual(SINGLE);
+  turn();
+  receive(50);
+  turn();
+  receive(1);
+  turn();
+  expect(sizes()).toEqual([100, 1, 49, 1]);
+  receive(FRAMES_PER_TURN);
+  expect(sizes()).toEqual(SINGLE);
+});
+
+test("LOAD-11: no event overtakes a frame, and each frame arrives once", () => {
+  const { inbox, steps, receive, turn } = lab();
+  receive(FRAMES_PER_TURN + 2);
+  inbox.feed({ kind: "link-closed", link: 0 });
+  receive(1);
+  turn();
+  expect(steps.slice(FRAMES_PER_TURN)).toEqual([[8, 9], "link-closed", [10]]);
+});
+
+test.each([
+  [1, FULL_BATCH.frames],
+  [FULL_BATCH.bytes / 16, 16],
+])("LOAD-11: of frames with %d bytes, fewer than %d wait", (size, most) => {
+  const { receive, sizes } = lab();
+  receive(FRAMES_PER_TURN + 2 * most + 1, size);
+  expect(sizes()).toEqual([...SINGLE, most, most]);
+});

@@ -1,0 +1,60 @@
+/**
+ * Passes events to a hub in their order of arrival, and batches the frames of busy links (LOAD-11).
+ *
+ * workerd reads a socket for as long as it has data, and only then looks at its other sockets and its timers. If each
+ * frame took a step, one link that sends faster than that would shut out all requests and all other links. Collecting a
+ * frame is cheap and causes no reply, so the socket runs dry. One step for many frames also needs only one transaction,
+ * and sends one frame to each peer.
+ */
+import type { DurationMs } from "../hub-core/base/types.ts";
+import type { HubEvent, LinkFrame } from "../hub-core/hub/contract.ts";
+
+/** After this many frames, the next ones wait for the runtime's next turn. A timer for each frame would cost too much. */
+export const FRAMES_PER_TURN = 8;
+/** A batch of this size does not wait any longer. */
+export const FULL_BATCH = { frames: 512, bytes: 1_048_576 };
+
+export interface InboxHub {
+  after(delayMs: DurationMs, callback: () => void): void;
+  feed(event: HubEvent): void;
+}
+
+export class Inbox {
+  readonly #hub: InboxHub;
+  #batch: LinkFrame[] = [];
+  #bytes = 0;
+  /** Frames that may still take a step of their own. It is negative once a frame has had to wait in this turn. */
+  #left = FRAMES_PER_TURN;
+
+  constructor(hub: InboxHub) {
+    this.#hub = hub;
+  }
+
+  /** Takes a frame from a socket. */
+  receive(frame: LinkFrame): void {
+    this.#batch.push(frame);
+    this.#bytes += frame.bytes.length;
+    this.#left -= 1;
+    if (this.#left === 0) this.#hub.after(0, () => this.#takeTurn());
+    if (this.#left >= 0 || this.#batch.length >= FULL_BATCH.frames || this.#bytes >= FULL_BATCH.bytes) this.#flush();
+  }
+
+  /** Takes an event that does not wait. The frames go first, because any step can blame their senders for silence. */
+  feed(event: HubEvent): void {
+    this.#flush();
+    this.#hub.feed(event);
+  }
+
+  #takeTurn(): void {
+    this.#left = this.#left < 0 ? 1 : FRAMES_PER_TURN;
+    this.#flush();
+  }
+
+  #flush(): void {
+    const [first, ...following] = this.#batch;
+    if (!first) return;
+    this.#batch = [];
+    this.#bytes = 0;
+    this.#hub.feed({ kind: "frame", ...first, following });
+  }
+}
