@@ -317,7 +317,7 @@ export class HubProcess {
       metrics: this.#hub.metrics,
       log,
       emit: (event) => this.#inbox.feed(event),
-      receive: (frame) => this.#inbox.receive(frame),
+      receive: (frames) => this.#inbox.receive(frames),
     });
   }
 

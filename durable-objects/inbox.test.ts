@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { HubEvent } from "../hub-core/hub/contract.ts";
-import { FRAMES_PER_TURN, FULL_BATCH, Inbox } from "./inbox.ts";
+import { FULL_BATCH, Inbox, MESSAGES_PER_TURN } from "./inbox.ts";
 
 /** Numbers the frames by their link, and notes those of each step. */
 function lab() {
@@ -13,19 +13,19 @@ function lab() {
   });
   let link = 0;
   const receive = (frames: number, size = 1) => {
-    for (let i = 0; i < frames; i++) inbox.receive({ link: link++, bytes: new Uint8Array(size) });
+    for (let i = 0; i < frames; i++) inbox.receive([{ link: link++, bytes: new Uint8Array(size) }]);
   };
   const turn = () => timers.splice(0).map((fire) => fire()).length;
   const sizes = () => steps.splice(0).map(({ length }) => length);
   return { inbox, steps, receive, turn, sizes };
 }
 
-const SINGLE = Array.from({ length: FRAMES_PER_TURN }, () => 1);
+const SINGLE = Array.from({ length: MESSAGES_PER_TURN }, () => 1);
 
 test("LOAD-11: frames that come one by one never wait, and need few timers", () => {
   const { receive, turn, sizes } = lab();
   let timers = 0;
-  for (let i = 0; i < 10 * FRAMES_PER_TURN; i++) {
+  for (let i = 0; i < 10 * MESSAGES_PER_TURN; i++) {
     receive(1);
     expect(sizes()).toEqual([1]);
     timers += turn();
@@ -35,7 +35,7 @@ test("LOAD-11: frames that come one by one never wait, and need few timers", () 
 
 test("LOAD-11: a backlog takes two steps in each turn, until a turn has none", () => {
   const { receive, turn, sizes } = lab();
-  receive(FRAMES_PER_TURN + 100);
+  receive(MESSAGES_PER_TURN + 100);
   expect(sizes()).toEqual(SINGLE);
   turn();
   receive(50);
@@ -43,17 +43,17 @@ test("LOAD-11: a backlog takes two steps in each turn, until a turn has none", (
   receive(1);
   turn();
   expect(sizes()).toEqual([100, 1, 49, 1]);
-  receive(FRAMES_PER_TURN);
+  receive(MESSAGES_PER_TURN);
   expect(sizes()).toEqual(SINGLE);
 });
 
 test("LOAD-11: no event overtakes a frame, and each frame arrives once", () => {
   const { inbox, steps, receive, turn } = lab();
-  receive(FRAMES_PER_TURN + 2);
+  receive(MESSAGES_PER_TURN + 2);
   inbox.feed({ kind: "link-closed", link: 0 });
   receive(1);
   turn();
-  expect(steps.slice(FRAMES_PER_TURN)).toEqual([[8, 9], "link-closed", [10]]);
+  expect(steps.slice(MESSAGES_PER_TURN)).toEqual([[8, 9], "link-closed", [10]]);
 });
 
 test.each([
@@ -61,6 +61,6 @@ test.each([
   [FULL_BATCH.bytes / 16, 16],
 ])("LOAD-11: of frames with %d bytes, fewer than %d wait", (size, most) => {
   const { receive, sizes } = lab();
-  receive(FRAMES_PER_TURN + 2 * most + 1, size);
+  receive(MESSAGES_PER_TURN + 2 * most + 1, size);
   expect(sizes()).toEqual([...SINGLE, most, most]);
 });

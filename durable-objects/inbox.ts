@@ -9,8 +9,8 @@
 import type { DurationMs } from "../hub-core/base/types.ts";
 import type { HubEvent, LinkFrame } from "../hub-core/hub/contract.ts";
 
-/** After this many frames, the next ones wait for the runtime's next turn. A timer for each frame would cost too much. */
-export const FRAMES_PER_TURN = 8;
+/** After this many messages, the next ones wait for the runtime's next turn. A timer for each would cost too much. */
+export const MESSAGES_PER_TURN = 8;
 /** A batch of this size does not wait any longer. */
 export const FULL_BATCH = { frames: 512, bytes: 1_048_576 };
 
@@ -23,17 +23,19 @@ export class Inbox {
   readonly #hub: InboxHub;
   #batch: LinkFrame[] = [];
   #bytes = 0;
-  /** Frames that may still take a step of their own. It is negative once a frame has had to wait in this turn. */
-  #left = FRAMES_PER_TURN;
+  /** Messages that may still take a step of their own. It is negative once one has had to wait in this turn. */
+  #left = MESSAGES_PER_TURN;
 
   constructor(hub: InboxHub) {
     this.#hub = hub;
   }
 
-  /** Takes a frame from a socket. */
-  receive(frame: LinkFrame): void {
-    this.#batch.push(frame);
-    this.#bytes += frame.bytes.length;
+  /** Takes the frames of one WebSocket message. */
+  receive(frames: readonly LinkFrame[]): void {
+    for (const frame of frames) {
+      this.#batch.push(frame);
+      this.#bytes += frame.bytes.length;
+    }
     this.#left -= 1;
     if (this.#left === 0) this.#hub.after(0, () => this.#takeTurn());
     if (this.#left >= 0 || this.#batch.length >= FULL_BATCH.frames || this.#bytes >= FULL_BATCH.bytes) this.#flush();
@@ -46,7 +48,7 @@ export class Inbox {
   }
 
   #takeTurn(): void {
-    this.#left = this.#left < 0 ? 1 : FRAMES_PER_TURN;
+    this.#left = this.#left < 0 ? 1 : MESSAGES_PER_TURN;
     this.#flush();
   }
 

@@ -39,8 +39,8 @@ export interface PeerLinksOptions {
   readonly metrics: Metrics;
   readonly log: Log;
   readonly emit: (event: HubEvent) => void;
-  /** Takes a frame from a WebSocket, which may wait for others. */
-  readonly receive: (frame: LinkFrame) => void;
+  /** Takes the frames of a WebSocket message, which may wait for others. */
+  readonly receive: (frames: readonly LinkFrame[]) => void;
 }
 
 /** State stored with the socket, so that it survives hibernation. */
@@ -134,9 +134,9 @@ export class PeerLinks {
         ...route,
         session,
         awake: this.#o.awake,
-        received: (frames) => {
+        received: (frames, mayWait) => {
           const open = this.#sockets.find(link);
-          if (open) this.#receivedPost(open.link, frames);
+          if (open) this.#receivedFrames(open.link, frames, mayWait);
         },
         countSocketMessage: () => this.#o.metrics.count("federation_socket_messages_total"),
         over: () => {
@@ -211,21 +211,16 @@ export class PeerLinks {
     this.#o.metrics.count("federation_socket_messages_total");
     const open = this.#sockets.find(socket);
     if (!open) return;
-    if (!(data instanceof ArrayBuffer)) this.#expel(open.link, "text", 1003, "binary frames only");
-    else if (this.#fits(open.link, data)) this.#o.receive({ link: open.link, bytes: new Uint8Array(data) });
+    if (data instanceof ArrayBuffer) this.#receivedFrames(open.link, [new Uint8Array(data)], true);
+    else this.#expel(open.link, "text", 1003, "binary frames only");
   }
 
-  /** These frames do not wait, so that the replies travel in the response. */
-  #receivedPost(link: LinkId, frames: readonly Uint8Array[]): void {
-    const [first, ...following] = frames.map((bytes) => ({ link, bytes }));
-    if (first && frames.every((bytes) => this.#fits(link, bytes))) this.#o.emit({ kind: "frame", ...first, following });
-  }
-
-  /** Closes the link if the frame is too large. */
-  #fits(link: LinkId, frame: ArrayBuffer | Uint8Array): boolean {
-    const fits = frame.byteLength <= this.#o.maxFrameBytes;
-    if (!fits) this.#expel(link, "oversize", 1009, "frame over the limit");
-    return fits;
+  #receivedFrames(link: LinkId, all: readonly Uint8Array[], mayWait: boolean): void {
+    const frames = all.map((bytes) => ({ link, bytes }));
+    if (all.some(({ length }) => length > this.#o.maxFrameBytes))
+      this.#expel(link, "oversize", 1009, "frame over the limit");
+    else if (mayWait) this.#o.receive(frames);
+    else if (frames[0]) this.#o.emit({ kind: "frame", ...frames[0], following: frames.slice(1) });
   }
 
   ended(socket: WebSocket | PostedLink): void {

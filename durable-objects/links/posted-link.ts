@@ -37,7 +37,8 @@ export interface PostedLinkOptions {
   readonly through: Dialler;
   readonly session: string;
   readonly awake: AwakeTime;
-  readonly received: (frames: readonly Uint8Array[]) => void;
+  /** Only frames from a socket may wait. The replies to a POST must be ready for its response. */
+  readonly received: (frames: readonly Uint8Array[], mayWait: boolean) => void;
   readonly countSocketMessage: () => void;
   /** Called exactly once when the link ends, for any reason. */
   readonly over: () => void;
@@ -103,7 +104,7 @@ export class PostedLink implements Socket {
     this.#burst?.release();
     const burst = new BurstSocket(socket, (batch) => {
       this.#o.countSocketMessage();
-      this.deliver({ batch, isLast: false });
+      this.deliver({ batch, isLast: false }, true);
     });
     this.#burst = burst;
     if (this.#over) burst.release();
@@ -114,9 +115,9 @@ export class PostedLink implements Socket {
   }
 
   /** Delivers a batch from the peer, in sequence order. */
-  deliver(posted: PostedBatch): void {
+  deliver(posted: PostedBatch, mayWait = false): void {
     const frames = this.#reorderBuffer.take(posted);
-    if (frames && !this.#over) this.#o.received(frames);
+    if (frames && !this.#over) this.#o.received(frames, mayWait);
     if (!frames || this.#reorderBuffer.isOver) this.#end();
   }
 

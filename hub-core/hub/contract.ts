@@ -51,7 +51,7 @@ export type HubEvent =
   | ({ readonly kind: "link-opened" } & Opened)
   | { readonly kind: "link-closed"; readonly link: LinkId }
   | { readonly kind: "dial-failed"; readonly peer: HubId; readonly reason: DialFailure }
-  /** `following` are the frames that arrived together with this one. One step for all saves most of the frames in reply. */
+  /** `following` are the frames that arrived with this one, on any link. One step for all saves most frames in reply. */
   | ({ readonly kind: "frame"; readonly following?: readonly LinkFrame[] } & LinkFrame)
   | { readonly kind: "timer"; readonly timer: TimerName; readonly token: number }
   | { readonly kind: "checked"; readonly clusterId: ClusterId; readonly token: number; readonly outcome: CheckOutcome }

@@ -68,7 +68,7 @@ const read = (where: string | null, path: string) =>
 
 /** Returns the path of a ballot with one vote, which an operator has cast for a local hub. */
 async function writeTheRest(): Promise<string> {
-  // Only the hub that has passed a registration on knows of it at once (REG-76).
+  // Only the hub that redirected a registration knows its owner at once (REG-76).
   const clusters = "/hubs/local-nyc/api/clusters";
   await change("us-east", "POST", clusters, DATABASE);
   for (const id of ["database", "london-1"]) await change("us-east", "POST", `${clusters}/${id}/drain`);

@@ -428,7 +428,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
       if (hub.processor.costs && this.clock.now < hub.frozenUntil) return void hub.inbox.push(event);
       if (event instanceof ShellTask) event.run();
       // If steps take no time, no frame ever waits for another.
-      else if (event.kind === "frame" && hub.processor.costs) hub.shell?.inbox.receive(event);
+      else if (event.kind === "frame" && hub.processor.costs) hub.shell?.inbox.receive([event]);
       else hub.shell?.inbox.feed(event);
     });
   }
@@ -436,6 +436,8 @@ export class World<M extends Machine = Machine> implements Surroundings {
   #step(hub: SimHub, event: HubEvent): void {
     const frame = event.kind === "frame" ? event.bytes : null;
     this.trace.add(this.elapsed, hub.id, `<- ${event.kind}`, describeEvent(event), frame);
+    for (const { link, bytes } of (event.kind === "frame" && event.following) || [])
+      this.trace.add(this.elapsed, hub.id, "<- frame", link, bytes);
     hub.processor.stepped(event);
     this.runner.step(hub, event);
     hub.ownTimers?.eventHandled();

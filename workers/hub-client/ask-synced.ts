@@ -121,10 +121,10 @@ async function askOwner<K extends RequestKind>(
   const deadline = Date.now() + DEATH_NOTICED_WITHIN_MS;
   for (let waits = 0; ; waits++) {
     const asked = await askNearest(c, question, options);
+    const leftMs = deadline - Date.now();
+    if (!isOwnerAway(asked, mayRepeat) || leftMs < PAUSE.firstMs) return asked;
     // All heartbeats for a dead region wait here, just when the hubs are busy with adopting its clusters.
-    const pauseMs = delayOf(PAUSE, waits);
-    if (!isOwnerAway(asked, mayRepeat) || Date.now() + pauseMs > deadline) return asked;
-    await sleep(pauseMs);
+    await sleep(Math.min(delayOf(PAUSE, waits), leftMs));
   }
 }
 
