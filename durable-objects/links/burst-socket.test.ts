@@ -31,6 +31,7 @@ class End {
   readonly link: PostedLink;
   readonly sent: number[] = [];
   readonly received: number[] = [];
+  readonly mayWait: boolean[] = [];
   readonly requests: string[] = [];
   behaviour: "current" | "older build" | "no upgrades" = "current";
   isOver = false;
@@ -41,7 +42,10 @@ class End {
       {
         ...options,
         through: (request) => peer().#handle(request),
-        received: (frames) => this.received.push(...frames.flatMap((frame) => [...frame])),
+        received: (frames, mayWait) => {
+          this.received.push(...frames.flatMap((frame) => [...frame]));
+          this.mayWait.push(mayWait);
+        },
         over: () => {
           this.isOver = true;
         },
@@ -101,6 +105,11 @@ test("REST-5: a busy link changes to a socket, and back to requests when it is i
   await expectAllDelivered();
   await exchange(1);
   await expectAllDelivered();
+});
+
+test("LOAD-11: frames may wait for a batch only if they come through the socket", async () => {
+  await exchange(100);
+  expect([b.mayWait[0], b.mayWait.at(-1)]).toEqual([false, true]);
 });
 
 test("REST-5: frames stay in order while the socket is being released", async () => {
