@@ -20,14 +20,14 @@ function lab() {
   return { inbox, steps, receive, turn, sizes };
 }
 
-const SINGLE = Array.from({ length: MESSAGES_PER_TURN }, () => 1);
+const SINGLE = Array.from({ length: 2 * MESSAGES_PER_TURN }, () => 1);
 
-test("LOAD-11: frames that come one by one never wait, and need few timers", () => {
+test("LOAD-11: a few frames in each turn never wait, and need few timers", () => {
   const { receive, turn, sizes } = lab();
   let timers = 0;
-  for (let i = 0; i < 10 * MESSAGES_PER_TURN; i++) {
-    receive(1);
-    expect(sizes()).toEqual([1]);
+  for (let i = 0; i < 30; i++) {
+    receive(3);
+    expect(sizes()).toEqual([1, 1, 1]);
     timers += turn();
   }
   expect(timers).toBe(10);
@@ -35,7 +35,7 @@ test("LOAD-11: frames that come one by one never wait, and need few timers", () 
 
 test("LOAD-11: a backlog takes two steps in each turn, until a turn has none", () => {
   const { receive, turn, sizes } = lab();
-  receive(MESSAGES_PER_TURN + 100);
+  receive(SINGLE.length + 100);
   expect(sizes()).toEqual(SINGLE);
   turn();
   receive(50);
@@ -43,17 +43,17 @@ test("LOAD-11: a backlog takes two steps in each turn, until a turn has none", (
   receive(1);
   turn();
   expect(sizes()).toEqual([100, 1, 49, 1]);
-  receive(MESSAGES_PER_TURN);
+  receive(SINGLE.length);
   expect(sizes()).toEqual(SINGLE);
 });
 
 test("LOAD-11: no event overtakes a frame, and each frame arrives once", () => {
   const { inbox, steps, receive, turn } = lab();
-  receive(MESSAGES_PER_TURN + 2);
+  receive(SINGLE.length + 2);
   inbox.feed({ kind: "link-closed", link: 0 });
   receive(1);
   turn();
-  expect(steps.slice(MESSAGES_PER_TURN)).toEqual([[8, 9], "link-closed", [10]]);
+  expect(steps.slice(SINGLE.length)).toEqual([[16, 17], "link-closed", [18]]);
 });
 
 test.each([
@@ -61,6 +61,6 @@ test.each([
   [FULL_BATCH.bytes / 16, 16],
 ])("LOAD-11: of frames with %d bytes, fewer than %d wait", (size, most) => {
   const { receive, sizes } = lab();
-  receive(MESSAGES_PER_TURN + 2 * most + 1, size);
+  receive(SINGLE.length + 2 * most + 1, size);
   expect(sizes()).toEqual([...SINGLE, most, most]);
 });

@@ -9,7 +9,10 @@
 import type { DurationMs } from "../hub-core/base/types.ts";
 import type { HubEvent, LinkFrame } from "../hub-core/hub/contract.ts";
 
-/** After this many messages, the next ones wait for the runtime's next turn. A timer for each would cost too much. */
+/**
+ * A hub that gets more messages than this in one turn of the runtime is behind. With fewer, waiting costs more than it
+ * saves. Only a timer shows where a turn ends, and timers are expensive, so one is set after this many messages too.
+ */
 export const MESSAGES_PER_TURN = 8;
 /** A batch of this size does not wait any longer. */
 export const FULL_BATCH = { frames: 512, bytes: 1_048_576 };
@@ -23,8 +26,9 @@ export class Inbox {
   readonly #hub: InboxHub;
   #batch: LinkFrame[] = [];
   #bytes = 0;
-  /** Messages that may still take a step of their own. It is negative once one has had to wait in this turn. */
-  #left = MESSAGES_PER_TURN;
+  /** Messages since the timer was set. Until then, it counts up to 0. */
+  #inTurn = -MESSAGES_PER_TURN;
+  #wasBehind = false;
 
   constructor(hub: InboxHub) {
     this.#hub = hub;
@@ -36,9 +40,10 @@ export class Inbox {
       this.#batch.push(frame);
       this.#bytes += frame.bytes.length;
     }
-    this.#left -= 1;
-    if (this.#left === 0) this.#hub.after(0, () => this.#takeTurn());
-    if (this.#left >= 0 || this.#batch.length >= FULL_BATCH.frames || this.#bytes >= FULL_BATCH.bytes) this.#flush();
+    this.#inTurn += 1;
+    if (this.#inTurn === 0) this.#hub.after(0, () => this.#takeTurn());
+    const waits = this.#inTurn > (this.#wasBehind ? 0 : MESSAGES_PER_TURN);
+    if (!waits || this.#batch.length >= FULL_BATCH.frames || this.#bytes >= FULL_BATCH.bytes) this.#flush();
   }
 
   /** Takes an event that does not wait. The frames go first, because any step can blame their senders for silence. */
@@ -48,7 +53,8 @@ export class Inbox {
   }
 
   #takeTurn(): void {
-    this.#left = this.#left < 0 ? 1 : MESSAGES_PER_TURN;
+    this.#wasBehind = this.#inTurn > MESSAGES_PER_TURN;
+    this.#inTurn = this.#wasBehind ? -1 : -MESSAGES_PER_TURN;
     this.#flush();
   }
 
