@@ -17,7 +17,7 @@ export interface ReceiptRelayOptions {
 
 interface Held {
   readonly receipt: Receipt;
-  /** The previous hop, to which the receipt is not sent back. Null for this hub's own receipt. */
+  /** The previous hop, to which the receipt returns only from a dead end. Null for this hub's own receipt. */
   readonly from: HubId | null;
   readonly giveUpAt: Millis;
 }
@@ -152,9 +152,11 @@ export class ReceiptRelay {
    */
   #nextHop({ receipt, from }: Held, out: Outbox): HubId | null {
     if (out.connected(receipt.origin)) return receipt.origin;
-    const back = this.#options.reverseHop(receipt.messageId);
-    if (back !== undefined && back !== from && out.connected(back)) return back;
+    const reverse = this.#options.reverseHop(receipt.messageId);
+    const back = reverse !== undefined && out.connected(reverse) ? reverse : null;
+    if (back !== null && back !== from) return back;
     const others = [...this.#neighbours].filter((hubId) => hubId !== from && out.connected(hubId));
-    return this.#options.random.pick(others) ?? null;
+    // A region's only local hub has no other way than back to its parent.
+    return this.#options.random.pick(others) ?? back;
   }
 }

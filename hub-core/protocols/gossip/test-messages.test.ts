@@ -79,6 +79,19 @@ test("GOSSIP-30: a receipt takes another path if its reverse hop is gone", () =>
   expect(group.hub(0).tests.report(id, group.now)).toMatchObject({ complete: true });
 });
 
+test("GOSSIP-30: a receipt returns from a dead end", () => {
+  const group = new VirtualGroup({ size: 4, conditions: { delay: () => 10 } });
+  for (let i = 0; i < 3; i++) group.link(i, i + 1);
+  group.run(1_000);
+  const id = group.hub(0).startTest(null, ["hub-02", "hub-03"]);
+  group.run(22);
+  group.kill(1);
+  group.run(3_000);
+  group.link(0, 2);
+  group.run(3_000);
+  expect(group.hub(0).tests.report(id, group.now)?.missing).toEqual([]);
+});
+
 test("GOSSIP-30: a batch of receipts that is resent after a lost acknowledgement is relayed once", () => {
   const meter = new Meter();
   const group = new VirtualGroup({ size: 3, onSent: meter.note });
