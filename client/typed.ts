@@ -1,6 +1,6 @@
 /** A typed HTTP client, derived from the edge's route definitions. */
 import { type ClientResponse, hc, type InferResponseType } from "hono/client";
-import type { Api } from "../workers/app.ts";
+import type { Api } from "../workers/edge/app.ts";
 
 /** Placeholder origin. Hono's client only builds the path, and the caller picks the edge. */
 export const PATHS_ONLY = "http://edge";

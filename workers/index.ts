@@ -9,7 +9,7 @@ import { type Awaitable, onDemand } from "./base/awaitable.ts";
 
 export { RedirectReader } from "../lib/proxy/redirect-reader.ts";
 
-const withEdge = onDemand(() => import("./serve.ts"));
+const withEdge = onDemand(() => import("./edge/serve.ts"));
 
 export class HubObject extends Hub {
   constructor(ctx: DurableObjectState, env: Env) {

@@ -7,7 +7,7 @@ import { clusterView } from "../../hub-core/catalog/routing/testing/memory-catal
 import { REVOKED_SUBJECTS } from "../../hub-core/hub/index.ts";
 import * as randomIds from "../../lib/http/random-ids.ts";
 import { signed } from "../../test/api/edge-in-process.ts";
-import { questionOf, routeQuerySchema } from "../../workers/api/routing/route/index.ts";
+import { questionOf, routeQuerySchema } from "../../workers/edge/handlers/routing/route/index.ts";
 import { type Client, connect, type LocalRoutingOptions, type RouteQuestion, UnreachableError } from "../index.ts";
 import { TestEdge } from "./edge.test-helper.ts";
 import { readQuestion } from "./question.ts";

@@ -6,8 +6,8 @@ import {
   proposalPageSchema,
   proposalSchema,
   voteStatisticsSchema,
-} from "../../workers/api/admin/consensus/schemas.ts";
-import { leaseSchema } from "../../workers/api/keys/leases.ts";
+} from "../../workers/edge/handlers/admin/consensus/schemas.ts";
+import { leaseSchema } from "../../workers/edge/handlers/keys/leases.ts";
 import {
   conflictsSchema,
   deletedSchema,
@@ -15,7 +15,7 @@ import {
   keyPageSchema,
   strongKeySchema,
   writtenSchema,
-} from "../../workers/api/keys/state/schemas.ts";
+} from "../../workers/edge/handlers/keys/state/schemas.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 let edge: Edge;

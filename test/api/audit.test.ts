@@ -1,6 +1,6 @@
 /** Every change that the API makes can be found again, with who made it. */
 import { beforeEach, expect, test } from "vitest";
-import { auditPageSchema } from "../../workers/api/admin/audit/schemas.ts";
+import { auditPageSchema } from "../../workers/edge/handlers/admin/audit/schemas.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 let edge: Edge;

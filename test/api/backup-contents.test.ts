@@ -1,7 +1,7 @@
 /** Backup and restore of clusters, eventual keys and pending proposals. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { registrationSchema } from "../../hub-core/catalog/registry/index.ts";
-import type { Backup } from "../../workers/api/admin/backup/schemas.ts";
+import type { Backup } from "../../workers/edge/handlers/admin/backup/schemas.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
 const HOUR = 3_600_000;

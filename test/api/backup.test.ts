@@ -1,8 +1,13 @@
 /** Backup and restore of strong keys and federation decisions. */
 import { beforeEach, expect, test } from "vitest";
 import { REVISIONS_SKIPPED, revisionAfterRestore } from "../../hub-core/protocols/consensus/revision-floor.ts";
-import { type Backup, backupSchema, checksumOf, restoredSchema } from "../../workers/api/admin/backup/schemas.ts";
-import { MAX_BACKUP_BYTES } from "../../workers/pipeline/http/index.ts";
+import { MAX_BACKUP_BYTES } from "../../workers/edge/filters/http/index.ts";
+import {
+  type Backup,
+  backupSchema,
+  checksumOf,
+  restoredSchema,
+} from "../../workers/edge/handlers/admin/backup/schemas.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 const GLOBAL = JSON.stringify({ groups: ["global"] });

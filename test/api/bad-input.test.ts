@@ -1,8 +1,8 @@
 /** Fuzzes every operation of the OpenAPI document. No input may crash the edge, and rejected input changes nothing. */
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { apiDocument } from "../../workers/app.test-helper.ts";
-import { MAX_BODY_BYTES } from "../../workers/pipeline/http/index.ts";
+import { apiDocument } from "../../workers/edge/app.test-helper.ts";
+import { MAX_BODY_BYTES } from "../../workers/edge/filters/http/index.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 /** The documented 5xx errors that a single hub can return. */

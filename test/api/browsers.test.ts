@@ -1,7 +1,11 @@
 /** CORS and security headers. */
 import { createHash } from "node:crypto";
 import { beforeAll, expect, test } from "vitest";
-import { MAX_HEADER_BYTES, MAX_QUERY_PARAMETERS, MAX_URL_BYTES } from "../../workers/pipeline/http/request-limits.ts";
+import {
+  MAX_HEADER_BYTES,
+  MAX_QUERY_PARAMETERS,
+  MAX_URL_BYTES,
+} from "../../workers/edge/filters/http/request-limits.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 const APP = "https://app.example.com";

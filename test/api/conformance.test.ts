@@ -1,17 +1,17 @@
 /** Answers have the shapes, the statuses and the headers of docs/reference/API.md. */
 import { beforeEach, expect, test } from "vitest";
 import type { ZodType } from "zod";
-import { gossipStatsSchema, testMessageReportSchema } from "../../workers/api/admin/gossip.ts";
-import { healthSchema, statusSchema } from "../../workers/api/admin/health.ts";
+import { apiDocument } from "../../workers/edge/app.test-helper.ts";
+import { gossipStatsSchema, testMessageReportSchema } from "../../workers/edge/handlers/admin/gossip.ts";
+import { healthSchema, statusSchema } from "../../workers/edge/handlers/admin/health.ts";
 import {
   clusterPageSchema,
   clusterSchema,
   registeredSchema,
   registryStatusSchema,
-} from "../../workers/api/catalog/clusters/schemas.ts";
-import { serviceSchema, servicesSchema } from "../../workers/api/catalog/services.ts";
-import { decisionSchema, topologySchema } from "../../workers/api/routing/route/schemas.ts";
-import { apiDocument } from "../../workers/app.test-helper.ts";
+} from "../../workers/edge/handlers/catalog/clusters/schemas.ts";
+import { serviceSchema, servicesSchema } from "../../workers/edge/handlers/catalog/services.ts";
+import { decisionSchema, topologySchema } from "../../workers/edge/handlers/routing/route/schemas.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 let edge: Edge;

@@ -6,7 +6,7 @@ import { type RpcMessage, received, sent } from "../../durable-objects/rpc-messa
 import type { HubConfig } from "../../hub-core/base/config/index.ts";
 import { REVOCATION_WAIT_MS } from "../../hub-core/base/time/edge-pace.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { handle, isolateOf } from "../../workers/app.test-helper.ts";
+import { handle, isolateOf } from "../../workers/edge/app.test-helper.ts";
 import { signed } from "./edge-in-process.ts";
 import { LoneHub } from "./lone-hub.ts";
 

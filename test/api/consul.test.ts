@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import { BY_AGENT, NODE_HEADER } from "../../lib/consul/index.ts";
-import { fromJson, toJson } from "../../workers/integrations/consul/keys/values.ts";
+import { fromJson, toJson } from "../../workers/edge/handlers/integrations/consul/keys/values.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
 let edge: Edge;

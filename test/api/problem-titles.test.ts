@@ -1,6 +1,6 @@
 /** Every error status that the code uses needs a human-readable title. */
 import { expect, test } from "vitest";
-import { problemBody } from "../../workers/pipeline/http/index.ts";
+import { problemBody } from "../../workers/edge/filters/http/index.ts";
 import { sourceFiles } from "../conventions/source-files.ts";
 
 /** `refused(409, …)` in the core, `status: 409` at the edge. */

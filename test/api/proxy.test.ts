@@ -3,8 +3,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { service } from "../../hub-core/sites/apply/sites.test-helper.ts";
-import { HeldSites } from "../../workers/edge-sites/held-sites.ts";
-import { siteStateOf } from "../../workers/edge-sites/state.ts";
+import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
+import { siteStateOf } from "../../workers/edge/sites/state.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 type Behaviour = (request: IncomingMessage, response: ServerResponse) => void;

@@ -1,6 +1,6 @@
 /** Revoking single tokens or whole subjects, and undoing it. */
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { revocationPageSchema, revocationSchema } from "../../workers/api/admin/revocations.ts";
+import { revocationPageSchema, revocationSchema } from "../../workers/edge/handlers/admin/revocations.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
 let edge: Edge;

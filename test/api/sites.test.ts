@@ -5,9 +5,9 @@ import type { Declaration } from "../../hub-core/sites/declaration/declaration.t
 import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
 import type { BackupDocument } from "../../infra/cli/backup/documents.ts";
 import { withoutWebhooks } from "../../infra/cli/backup/drill-planet.ts";
-import { type Backup, checksumOf } from "../../workers/api/admin/backup/schemas.ts";
-import { HeldSites } from "../../workers/edge-sites/held-sites.ts";
-import { siteStateOf } from "../../workers/edge-sites/state.ts";
+import { type Backup, checksumOf } from "../../workers/edge/handlers/admin/backup/schemas.ts";
+import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
+import { siteStateOf } from "../../workers/edge/sites/state.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 const at = (latitude: number, longitude: number) => ({ coordinates: { latitude, longitude } });

@@ -4,8 +4,8 @@ import { type Env, readDeployment } from "../../durable-objects/deployment/index
 import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
 import type { HubConfig } from "../../hub-core/base/config/index.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { type Backup, checksumOf } from "../../workers/api/admin/backup/schemas.ts";
-import { edgeWith } from "../../workers/edge/edge.ts";
+import { edgeWith } from "../../workers/edge/dispatch/edge.ts";
+import { type Backup, checksumOf } from "../../workers/edge/handlers/admin/backup/schemas.ts";
 import { signed } from "./edge-in-process.ts";
 import { LoneHub } from "./lone-hub.ts";
 

@@ -23,7 +23,7 @@ const EXCEPTIONS = [
   { from: "infra/node/site/", to: "workers/site/" },
   { from: "infra/node/site/", to: "workers/tunnel/" },
   // Hono derives the client's types from the routes. No code is imported.
-  { from: "client/typed.ts", to: "workers/app.ts" },
+  { from: "client/typed.ts", to: "workers/edge/app.ts" },
 ];
 
 /** The layers of the core, lowest first. */

@@ -57,7 +57,7 @@ test("an edge's first request does not load the hub", () => {
     "drizzle-orm",
   ];
   expect(loadedBy("durable-objects/hub-code.ts")).toEqual(expect.arrayContaining(ofHub));
-  expect(loadedBy("workers/serve.ts").filter((path) => ofHub.includes(path))).toEqual([]);
+  expect(loadedBy("workers/edge/serve.ts").filter((path) => ofHub.includes(path))).toEqual([]);
 });
 
 test("a region's script stays small, because the runtime parses all of it at the start", async () => {

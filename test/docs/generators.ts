@@ -24,5 +24,5 @@ export const GENERATORS: readonly Generator[] = [
     file: "infra/monitoring/dashboard/mpreg.json",
     update: () => `${JSON.stringify(dashboard("MPREG", ROWS), null, 2)}\n`,
   },
-  { name: "api-examples", file: "workers/api/reference/examples.json", update: withMissingExamples },
+  { name: "api-examples", file: "workers/edge/handlers/reference/examples.json", update: withMissingExamples },
 ];

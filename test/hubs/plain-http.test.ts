@@ -1,7 +1,7 @@
 /** Tests badly behaved HTTP clients on the real runtime. */
 import { connect } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { MAX_BODY_BYTES } from "../../workers/pipeline/http/index.ts";
+import { MAX_BODY_BYTES } from "../../workers/edge/filters/http/index.ts";
 import { call, eventually, Planet, type Region } from "./region.ts";
 
 let planet: Planet;

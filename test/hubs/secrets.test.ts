@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { SignJWT } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { PeerTokens } from "../../durable-objects/links/index.ts";
-import { apiDocument } from "../../workers/app.test-helper.ts";
+import { apiDocument } from "../../workers/edge/app.test-helper.ts";
 import { eventually, FEDERATION, Planet, type Region } from "./region.ts";
 
 const ENV = readFileSync(join(import.meta.dirname, "../../durable-objects/deployment/env.ts"), "utf8");

@@ -117,7 +117,9 @@ test("the deployed Worker reaches the federation, and has none of its secrets", 
     await follow(online, { ...step, text: step.text.replace("npx wrangler login", "") });
   expect(cloudflare.scripts.get("shop")?.bindings.map(({ name }) => name)).toEqual(["MPREG"]);
   const map = cloudflare.scripts.get("mpreg-eu-west")?.modules.find(({ type }) => type.includes("source-map"));
-  expect(JSON.parse(map?.text ?? "{}").sources).toContainEqual(expect.stringContaining("workers/edge/edge.ts"));
+  expect(JSON.parse(map?.text ?? "{}").sources).toContainEqual(
+    expect.stringContaining("workers/edge/dispatch/edge.ts"),
+  );
   const post = `node -e 'fetch("https://shop.acme.workers.dev/invoices", { method: "POST" }).then((r) => r.text()).then(console.log)'`;
   await expect.poll(async () => (await online.type(post)).output).toContain("Invoice 1");
 

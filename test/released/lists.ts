@@ -6,7 +6,7 @@ import { nodeOverrides } from "../../hub-core/base/config/overrides.ts";
 import { LOG_EVENTS, METRICS } from "../../hub-core/features.ts";
 import { FILE_KINDS, jsonSchemaOf } from "../../hub-core/sites/files/json-schema.ts";
 import { PART_NAMES, programFor } from "../../infra/cli/program.ts";
-import { apiDocument } from "../../workers/app.test-helper.ts";
+import { apiDocument } from "../../workers/edge/app.test-helper.ts";
 import { readText } from "../conventions/source-files.ts";
 import { consulSurface, edgeInProcess } from "./consul.ts";
 import { apiSurface, commandSurface, fileSurface, moduleSurface } from "./surface.ts";

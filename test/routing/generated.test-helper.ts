@@ -17,7 +17,7 @@ import { clusterView, MemoryCatalog } from "../../hub-core/catalog/routing/testi
 import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
 import { routerOver } from "../../hub-core/catalog/routing/testing/router.ts";
 import { type DnsEndpoint, parseName, type ServiceName } from "../../lib/dns/index.ts";
-import { questionFor, rankedEndpoints } from "../../workers/integrations/dns/endpoints.ts";
+import { questionFor, rankedEndpoints } from "../../workers/edge/handlers/integrations/dns/endpoints.ts";
 
 export const NOW = 4_000;
 const CLIENT: Coordinates = { latitude: 10, longitude: 10 };

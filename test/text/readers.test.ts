@@ -24,7 +24,7 @@ import { joinText, type Roster } from "../../infra/deploy/servers/join-file.ts";
 import { firstSitesText } from "../../infra/deploy/servers/sites-text.ts";
 import { renderWranglerToml } from "../../infra/deploy/wrangler-toml.ts";
 import { orderConfig } from "../../infra/node/caddy/config.ts";
-import { exposition } from "../../workers/api/admin/metrics/exposition.ts";
+import { exposition } from "../../workers/edge/handlers/admin/metrics/exposition.ts";
 import { awkward, wrapped } from "./fields.ts";
 
 const TEXTS = [

@@ -14,8 +14,8 @@ import { declarationSchema, storedDeclarationSchema } from "../../hub-core/sites
 import { clusterFileSchema } from "../../hub-core/sites/files/cluster-file.ts";
 import { writeSitesFile } from "../../hub-core/sites/files/sites-export.ts";
 import { parseSitesFile, sitesFileSchema } from "../../hub-core/sites/files/sites-file.ts";
-import { apiGroups } from "../../workers/edge/routes.ts";
-import { sites } from "../../workers/edge-sites/index.ts";
+import { apiGroups } from "../../workers/edge/dispatch/routes.ts";
+import { sites } from "../../workers/edge/sites/index.ts";
 import { type Field, near, textFieldsOf, wrapped } from "./fields.ts";
 
 const undeclared = (root: z.core.$ZodType): Field[] => textFieldsOf(root).filter(({ schema }) => !textFieldOf(schema));

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { REVOKED_SUBJECTS, REVOKED_TOKENS } from "../../hub-core/protocols/reserved-keys/keys.ts";
 import { Revocations } from "../../hub-core/protocols/reserved-keys/revocations.ts";
 import { subjectOf } from "../../infra/cli/commands/token.ts";
-import { revokeSchema } from "../../workers/api/admin/revocations.ts";
-import { keySchema } from "../../workers/api/keys/state/keys.ts";
+import { revokeSchema } from "../../workers/edge/handlers/admin/revocations.ts";
+import { keySchema } from "../../workers/edge/handlers/keys/state/keys.ts";
 import { awkward } from "./fields.ts";
 
 const CALLER = { subject: "", role: "operator", tokenId: null, issuedAt: 5, requestId: "", trace: null } as const;

@@ -2,8 +2,8 @@
 import { signal } from "@preact/signals";
 import { type ClientResponse, hc, type InferResponseType } from "hono/client";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
-import type { Api } from "../app.ts";
-import type { ProblemBody } from "../pipeline/http/index.ts";
+import type { Api } from "../edge/app.ts";
+import type { ProblemBody } from "../edge/filters/http/index.ts";
 import { BASE_PATH } from "./base-path.ts";
 import { leave, refreshToken, token } from "./session.ts";
 

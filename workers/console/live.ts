@@ -1,7 +1,7 @@
 /** Live queries. They are refetched after each change event, and also every few seconds. */
 import { type Signal, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { ProblemBody } from "../pipeline/http/index.ts";
+import type { ProblemBody } from "../edge/filters/http/index.ts";
 import { lastResponseAt, troubleOf } from "./api.ts";
 
 export interface Live<T> {

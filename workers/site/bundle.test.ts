@@ -4,8 +4,7 @@ import { expect, test } from "vitest";
 
 const MAX_BYTES = 180_000;
 const PACKAGES = ["flatqueue", "ipaddr.js", "semver"];
-const TOO_LARGE =
-  /^hub-core\/(hub|protocols|catalog\/registry|base\/config\/places)\/|^workers\/(api|console|isolate)\//;
+const TOO_LARGE = /^hub-core\/(hub|protocols|catalog\/registry|base\/config\/places)\/|^workers\/(edge|console)\//;
 
 /** The size of the minified script, and the files in it that do not belong there. */
 async function bundle(contents: string): Promise<{ bytes: number; intruders: string[] }> {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { httpCheck } from "../../durable-objects/checks/http-check.ts";
 import { callInZone, DESTINATION_HEADER } from "../../lib/proxy/relays.ts";
-import { UNCACHED } from "../proxy/transport.ts";
+import { UNCACHED } from "../base/proxy/transport.ts";
 import { relayCheck } from "./check-relay.ts";
 import { PEER_KEY } from "./region.test-helper.ts";
 import { FAR, hangs, World } from "./world.test-helper.ts";

@@ -8,7 +8,7 @@ import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { relayed } from "../../lib/proxy/relays.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";
 import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
-import { FetchTransport, UNCACHED } from "../proxy/transport.ts";
+import { FetchTransport, UNCACHED } from "../base/proxy/transport.ts";
 import type { Scope } from "./follower.ts";
 import { measured } from "./measured.ts";
 import type { Visit } from "./visit.ts";

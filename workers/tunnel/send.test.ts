@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Fault } from "../../lib/tunnel/protocol.ts";
-import { endingOfError } from "../proxy/transport.ts";
+import { endingOfError } from "../base/proxy/transport.ts";
 import { CALL_HEADER, callOf, faultResponse } from "./calls.ts";
 import { sendThroughTunnel } from "./send.ts";
 

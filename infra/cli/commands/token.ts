@@ -217,7 +217,7 @@ function wayToLonger(rbacEnabled: boolean, serviceTokenExpiryMs: number | null):
   return "a service token may live longer: limit it with --namespace, or to --role viewer or agent";
 }
 
-/** Whether the token qualifies for the longer service lifetime. Mirrors the rule in workers/pipeline/auth/user-token.ts. */
+/** Whether the token qualifies for the longer service lifetime. Mirrors the rule in workers/edge/filters/auth/user-token.ts. */
 function mayLast({ role, namespaces, verbs }: Reach): boolean {
   if (role === "admin") return false;
   const isLimited = namespaces.length > 0 && !namespaces.includes("*");

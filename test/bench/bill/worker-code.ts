@@ -22,10 +22,10 @@ registerHooks({
 Object.assign(globalThis, { WebSocketRequestResponsePair: class {} });
 
 // Virtual time would pass while Node reads the modules that a hub loads on demand.
-await Promise.all([import("../../../durable-objects/hub-code.ts"), import("../../../workers/serve.ts")]);
+await Promise.all([import("../../../durable-objects/hub-code.ts"), import("../../../workers/edge/serve.ts")]);
 
 export const { HubObject } = await import("../../../workers/index.ts");
-export const { wakeHubs } = await import("../../../workers/hub-client/wake.ts");
-export const { handle } = await import("../../../workers/app.test-helper.ts");
+export const { wakeHubs } = await import("../../../workers/edge/hub-client/wake.ts");
+export const { handle } = await import("../../../workers/edge/app.test-helper.ts");
 export const { siteWorker } = await import("../../../workers/site/worker.ts");
 export const { relayCheck } = await import("../../../workers/site/check-relay.ts");

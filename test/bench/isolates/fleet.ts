@@ -5,9 +5,9 @@
 import type { Env } from "../../../durable-objects/deployment/index.ts";
 import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import { sleep } from "../../../lib/waits.ts";
-import { edge } from "../../../workers/app.ts";
 import { andThen } from "../../../workers/base/awaitable.ts";
-import { isolateOf } from "../../../workers/pipeline/isolate.ts";
+import { edge } from "../../../workers/edge/app.ts";
+import { isolateOf } from "../../../workers/edge/filters/isolate.ts";
 
 export interface Traffic {
   readonly path: string;

@@ -1,10 +1,10 @@
 /** The deployed Worker with one more route, which runs a fleet of simulated isolates against its hubs. */
 import type { Env } from "../../../durable-objects/deployment/index.ts";
 import { sleep } from "../../../lib/waits.ts";
-import { sites } from "../../../workers/edge-sites/index.ts";
-import { namespaceStubs } from "../../../workers/hub-client/index.ts";
+import { isolateOf } from "../../../workers/edge/filters/isolate.ts";
+import { namespaceStubs } from "../../../workers/edge/hub-client/index.ts";
+import { sites } from "../../../workers/edge/sites/index.ts";
 import deployed from "../../../workers/index.ts";
-import { isolateOf } from "../../../workers/pipeline/isolate.ts";
 import { Fleet, type Observed } from "./fleet.ts";
 
 export * from "../../../workers/index.ts";

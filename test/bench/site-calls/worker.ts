@@ -2,7 +2,7 @@
 import type { Env } from "../../../durable-objects/deployment/index.ts";
 import { MIN_FEED_INTERVAL_MS } from "../../../hub-core/base/config/proxy-limits.ts";
 import { sleep } from "../../../lib/waits.ts";
-import { edge } from "../../../workers/app.ts";
+import { edge } from "../../../workers/edge/app.ts";
 import deployed from "../../../workers/index.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { Follower } from "../../../workers/site/follower.ts";

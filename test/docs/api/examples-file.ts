@@ -1,4 +1,4 @@
-import type { Example } from "../../../workers/api/reference/examples.ts";
+import type { Example } from "../../../workers/edge/handlers/reference/examples.ts";
 import { OPERATIONS } from "./operations.ts";
 
 const LINE_WIDTH = 120;

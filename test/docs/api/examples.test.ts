@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { EXAMPLES, responseKey } from "../../../workers/api/reference/examples.ts";
-import { renderDocs } from "../../../workers/api/reference/page.ts";
-import { apiDocument, describedRoutes } from "../../../workers/app.test-helper.ts";
+import { apiDocument, describedRoutes } from "../../../workers/edge/app.test-helper.ts";
+import { EXAMPLES, responseKey } from "../../../workers/edge/handlers/reference/examples.ts";
+import { renderDocs } from "../../../workers/edge/handlers/reference/page.ts";
 import { OPERATIONS } from "./operations.ts";
 
 const routes = describedRoutes.openAPIRegistry.definitions.flatMap((each) =>

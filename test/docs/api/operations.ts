@@ -1,7 +1,7 @@
 /** The operations of the OpenAPI document, and the HTTP request for an example of one. */
 
-import type { ExampleRequest, Operation } from "../../../workers/api/reference/examples.ts";
-import { apiDocument } from "../../../workers/app.test-helper.ts";
+import { apiDocument } from "../../../workers/edge/app.test-helper.ts";
+import type { ExampleRequest, Operation } from "../../../workers/edge/handlers/reference/examples.ts";
 
 export interface ApiOperation extends Operation {
   readonly method: string;

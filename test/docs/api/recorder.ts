@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { request as httpSend, type IncomingMessage } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Example, ExampleRequest } from "../../../workers/api/reference/examples.ts";
+import type { Example, ExampleRequest } from "../../../workers/edge/handlers/reference/examples.ts";
 import { type ApiOperation, httpRequest, OPERATIONS, roleOf } from "./operations.ts";
 
 const PATIENCE_MS = 30_000;

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { encode } from "@dnsquery/dns-packet";
 import type { ActiveList, ActiveService } from "../../../hub-core/sites/active/answers.ts";
 import { startFederation } from "../../../infra/local/testing/index.ts";
-import type { Example } from "../../../workers/api/reference/examples.ts";
+import type { Example } from "../../../workers/edge/handlers/reference/examples.ts";
 import { Recorder } from "./recorder.ts";
 
 const HOUR_MS = 3_600_000;

@@ -9,7 +9,7 @@ import { RetryBudget } from "../../../lib/proxy/retry-budget.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 
-/** Mirror refreshes per gossip interval, as in `workers/isolate/edge-router.ts`. */
+/** Mirror refreshes per gossip interval, as in `workers/edge/isolate/edge-router.ts`. */
 const REFRESHES = 4;
 const RETRIES = { part: 0.1, reserve: 10 };
 

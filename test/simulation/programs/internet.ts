@@ -4,7 +4,7 @@ import type { Env } from "../../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../../durable-objects/rpc-message.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Question } from "../../../hub-core/hub/index.ts";
-import { handle } from "../../../workers/app.test-helper.ts";
+import { handle } from "../../../workers/edge/app.test-helper.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 import type { EventLoop } from "./event-loop.ts";

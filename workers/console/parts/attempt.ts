@@ -1,5 +1,5 @@
 import { type Signal, useSignal } from "@preact/signals";
-import type { ProblemBody } from "../../pipeline/http/index.ts";
+import type { ProblemBody } from "../../edge/filters/http/index.ts";
 import { troubleOf } from "../api.ts";
 import { refreshShown } from "../live.ts";
 

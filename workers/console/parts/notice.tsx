@@ -1,4 +1,4 @@
-import type { ProblemBody } from "../../pipeline/http/index.ts";
+import type { ProblemBody } from "../../edge/filters/http/index.ts";
 
 /** Shows an error response from the edge. */
 export function Notice({ problem }: { problem: ProblemBody | null }) {

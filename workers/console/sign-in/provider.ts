@@ -1,7 +1,8 @@
 /** The parts of the sign-in with an identity provider that are needed before its library is loaded. */
+
+import type { ProviderDescription } from "../../edge/handlers/console/provider.ts";
 import { problemOf, Refused } from "../api.ts";
 import { BASE_PATH } from "../base-path.ts";
-import type { ProviderDescription } from "../serve/provider.ts";
 
 /** The path below `/console/` to which the provider sends the user back. */
 export const CALLBACK = "signed-in";

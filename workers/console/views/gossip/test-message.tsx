@@ -1,7 +1,7 @@
 /** Sends a test message, and shows each hub's delivery time and hop count. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { ProblemBody } from "../../../pipeline/http/index.ts";
+import type { ProblemBody } from "../../../edge/filters/http/index.ts";
 import { queryParam, setQuery } from "../../address.ts";
 import { answer, hubApi, troubleOf } from "../../api.ts";
 import { Notice } from "../../parts/notice.tsx";

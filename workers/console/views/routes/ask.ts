@@ -1,6 +1,6 @@
 /** Requests the route that the URL describes, or replays a past decision. */
 import type { InferResponseType } from "hono/client";
-import type { ProblemBody } from "../../../pipeline/http/index.ts";
+import type { ProblemBody } from "../../../edge/filters/http/index.ts";
 import { answer, api, Refused } from "../../api.ts";
 
 export const NAMES = [

@@ -1,6 +1,6 @@
 /** Reads and writes single keys. URLs are built by hand, because key names need percent-encoding. */
 import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
-import type { ProblemBody } from "../../../pipeline/http/index.ts";
+import type { ProblemBody } from "../../../edge/filters/http/index.ts";
 import { problemOf, Refused, send } from "../../api.ts";
 
 export interface KeyNow {

@@ -1,0 +1,65 @@
+/** Ends a Worker's exchange with the active cluster when the lease ends. */
+import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
+import type { Watch } from "../../../lib/proxy/transport.ts";
+import type { Fence } from "../../../lib/single-active/fence.ts";
+
+/** WebSocket close codes from the IANA registry. Clients reconnect after `restart`. */
+const CLOSE = { withoutCode: 1005, abnormal: 1006, failed: 1011, restart: 1012, overloaded: 1013 };
+const REASON = "the cluster is no longer known to be the active one";
+/** A Worker cannot pause a WebSocket that it reads, so it can bound its memory only by closing it. */
+const MAX_UNREAD_BYTES = 32 * 1_024 * 1_024;
+
+/** The response's body must still have its encoding. */
+export function fenced(answer: Response, watch: Watch, fence: Fence, log: Log): Response {
+  const { status, statusText, headers, body, webSocket } = answer;
+  if (webSocket) return new Response(null, { status, headers, webSocket: bridge(webSocket, watch, fence, log) });
+  if (!body) return answer;
+  // The runtime would otherwise pass the body on by itself, and end the request's timers.
+  const { readable, writable } = new IdentityTransformStream();
+  const ended = new AbortController();
+  const stop = watch(() => ended.abort(new Error(REASON)));
+  body.pipeTo(writable, { signal: ended.signal }).then(stop, stop);
+  return new Response(readable, { status, statusText, headers, encodeBody: "manual" });
+}
+
+/** Returns the client's end of a WebSocket whose messages pass only while the fence is open. */
+function bridge(cluster: WebSocket, watch: Watch, fence: Fence, log: Log): WebSocket {
+  const { 0: client, 1: server } = new WebSocketPair();
+  const close = (code: number, reason: string): void => {
+    stop();
+    for (const socket of [cluster, server]) {
+      try {
+        if (code === CLOSE.withoutCode) socket.close();
+        else socket.close(code === CLOSE.abnormal ? CLOSE.failed : code, reason);
+      } catch {
+        // The other side has closed it first.
+      }
+    }
+  };
+  const stop = watch(() => close(CLOSE.restart, REASON));
+  const pass = (from: WebSocket, to: WebSocket): void => {
+    let dropped = 0;
+    from.binaryType = "arraybuffer";
+    from.accept();
+    from.addEventListener("message", ({ data }) => {
+      // After a pause of the process, a message can come before the timer.
+      const { isOpen } = fence;
+      if (!isOpen) close(CLOSE.restart, REASON);
+      if (!isOpen || to.readyState !== WebSocket.OPEN) {
+        dropped += typeof data === "string" ? data.length : (data as ArrayBuffer).byteLength;
+        // Only an exception makes the runtime stop reading, and end the connection.
+        if (dropped > MAX_UNREAD_BYTES) throw new Error("the peer keeps sending on a closed WebSocket");
+        return;
+      }
+      if (to.bufferedAmount <= MAX_UNREAD_BYTES) return to.send(data);
+      const reason = `the ${to === server ? "visitor" : "application"} has not read ${MAX_UNREAD_BYTES} bytes`;
+      log("warn", "websocket_cut", { cluster_id: fence.cluster, reason });
+      close(CLOSE.overloaded, reason);
+    });
+    from.addEventListener("close", ({ code, reason }) => close(code, reason));
+    from.addEventListener("error", () => close(CLOSE.failed, "the connection broke"));
+  };
+  pass(server, cluster);
+  pass(cluster, server);
+  return client;
+}

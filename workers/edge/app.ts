@@ -1,0 +1,14 @@
+/** Composes a region's edge. No other file of the edge imports sites. */
+import type { Hono } from "hono";
+import type { BlankEnv, ExtractSchema } from "hono/types";
+import { edgeWith } from "./dispatch/edge.ts";
+import type { apiGroups } from "./dispatch/routes.ts";
+import type { ForClients } from "./filters/http/index.ts";
+import { sites } from "./sites/index.ts";
+
+export const edge = edgeWith(sites);
+
+type Group = ReturnType<typeof apiGroups<(typeof sites.routes)[number]>>[number];
+
+/** For typed clients: `hc<Api>(url)`. */
+export type Api = Hono<BlankEnv, ForClients<ExtractSchema<Awaited<ReturnType<Group["load"]>>>>>;

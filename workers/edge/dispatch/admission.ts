@@ -1,0 +1,57 @@
+/**
+ * Applies the per-client rate limit. Forwarding edges, dialling hubs and a feature's peers are exempt, because they share IP addresses.
+ */
+
+import { bearerToken } from "../../../durable-objects/links/index.ts";
+import type { GateNote } from "../../../hub-core/base/load/gate-note.ts";
+import { PRIORITIES } from "../../../hub-core/base/load/priorities.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
+import { type Awaitable, andThen } from "../../base/awaitable.ts";
+import { countShed } from "../../base/shed.ts";
+import { clientRefusal, type HeaderReader, type RequestHead } from "../filters/http/index.ts";
+import type { RequestScope } from "../filters/request-scope.ts";
+import { isPeer } from "../handlers/peers/is-peer.ts";
+import { FROM_CLIENT, type Handover } from "../hub-client/index.ts";
+import type { EdgeFeature } from "./feature.ts";
+
+/** Returns a 429 problem, or null if the request may proceed. `path` excludes the `/hubs/{id}` prefix. */
+export function tooManyRequests(
+  head: RequestHead,
+  path: string,
+  { env, isolate }: RequestScope,
+  handover: Handover,
+  feature: EdgeFeature | null,
+): Awaitable<Problem | null> {
+  if (handover !== FROM_CLIENT) return null;
+  const refusal = clientRefusal(head, isolate.deployment.federation.settings.limits, env.CLIENT_RATE);
+  if (refusal === null) return null;
+  return andThen(
+    refusal,
+    (problem) => problem && isFromHub(head.headers, path, isolate, feature).then((isHub) => (isHub ? null : problem)),
+  );
+}
+
+async function isFromHub(
+  headers: HeaderReader,
+  path: string,
+  { deployment: { federation, region }, peerKeys }: RequestScope["isolate"],
+  feature: EdgeFeature | null,
+): Promise<boolean> {
+  const [, dialled] = /^\/peer\/([^/]+)(\/doubts)?$/.exec(path) ?? [];
+  const token = bearerToken(headers.get("authorization"));
+  if (await feature?.isPeer(path, token, peerKeys)) return true;
+  if (dialled === undefined || token === null) return false;
+  const gate = { federation: federation.name, region: region.id, keys: peerKeys };
+  return isPeer(token, dialled, gate);
+}
+
+/** Counts the refusals of the gate before this runtime. Returns null if the request comes from anyone else. */
+export function gateReport({ cf }: Request): Response | null {
+  const refused = (cf as GateNote | undefined)?.gateRefused;
+  if (!refused) return null;
+  for (const priority of PRIORITIES) {
+    const requests = refused[priority];
+    if (requests) countShed("gate", priority, requests);
+  }
+  return new Response(null, { status: 204 });
+}

@@ -1,0 +1,54 @@
+/** The OpenAPI document, and the page that shows it. */
+import type { OpenAPIHono } from "@hono/zod-openapi";
+import { type Context, Hono } from "hono";
+import { SOFTWARE_VERSION } from "../../../durable-objects/version.ts";
+import { type Access, opens, withPermissions } from "../filters/auth/index.ts";
+import type { EdgeEnv } from "../filters/edge-env.ts";
+import { allowStyle, registerSecurity } from "../filters/http/index.ts";
+import { proxyRoutes } from "../handlers/proxy/routes.ts";
+import { withExamples } from "../handlers/reference/examples.ts";
+import { DOCS_STYLE, renderDocs } from "../handlers/reference/page.ts";
+import { group, loadRoutes, type RouteGroup } from "./route-group.ts";
+
+export function documentRoutes(groups: readonly RouteGroup[]): Hono<EdgeEnv> {
+  const documentFor = async ({ env }: Context<EdgeEnv>): Promise<ReturnType<typeof documentOf>> =>
+    documentOf(await describe(groups), env.deployment.federation.settings.security);
+  return new Hono<EdgeEnv>()
+    .get("/openapi.json", opens("/openapi.json"), async (c) => c.json(await documentFor(c)))
+    .get("/docs", opens("/openapi.json"), async (c) => {
+      await allowStyle(c, DOCS_STYLE);
+      return c.html(renderDocs(await documentFor(c)));
+    });
+}
+
+/** The pipeline serves the proxy apart from the other routes, but the document describes both. */
+export async function describe(groups: readonly RouteGroup[]): Promise<OpenAPIHono<EdgeEnv>> {
+  const routes = await loadRoutes([group("/proxy", async () => proxyRoutes), ...groups]);
+  registerSecurity(routes);
+  return routes;
+}
+
+export function documentOf(described: OpenAPIHono<EdgeEnv>, access: Access) {
+  const document = described.getOpenAPI31Document({
+    openapi: "3.1.0",
+    info: {
+      title: "MPREG",
+      version: SOFTWARE_VERSION,
+      license: { name: "MIT", url: "https://opensource.org/license/mit" },
+      description:
+        "A planet-scale service federation. Prefix any path with /hubs/{hub_id} to send the request to a specific hub.",
+    },
+    servers: [
+      { url: "/", description: "The nearest available hub of this region" },
+      {
+        url: "/hubs/{hub_id}",
+        description: "A specific hub in any region",
+        variables: { hub_id: { default: "local-hub-nyc-01" } },
+      },
+    ],
+  });
+  // OpenAPI has no catch-all path parameters, so `:key{pattern}` becomes `{key}`.
+  const paths = Object.entries(document.paths ?? {});
+  const named = Object.fromEntries(paths.map(([path, item]) => [path.replace(/:(\w+)\{.*\}/, "{$1}"), item]));
+  return { ...document, paths: withExamples(withPermissions(named, described.routes, access)) };
+}

@@ -1,0 +1,68 @@
+import type { Problem } from "../../../hub-core/base/problem.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
+import { endingOf } from "../../../lib/proxy/ending.ts";
+import { ATTEMPTS_HEADER } from "../../../lib/proxy/upstream-answer.ts";
+import { ADDRESS_HEADER } from "../../../lib/proxy/upstream-request.ts";
+import { refuseRemoteWhenAuthIsOff } from "../filters/auth/index.ts";
+import type { EdgeBindings } from "../filters/edge-env.ts";
+import type { HttpProblem } from "../filters/http/index.ts";
+import type { RequestScope } from "../filters/request-scope.ts";
+import { count } from "../filters/respond.ts";
+import { isGateway, visitorAddress } from "../handlers/proxy/visitor.ts";
+import { edgeName, forward, forwardedWithin, Hubs, locateHub, namespaceStubs } from "../hub-client/index.ts";
+
+/** Forwards a request to the edge that hosts `hub`. The request lists the edges it has passed, which prevents loops. */
+export async function forwardTo(
+  hub: HubId,
+  request: Request,
+  bindings: EdgeBindings,
+  { env, isolate }: RequestScope,
+): Promise<Response | Problem> {
+  const startedAt = Date.now();
+  const { method, url, headers } = request;
+  const { deployment, handovers, telemetry, caller, binding } = bindings;
+  const { federation, region, hosted } = deployment;
+  const isWrite = !["GET", "HEAD"].includes(method);
+  const stranger = refuseRemoteWhenAuthIsOff(bindings, url, headers.get("origin") ?? undefined, isWrite);
+  if (stranger) return stranger;
+  const hubs = new Hubs({ candidates: isolate.widest, stubOf: namespaceStubs(env.HUB, region), telemetry });
+  const to = await locateHub(hub, deployment, hubs);
+  if (!to) {
+    const { reply } = await hubs.ask({ kind: "locate", hubId: hub });
+    if (!reply.ok && reply.problem.code === "hub_starting") return reply.problem;
+    const detail = `no hub named ${hub} is known in region ${region.id} of federation ${federation.name}`;
+    return { status: 404, code: "hub_unknown", detail };
+  }
+  const edge = edgeName(region.id, hosted);
+  const { pathname } = new URL(url);
+  const withinMs = forwardedWithin(pathname, federation.settings, bindings.feature?.rules?.timeoutMs);
+  const handover = { ...bindings.handover, client: bindings.network, address: bindings.clientAddress, binding };
+  const isProxied = pathname.startsWith("/proxy/");
+  const sent = isProxied && isGateway(headers, bindings) ? withVisitor(request, bindings) : request;
+  const answer = await forward(sent, to, { edge, handovers, withinMs, telemetry, caller }, handover);
+  const outcome = answer instanceof Response ? answer : answer.problem;
+  count(bindings, { method, route: "forwarded", status: outcome.status, startedAt });
+  return isProxied ? withAttempts(outcome) : outcome;
+}
+
+function withVisitor(request: Request, bindings: EdgeBindings): Request {
+  const address = visitorAddress(request.headers, bindings);
+  const sent = new Request(request);
+  if (address === null) sent.headers.delete(ADDRESS_HEADER);
+  else sent.headers.set(ADDRESS_HEADER, address);
+  return sent;
+}
+
+/** If the other edge's response is lost, a cluster may have got the request. */
+function withAttempts(outcome: Response | Problem): Response | HttpProblem {
+  if (!(outcome instanceof Response)) {
+    const isLost = outcome.code === "region_unreachable" && outcome.extra?.reached !== false;
+    return isLost ? { ...outcome, headers: { [ATTEMPTS_HEADER]: "1" } } : outcome;
+  }
+  const isOfEdge =
+    outcome.headers.has(ATTEMPTS_HEADER) || outcome.headers.get("content-type")?.includes("problem+json");
+  if (outcome.status < 500 || isOfEdge || endingOf(outcome) === "unsent") return outcome;
+  const marked = new Response(outcome.body, outcome);
+  marked.headers.set(ATTEMPTS_HEADER, "1");
+  return marked;
+}

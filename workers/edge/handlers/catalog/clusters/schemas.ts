@@ -1,0 +1,175 @@
+import { z } from "@hono/zod-openapi";
+import { TIERS } from "../../../../../hub-core/base/types.ts";
+import { CLUSTER_STATES, MEMBER_STATES } from "../../../../../hub-core/base/wire/catalog.ts";
+import { CAUSES } from "../../../../../hub-core/base/wire/causes.ts";
+import { choice, coordinatesSchema, idSchema, tagSchema } from "../../../filters/http/index.ts";
+
+export const registeredSchema = z
+  .looseObject({
+    cluster_id: z.string(),
+    hub_id: z.string(),
+    catalog_version: z.int(),
+    ttl_ms: z.number().nullable(),
+    registration: z
+      .int()
+      .optional()
+      .openapi({ description: "Identifies this registration in the If-Match of a removal" }),
+  })
+  .openapi("ClusterRegistered");
+
+export const heartbeatAnswerSchema = z
+  .looseObject({
+    ttl_ms: z.number().nullable(),
+    cut_off: z
+      .boolean()
+      .optional()
+      .openapi({ description: "The hub is cut off from most regions. Also send heartbeats to another edge" }),
+  })
+  .openapi("HeartbeatAnswer");
+
+export const maintenanceSchema = z
+  .strictObject({ starts_at: z.iso.datetime({ offset: true }), ends_at: z.iso.datetime({ offset: true }) })
+  .refine(({ starts_at, ends_at }) => Date.parse(starts_at) < Date.parse(ends_at), {
+    path: ["ends_at"],
+    message: "must be after starts_at",
+  })
+  .openapi("MaintenanceWindow");
+
+export const clusterSchema = z
+  .looseObject({
+    cluster_id: z.string(),
+    hub_id: z.string(),
+    region: z.string(),
+    state: z.enum(CLUSTER_STATES),
+    reason: z.string().optional().openapi({ description: "The reason for the cluster's state" }),
+    cause: z
+      .enum(CAUSES)
+      .nullish()
+      .openapi({ description: "Why the cluster is unhealthy. It is `heartbeat` whenever the TTL has run out" }),
+    check_failing: z
+      .boolean()
+      .optional()
+      .openapi({ description: "True while the cluster is critical and fails its check or its probes" }),
+    state_since_at: z.iso.datetime().optional(),
+    failing_endpoints: z
+      .array(z.object({ url: z.string(), reason: z.string(), services: z.array(z.string()).optional() }))
+      .optional()
+      .openapi({ description: "The endpoints that get no clients, while others do. An ejection names its `services`" }),
+    check_views: z
+      .array(z.looseObject({ hub_id: z.string(), region: z.string(), passes: z.boolean(), detail: z.string() }))
+      .optional()
+      .openapi({ description: "While the health check fails, what the owner and a hub of another region see" }),
+    token_expires_at: z.iso
+      .datetime()
+      .optional()
+      .openapi({ description: "Present if the agent's token is about to expire" }),
+    draining: z.boolean().optional().openapi({ description: "True from a drain until the undrain" }),
+    drained_by: z
+      .enum(["operator", "instance"])
+      .nullish()
+      .openapi({ description: "`operator` if both have drained it" }),
+    instance_draining: z.boolean().optional().openapi({ description: "True while the instance's own drain lasts" }),
+    registration: z.number().optional().openapi({ description: "The identity of the present registration" }),
+    deregister_after_ms: z.int().nullish().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
+    services: z.array(
+      z.looseObject({
+        name: z.string(),
+        version: z.string().nullable(),
+        capacity: z.int().nullable().openapi({ description: "Null means unlimited" }),
+        load: z.number(),
+        healthy: z.boolean(),
+      }),
+    ),
+    updated_at: z.iso.datetime(),
+    age_ms: z.number(),
+  })
+  .openapi("Cluster");
+
+export const clusterFiltersSchema = z.object({
+  service: idSchema.optional(),
+  region: idSchema.optional(),
+  state: choice(CLUSTER_STATES).optional(),
+  tag: tagSchema.optional(),
+  agent_token: choice(["expiring"] as const).optional(),
+  namespace: idSchema.optional(),
+  limit: z
+    .string()
+    .regex(/^\d{1,4}$/, "a whole number")
+    .transform(Number)
+    .pipe(z.int().min(1).max(1_000))
+    .default(100)
+    .openapi({ type: "integer" }),
+  cursor: idSchema.optional().openapi({ description: "The `next_cursor` of the previous page" }),
+});
+
+export const clusterPageSchema = z
+  .looseObject({ clusters: z.array(clusterSchema), next_cursor: z.string().nullable() })
+  .openapi("ClusterPage");
+
+const regionSummary = z
+  .looseObject({
+    region: z.string(),
+    hubs: z.int(),
+    clusters: z.int(),
+    healthy: z.int(),
+    services: z
+      .array(
+        z.looseObject({
+          name: z.string(),
+          clusters: z.int(),
+          healthy: z.int(),
+          capacity: z.int().nullable().openapi({ description: "Null if any healthy cluster has unlimited capacity" }),
+          load: z.number(),
+        }),
+      )
+      .openapi({ description: "At most 128 services, preferring those with the most clusters" }),
+    updated_at: z.iso.datetime(),
+  })
+  .openapi("RegionSummary");
+
+export const registryStatusSchema = z
+  .looseObject({
+    hubs: z.array(
+      z.looseObject({
+        hub_id: z.string(),
+        tier: z.enum(TIERS),
+        region: z.string(),
+        coordinates: coordinatesSchema,
+        state: z.enum(MEMBER_STATES),
+        incarnation: z.int(),
+        parent: z.string().nullable(),
+        children: z.array(z.string()),
+        clusters: z.int().nullable(),
+        capacity: z.int().nullable(),
+        load: z.number().nullable(),
+        draining: z.boolean().nullish(),
+        version: z.string().nullable(),
+        data_centre: z.object({ code: z.string(), distance_km: z.int() }).optional().openapi({
+          description:
+            "The airport code of the data centre in which Cloudflare runs the hub, and its distance from `coordinates`",
+        }),
+      }),
+    ),
+    clusters: z.looseObject({ total: z.int(), healthy: z.int(), draining: z.int() }),
+    services: z.int(),
+    removed_regions: z.array(z.string()).optional().openapi({ description: "The regions that a vote has removed" }),
+    summaries: z
+      .array(regionSummary)
+      .openapi({ description: "The latest summary from each regional hub, updated at most every 5 s" }),
+    groups: z
+      .array(
+        z.looseObject({
+          group: z.string(),
+          parent: z.string(),
+          coordinator: z.string().nullable(),
+          acting: z.boolean(),
+          term: z.int().nullable(),
+          since_at: z.string().nullable(),
+        }),
+      )
+      .openapi({
+        description: "The coordinator of each group. `acting` is true if a child was elected in place of the parent",
+      }),
+    catalog_version: z.int(),
+  })
+  .openapi("RegistryStatus");

@@ -1,0 +1,67 @@
+/** Decides when the isolate's mirror may answer a look-up, and keeps the answers until the mirror changes. */
+import type { DurationMs } from "../../../../../../hub-core/base/types.ts";
+import type { Mirror } from "../../../../../../hub-core/catalog/mirror/index.ts";
+import { type Awaitable, andThen } from "../../../../../base/awaitable.ts";
+import type { Call as ApiCall } from "../../../../filters/edge-env.ts";
+import { LARGE_LENGTH } from "../large-reads.ts";
+
+/** The greatest age of an answer with `stale`. It is two syncs of a busy isolate, and keeps revocations within 1 s. */
+export const STALE_MS: DurationMs = 500;
+/** Total length of the kept answers and their keys. */
+const MAX_KEPT_LENGTH = 4 * LARGE_LENGTH;
+
+/** Returns the mirror if it says what a hub would have said `maxAgeMs` ago. Otherwise a hub has to be asked. */
+export function mirrorFor({ env }: ApiCall, maxAgeMs: DurationMs): Awaitable<Mirror | null> {
+  if (env.addressed !== null) return null;
+  return andThen(env.recentlyMirrored(maxAgeMs), (held) => {
+    const verdict = env.verdict();
+    if (!held?.synced || !held.hasConsul || (verdict !== "valid" && verdict !== "unnamed")) return null;
+    const { mirror } = held;
+    // Local hubs lack the metadata of other regions' clusters, so they count only at an edge that has no other hubs.
+    const isFullest = mirror.hub(mirror.hubId)?.tier !== "local" || env.hubs.candidates.at(-1) === mirror.hubId;
+    return isFullest ? mirror : null;
+  });
+}
+
+export interface Result {
+  /** Identifies the query, however its request was spelled. */
+  readonly key: string;
+  readonly json: string;
+  readonly hash: number;
+}
+
+/** The results that were read from one version of a mirror. */
+export class KeptResults {
+  static readonly #ofMirror = new WeakMap<Mirror, KeptResults>();
+  readonly #results = new Map<string, Result>();
+  readonly #version: number;
+  #length = 0;
+
+  private constructor(version: number) {
+    this.#version = version;
+  }
+
+  static of(mirror: Mirror): KeptResults {
+    const known = KeptResults.#ofMirror.get(mirror);
+    if (known && known.#version === mirror.version) return known;
+    const kept = new KeptResults(mirror.version);
+    KeptResults.#ofMirror.set(mirror, kept);
+    return kept;
+  }
+
+  get(key: string): Result | undefined {
+    return this.#results.get(key);
+  }
+
+  /** Large results are not kept, because their requests must take turns. */
+  add(key: string, result: Result): void {
+    const length = key.length + result.json.length;
+    if (length > LARGE_LENGTH) return;
+    if (this.#length + length > MAX_KEPT_LENGTH) {
+      this.#results.clear();
+      this.#length = 0;
+    }
+    this.#results.set(key, result);
+    this.#length += length;
+  }
+}

@@ -1,0 +1,118 @@
+/** The endpoints behind a DNS name, ranked by the same router as `GET /api/route`. */
+
+import { usableEndpoints } from "../../../../../hub-core/base/checks/endpoints.ts";
+import type { Splits } from "../../../../../hub-core/base/config/index.ts";
+import type { CatalogView } from "../../../../../hub-core/base/machine/catalog-view.ts";
+import { addressOf } from "../../../../../hub-core/base/network/endpoint-address.ts";
+import type { Millis } from "../../../../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../../../../hub-core/base/wire/catalog.ts";
+import {
+  askedOf,
+  onItsSide,
+  type Position,
+  partOf,
+  type RouteQuestion,
+  type Router,
+  routeLevels,
+  routeShares,
+} from "../../../../../hub-core/catalog/routing/index.ts";
+import { canonical, type DnsEndpoint, isDomainName, type ServiceName } from "../../../../../lib/dns/index.ts";
+import { randomUuid } from "../../../../../lib/http/random-ids.ts";
+
+/** The SRV records of this many addresses fit into one message. */
+const MAX_ENDPOINTS = 1_000;
+/** The sum of the weights of one priority. Large, because HAProxy divides SRV weights by 256. */
+const TOTAL_WEIGHT = 10_000;
+
+interface Routing {
+  readonly mirror: CatalogView;
+  readonly router: Router;
+  readonly splits: Splits;
+  /** When the mirror was last known to be current. */
+  readonly heardAt?: Millis;
+}
+
+export interface Client {
+  readonly position: Position;
+  /** The client's IP address. It is hashed so that a traffic split always gives the client the same service version. */
+  readonly address: string | null;
+  /** The namespace to search if the DNS name does not specify one. */
+  readonly namespace: string | null;
+}
+
+/** Translates the name, which is in lower case, into the catalog's spelling. Null if no such service exists. */
+export function questionFor(name: ServiceName, client: Client, catalog: CatalogView): RouteQuestion | null {
+  const { subject } = name;
+  // The longest match wins: `billing.api` is a service, or else the tag `billing` of the service `api`.
+  const [service] = [...catalog.services()]
+    .filter((each) => `.${subject}`.endsWith(`.${each.toLowerCase()}`))
+    .sort((a, b) => b.length - a.length || (a < b ? 1 : -1));
+  if (service === undefined) return null;
+  const spelled = (label: string, namesIn: (record: ClusterRecord) => readonly string[]): string => {
+    const names = [...catalog.clustersOffering(service)].flatMap(({ record }) => namesIn(record));
+    return names.includes(label) ? label : (names.find((each) => each.toLowerCase() === label) ?? label);
+  };
+  const tag = subject.slice(0, -service.length - 1);
+  return {
+    service,
+    position: client.position,
+    tags: tag === "" ? [] : [spelled(tag, (record) => offerOf(record, service)?.tags ?? [])],
+    namespace: name.namespace === null ? client.namespace : spelled(name.namespace, ({ namespace }) => [namespace]),
+    part: partOf(service, client.address),
+    region: name.region,
+    limit: 1,
+    strategy: "best",
+    decisionId: randomUuid(),
+    version: null,
+    jurisdiction: null,
+    exclude: [],
+    sticky: null,
+    maxAgeMs: null,
+    explain: false,
+  };
+}
+
+export function rankedEndpoints(name: ServiceName, asked: RouteQuestion, routing: Routing, now: Millis): DnsEndpoint[] {
+  const question = onItsSide(askedOf(asked, routing.heardAt ?? now, now), routing.splits);
+  const shares = routeShares(routing.router, question, now).sort((a, b) => b.part - a.part);
+  const used = new Set(shares.map(({ to }) => to));
+  const fallbacks = (name.isNearestOnly ? [] : routeLevels(routing.router, question, MAX_ENDPOINTS, now))
+    .map((level) => level.filter(({ to }) => !used.has(to)))
+    .filter((level) => level.length > 0);
+  const clusters = [shares, ...fallbacks].flatMap((level, index) =>
+    byWeight(level, ({ part }) => part).map(([{ to }, share]) => ({ id: to, share, priority: index + 1 })),
+  );
+  const endpoints = clusters.slice(0, MAX_ENDPOINTS).flatMap(({ id, share, priority }) => {
+    const record = routing.mirror.cluster(id)?.record;
+    if (record === undefined) return [];
+    const cluster = {
+      cluster_id: id,
+      region: record.region,
+      version: offerOf(record, question.service)?.version ?? null,
+    };
+    const addresses = usableEndpoints(record, question.service)
+      .map((endpoint) => ({ ...endpoint, ...addressOf(endpoint.url) }))
+      .filter(({ host }) => isDomainName(host));
+    const usable = preferring(addresses, ({ scheme }) => scheme === name.scheme);
+    return byWeight(usable, ({ weight }) => weight).map(([{ url, host, port }, part]) => {
+      const weight = Math.max(1, Math.round(TOTAL_WEIGHT * share * part));
+      return { ...cluster, url, host: canonical(host), port, priority, weight };
+    });
+  });
+  return endpoints.slice(0, MAX_ENDPOINTS);
+}
+
+/** Pairs each item with its fraction of the total. As in routing, items of weight 0 are used only when there is no other. */
+function byWeight<T>(items: readonly T[], weightOf: (item: T) => number): [T, number][] {
+  const used = preferring(items, (item) => weightOf(item) > 0);
+  const total = used.reduce((sum, item) => sum + weightOf(item), 0);
+  return used.map((item) => [item, total === 0 ? 1 / used.length : weightOf(item) / total]);
+}
+
+function preferring<T>(items: readonly T[], isPreferred: (item: T) => boolean): readonly T[] {
+  return items.some(isPreferred) ? items.filter(isPreferred) : items;
+}
+
+function offerOf({ services }: ClusterRecord, service: string): ClusterRecord["services"][number] | undefined {
+  return services.find(({ name }) => name === service);
+}

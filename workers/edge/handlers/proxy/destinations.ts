@@ -1,0 +1,134 @@
+/** The routing decisions of one proxied request: the initial one, and later ones that exclude failed clusters. */
+
+import type { Context } from "hono";
+import { reachOf } from "../../../../durable-objects/deployment/index.ts";
+import { BoundedMap } from "../../../../hub-core/base/bounded-map.ts";
+import { usableEndpoints } from "../../../../hub-core/base/checks/endpoints.ts";
+import { isTunnel } from "../../../../hub-core/base/network/endpoint-address.ts";
+import type { ClusterId } from "../../../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../../../hub-core/base/wire/catalog.ts";
+import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
+import { partOf, type RouteAnswer, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
+import { randomUuid } from "../../../../lib/http/random-ids.ts";
+import { type Target, withSiblings } from "../../../../lib/proxy/candidates.ts";
+import { mayFetch, type Reach } from "../../../../lib/proxy/endpoint.ts";
+import type { EdgeEnv } from "../../filters/edge-env.ts";
+import { decisionOf } from "../routing/route/index.ts";
+
+/** Clusters in the first decision: few enough to be cheap, and enough for a failover. */
+export const CANDIDATES = 3;
+/** Clusters in later decisions. There are more, because several failures suggest a wider outage. */
+const FURTHER_CANDIDATES = 8;
+const MAX_DECODED = 256;
+
+export class Destinations {
+  readonly #c: Context<EdgeEnv>;
+  readonly #reach: Reach;
+  readonly #question: RouteQuestion;
+  /** The latest decision that contained a usable cluster. */
+  #decision: RouteAnswer;
+  #isLast: boolean;
+
+  /** `/proxy` is open to everyone, so it enters a private network only for a service that `isPublic`. */
+  constructor(c: Context<EdgeEnv>, question: RouteQuestion, decision: RouteAnswer, isPublic = false) {
+    const { deployment, clusters, privateNetworks: networks } = c.env;
+    this.#c = c;
+    this.#reach = { ...reachOf(deployment, clusters), networks, mayEnter: isPublic };
+    this.#question = question;
+    this.#decision = decision;
+    this.#isLast = namesAll(decision, question);
+  }
+
+  get decision(): RouteAnswer {
+    return this.#decision;
+  }
+
+  get question(): RouteQuestion {
+    return this.#question;
+  }
+
+  /** Whether the proxy's address rules allow this endpoint. */
+  mayUse(url: string): boolean {
+    return mayFetch(url, this.#reach);
+  }
+
+  get named(): Target[] {
+    return reachable(this.#decision, this.#reach);
+  }
+
+  /**
+   * Returns the best clusters outside the current decision. Used when this edge may fetch none of the decision's
+   * clusters.
+   */
+  beyondNamed(): Promise<Target[]> {
+    const { chosen, alternatives } = this.#decision;
+    return this.others([chosen, ...alternatives].map(({ cluster_id }) => cluster_id));
+  }
+
+  withSiblings(targets: readonly Target[]): Target[] {
+    const mirror = this.#c.env.sync.held?.mirror;
+    return withSiblings(targets, (id) => {
+      const record = mirror && recordWithSiblings(mirror, id);
+      if (!record) return undefined;
+      const isAllowed = (url: string): boolean =>
+        mayFetch(url, this.#reach) && (this.#question.tunnels === true || !isTunnel(url));
+      return usableEndpoints(record, this.#question.service).filter(({ url }) => isAllowed(url));
+    });
+  }
+
+  async others(than: readonly ClusterId[]): Promise<Target[]> {
+    if (this.#isLast) return [];
+    const { service, exclude, part, decisionId } = this.#question;
+    const question = {
+      ...this.#question,
+      exclude: [...exclude, ...than],
+      limit: FURTHER_CANDIDATES,
+      // Keep the client on the same side of a traffic split as in the first decision.
+      part: part ?? partOf(service, decisionId),
+      decisionId: randomUuid(),
+    };
+    const reply = await decisionOf(this.#c, question);
+    const decision = reply.ok ? reply.value : null;
+    const found = decision === null ? [] : reachable(decision, this.#reach);
+    if (decision === null || found.length === 0) {
+      this.#c.env.decisionId = this.#decision.decision_id;
+      return [];
+    }
+    this.#decision = decision;
+    this.#isLast = namesAll(decision, question);
+    return found;
+  }
+}
+
+interface Decoded {
+  readonly version: number;
+  readonly records: BoundedMap<ClusterId, ClusterRecord | null>;
+}
+
+const decoded = new WeakMap<Mirror, Decoded>();
+
+/** Returns null for a cluster with one endpoint. It keeps the result, because a mirror decodes a record at each read. */
+function recordWithSiblings(mirror: Mirror, id: ClusterId): ClusterRecord | null {
+  if (decoded.get(mirror)?.version !== mirror.version)
+    decoded.set(mirror, { version: mirror.version, records: new BoundedMap(MAX_DECODED) });
+  const { records } = decoded.get(mirror) as Decoded;
+  if (!records.has(id)) {
+    const record = mirror.cluster(id)?.record;
+    records.set(id, record && record.endpoints.length > 1 ? record : null);
+  }
+  return records.get(id) ?? null;
+}
+
+/** Whether the decision lists every eligible cluster. With a traffic split, it lists only one side's. */
+function namesAll({ alternatives, split }: RouteAnswer, { limit }: RouteQuestion): boolean {
+  return split === undefined && 1 + alternatives.length < limit;
+}
+
+/** The decision's clusters whose address this edge is allowed to fetch, in order. */
+function reachable({ chosen, alternatives }: RouteAnswer, reach: Reach): Target[] {
+  const targets: Target[] = [];
+  for (const { cluster_id, hub_id, url } of [chosen, ...alternatives]) {
+    if (mayFetch(url, reach)) targets.push({ cluster_id, hub_id, url });
+  }
+  return targets;
+}

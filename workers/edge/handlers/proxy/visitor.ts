@@ -1,0 +1,35 @@
+/** Reads what a caller, such as a user's Worker, states about the visitor to whom it passes the response. */
+import ipaddr from "ipaddr.js";
+import type { Problem } from "../../../../hub-core/base/problem.ts";
+import { TOKEN_HEADER } from "../../../../lib/http/bearer-token.ts";
+import { ADDRESS_HEADER, ORIGIN_HEADER, type Visitor } from "../../../../lib/proxy/upstream-request.ts";
+import type { EdgeBindings } from "../../filters/edge-env.ts";
+import { type HeaderReader, invalid } from "../../filters/http/index.ts";
+import { FROM_CLIENT } from "../../hub-client/index.ts";
+
+type Identity = Pick<EdgeBindings, "binding" | "caller" | "handover">;
+
+/** Services build links from the origin, and may trust the address. So a stranger must not be able to state them. */
+export function visitorOf(headers: HeaderReader, env: Identity): Visitor | Problem | null {
+  const stated = headers.get(ORIGIN_HEADER);
+  if (stated === null || !isGateway(headers, env) || env.caller.role === null) return null;
+  const origin = URL.canParse(stated) ? new URL(stated) : null;
+  if (!origin || !/^https?:$/.test(origin.protocol) || origin.href !== `${origin.origin}/`)
+    return invalid([{ path: `header.${ORIGIN_HEADER}`, message: "expected an origin such as https://shop.example" }]);
+  const address = visitorAddress(headers, env);
+  if (address === null || ipaddr.isValid(address)) return { origin, address };
+  const name = headers.get(ADDRESS_HEADER) === address ? ADDRESS_HEADER : "cf-connecting-ip";
+  return invalid([{ path: `header.${name}`, message: "expected an IP address" }]);
+}
+
+/** Whether the caller identifies itself apart from `authorization`, so that the request may be somebody else's. */
+export function isGateway(headers: HeaderReader, { binding }: Pick<Identity, "binding">): boolean {
+  return binding !== undefined || headers.get(TOKEN_HEADER) !== null;
+}
+
+/** A binding passes the visitor's `cf-connecting-ip` on. Over HTTP, Cloudflare replaces it by the sender's address. */
+export function visitorAddress(headers: HeaderReader, { binding, handover }: Identity): string | null {
+  const connecting = headers.get("cf-connecting-ip");
+  if (binding) return handover === FROM_CLIENT ? connecting : headers.get(ADDRESS_HEADER);
+  return headers.get(ADDRESS_HEADER) ?? connecting;
+}

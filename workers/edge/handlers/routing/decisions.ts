@@ -1,0 +1,91 @@
+/** Routes that look up and replay past routing decisions. */
+import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import type { Context } from "hono";
+import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../../../hub-core/hub/index.ts";
+import { requires } from "../../filters/auth/index.ts";
+import type { EdgeEnv } from "../../filters/edge-env.ts";
+import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../../filters/http/index.ts";
+import { askAny, type Instead, reading } from "../../hub-client/index.ts";
+import { type Decision, decisionSchema, outsideNamespaces } from "./route/index.ts";
+
+const madeSchema = z
+  .looseObject({
+    decision_id: z.string(),
+    made_at: z.iso.datetime(),
+    catalog_version: z.int(),
+    question: z.looseObject({ service: z.string() }),
+    replayable: z.boolean().openapi({ description: "True while the decision's catalog version is retained" }),
+  })
+  .openapi("MadeDecision");
+
+const getDecision = createRoute({
+  operationId: "getDecision",
+  method: "get",
+  path: "/api/decisions/{id}",
+  tags: ["Routing"],
+  summary: "Get the inputs of a past routing decision",
+  middleware: requires("viewer"),
+  request: { params: z.object({ id: idSchema }) },
+  responses: {
+    200: jsonOf<AnswerTo<"decision-get">>()(madeSchema, "The decision's query, time and catalog version"),
+    ...problems,
+  },
+});
+
+const postReplay = createRoute({
+  operationId: "replayDecision",
+  method: "post",
+  path: "/api/decisions/{id}/replay",
+  tags: ["Routing"],
+  summary: "Replay a routing decision against its original catalog",
+  middleware: requires("viewer"),
+  request: { params: z.object({ id: idSchema }) },
+  responses: {
+    200: jsonOf<Decision>()(
+      decisionSchema,
+      "The original response, byte for byte. Fails with 410 `compacted` if the catalog version is no longer retained",
+    ),
+    ...problems,
+  },
+});
+
+export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
+  .openapi(getDecision, async (c) => {
+    const reply = await madeDecision(c, c.req.valid("param").id);
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value, 200);
+  })
+  .openapi(postReplay, async (c) => {
+    const made = await madeDecision(c, c.req.valid("param").id);
+    if (!made.ok) return sendProblem(c, made.problem);
+    const decisionId = c.req.valid("param").id;
+    const instead = { ...reading(c, `${pathOf(decisionId)}/replay`), method: "POST" };
+    const reply = await askWhoeverDecided(c, { kind: "decision-replay", decisionId }, instead);
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value as Decision, 200);
+  });
+
+/** Looks up a decision. If routing requires a token, the decision must be within the caller's namespaces. */
+async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<ReplyTo<"decision-get">> {
+  await c.env.reporter.flushDecisions();
+  const made = await askWhoeverDecided(c, { kind: "decision-get", decisionId }, reading(c, pathOf(decisionId)));
+  const isOpen = c.env.deployment.federation.settings.security.open.includes("/api/route");
+  if (!made.ok || isOpen) return made;
+  const { question } = made.value;
+  return outsideNamespaces(question, c.env.caller.namespaces ?? null) ?? made;
+}
+
+const pathOf = (decisionId: string): string => `/api/decisions/${encodeURIComponent(decisionId)}`;
+
+/** Also tries other regions, which may have made the decision while this region's hubs were starting. */
+async function askWhoeverDecided<K extends RequestKind>(
+  c: Context<EdgeEnv>,
+  question: RequestOf<K>,
+  instead: Instead,
+): Promise<ReplyTo<K>> {
+  const here = await askAny(c, question);
+  const isUnknown = !here.ok && (here.problem.status === 404 || here.problem.code === "hub_starting");
+  if (!isUnknown || c.env.addressed !== null) return here;
+  const there = await c.env.otherRegions.ask(c, question, { mayRepeat: true, instead });
+  return there.answer?.reply ?? here;
+}

@@ -1,0 +1,133 @@
+import { isShed } from "../../../../../hub-core/base/load/priorities.ts";
+import { covers, type Namespaces } from "../../../../../hub-core/base/namespaces.ts";
+import { answered, type Refusal, refused } from "../../../../../hub-core/base/problem.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../../hub-core/base/types.ts";
+import {
+  NO_ACTIVE_CLUSTER,
+  noActiveCluster,
+  type RouteQuestion,
+} from "../../../../../hub-core/catalog/routing/index.ts";
+import { type ReplyTo, TOKEN_REVOKED } from "../../../../../hub-core/hub/index.ts";
+import { joinTags } from "../../../../../lib/http/tag-list.ts";
+import { within } from "../../../../../lib/waits.ts";
+import { type Awaitable, andThen } from "../../../../base/awaitable.ts";
+import type { Telemetry } from "../../../../base/telemetry/index.ts";
+import type { RoutingAccess } from "../../../filters/edge-env.ts";
+import { answeredBy, askSynced, type ContextWith, isIncomplete, reading } from "../../../hub-client/index.ts";
+import type { Decided } from "../../../isolate/edge-router.ts";
+import type { ServiceLeases } from "../../../isolate/feature-state.ts";
+
+const PATH = "/api/route";
+/** How long a decision that is good enough waits for a hub's better one. */
+const PATIENCE_MS: DurationMs = 1_000;
+
+export function decisionOf(c: ContextWith<RoutingAccess>, question: RouteQuestion): Awaitable<ReplyTo<"route">> {
+  c.env.decisionId = question.decisionId;
+  const outside = outsideNamespaces(question, c.env.caller.namespaces ?? null);
+  if (outside) return outside;
+  return andThen(decide(c, question), (reply) =>
+    needsLease(reply) && c.env.feature
+      ? leasedDecision(c.env.feature.leases(c.env.client), question, (leased) => decide(c, leased))
+      : reply,
+  );
+}
+
+function needsLease(reply: ReplyTo<"route">): boolean {
+  return !reply.ok && reply.problem.code === NO_ACTIVE_CLUSTER;
+}
+
+function decide(c: ContextWith<RoutingAccess>, question: RouteQuestion): Awaitable<ReplyTo<"route">> {
+  const { decider, addressed } = c.env;
+  return andThen(decider && addressed === null ? decider(question) : null, (own) => {
+    if (own && ((own.reply === TOKEN_REVOKED && own.doubt === "none") || needsLease(own.reply))) return own.reply;
+    return own?.doubt === "none" ? answeredBy(c, counted(c, own)) : hubsDecision(c, question, own);
+  });
+}
+
+/** Asks a hub, and falls back to the edge's `own` decision if none is reachable. */
+async function hubsDecision(
+  c: ContextWith<RoutingAccess>,
+  question: RouteQuestion,
+  own: Decided | null,
+): Promise<ReplyTo<"route">> {
+  if (own?.doubt === "own-write") {
+    const theirs = await within(PATIENCE_MS, c.env.hubs.ask({ kind: "route", question }));
+    const isBetter = theirs && !isAway(theirs.reply) && !isShed(theirs.reply) && !isIncomplete(theirs.reply);
+    return answeredBy(c, isBetter ? theirs : counted(c, own));
+  }
+  // For a proxied request, another region must receive a route query instead of the original request.
+  const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
+  const whenSilent = own === null;
+  const options = { whenSilent, lacksCatalog: own === null || isIncomplete(own.reply), ...(instead && { instead }) };
+  const theirs = await askSynced(c, { kind: "route", question }, options);
+  if (!own || !isAway(theirs)) return theirs;
+  return own.reply === TOKEN_REVOKED ? own.reply : answeredBy(c, counted(c, own));
+}
+
+function isAway(reply: ReplyTo<"route">): boolean {
+  return !reply.ok && (reply.problem.code === "hub_unreachable" || reply.problem.code === "hub_left");
+}
+
+/** Encodes `question` as the query of `GET /api/route`. */
+export function queryOf(question: RouteQuestion): URLSearchParams {
+  const { position, tags, exclude, maxAgeMs, explain, limit, ...rest } = question;
+  const given = {
+    service: rest.service,
+    lat: position.latitude,
+    lon: position.longitude,
+    tags: tags.length > 0 ? joinTags(tags) : null,
+    version: rest.version,
+    namespace: rest.namespace,
+    jurisdiction: rest.jurisdiction,
+    exclude: exclude.length > 0 ? exclude.join() : null,
+    sticky: rest.sticky,
+    limit,
+    max_age_ms: maxAgeMs,
+    explain: explain ? 1 : 0,
+    strategy: rest.strategy,
+  };
+  return new URLSearchParams(
+    Object.entries(given).flatMap(([name, value]) => (value === null ? [] : [[name, `${value}`]])),
+  );
+}
+
+/** Returns 403 if the route is outside the token's namespaces. Anonymous callers have no such limit. */
+export function outsideNamespaces({ namespace }: Pick<RouteQuestion, "namespace">, limit: Namespaces): Refusal | null {
+  const asked = namespace ?? DEFAULT_NAMESPACE;
+  if (covers(limit, asked)) return null;
+  const detail = `the route is in the namespace ${asked}; the token is limited to ${limit?.join(", ") || "none"}`;
+  return refused(403, "forbidden", detail, { namespaces: limit });
+}
+
+function counted(c: ContextWith<RoutingAccess>, own: Decided): Decided {
+  countDecision(c.env.telemetry, own.reply);
+  return own;
+}
+
+/** Counts a decision made at the edge in the same metric that hubs use. */
+function countDecision({ metrics }: Telemetry, reply: ReplyTo<"route">): void {
+  const [outcome, source] = reply.ok ? ["chosen", reply.value.chosen.latency_source] : [reply.problem.code, "none"];
+  metrics.count("routing_decisions_total", 1, { outcome, source });
+}
+
+/** Routes to a `single_active` service. They need a lease, so that two regions never name different clusters. */
+async function leasedDecision(
+  leases: ServiceLeases,
+  question: RouteQuestion,
+  decide: (question: RouteQuestion) => Awaitable<ReplyTo<"route">>,
+): Promise<ReplyTo<"route">> {
+  const lease = await leases.wait(question);
+  if (!lease) return noActiveCluster(question.service);
+  const reply = await decide({ ...question, active: lease.cluster_id });
+  // Another region's edge has answered under its own lease.
+  if (!reply.ok || reply.value.active) return reply;
+  const { cluster_id, epoch, valid_ms, is_changing, is_planned = false } = lease;
+  const { chosen, selection } = reply.value;
+  return answered({
+    ...reply.value,
+    // A copy, because the direct path reuses the text of decisions that share `chosen`.
+    chosen: { ...chosen },
+    selection: { ...selection, reason: `${cluster_id} is the active cluster, in epoch ${epoch}` },
+    active: { epoch, valid_ms, is_changing, is_planned, renew_ms: leases.keeper.renewMs },
+  });
+}

@@ -1,0 +1,167 @@
+/** HTTP routes for routing decisions, paths, topology and latency reports. */
+
+import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
+import type { Binding } from "../../../../../hub-core/base/caller.ts";
+import { impliedNamespace } from "../../../../../hub-core/base/namespaces.ts";
+import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
+import { ownPaths } from "../../../../../hub-core/catalog/routing/evidence.ts";
+import { type LatencyObservation, partOf, type RouteQuestion } from "../../../../../hub-core/catalog/routing/index.ts";
+import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
+import { randomUuid } from "../../../../../lib/http/random-ids.ts";
+import { ignoredIn } from "../../../../../lib/http/route-parameters.ts";
+import { routeQuerySchema } from "../../../../../lib/http/route-query.ts";
+import { type Awaitable, andThen } from "../../../../base/awaitable.ts";
+import { clientPosition, coordinatesOf, type PlaceFinder, withPlaceTaken } from "../../../../base/position/index.ts";
+import { opens, requires } from "../../../filters/auth/index.ts";
+import type { EdgeEnv } from "../../../filters/edge-env.ts";
+import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../../filters/http/index.ts";
+import { operation, routesOf } from "../../../filters/operation.ts";
+import { ask, askSynced, writeOptions } from "../../../hub-client/index.ts";
+import { pathRoutes } from "../paths.ts";
+import { decisionOf } from "./decision.ts";
+import {
+  type Decision,
+  decisionSchema,
+  focusSchema,
+  observationsSchema,
+  overviewSchema,
+  pathsQuerySchema,
+  pathsSchema,
+  reportedSchema,
+  topologySchema,
+} from "./schemas.ts";
+
+const describedRoute = createRoute({
+  operationId: "getRoute",
+  method: "get",
+  path: "/api/route",
+  tags: ["Routing"],
+  summary: "Find the best healthy cluster for a client",
+  middleware: opens("/api/route"),
+  request: { query: routeQuerySchema },
+  responses: { 200: jsonOf<Decision>()(decisionSchema, "The decision"), ...problems },
+});
+
+export const getRoute = operation(describedRoute, (c, { query }): Awaitable<Reply<Decision>> => {
+  const startedAt = Date.now();
+  const found = clientPosition(query, () => c.env.network, c.env.findPlace);
+  if (!found.ok) return found;
+  const ignored = ignoredIn(c.req.url);
+  return andThen(decisionOf(c, questionOf(query, found.position, c.env)), (reply) => {
+    c.header("server-timing", `hub;dur=${Date.now() - startedAt}`);
+    if (!reply.ok) {
+      const { status, code, detail, extra } = reply.problem;
+      return ignored ? refused(status, code, detail, { ...extra, ignored_parameters: ignored }) : reply;
+    }
+    const decision = withPlaceTaken(reply.value, found.taken) as Decision;
+    return answered(ignored ? { ...decision, ignored_parameters: ignored } : decision);
+  });
+});
+
+const getPaths = createRoute({
+  operationId: "listPaths",
+  method: "get",
+  path: "/api/paths",
+  tags: ["Routing"],
+  summary: "Find the k shortest loop-free paths between two hubs",
+  middleware: requires("viewer"),
+  request: { query: pathsQuerySchema },
+  responses: { 200: jsonOf<AnswerTo<"paths">>()(pathsSchema, "Paths, shortest first"), ...problems },
+});
+
+const getTopology = createRoute({
+  operationId: "getTopology",
+  method: "get",
+  path: "/api/topology",
+  tags: ["Routing"],
+  summary: "Get the graph of hubs, clusters and measured links",
+  middleware: requires("viewer"),
+  responses: { 200: jsonOf<AnswerTo<"topology">>()(topologySchema, "The graph"), ...problems },
+});
+
+const getOverview = createRoute({
+  operationId: "getTopologyOverview",
+  method: "get",
+  path: "/api/topology/overview",
+  tags: ["Routing"],
+  summary: "Get all hubs, their main links, some clusters and counts of the others",
+  middleware: requires("viewer"),
+  request: { query: focusSchema },
+  responses: { 200: jsonOf<AnswerTo<"topology">>()(overviewSchema, "Faulty clusters are preferred"), ...problems },
+});
+
+const postLatency = createRoute({
+  operationId: "reportLatency",
+  method: "post",
+  path: "/api/latency",
+  tags: ["Routing"],
+  summary: "Report externally measured round-trip times",
+  middleware: requires("operator"),
+  request: { headers: idempotencyHeader, body: body(observationsSchema) },
+  responses: {
+    202: jsonOf<AnswerTo<"latency-report">>()(
+      reportedSchema,
+      "The number of accepted measurements, and the ignored ones",
+    ),
+    ...problems,
+  },
+});
+
+export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
+  .route("/", routesOf([getRoute]))
+  .route("/", pathRoutes)
+  .openapi(getPaths, async (c) => {
+    const reply = await askSynced(c, { kind: "paths", ...c.req.valid("query") });
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value, 200);
+  })
+  .openapi(getTopology, async (c) => {
+    const reply = await askSynced(c, { kind: "topology" });
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value, 200);
+  })
+  .openapi(getOverview, async (c) => {
+    const reply = await askSynced(c, { kind: "topology", overview: c.req.valid("query") });
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value, 200);
+  })
+  .openapi(postLatency, async (c) => {
+    const observations = c.req.valid("json").map((told) => observationOf(told, c.env.findPlace));
+    const { idempotencyKey } = writeOptions(c);
+    const reply = await ask(c, { kind: "latency-report", observations, idempotencyKey });
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value, 202);
+  });
+
+export function questionOf(
+  query: z.output<typeof routeQuerySchema>,
+  position: RouteQuestion["position"],
+  client: { readonly clientAddress: string | null; readonly binding?: Binding | undefined },
+): RouteQuestion {
+  return {
+    service: query.service,
+    position,
+    tags: query.tag ? [...(query.tags ?? []), ...query.tag] : (query.tags ?? []),
+    version: query.version ?? null,
+    namespace: query.namespace ?? impliedNamespace(client.binding?.namespaces) ?? null,
+    jurisdiction: query.jurisdiction ?? null,
+    exclude: query.exclude ?? [],
+    sticky: query.sticky ?? null,
+    part: partOf(query.service, query.sticky ?? client.clientAddress),
+    own: query.measured?.length ? ownPaths(position, query.measured) : undefined,
+    limit: query.limit,
+    maxAgeMs: query.max_age_ms ?? null,
+    explain: query.explain === "1",
+    strategy: query.strategy,
+    decisionId: randomUuid(),
+  };
+}
+
+/** Converts a latency report, resolving its `from` to coordinates where possible. */
+function observationOf(told: z.output<typeof observationsSchema>[number], findPlace: PlaceFinder): LatencyObservation {
+  const [latitude, longitude, ...rest] = told.from.split(",");
+  const position = rest.length === 0 ? coordinatesOf(latitude, longitude) : null;
+  const place = position ? null : findPlace(told.from);
+  const coordinates = position ?? (place?.ok ? place.coordinates : null);
+  return { from: place?.ok ? place.name : told.from, coordinates, to: told.to, rttMs: told.rtt_ms };
+}

@@ -1,0 +1,33 @@
+import { expect, test, vi } from "vitest";
+import { answered } from "../../../hub-core/base/problem.ts";
+import { Arrivals } from "./arrivals.ts";
+import type { HubStub } from "./hub-stub.ts";
+
+test("ROUTE-70: a hub gets no requests until it has loaded", async () => {
+  vi.useFakeTimers();
+  try {
+    let isLoaded = (): void => undefined;
+    const loaded = new Promise<void>((resolve) => {
+      isLoaded = resolve;
+    });
+    const ask = vi.fn(async () => answered("asked"));
+    const stub = { ask, gather: () => loaded } as unknown as HubStub;
+    const hub = new Arrivals().through(
+      () => stub,
+      () => undefined,
+    )("h");
+    const early = Promise.all([hub.ask({ kind: "health" }), hub.ask({ kind: "health" })]);
+    await vi.advanceTimersByTimeAsync(1_000);
+    for (const reply of await early) expect(reply).toMatchObject({ problem: { status: 503, code: "hub_starting" } });
+    // Later requests wait only briefly.
+    const next = hub.ask({ kind: "health" });
+    await vi.advanceTimersByTimeAsync(50);
+    expect(await next).toMatchObject({ problem: { code: "hub_starting" } });
+    expect(ask).not.toHaveBeenCalled();
+    isLoaded();
+    expect(await hub.ask({ kind: "health" })).toEqual(answered("asked"));
+    expect(ask).toHaveBeenCalledTimes(1);
+  } finally {
+    vi.useRealTimers();
+  }
+});

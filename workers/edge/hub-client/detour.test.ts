@@ -1,0 +1,92 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
+import { askSynced } from "./ask-synced.ts";
+import type { HubContext } from "./context.ts";
+import { Detour } from "./detour.ts";
+import { FROM_CLIENT } from "./handover.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** An edge whose hubs catch up. `routes` returns the places at which each of three routes has asked. */
+function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lacksCatalog = true } = {}) {
+  const replies: { here: Reply; there: Reply | null } = { here: answered({ synced: false }), there: answered({}) };
+  const asked: string[] = [];
+  const ask = async (hubId: "here" | "there") => {
+    asked.push(hubId);
+    const takesMs = hubId === "here" ? hubsTakeMs : othersTakeMs;
+    if (takesMs > 0) await new Promise((resolve) => setTimeout(resolve, takesMs));
+    return replies[hubId] && { hubId, reply: replies[hubId] };
+  };
+  const otherRegions = { detour: new Detour(), ask: async () => ({ answer: await ask("there"), isStarting: false }) };
+  const env = {
+    addressed: null,
+    handover: FROM_CLIENT,
+    hubs: { ask: () => ask("here") },
+    otherRegions,
+    waitUntil: vi.fn(),
+  };
+  const c = { env, req: { method: "GET" }, header: () => undefined } as unknown as HubContext;
+  const route = async (): Promise<string> => {
+    expect(await askSynced(c, { kind: "route", question: {} as RouteQuestion }, { lacksCatalog })).toMatchObject({
+      ok: true,
+    });
+    return asked.splice(0).join();
+  };
+  return { replies, route, routes: async () => [await route(), await route(), await route()] };
+}
+
+test("ROUTE-70: one route each second asks hubs that catch up, and all do once those are synced", async () => {
+  const { replies, routes } = returningRegion();
+  for (let second = 0; second < 2; second++) {
+    expect(await routes()).toEqual(["here,there", "there", "there"]);
+    vi.advanceTimersByTime(1_000);
+  }
+  replies.here = answered({});
+  expect(await routes()).toEqual(["here", "here", "here"]);
+});
+
+test.each([
+  [true, ["here,there", "there", "there"]],
+  [false, ["here", "here", "here"]],
+])("ROUTE-70: routes leave slow hubs only if the edge lacks the catalog (%s)", async (lacksCatalog, places) => {
+  const { replies, routes } = returningRegion({ hubsTakeMs: 2_500, lacksCatalog });
+  replies.here = answered({});
+  const asked = routes();
+  await vi.runAllTimersAsync();
+  expect(await asked).toEqual(places);
+});
+
+test("ROUTE-70: the detour ends when no other region answers", async () => {
+  const { replies, routes } = returningRegion();
+  await routes();
+  replies.there = null;
+  expect(await routes()).toEqual(["there,here", "here,there", "here,there"]);
+});
+
+test("ROUTE-70: a route that the other region refuses for overload goes to the hubs here", async () => {
+  const { replies, routes } = returningRegion();
+  await routes();
+  Object.assign(replies, { here: answered({}), there: refused(503, "overloaded", "") });
+  expect(await routes()).toEqual(["there,here", "here", "here"]);
+});
+
+test("ROUTE-70: a late answer from here does not wait for a silent region", async () => {
+  const { replies, route } = returningRegion({ hubsTakeMs: 1_100, othersTakeMs: 3_000 });
+  replies.here = answered({});
+  const done = vi.fn();
+  void route().then(done);
+  await vi.advanceTimersByTimeAsync(1_100);
+  expect(done).toHaveBeenCalledWith("here,there");
+});
+
+test("ROUTE-70: the detour ends when the hubs here turn out to be overloaded", async () => {
+  const { replies, route } = returningRegion({ hubsTakeMs: 1_100 });
+  replies.here = refused(503, "overloaded", "");
+  for (let routes = 0; routes < 2; routes++) {
+    const asked = route();
+    await vi.advanceTimersByTimeAsync(1_100);
+    expect(await asked).toBe("here,there");
+  }
+});

@@ -1,0 +1,127 @@
+/**
+ * A mirror that several callers bring up to date at the same time: the periodic sync, the long poll of watchers, and
+ * reads that must be current. Their answers can arrive in any order.
+ */
+import type { HubId, Millis } from "../../../../hub-core/base/types.ts";
+import { DecodeError } from "../../../../hub-core/base/wire/codec.ts";
+import {
+  Follower,
+  type Mirror,
+  type MirrorAnswer,
+  type MirrorRequest,
+} from "../../../../hub-core/catalog/mirror/index.ts";
+import { sharedCluster } from "../../../../hub-core/catalog/registry/records/shared-rumors.ts";
+import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
+import { isolateLog } from "../../../base/telemetry/index.ts";
+
+/** Every sync names the services of a partial mirror. An isolate that is asked for more takes the whole catalog. */
+const MAX_SERVICES = 128;
+
+/** One call to a hub. */
+interface Update {
+  readonly request: MirrorRequest;
+  /** Returns false if another call is needed, because parts of a snapshot remain or the mirror was replaced meanwhile. */
+  apply(answer: AnswerTo<"mirror">): boolean;
+}
+
+export interface CatalogObserver {
+  /** Called while `mirror` still has the records that the answer replaces. */
+  beforeChanges(mirror: Mirror, answer: MirrorAnswer): void;
+  /** Called after every complete answer, which may have replaced the mirror. */
+  afterUpdate(): void;
+}
+
+export class FollowedCatalog {
+  readonly #follower = new Follower(sharedCluster);
+  /** Counts the steps of loading snapshots. An answer to a request from before such a step is of no use. */
+  #step = 0;
+  /** The services that callers have needed. Null once one of them has needed the whole catalog. */
+  #services: Set<string> | null = new Set();
+  #synced = false;
+  #hasConsul = false;
+  #revocations = 0;
+  #cutOffSince: Millis | null = null;
+  #sites: AnswerTo<"mirror">["sites"];
+  observer: CatalogObserver | null = null;
+
+  /** Changes update it in place, but a snapshot replaces the object once all its parts have arrived. */
+  get mirror(): Mirror | null {
+    return this.#follower.mirror;
+  }
+
+  /** The hub to ask first. Any other would have to send its whole catalog. */
+  get hubId(): HubId | null {
+    return this.#follower.hubId;
+  }
+
+  get isLoading(): boolean {
+    return this.#follower.isLoading;
+  }
+
+  /** Whether the mirror's hub has caught up since its start. */
+  get synced(): boolean {
+    return this.#synced;
+  }
+
+  /** When the hub lost the majority of the regions, or null if it reaches them. */
+  get cutOffSince(): Millis | null {
+    return this.#cutOffSince;
+  }
+
+  /** Whether the hub sends `metadata.consul`. */
+  get hasConsul(): boolean {
+    return this.#hasConsul;
+  }
+
+  /** The fingerprint of the hub's token revocations at the time of the last update. */
+  get revocations(): number {
+    return this.#revocations;
+  }
+
+  /** The hub's summary of the sites at the time of the last update. */
+  get sites(): AnswerTo<"mirror">["sites"] {
+    return this.#sites;
+  }
+
+  /** Whether the mirror lacks something that a caller has needed. */
+  get isNarrow(): boolean {
+    const { mirror } = this;
+    if (!mirror || mirror.isWhole) return false;
+    return this.#services === null || [...this.#services].some((service) => !mirror.covers(service));
+  }
+
+  /** Makes all later updates include the service. Without a service, they include the whole catalog. */
+  need(service?: string): void {
+    if (service === undefined || (this.#services?.add(service).size ?? 0) > MAX_SERVICES) this.#services = null;
+  }
+
+  beginUpdate(): Update {
+    const step = this.#step;
+    const request = this.#services?.size ? this.#follower.requestFor([...this.#services]) : this.#follower.request;
+    return { request, apply: (answer) => step === this.#step && this.#apply(answer) };
+  }
+
+  #apply(answer: AnswerTo<"mirror">): boolean {
+    const follower = this.#follower;
+    const changing = answer.whole === null && !follower.isLoading ? follower.mirror : null;
+    if (changing && answer.version < changing.version) return true;
+    if (!changing) this.#step += 1;
+    try {
+      if (changing) this.observer?.beforeChanges(changing, answer);
+      if (!follower.hear(answer)) return false;
+    } catch (error) {
+      if (!(error instanceof DecodeError)) throw error;
+      isolateLog()("error", "mirror_unreadable", { hub_id: answer.hub_id, error: error.message });
+      this.#step += 1;
+      follower.forget();
+      return true;
+    }
+    this.#cutOffSince = answer.cut_off_since ?? null;
+    this.#synced = answer.synced;
+    this.#hasConsul = answer.with_consul ?? false;
+    this.#revocations = answer.revocations ?? this.#revocations;
+    this.#sites = answer.sites;
+    this.observer?.afterUpdate();
+    return true;
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * The metrics and routing decisions that an isolate has not sent yet. Nobody can query an isolate, so hubs keep
+ * them. They are lost if the platform ends the isolate first.
+ */
+import { answered } from "../../../../hub-core/base/problem.ts";
+import type { Metrics } from "../../../../hub-core/base/telemetry/metrics.ts";
+import type { DurationMs, HubId } from "../../../../hub-core/base/types.ts";
+import type { MadeDecision } from "../../../../hub-core/catalog/replay/index.ts";
+import type { AnswerTo, ReplyTo, RequestOf } from "../../../../hub-core/hub/index.ts";
+import { within } from "../../../../lib/waits.ts";
+import type { Hubs } from "../index.ts";
+
+/** Maximum routing decisions reported per sync. Older ones are dropped and cannot be replayed. */
+const MAX_DECISIONS = 64;
+const ANSWER_WITHIN_MS: DurationMs = 3_000;
+/**
+ * Sync interval for a hub of an older build, where one sync takes four requests. It keeps the load at the level that
+ * older edges caused.
+ */
+const OLDER_HUB_WAIT_MS: DurationMs = 500;
+
+type Wanted = Pick<RequestOf<"edge-sync">, "mirror" | "revokedDigest">;
+
+/** A feature adds its fields to the isolate's syncs, so that it needs no calls of its own. */
+export interface SyncPart {
+  outgoing(): SyncFields;
+  /** A hub has accepted these fields. */
+  delivered(fields: SyncFields): void;
+  receive(answer: AnswerTo<"edge-sync">): void;
+  /** True if something did not fit into the last sync. */
+  readonly hasMore: boolean;
+}
+export type SyncFields = Omit<RequestOf<"edge-sync">, "kind" | "counts" | "decisions" | keyof Wanted>;
+
+export class Reports {
+  readonly #feature: SyncPart | null;
+  readonly #metrics: Metrics;
+  #decisions: MadeDecision[] = [];
+  /** Only the hub whose catalog was used can replay a decision. */
+  #decidedFrom: HubId = "";
+
+  constructor(metrics: Metrics, feature: SyncPart | null) {
+    this.#feature = feature;
+    this.#metrics = metrics;
+  }
+
+  addDecision(decision: MadeDecision, from: HubId): void {
+    if (this.#decidedFrom !== from) this.#decisions = [];
+    this.#decidedFrom = from;
+    this.#decisions.push(decision);
+    if (this.#decisions.length > 2 * MAX_DECISIONS) this.#decisions = this.#decisions.slice(-MAX_DECISIONS);
+  }
+
+  /** Makes one `edge-sync` call that carries the reports. */
+  async sendWith(wanted: Wanted, hub: HubId, hubs: Hubs): Promise<ReplyTo<"edge-sync">> {
+    const counts = this.#metrics.take();
+    const decisions = hub === this.#decidedFrom ? this.#takeDecisions() : [];
+    const deadline = Date.now() + ANSWER_WITHIN_MS;
+    const added = this.#feature?.outgoing() ?? {};
+    const request = { kind: "edge-sync", counts, decisions, ...added, ...wanted } as const;
+    const { reply } = await hubs.askAt(hub, request, ANSWER_WITHIN_MS);
+    if (reply.ok) this.#feature?.delivered(added);
+    // A hub that is only slow will still add the counts, so sending them again would double them.
+    if (reply.ok || Date.now() >= deadline) return reply;
+    this.#metrics.absorb(counts);
+    if (hub === this.#decidedFrom) this.#decisions.unshift(...decisions);
+    return reply.problem.code === "hub_outdated" ? this.#sendSeparately(wanted, hub, hubs) : reply;
+  }
+
+  /** Sends the metrics to the first hub that accepts them. If none does, they are kept for the next call. */
+  async flushCounts(hubs: Hubs): Promise<void> {
+    const counts = this.#metrics.take();
+    if (counts.counters.length + counts.histograms.length === 0) return;
+    for (const hub of hubs.candidates) {
+      try {
+        await within(ANSWER_WITHIN_MS, hubs.stub(hub).gather(counts));
+        return;
+      } catch {
+        // The hub is down, so try the next one.
+      }
+    }
+    this.#metrics.absorb(counts);
+  }
+
+  async flushDecisions(hubs: Hubs): Promise<void> {
+    const decisions = this.#takeDecisions();
+    if (decisions.length > 0) await hubs.askAt(this.#decidedFrom, { kind: "decisions-made", decisions });
+  }
+
+  /** After a deployment, a hub may still run a build that does not know `edge-sync`. */
+  async #sendSeparately({ mirror }: Wanted, hub: HubId, hubs: Hubs): Promise<ReplyTo<"edge-sync">> {
+    const [asked] = await Promise.all([
+      mirror && hubs.askAt(hub, { kind: "mirror", ...mirror }),
+      this.flushCounts(hubs.among([hub])),
+      this.flushDecisions(hubs),
+    ]);
+    const reply = asked?.reply ?? answered(null);
+    return reply.ok ? answered({ catalog: reply.value, revoked: null, wait_ms: OLDER_HUB_WAIT_MS }) : reply;
+  }
+
+  #takeDecisions(): MadeDecision[] {
+    return this.#decisions.splice(0).slice(-MAX_DECISIONS);
+  }
+}

@@ -1,0 +1,19 @@
+/** Wakes this region's hubs after a deployment or restart. A Durable Object runs only once it has been called. */
+import { type Env, readDeployment } from "../../../durable-objects/deployment/index.ts";
+import { telemetryOf } from "../../base/telemetry/index.ts";
+import { Hubs, namespaceStubs } from "./index.ts";
+
+let woken = false;
+
+/** Wakes the hubs on an isolate's first request. Returns null on later calls. */
+export function wakeOnce(env: Env): Promise<void> | null {
+  if (woken) return null;
+  woken = true;
+  return wakeHubs(env);
+}
+
+export async function wakeHubs(env: Env): Promise<void> {
+  const { hosted, region } = readDeployment(env);
+  const stubOf = namespaceStubs(env.HUB, region);
+  await new Hubs({ candidates: hosted, stubOf, telemetry: telemetryOf(env, null) }).askEach({ kind: "health" });
+}

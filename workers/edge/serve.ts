@@ -1,0 +1,16 @@
+/** The handlers of a region's edge, which `index.ts` loads for the first event. */
+import type { Env } from "../../durable-objects/deployment/index.ts";
+import type { Awaitable } from "../base/awaitable.ts";
+import { edge } from "./app.ts";
+import type { Bound } from "./dispatch/edge.ts";
+import { wakeOnce } from "./hub-client/wake.ts";
+import { openRequests } from "./isolate/open-requests.ts";
+
+export { wakeHubs } from "./hub-client/wake.ts";
+export const { sessionApi } = edge;
+
+export function serve(request: Request, env: Env, ctx: ExecutionContext, bound?: Bound): Awaitable<Response> {
+  const waking = wakeOnce(env);
+  if (waking) ctx.waitUntil(waking);
+  return openRequests.during(() => edge.handle(request, env, ctx, bound), request);
+}
