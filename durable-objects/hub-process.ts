@@ -24,7 +24,7 @@ import { CheckQueue, checkByName, checkBySupervisor, httpCheck } from "./checks/
 import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf, reachOf } from "./deployment/index.ts";
 import { dataCentreOf } from "./diagnostics/index.ts";
-import { callDns } from "./dns/index.ts";
+import { callDns } from "./sites/dns/index.ts";
 import { Inbox } from "./inbox.ts";
 import {
   CallBudget,
@@ -40,7 +40,7 @@ import { PollSockets } from "./poll-sockets.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import { Runner, type World } from "./runner.ts";
-import { sendPost } from "./send-post.ts";
+import { sendPost } from "./sites/send-post.ts";
 import { RequestBatcher, type SessionApi, type SessionHost, SessionSockets } from "./sessions/index.ts";
 import { FreeSpace, Store } from "./storage/index.ts";
 import { type After, HubTimers, ownTimer, SharedTimer } from "./timers/index.ts";
@@ -444,7 +444,7 @@ export class HubProcess {
     const { deployment, env } = this.#o;
     const network = env.CLUSTERS ?? null;
     // The mail library is evaluated at its first use, so that it delays no start.
-    const send = post.mail ? (await import("./send-mail.ts")).sendMail : sendPost;
+    const send = post.mail ? (await import("./sites/send-mail.ts")).sendMail : sendPost;
     const outcome = await this.#awake.during(send(post, reachOf(deployment, network), network));
     this.#inbox.feed({ kind: "posted", id: post.id, outcome });
   }

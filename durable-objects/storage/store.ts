@@ -11,7 +11,7 @@ import { migrations } from "./migrations.ts";
 import { migrate } from "./migrator.ts";
 import { RaftLogs } from "./raft-logs.ts";
 import { identity, outcomes, peers, records, usedTokens } from "./schema.ts";
-import { TrafficArchive } from "./traffic-archive.ts";
+import { TrafficArchive } from "../sites/traffic-archive.ts";
 
 /** Primary key in single-row tables. */
 const ONLY_ROW = 1;

@@ -1,4 +1,4 @@
-/** The DNS providers, and the keys of the sites file that they use. `durable-objects/dns` makes their calls. */
+/** The DNS providers, and the keys of the sites file that they use. `durable-objects/sites/dns` makes their calls. */
 import { z } from "zod";
 import { asName, asSecret, tidied } from "../../base/input/text-fields.ts";
 import type { DurationMs } from "../../base/types.ts";

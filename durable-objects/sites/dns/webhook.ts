@@ -1,6 +1,6 @@
 /** A receiver of the user's own, for all other DNS providers. Its requests are signed like notifications. */
 import { z } from "zod";
-import { recordValue } from "../../hub-core/sites/declaration/dns-values.ts";
+import { recordValue } from "../../../hub-core/sites/declaration/dns-values.ts";
 import { sendPost } from "../send-post.ts";
 import {
   LIMITED_FOR_MS,

@@ -1,9 +1,9 @@
 /** Makes one call to a DNS provider. The hub decides when to call, and when to try again. */
 
-import { DNS_PROVIDERS, type ProviderName } from "../../hub-core/sites/declaration/dns-providers.ts";
-import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
-import { isTimeout } from "../../lib/checks/response.ts";
-import { withDeadline } from "../deadline.ts";
+import { DNS_PROVIDERS, type ProviderName } from "../../../hub-core/sites/declaration/dns-providers.ts";
+import type { DnsCall, DnsOutcome } from "../../../hub-core/sites/dns/calls.ts";
+import { isTimeout } from "../../../lib/checks/response.ts";
+import { withDeadline } from "../../deadline.ts";
 import { cloudflare } from "./cloudflare.ts";
 import { type DnsAccess, type Provider, type ProviderCall, ProviderError } from "./provider.ts";
 import { rfc2136 } from "./rfc2136.ts";

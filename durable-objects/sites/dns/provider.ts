@@ -1,9 +1,9 @@
 /** The input and the errors that all DNS providers share. */
-import type { DurationMs } from "../../hub-core/base/types.ts";
-import type { DnsCall, DnsChange, DnsRecord } from "../../hub-core/sites/dns/calls.ts";
-import type { Reach } from "../../lib/proxy/endpoint.ts";
-import type { Connect } from "../checks/connection-fault.ts";
-import type { Env } from "../deployment/env.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import type { DnsCall, DnsChange, DnsRecord } from "../../../hub-core/sites/dns/calls.ts";
+import type { Reach } from "../../../lib/proxy/endpoint.ts";
+import type { Connect } from "../../checks/connection-fault.ts";
+import type { Env } from "../../deployment/env.ts";
 
 export interface DnsAccess {
   readonly env: Pick<Env, "CLUSTERS" | "CLOUDFLARE_API_BASE_URL">;

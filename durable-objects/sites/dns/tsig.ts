@@ -1,6 +1,6 @@
 /** Signs a DNS message with HMAC-SHA-256, and verifies the response (RFC 8945). */
 import * as packets from "@dnsquery/dns-packet";
-import { joined } from "../../lib/bytes.ts";
+import { joined } from "../../../lib/bytes.ts";
 import { ProviderError } from "./provider.ts";
 
 export interface Signed {

@@ -14,7 +14,7 @@ import {
 } from "../../hub-core/sites/traffic/parts.ts";
 import type { Series, Span, StoredJournal, TrafficRow } from "../../hub-core/sites/traffic/rows.ts";
 import { type Rows, rowIn } from "../../hub-core/sites/traffic/table.ts";
-import { trafficJournal as journal, recentRequests, traffic, uptime } from "./schema.ts";
+import { trafficJournal as journal, recentRequests, traffic, uptime } from "../storage/schema.ts";
 
 /** In a larger database, each new period replaces the oldest ones whatever their age. */
 const ROOMY_UP_TO_BYTES = 2 * 1_024 ** 3;
