@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { isTest, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
-const SITES = /^(hub-core\/sites|workers\/(edge\/sites|site))\//;
+const SITES = /^((hub-core|durable-objects)\/sites|workers\/(edge\/sites|site))\//;
 /** These folders hold programs of their own. */
 const NOT_EDGE = /^workers\/(console|tunnel)\//;
 

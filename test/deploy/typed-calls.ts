@@ -1,7 +1,7 @@
 /** Records MPREG's calls of the stand-in, and writes them as calls of Cloudflare's SDK, whose types come from the API's schema. */
 import { fileURLToPath } from "node:url";
-import { cloudflare as provider } from "../../durable-objects/dns/cloudflare.ts";
-import type { ProviderCall } from "../../durable-objects/dns/provider.ts";
+import { cloudflare as provider } from "../../durable-objects/sites/dns/cloudflare.ts";
+import type { ProviderCall } from "../../durable-objects/sites/dns/provider.ts";
 import { chooseAccount, hasPaidPlan, registerSubdomain, subdomainOf } from "../../infra/deploy/account.ts";
 import { botWarnings } from "../../infra/deploy/bot-fight-mode.ts";
 import { claimsOf } from "../../infra/deploy/claims.ts";

@@ -1,5 +1,5 @@
 /** A worker that sends one e-mail for each request, and answers with its outcome. */
-import { sendMail } from "../../durable-objects/send-mail.ts";
+import { sendMail } from "../../durable-objects/sites/send-mail.ts";
 import type { Post } from "../../hub-core/sites/notifications/index.ts";
 
 export default {

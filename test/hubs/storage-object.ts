@@ -1,5 +1,6 @@
 /** A Durable Object that is nothing but a hub's storage, for tests to write to and read from. */
 import { DurableObject } from "cloudflare:workers";
+import { TrafficArchive } from "../../durable-objects/sites/traffic-archive.ts";
 import { Store } from "../../durable-objects/storage/index.ts";
 import { migrations } from "../../durable-objects/storage/migrations.ts";
 import { migrate } from "../../durable-objects/storage/migrator.ts";
@@ -9,7 +10,7 @@ import type { StoredState } from "../../hub-core/hub/contract.ts";
 import type { TrafficQuery } from "../../hub-core/sites/traffic/parts.ts";
 
 export class StorageObject extends DurableObject {
-  #opened: Store | null = null;
+  #opened: Store<TrafficArchive> | null = null;
 
   load(): StoredState {
     return this.#store().load();
@@ -64,7 +65,7 @@ export class StorageObject extends DurableObject {
 
   /** Reads the stored traffic alone, as JSON, because Miniflare's RPC is slow for many small objects. */
   traffic(query: TrafficQuery, hosts: readonly string[] | null, now: number): string {
-    return JSON.stringify(this.#store().traffic.read("hub", { query, hosts, rows: [], departed: [] }, now));
+    return JSON.stringify(this.#store().added.read("hub", { query, hosts, rows: [], departed: [] }, now));
   }
 
   /** Runs SQL directly, without opening or migrating the store. */
@@ -87,8 +88,8 @@ export class StorageObject extends DurableObject {
     }
   }
 
-  #store(): Store {
-    this.#opened ??= new Store(this.ctx.storage, Date.now());
+  #store(): Store<TrafficArchive> {
+    this.#opened ??= new Store(this.ctx.storage, Date.now(), (db, bytes) => new TrafficArchive(db, bytes));
     return this.#opened;
   }
 }

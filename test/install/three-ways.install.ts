@@ -107,10 +107,14 @@ describe.each(["installation", "clone"])("in the %s", (place) => {
     const shell = await user.project.shell();
     await shell.type(user.setPath);
     onTestFinished(() => shell.type("mpreg stop").then(() => shell.close()));
-    const ports = { "8080": String(await freePort()), "3000": String(await freePort()) };
+    const ports = {
+      "8080": String(await freePort()),
+      "3000": String(await freePort()),
+      "3001": String(await freePort()),
+    };
     await user.project.run(`${isClone ? "npm start --" : "npx mpreg start"} --detach --port ${ports[8080]}`);
-    const blocks = shellSteps("README.md").filter(({ text }) => text.includes("$EDGE"));
-    expect(blocks).toHaveLength(3);
+    const blocks = shellSteps("README.md").filter(({ text }) => /\$(EDGE|NAIROBI)/.test(text));
+    expect(blocks).toHaveLength(5);
     for (const step of blocks) await follow(shell, step, { ports, patienceMs: PATIENCE_MS });
   });
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import { Duplex } from "node:stream";
 import { beforeAll, expect, test } from "vitest";
-import { callDns } from "../../durable-objects/dns/index.ts";
+import { callDns } from "../../durable-objects/sites/dns/index.ts";
 import { typeOf } from "../../hub-core/sites/declaration/dns-values.ts";
 import type { DnsChange, DnsOutcome, DnsRecord } from "../../hub-core/sites/dns/calls.ts";
 import { until } from "../planet/local-planet.ts";

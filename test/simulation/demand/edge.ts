@@ -1,22 +1,23 @@
 /** A simulated edge. It mirrors a regional catalog, routes clients by it, and fails over when a cluster refuses. */
+
+import { Budget, RETRIES_PER_REQUEST } from "../../../hub-core/base/load/budget.ts";
 import { Random } from "../../../hub-core/base/random.ts";
 import { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { Mirror, type MirrorAnswer } from "../../../hub-core/catalog/mirror/index.ts";
 import { type RouteAnswer, type RouteQuestion, Router } from "../../../hub-core/catalog/routing/index.ts";
-import { RetryBudget } from "../../../lib/proxy/retry-budget.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 
 /** Mirror refreshes per gossip interval, as in `workers/edge/isolate/edge-router.ts`. */
 const REFRESHES = 4;
-const RETRIES = { part: 0.1, reserve: 10 };
+const RETRIES = { max: 10, perSecond: 10 / 60 };
 
 export class Edge {
   readonly region: string;
   readonly #world: World;
-  readonly #budget = new RetryBudget(RETRIES.part, RETRIES.reserve);
+  readonly #budget = new Budget(RETRIES);
   #held: { readonly mirror: Mirror; readonly router: Router; readonly heardAt: Millis } | null = null;
   attempts = 0;
   requests = 0;
@@ -47,11 +48,11 @@ export class Edge {
   /** Returns the cluster that served the request, or null. `take` reports whether a cluster accepts it. */
   send(question: RouteQuestion, take: (clusterId: string) => boolean): RouteAnswer["chosen"] | null {
     this.requests += 1;
-    this.#budget.earn(this.#world.clock.now);
+    this.#budget.earn(RETRIES_PER_REQUEST);
     const reply = this.#held?.router.route(question, this.#world.clock.now, this.#held.heardAt);
     const targets = reply?.ok ? [reply.value.chosen, ...reply.value.alternatives] : [];
     for (const [tried, target] of targets.entries()) {
-      if (tried > 0 && !this.#budget.spend()) break;
+      if (tried > 0 && !this.#budget.take(this.#world.clock.now)) break;
       this.attempts += 1;
       if (take(target.cluster_id)) return target;
     }
