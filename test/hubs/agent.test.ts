@@ -4,9 +4,10 @@ import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { ended, openAgent } from "./agent-socket.ts";
 import { everyoneAlive } from "./answers.ts";
-import { call, eventually, type Planet, type Region, userToken } from "./region.ts";
+import { call, type Planet, type Region, SOON, userToken } from "./region.ts";
 import { crashAll, Service } from "./service.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
@@ -57,21 +58,19 @@ test("AGENT-2: a cluster that dies with its agent becomes critical long before i
   const service = await Service.start();
   const agent = await openAgent(us, NEAREST);
   await agent.ask("register", service.registration("dies"));
-  await eventually("its first check", async () => service.checks || undefined);
+  await until("its first check", SOON, async () => service.checks);
   service.crash();
   agent.close();
-  await eventually("it is critical", async () =>
-    ((await stateOf("dies")) as { state: string }).state === "critical" ? true : undefined,
-  );
+  await until("it is critical", SOON, async () => ((await stateOf("dies")) as { state: string }).state === "critical");
 });
 
 test("AGENT-2: if only the agent dies, the cluster is checked and stays passing", async () => {
   const service = await Service.start();
   const agent = await openAgent(us, NEAREST);
   await agent.ask("register", service.registration("lives"));
-  const before = await eventually("its first check", async () => service.checks || undefined);
+  const before = await until("its first check", SOON, async () => service.checks);
   agent.close();
-  await eventually("another check", async () => (service.checks > before ? true : undefined));
+  await until("another check", SOON, async () => service.checks > before);
   expect(await stateOf("lives")).toMatchObject({ state: "passing" });
 });
 

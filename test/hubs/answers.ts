@@ -1,5 +1,7 @@
 /** The parts of answers that these tests look at. */
-import { call, eventually, type Region, served } from "./region.ts";
+
+import { until } from "../planet/local-planet.ts";
+import { call, type Region, SOON, served } from "./region.ts";
 
 export interface HubLine {
   readonly hub_id: string;
@@ -16,7 +18,7 @@ export async function hubsSeenFrom(region: Region, by?: string): Promise<Map<str
 }
 
 export async function everyoneAlive(region: Region, count: number, by?: string): Promise<Map<string, HubLine>> {
-  return eventually(`${count} hubs alive as ${by ?? region.id} sees them`, async () => {
+  return until(`${count} hubs alive as ${by ?? region.id} sees them`, SOON, async () => {
     const hubs = await hubsSeenFrom(region, by);
     return hubs.size === count && [...hubs.values()].every(({ state }) => state === "alive") ? hubs : undefined;
   });
@@ -25,9 +27,9 @@ export async function everyoneAlive(region: Region, count: number, by?: string):
 /** Waits until the hubs are synced, because they do not answer 404 before that. */
 export async function everyoneSynced(region: Region, hubs: readonly string[]): Promise<void> {
   for (const hub of hubs)
-    await eventually(`${hub} has caught up`, async () => {
+    await until(`${hub} has caught up`, SOON, async () => {
       const { body } = await call(region, `/hubs/${hub}/health`);
-      return (body as { synced?: boolean }).synced === true ? true : undefined;
+      return (body as { synced?: boolean }).synced === true;
     });
 }
 
@@ -56,7 +58,7 @@ export async function startTestMessage(region: Region, by?: string): Promise<str
 
 /** Waits for all receipts of a test message and returns its report. */
 export async function allReceipts(region: Region, messageId: string): Promise<TestReport> {
-  return eventually(`all receipts of ${messageId}`, async () => {
+  return until(`all receipts of ${messageId}`, SOON, async () => {
     const { body } = await call(region, `/api/gossip/test-message/${messageId}`, { role: "viewer" });
     const report = body as unknown as TestReport;
     return report.complete ? report : undefined;
@@ -80,7 +82,7 @@ export async function counters(region: Region, path: string): Promise<Map<string
 
 /** The counters of the first scrape that the hub answers. A hub that is starting may refuse one. */
 export function scraped(region: Region, path: string): Promise<Map<string, number>> {
-  return eventually(`the counters at ${path}`, async () => {
+  return until(`the counters at ${path}`, SOON, async () => {
     const series = await counters(region, path);
     return series.size > 50 ? series : undefined;
   });

@@ -4,7 +4,8 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, type Region } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { call, type Region, SOON } from "./region.ts";
 import { startTwoRegions, type TwoRegions } from "./two-regions.ts";
 
 let regions: TwoRegions;
@@ -38,9 +39,9 @@ async function cluster(id: string, latitude: number, check: boolean): Promise<vo
     ttl_ms: 3_600_000,
     ...(check && { health_check: { url, interval_ms: 3_600_000, timeout_ms: 1_000 } }),
   };
-  await eventually(`${id} is taken`, async () => {
+  await until(`${id} is taken`, SOON, async () => {
     const answer = await call(regions.eu, "/api/clusters", { method: "POST", role: "operator", body });
-    return answer.status < 300 ? true : undefined;
+    return answer.status < 300;
   });
 }
 
@@ -60,17 +61,15 @@ test.each([
     await cluster(`${id}-spare`, 40, check);
     // The edge's mirror must contain this very cluster, or the request after the crash would go elsewhere.
     const headers = { "x-mpreg-exclude": "checked-spare,heartbeating-spare" };
-    await eventually("it serves", async () => {
+    await until("it serves", SOON, async () => {
       const answer = await call(us, "/proxy/shop/", { headers });
-      return answer.body === id && (await stateAt(us, id)) === "passing" ? true : undefined;
+      return answer.body === id && (await stateAt(us, id)) === "passing";
     });
     crash(id);
     const answer = await call(us, "/proxy/shop/", { headers });
     expect([200, 502]).toContain(answer.status);
     for (const region of [us, eu]) {
-      await eventually("its hub has looked", async () =>
-        (await stateAt(region, id)) === "critical" ? true : undefined,
-      );
+      await until("its hub has looked", SOON, async () => (await stateAt(region, id)) === "critical");
     }
     expect(await stateAt(eu, `${id}-spare`)).toBe("passing");
     await call(eu, `/api/clusters/${id}/heartbeat`, { method: "PUT", role: "operator", body: {} });

@@ -1,7 +1,8 @@
 /** A drained hub hands over its duties and keeps answering. It stays drained across restarts. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { everyoneAlive, registration } from "./answers.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, type Planet, type Region, SOON } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 let planet: Planet;
@@ -23,12 +24,10 @@ const ownerSeenFrom = async (region: Region) => {
 test("COORD-12: POST /admin/drain moves the hub's cluster without interrupting routes, and /health reports draining", async () => {
   const body = registration("bristol-1", "eu-west", "checkout");
   expect((await call(eu, "/hubs/local-lon/api/clusters", { method: "POST", role: "operator", body })).status).toBe(201);
-  await eventually("the cluster everywhere", async () =>
-    (await ownerSeenFrom(us)) === "local-lon" ? true : undefined,
-  );
-  await eventually("the service at every hub that routes", async () => {
+  await until("the cluster everywhere", SOON, async () => (await ownerSeenFrom(us)) === "local-lon");
+  await until("the service at every hub that routes", SOON, async () => {
     const routed = await call(us, "/api/route?service=checkout");
-    return routed.status === 200 ? true : undefined;
+    return routed.status === 200;
   });
   const drain = "/hubs/local-lon/admin/drain";
   expect((await call(eu, drain, { method: "POST", role: "operator" })).status).toBe(403);
@@ -36,10 +35,10 @@ test("COORD-12: POST /admin/drain moves the hub's cluster without interrupting r
     status: 200,
     body: { hub_id: "local-lon", draining: true, clusters: 1 },
   });
-  await eventually("another owner", async () => {
+  await until("another owner", SOON, async () => {
     const routed = await call(us, "/api/route?service=checkout");
     expect(routed).toMatchObject({ status: 200, body: { chosen: { cluster_id: "bristol-1" } } });
-    return (await ownerSeenFrom(us)) === "regional-eu" ? true : undefined;
+    return (await ownerSeenFrom(us)) === "regional-eu";
   });
   expect(await call(eu, "/hubs/local-lon/health")).toMatchObject({ status: 503, body: { draining: true } });
   expect(await call(eu, "/health")).toMatchObject({ status: 200, body: { node_id: "regional-eu" } });
@@ -57,17 +56,15 @@ test("COORD-13: a drain survives a restart, and undraining returns the hub's clu
   const undrained = await call(eu, "/hubs/local-lon/admin/undrain", { method: "POST", role: "admin" });
   expect(undrained).toMatchObject({ status: 200, body: { draining: false } });
   expect(await call(eu, "/hubs/local-lon/health")).toMatchObject({ status: 200, body: { draining: false } });
-  await eventually("the cluster at its home", async () =>
-    (await ownerSeenFrom(us)) === "local-lon" ? true : undefined,
-  );
+  await until("the cluster at its home", SOON, async () => (await ownerSeenFrom(us)) === "local-lon");
 }, 60_000);
 
 test("status reports the coordinator of each group", async () => {
-  await eventually("regional-eu acts for its group again", async () => {
+  await until("regional-eu acts for its group again", SOON, async () => {
     const { body } = await call(us, "/api/registry/status", { role: "viewer" });
     const { groups } = body as { groups: { group: string; coordinator: string; acting: boolean }[] };
     const its = groups.find(({ group }) => group === "eu-west");
-    return its?.coordinator === "regional-eu" && !its.acting ? true : undefined;
+    return its?.coordinator === "regional-eu" && !its.acting;
   });
   const status = await call(eu, "/hubs/local-lon/api/status", { role: "viewer" });
   expect(status.body).toMatchObject({ coordination: { "eu-west": { coordinator: "regional-eu", acting: false } } });
@@ -79,11 +76,11 @@ test("settings changed by ballot override the file on every hub, also after a re
     return (body as { effective: { gossip: { fanout: number } } }).effective.gossip.fanout;
   };
   const everywhere = (wanted: number) =>
-    eventually(`a fanout of ${wanted} at every hub`, async () => {
+    until(`a fanout of ${wanted} at every hub`, SOON, async () => {
       const found = await Promise.all(
         ALL_HUBS.map((hub) => fanout(hub.endsWith("eu") || hub.endsWith("lon") ? eu : us, hub)),
       );
-      return found.every((each) => each === wanted) ? true : undefined;
+      return found.every((each) => each === wanted);
     });
   const before = await fanout(us, "global-hub");
   const agreed = await call(us, "/admin/config", {

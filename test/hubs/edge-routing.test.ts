@@ -1,6 +1,7 @@
 /** Routes that an edge decides from memory, on the real runtime. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, Planet, type Region, US_ONLY } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { call, Planet, type Region, SOON, US_ONLY } from "./region.ts";
 
 let planet: Planet;
 let us: Region;
@@ -10,9 +11,9 @@ beforeAll(async () => {
   us = planet.region("us-east");
   await register("near", 39);
   // An edge mirrors the hub that sees most, or another that has caught up before it, and stays with that one.
-  await eventually("the global hub has caught up", async () => {
+  await until("the global hub has caught up", SOON, async () => {
     const { body } = await call(us, "/hubs/global-hub/api/route?service=shop");
-    return (body as { synced?: boolean }).synced === true ? true : undefined;
+    return (body as { synced?: boolean }).synced === true;
   });
 }, 60_000);
 
@@ -21,9 +22,9 @@ afterAll(() => planet?.stop());
 async function register(id: string, latitude: number): Promise<void> {
   const endpoints = [{ url: `https://${id}.example` }];
   const body = { cluster_id: id, coordinates: { latitude, longitude: -77 }, endpoints, services: [{ name: "shop" }] };
-  await eventually(`${id} is taken`, async () => {
+  await until(`${id} is taken`, SOON, async () => {
     const { status } = await call(us, "/api/clusters", { method: "POST", role: "operator", body });
-    return status < 300 ? true : undefined;
+    return status < 300;
   });
 }
 
@@ -49,9 +50,9 @@ test("ROUTE-51: a registration, drain or removal takes effect immediately at the
 test("ROUTE-54: a decision from any hub or edge can be looked up and replayed byte for byte", async () => {
   const answers: Awaited<ReturnType<typeof route>>[] = [];
   // Until its mirror is loaded, the edge asks the nearest hub, which is not the hub that it mirrors.
-  await eventually("a decision from memory", async () => {
+  await until("a decision from memory", SOON, async () => {
     answers.push(await route());
-    return answers.at(-1)?.hub !== "local-nyc" ? true : undefined;
+    return answers.at(-1)?.hub !== "local-nyc";
   });
   await register("later", 39);
   for (const { text, decision } of answers) {
@@ -85,9 +86,9 @@ test("ROUTE-63: a traffic split changed at run time applies at both edges and hu
     return [chosen.cluster_id, split?.version];
   };
   const clients = Array.from({ length: 30 }, (_, client) => client);
-  await eventually("the edge knows of it", async () => {
+  await until("the edge knows of it", SOON, async () => {
     const sides = await Promise.all(clients.map((client) => chosenBy("", client)));
-    return sides.some(([, version]) => version === "2.x") ? true : undefined;
+    return sides.some(([, version]) => version === "2.x");
   });
   for (const client of clients) {
     const [cluster, version] = await chosenBy("", client);

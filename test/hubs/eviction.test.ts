@@ -4,8 +4,9 @@ import type { Rumor } from "../../hub-core/base/wire/catalog.ts";
 import { Kinds } from "../../hub-core/catalog/registry/records/kinds.ts";
 import { readStoredLog } from "../../hub-core/catalog/registry/records/own-log.ts";
 import { RECORD_KINDS } from "../../hub-core/features.ts";
+import { until } from "../planet/local-planet.ts";
 import { allReceipts, everyoneAlive, hubsSeenFrom, registration, startTestMessage } from "./answers.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, type Planet, type Region, SOON } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 const BURST = 40;
@@ -54,18 +55,18 @@ async function burst(prefix: string, during: () => Promise<unknown>): Promise<st
 }
 
 async function expectKept(acknowledged: readonly string[], before: Stored): Promise<void> {
-  await eventually("local-lon alive again, with a higher incarnation", async () => {
+  await until("local-lon alive again, with a higher incarnation", SOON, async () => {
     const seen = (await hubsSeenFrom(us)).get("local-lon");
-    return seen?.state === "alive" && seen.incarnation > before.incarnation ? true : undefined;
+    return seen?.state === "alive" && seen.incarnation > before.incarnation;
   });
   for (const id of acknowledged) {
     const { status } = await call(eu, `/hubs/local-lon/api/clusters/${id}`, { role: "viewer" });
     expect({ id, status }).toEqual({ id, status: 200 });
   }
-  await eventually("everything acknowledged, as the other region sees it", async () => {
+  await until("everything acknowledged, as the other region sees it", SOON, async () => {
     const { body } = await call(us, "/api/clusters?service=search&limit=1000", { role: "viewer" });
     const seen = new Set((body as { clusters: { cluster_id: string }[] }).clusters.map(({ cluster_id }) => cluster_id));
-    return acknowledged.every((id) => seen.has(id)) ? true : undefined;
+    return acknowledged.every((id) => seen.has(id));
   });
   const after = await stored("local-lon");
   const seqs = after.log.map(({ seq }) => seq);
@@ -121,9 +122,9 @@ test("a test message that was under way when a region was killed still reaches a
   const report = await allReceipts(us, messageId);
   expect(report.delivered).toHaveLength(ALL_HUBS.length);
   for (const hub of ["regional-eu", "local-lon"]) {
-    await eventually(`${hub} with a higher incarnation`, async () => {
+    await until(`${hub} with a higher incarnation`, SOON, async () => {
       const seen = (await hubsSeenFrom(us)).get(hub);
-      return (seen?.incarnation ?? 0) > (before.get(hub)?.incarnation ?? 0) ? true : undefined;
+      return (seen?.incarnation ?? 0) > (before.get(hub)?.incarnation ?? 0);
     });
   }
 }, 60_000);

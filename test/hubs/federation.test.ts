@@ -1,7 +1,8 @@
 /** Runs two regions as separate processes and tests discovery, replication and request forwarding. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { everyoneAlive, everyoneSynced, hubsSeenFrom, registration, sendTestMessage } from "./answers.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, type Planet, type Region, SOON } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 let planet: Planet;
@@ -56,7 +57,7 @@ test("a cluster is owned by a hub near it and routable from every region", async
   expect(registered.status).toBe(201);
   expect((registered.body as { hub_id: string }).hub_id).toMatch(/^(local-lon|regional-eu)$/);
   for (const region of planet.regions) {
-    const route = await eventually(`a route from ${region.id}`, async () => {
+    const route = await until(`a route from ${region.id}`, SOON, async () => {
       const answer = await call(region, "/api/route?service=checkout&from=Nairobi&explain=1");
       return answer.status === 200 ? answer : undefined;
     });
@@ -77,9 +78,9 @@ test("a cluster is owned by a hub near it and routable from every region", async
 test("a cluster that leaves is gone from the routes of every region", async () => {
   expect((await call(us, "/api/clusters/paris-1", { method: "DELETE", role: "operator" })).status).toBe(204);
   for (const region of planet.regions) {
-    await eventually(`no route from ${region.id}`, async () => {
+    await until(`no route from ${region.id}`, SOON, async () => {
       const { status } = await call(region, "/api/route?service=checkout");
-      return status === 404 ? true : undefined;
+      return status === 404;
     });
   }
 });
@@ -100,16 +101,16 @@ test("a hub whose storage write fails acknowledges nothing and restarts from its
   );
   const lost = registration("lost-1", "eu-west", "search");
   expect((await call(eu, "/hubs/local-lon/api/clusters", { ...post, body: lost })).status).toBe(503);
-  const after = await eventually("local-lon alive again", async () => {
+  const after = await until("local-lon alive again", SOON, async () => {
     const seen = (await hubsSeenFrom(us)).get("local-lon");
     return seen?.state === "alive" && seen.incarnation > before ? seen : undefined;
   });
   expect(after.incarnation).toBe(before + 1);
   await eu.sql("local-lon", "DROP TRIGGER full");
   // The hub answers 404 only once it is synced.
-  await eventually("a cluster that nobody knows", async () => {
+  await until("a cluster that nobody knows", SOON, async () => {
     const { status } = await call(eu, "/hubs/local-lon/api/clusters/lost-1", { role: "viewer" });
-    return status === 404 ? true : undefined;
+    return status === 404;
   });
   expect((await call(us, "/api/clusters/london-1", { role: "viewer" })).body).toMatchObject({ state: "passing" });
   for (const region of planet.regions) await everyoneAlive(region, ALL_HUBS.length);
@@ -120,14 +121,14 @@ test("LINK-22: hubs replace open links that drop all traffic, and catch up after
   await Promise.all([eu.wire.lose("incoming"), us.wire.lose("outgoing")]);
   const body = registration("newark-1", "us-east", "checkout");
   expect((await call(us, "/api/clusters", { method: "POST", role: "operator", body })).status).toBe(201);
-  await eventually("the cluster in the eyes of the deaf region", async () => {
+  await until("the cluster in the eyes of the deaf region", SOON, async () => {
     const { status } = await call(eu, "/hubs/regional-eu/api/clusters/newark-1", { role: "viewer" });
-    return status === 200 ? true : undefined;
+    return status === 200;
   });
   for (const region of planet.regions) await everyoneAlive(region, ALL_HUBS.length);
-  await eventually("a healthy hub", async () => {
+  await until("a healthy hub", SOON, async () => {
     const { status } = (await call(eu, "/hubs/regional-eu/health")).body as { status: string };
-    return status === "healthy" ? true : undefined;
+    return status === "healthy";
   });
 }, 90_000);
 
@@ -137,9 +138,9 @@ test("partitioned regions declare each other failed and rejoin after the heal", 
     [us, "regional-eu"],
     [eu, "regional-us"],
   ] as const) {
-    await eventually(`${lost} failed in the eyes of ${region.id}`, async () => {
+    await until(`${lost} failed in the eyes of ${region.id}`, SOON, async () => {
       const state = (await hubsSeenFrom(region)).get(lost)?.state;
-      return state === "failed" ? true : undefined;
+      return state === "failed";
     });
   }
   const forwarded = await call(us, "/hubs/regional-eu/health");
@@ -156,12 +157,12 @@ test("a restarted region keeps its stored state", async () => {
   await call(eu, "/health");
   for (const hub of ["regional-eu", "local-lon"]) {
     const last = before.get(hub)?.incarnation ?? Number.POSITIVE_INFINITY;
-    await eventually(`${hub} alive with a higher incarnation than ${last}`, async () => {
+    await until(`${hub} alive with a higher incarnation than ${last}`, SOON, async () => {
       const seen = (await hubsSeenFrom(us)).get(hub);
-      return seen?.state === "alive" && seen.incarnation > last ? true : undefined;
+      return seen?.state === "alive" && seen.incarnation > last;
     });
   }
-  const { body } = await eventually("the cluster of the restarted region", async () => {
+  const { body } = await until("the cluster of the restarted region", SOON, async () => {
     const answer = await call(us, "/api/clusters/london-1", { role: "viewer" });
     return answer.status === 200 ? answer : undefined;
   });

@@ -1,6 +1,7 @@
 import { Response } from "miniflare";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, Planet, type Region, US_ONLY } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { call, Planet, type Region, SOON, US_ONLY } from "./region.ts";
 
 let planet: Planet;
 let region: Region;
@@ -26,18 +27,18 @@ const register = () =>
   });
 
 test("hubs whose disk is full refuse writes with the reason, answer reads, and take writes again by themselves", async () => {
-  await eventually("a first write", async () => ((await write()).status < 300 ? true : undefined), 60_000);
+  await until("a first write", { ...SOON, withinMs: 60_000 }, async () => (await write()).status < 300);
   isFull = true;
   const refusal = {
     status: 507,
     body: { code: "storage_full", detail: expect.stringMatching(/^the disk .* is full/) },
   };
-  await eventually("a refusal", async () => ((await write()).status === 507 ? true : undefined));
+  await until("a refusal", SOON, async () => (await write()).status === 507);
   expect(await write()).toMatchObject(refusal);
   expect(await register()).toMatchObject(refusal);
   expect(await read()).toMatchObject({ status: 200, body: { value: 1 } });
   const { body, status } = await call(region, "/health");
   expect([status, JSON.stringify(body)]).toEqual([200, expect.stringContaining("is full, and writes are refused")]);
   isFull = false;
-  await eventually("a write", async () => ((await write()).status === 200 ? true : undefined));
+  await until("a write", SOON, async () => (await write()).status === 200);
 });

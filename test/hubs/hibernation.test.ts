@@ -1,5 +1,6 @@
 /** A hub with only incoming sockets can hibernate. The next frame wakes a new instance behind the same open sockets. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { openAgent } from "./agent-socket.ts";
 import {
   allReceipts,
@@ -10,8 +11,7 @@ import {
   scraped,
   startTestMessage,
 } from "./answers.ts";
-import { call, eventually, type Planet, type Region, served } from "./region.ts";
-import { startTwoRegions } from "./two-regions.ts";
+import { call, Planet, type Region, SOON, served } from "./region.ts";
 
 /**
  * The frame limit is too large for HTTP POST, so these hubs use sockets. The lower id dials, so this hub has only
@@ -39,7 +39,13 @@ let us: Region;
 let eu: Region;
 
 beforeAll(async () => {
-  ({ planet, us, eu } = await startTwoRegions({ federation: FEDERATION }));
+  planet = await Planet.start(["us-east", "eu-west"], { federation: FEDERATION });
+  [us, eu] = [planet.region("us-east"), planet.region("eu-west")];
+  // The sleeper dials if the others start slowly (LINK-5), and that link would stay. No hub runs before its edge is called.
+  await us.wire.cut();
+  for (const region of [eu, us]) await call(region, "/health");
+  await until("both hubs have dialled the sleeper", SOON, async () => (await openedAt()).every(Boolean));
+  await us.wire.heal();
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);
 });
 
@@ -66,7 +72,7 @@ async function openedAt(): Promise<(string | undefined)[]> {
 
 /** Reads the incarnation from the parent, because asking the hub would wake it. */
 function incarnation(): Promise<number> {
-  return eventually("the incarnation", async () => (await hubsSeenFrom(us, "aa-global")).get(SLEEPER)?.incarnation);
+  return until("the incarnation", SOON, async () => (await hubsSeenFrom(us, "aa-global")).get(SLEEPER)?.incarnation);
 }
 
 /** Hibernates the hub as soon as it is idle. Its sockets stay open. */
@@ -82,14 +88,11 @@ async function wokenSince(before: number): Promise<void> {
 }
 
 test("only the dialled end of a link hibernates, and the lower id dials", async () => {
-  const diallers = async (): Promise<string[]> => {
-    const theirs = (await Promise.all(DIALLERS.map(linksOf))).flat().filter(({ peer }) => peer === SLEEPER);
-    const found = [...theirs, ...(await linksOf(SLEEPER))].map(({ dialled_by }) => dialled_by);
-    // The higher id dials if the lower one is slow, and that link stays (LINK-5). Once it breaks, both hubs start again.
-    if (found.includes(SLEEPER)) await us.wire.cut().then(() => us.wire.heal());
-    return found.sort();
-  };
-  await expect.poll(diallers, { timeout: 60_000, interval: 250 }).toEqual([...DIALLERS, ...DIALLERS].sort());
+  const links = await linksOf(SLEEPER);
+  expect(links.map(({ peer }) => peer).sort()).toEqual(DIALLERS);
+  for (const { peer, dialled_by } of links) expect(dialled_by).toBe(peer);
+  for (const hub of DIALLERS)
+    expect((await linksOf(hub)).filter(({ peer }) => peer === SLEEPER)).toMatchObject([{ dialled_by: hub }]);
 });
 
 test("a rumor wakes a hibernating hub, which repeats the handshake on its open sockets and sends a receipt", async () => {
@@ -110,16 +113,16 @@ test("a request wakes a hibernating hub, which publishes over its open sockets",
   const { status } = await served(path, () => call(eu, path, { method: "POST", role: "operator", body }));
   // An attempt that timed out may have registered the cluster.
   expect([200, 201]).toContain(status);
-  await eventually("the cluster as the other region sees it", async () => {
+  await until("the cluster as the other region sees it", SOON, async () => {
     const seen = await call(us, "/api/clusters/woken-1", { role: "viewer" });
-    return seen.status === 200 ? true : undefined;
+    return seen.status === 200;
   });
   await wokenSince(before);
   expect(await openedAt()).toEqual(opened);
 });
 
 test("AGENT-6: an agent's socket and registration survive hibernation", async () => {
-  const agent = await eventually("an agent's socket", () => openAgent(eu).catch(() => undefined));
+  const agent = await until("an agent's socket", SOON, () => openAgent(eu).catch(() => undefined));
   const message = { cluster: registration("sleeps-1", "eu-west", "checkout") };
   expect((await served("the registration", () => agent.ask("register", message))).status).toBeLessThan(300);
   const before = await sleep();

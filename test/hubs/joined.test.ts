@@ -2,8 +2,9 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Env } from "../../durable-objects/deployment/index.ts";
 import { readDeployment } from "../../durable-objects/deployment/index.ts";
+import { until } from "../planet/local-planet.ts";
 import { everyoneAlive, everyoneSynced } from "./answers.ts";
-import { call, eventually, Planet, type Region } from "./region.ts";
+import { call, Planet, type Region, SOON } from "./region.ts";
 
 const FILE = `
 federation: { name: test-planet, profile: responsive }
@@ -88,9 +89,9 @@ test("a write is forwarded to the responsible remote hub, which becomes the owne
   const registered = await call(bos, "/hubs/local-mia/api/clusters", { method: "POST", role: "operator", body });
   expect(registered.status).toBe(201);
   const { hub_id } = registered.body as { hub_id: string };
-  await eventually("the cluster as Boston sees it", async () => {
+  await until("the cluster as Boston sees it", SOON, async () => {
     const seen = await call(bos, "/api/clusters/miami-1", { role: "viewer" });
-    return seen.status === 200 && (seen.body as { hub_id: string }).hub_id === hub_id ? true : undefined;
+    return seen.status === 200 && (seen.body as { hub_id: string }).hub_id === hub_id;
   });
   const beat = await call(bos, "/api/clusters/miami-1/heartbeat", {
     method: "PUT",

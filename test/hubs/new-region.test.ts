@@ -1,7 +1,8 @@
 /** Only the new region is deployed with the extended federation file. The others keep the old file. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { everyoneAlive } from "./answers.ts";
-import { call, eventually, Planet } from "./region.ts";
+import { call, Planet, SOON } from "./region.ts";
 
 const REGION = (id: string, longitude: number) =>
   `  - { id: ${id}, coordinates: { latitude: 40, longitude: ${longitude} } }\n`;
@@ -33,9 +34,9 @@ test("the hubs of a new region join, are voted in, and are found from regions wh
   const { status, body } = await call(us, "/hubs/local-lon/health");
   expect(status).toBe(200);
   expect(body).toMatchObject({ node_id: "local-lon", region: "eu-west" });
-  await eventually("the new region votes in the group global", async () => {
+  await until("the new region votes in the group global", SOON, async () => {
     const { body } = await call(us, "/hubs/global-hub/api/status", { role: "viewer" });
     const { consensus } = body as unknown as { consensus: Record<string, { voters?: string[] }> };
-    return consensus.global?.voters?.includes("regional-eu") || undefined;
+    return consensus.global?.voters?.includes("regional-eu");
   });
 });

@@ -1,8 +1,9 @@
 /** Tests monotonic counters and trace propagation on the real runtime. */
 import { randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { counters, everyoneAlive, fallen, scraped } from "./answers.ts";
-import { call, eventually, type Planet, type Region, served } from "./region.ts";
+import { call, type Planet, type Region, SOON, served } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 let planet: Planet;
@@ -31,7 +32,7 @@ test("a crash caused by storage is counted after the restart", async () => {
   );
   let attempts = 0;
   // A busy hub may refuse a registration before it writes anything.
-  const series = await eventually("the hub reports a crash", async () => {
+  const series = await until("the hub reports a crash", SOON, async () => {
     const body = {
       cluster_id: `c-${attempts++}`,
       services: [{ name: "s" }],
@@ -41,7 +42,7 @@ test("a crash caused by storage is counted after the restart", async () => {
     const told = await scraped(us, "/hubs/local-nyc/metrics");
     return [...told.keys()].some((name) => name.startsWith("federation_crashes_total")) ? told : undefined;
   });
-  await eventually("storage that works again", () =>
+  await until("storage that works again", SOON, () =>
     us.sql("local-nyc", "DROP TRIGGER IF EXISTS full").catch(() => undefined),
   );
   const of = (name: string) => [...series].find(([key]) => key.startsWith(name));
@@ -66,7 +67,7 @@ test("one trace leads from the edge through its hub to the leader in another reg
     return (body as { groups?: Record<string, object> }).groups?.global ?? {};
   };
   // Each attempt has its own trace, and counts only if no election interrupts it.
-  const { trace, said, leader } = await eventually("a write is taken", async () => {
+  const { trace, said, leader } = await until("a write is taken", SOON, async () => {
     const trace = randomBytes(16).toString("hex");
     const { leader, term } = await leadership();
     const headers = { traceparent: `00-${trace}-b7ad6b7169203331-01` };

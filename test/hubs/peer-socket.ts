@@ -6,7 +6,8 @@ import { decodeFrame, encodeFrames } from "../../hub-core/base/wire/frame.ts";
 import type { Message, MessageOf } from "../../hub-core/base/wire/messages.ts";
 import { OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { RECORD_KINDS } from "../../hub-core/features.ts";
-import { eventually, PEER_KEY, type Region } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { PEER_KEY, type Region, SOON } from "./region.ts";
 
 const MAX_FRAME_BYTES = 65_536;
 
@@ -62,7 +63,7 @@ export class PeerSocket {
   }
 
   heard<K extends Message["kind"]>(kind: K): Promise<MessageOf<K>> {
-    return eventually(`a ${kind}`, async () =>
+    return until(`a ${kind}`, SOON, async () =>
       this.messages.find((message): message is MessageOf<K> => message.kind === kind),
     );
   }

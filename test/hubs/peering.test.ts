@@ -3,7 +3,8 @@ import { request as httpRequest } from "node:http";
 import type { Duplex } from "node:stream";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { PeerTokens } from "../../durable-objects/links/index.ts";
-import { call, eventually, PEER_KEY, Planet, type Region } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { call, PEER_KEY, Planet, type Region, SOON } from "./region.ts";
 
 let planet: Planet;
 let us: Region;
@@ -130,7 +131,7 @@ test("LINK-11: an authenticated peer that sends no hello is closed with 1002 and
   });
   // RFC 6455: a close frame, its length, its code.
   const close = Buffer.from([0x88, 2 + "no hello".length, 1002 >> 8, 1002 & 0xff]);
-  await eventually("the close frame", async () => (heard.includes(close) ? true : undefined), 9_000);
+  await until("the close frame", { ...SOON, withinMs: 9_000 }, async () => heard.includes(close));
   socket.destroy();
   const { body } = await call(us, "/hubs/global-hub/metrics", { role: "viewer" });
   expect(String(body)).toMatch(/federation_peers_refused_total\{[^}]*reason="no_hello"\} [1-9]/);
@@ -154,10 +155,8 @@ test("undecodable frames are counted, and too many of them close the link", asyn
     for (let i = 0; i < 64; i++) socket.send(Uint8Array.of(1, 2, 3, i));
   });
   expect(await closed).toBe(1000);
-  await eventually("the rejected frames in the metrics", async () => {
+  await until("the rejected frames in the metrics", SOON, async () => {
     const { body } = await call(us, "/hubs/global-hub/metrics", { role: "viewer" });
-    return /federation_frames_rejected_total\{[^}]*reason="undecodable"\} (1[6-9]|[2-9]\d)/.test(String(body))
-      ? true
-      : undefined;
+    return /federation_frames_rejected_total\{[^}]*reason="undecodable"\} (1[6-9]|[2-9]\d)/.test(String(body));
   });
 });

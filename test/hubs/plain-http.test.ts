@@ -2,7 +2,8 @@
 import { connect } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { MAX_BODY_BYTES } from "../../workers/edge/filters/http/index.ts";
-import { call, eventually, Planet, type Region } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { call, Planet, type Region, SOON } from "./region.ts";
 
 let planet: Planet;
 let us: Region;
@@ -64,14 +65,14 @@ test("concurrent writes share hub calls and log entries, and a disconnecting cli
       body: 1,
       ...(signal && { signal }),
     });
-  await eventually("the region agrees", async () => ((await put("together/ready")).status < 300 ? true : undefined));
+  await until("the region agrees", SOON, async () => (await put("together/ready")).status < 300);
   const before = await entries();
   const impatient = new AbortController();
   const answers = Array.from({ length: 120 }, async (_, at) => {
     // Every second client disconnects, which eventually includes one whose request carries a batch.
     if (at % 2 === 1) return put(`together/${at}`, impatient.signal).catch(() => null);
     // A slow machine refuses some of them as overload, and a client then asks again.
-    return eventually("the write is admitted", async () => {
+    return until("the write is admitted", SOON, async () => {
       const answer = await put(`together/${at}`);
       return (answer.body as { code?: string }).code === "overloaded" ? undefined : answer;
     });

@@ -5,7 +5,8 @@ import { type AddressInfo, connect, createServer as createTcpServer, type Server
 import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, FEDERATION, Planet, type Region } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { call, FEDERATION, Planet, type Region, SOON } from "./region.ts";
 
 let planet: Planet;
 let us: Region;
@@ -44,9 +45,9 @@ async function register(id: string, service: string, latitude: number, server: T
     endpoints: [{ url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }],
     services: [{ name: service }],
   };
-  await eventually(`${id} is taken`, async () => {
+  await until(`${id} is taken`, SOON, async () => {
     const { status } = await call(us, "/api/clusters", { method: "POST", role: "operator", body });
-    return status < 300 ? true : undefined;
+    return status < 300;
   });
 }
 
@@ -162,11 +163,11 @@ test("a client disconnect cancels the upstream request, without a retry or an ej
   for (const [i, method] of abandoned.entries()) {
     const socket = connect({ port: Number(us.url.port), host: us.url.hostname });
     socket.write(`${method} /proxy/polls/wait HTTP/1.1\r\nHost: edge.example\r\nContent-Length: 0\r\n\r\n`);
-    await eventually(`${method} has arrived`, async () => (arrived > i ? true : undefined));
+    await until(`${method} has arrived`, SOON, async () => arrived > i);
     socket.resetAndDestroy();
   }
   const expected = abandoned.map((method) => `polled ${method}`).sort();
-  await eventually("all have ended", async () => (ended.length === expected.length ? true : undefined));
+  await until("all have ended", SOON, async () => ended.length === expected.length);
   expect(ended.sort()).toEqual(expected);
   for (let i = 0; i < 5; i++) expect((await call(us, "/proxy/polls/now")).body).toBe("polled");
 });
@@ -230,10 +231,10 @@ test("a read that its cluster does not answer in time is answered by another, an
     void cluster("silent", "slow", 39, (_, response) => void response.once("close", resolve));
   });
   await cluster("prompt", "slow", 20, (_, response) => void response.end("ok"));
-  await eventually("the near one is asked first", async () => {
+  await until("the near one is asked first", SOON, async () => {
     const answer = await call(us, "/proxy/slow/");
     expect([answer.status, answer.headers.get("x-mpreg-cluster")]).toEqual([200, "prompt"]);
-    return answer.headers.get("x-mpreg-attempts") === "2" ? true : undefined;
+    return answer.headers.get("x-mpreg-attempts") === "2";
   });
   await givenUp;
 });
@@ -254,7 +255,7 @@ test("clients that read do not notice that a cluster crashes under them", async 
     }
   };
   const clients = Array.from({ length: 8 }, () => ask(40));
-  await eventually("the near one serves", async () => ((served.get("near") ?? 0) > 40 ? true : undefined));
+  await until("the near one serves", SOON, async () => (served.get("near") ?? 0) > 40);
   crash("near");
   await Promise.all(clients);
   expect(served.get("far")).toBeGreaterThan(0);
@@ -274,9 +275,9 @@ test.each(["GET", "POST"])(
     const near = Array.from({ length: 6 }, (_, i) => `${service}-${i}`);
     for (const id of near) await cluster(id, service, 39, sum);
     await cluster(`${service}-far`, service, -30, sum);
-    await eventually("all are known", async () => {
+    await until("all are known", SOON, async () => {
       const { body } = await call(us, `/api/route?service=${service}&limit=10`);
-      return (body as { alternatives: unknown[] }).alternatives.length === near.length || undefined;
+      return (body as { alternatives: unknown[] }).alternatives.length === near.length;
     });
     const ask = async (method: string, body?: string): Promise<string> => {
       const answer = await fetch(new URL(`/proxy/${service}/`, us.url), { method, ...(body && { body }) });
@@ -309,9 +310,9 @@ test.each(["known", "unknown"])(
     // Cloudflare uses 521 for a request that never reached the origin.
     await cluster(`${service}-near`, service, 39, says("near", 521));
     await cluster(`${service}-far`, service, -30, says("far", 200));
-    await eventually("both are known", async () => {
+    await until("both are known", SOON, async () => {
       const { body } = await call(us, `/api/route?service=${service}`);
-      return (body as { alternatives: unknown[] }).alternatives.length === 1 || undefined;
+      return (body as { alternatives: unknown[] }).alternatives.length === 1;
     });
     const whole = new Blob(["x".repeat(200_000)]);
     const init = length === "known" ? { body: whole } : { body: whole.stream(), duplex: "half" };
@@ -334,12 +335,12 @@ test("LAT-11: the proxy times handshakes with the clusters that it uses, and rou
   // Miniflare makes `request.cf` from this header.
   const headers = { "mf-cf-blob": JSON.stringify({ colo: "IAD" }) };
   let sent = 0;
-  await eventually("both clusters are measured", async () => {
+  await until("both clusters are measured", SOON, async () => {
     expect((await fetch(new URL("/proxy/probed/", us.url), { method: "POST", headers })).status).toBe(200);
     sent += 1;
-    return (await kinds("lat=39&lon=-77")).every((kind) => kind === "connection") || undefined;
+    return (await kinds("lat=39&lon=-77")).every((kind) => kind === "connection");
   });
-  await eventually("the probes have closed", async () => probes >= 4 || undefined);
+  await until("the probes have closed", SOON, async () => probes >= 4);
   expect(requests).toBe(sent);
   expect(await kinds("from=Chicago")).toEqual([undefined, undefined]);
 }, 60_000);

@@ -1,7 +1,8 @@
 /** Tests the answers of a region that has just started, alone or together with all others. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { everyoneAlive, registration } from "./answers.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, type Planet, type Region, SOON } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 const CLUSTERS = Array.from({ length: 12 }, (_, i) => `c-${i}`);
@@ -60,7 +61,7 @@ test("ROUTE-69: after all regions restart, no existing cluster is reported unkno
   await Promise.all(planet.regions.map((region) => region.start()));
   const refusals = new Set<string>();
   const removed = before.map((id, i) =>
-    eventually(`${id} deleted`, async () => {
+    until(`${id} deleted`, SOON, async () => {
       const region = i % 2 === 0 ? us : eu;
       const { status, body } = await call(region, `/api/clusters/${id}`, { method: "DELETE", role: "operator" });
       if (status === 204) return true;
@@ -71,7 +72,7 @@ test("ROUTE-69: after all regions restart, no existing cluster is reported unkno
   await Promise.all(removed);
   expect([...refusals].filter((each) => each !== "503 hub_starting")).toEqual([]);
   for (const region of planet.regions) {
-    await eventually(`nothing left in ${region.id}`, async () => {
+    await until(`nothing left in ${region.id}`, SOON, async () => {
       const { body } = await call(region, "/api/clusters?limit=1000", { role: "viewer" });
       const { clusters } = body as { readonly clusters: readonly { readonly cluster_id: string }[] };
       return clusters.some(({ cluster_id }) => before.includes(cluster_id)) ? undefined : true;

@@ -11,6 +11,7 @@ import { compileWorker } from "../../infra/base/runtime/bundle.ts";
 import { type Deployed, enforceLimits } from "../../infra/local/platform/enforce.ts";
 import { LIMIT_MODES, type LimitMode } from "../../infra/local/platform/limits.ts";
 import { miniflareFederation, type RegionWorker } from "../../infra/local/testing/index.ts";
+import { type Patience, until } from "../planet/local-planet.ts";
 import { Wire } from "./wire.ts";
 
 export const PEER_KEY = "the key by which the hubs of this test know each other";
@@ -241,20 +242,12 @@ export async function call(
   };
 }
 
-/** Polls until `look` returns a value. Throws after `withinMs`. */
-export async function eventually<T>(what: string, look: () => Promise<T | undefined>, withinMs = 20_000): Promise<T> {
-  const deadline = Date.now() + withinMs;
-  for (;;) {
-    const seen = await look();
-    if (seen !== undefined) return seen;
-    if (Date.now() > deadline) throw new Error(`not within ${withinMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
+/** An edge that runs always answers, so an error or a failed assertion during the wait fails the test. */
+export const SOON: Patience = { withinMs: 20_000, everyMs: 50, isFatal: () => true };
 
 /** Repeats a request while it gets 503, which a busy or starting hub may answer. Returns the first other answer. */
 export function served<T extends { readonly status: number }>(what: string, ask: () => Promise<T>): Promise<T> {
-  return eventually(`${what} is served`, async () => {
+  return until(`${what} is served`, SOON, async () => {
     const answer = await ask();
     return answer.status === 503 ? undefined : answer;
   });

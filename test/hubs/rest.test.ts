@@ -1,9 +1,10 @@
 /** Checks that economy hubs keep no sockets and are rarely awake. test/bench/hub-hours measures their usage. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { until } from "../planet/local-planet.ts";
 import { openAgent } from "./agent-socket.ts";
 import { allReceipts, everyoneAlive, registration, startTestMessage } from "./answers.ts";
-import { call, eventually, type Planet, type Region, served, userToken } from "./region.ts";
+import { call, type Planet, type Region, SOON, served, userToken } from "./region.ts";
 import { startTwoRegions } from "./two-regions.ts";
 
 const HUBS = ["global-hub", "regional-us", "regional-eu"];
@@ -48,24 +49,20 @@ test("REST-5: hubs use sockets during a series of writes, and release them after
     .poll(async () => (await call(us, "/hubs/global-hub/api/status", { role: "viewer" })).body, { timeout: 60_000 })
     .toMatchObject({ consensus: { global: { voters: expect.arrayContaining(HUBS) } } });
   const before = await sumOf("federation_socket_messages_total");
-  await eventually("messages on a socket", async () => {
+  await until("messages on a socket", SOON, async () => {
     for (let body = 0; body < 10; body++) {
       const { status } = await served("a write", () =>
         call(eu, "/api/state/busy", { method: "PUT", role: "operator", body }),
       );
       expect(status).toBeLessThan(300);
     }
-    return (await sumOf("federation_socket_messages_total")) > before || undefined;
+    return (await sumOf("federation_socket_messages_total")) > before;
   });
-  await eventually(
-    "a second in which no socket keeps a hub awake",
-    async () => {
-      const awake = await sumOf("federation_awake_seconds_total");
-      await sleep(1_000);
-      return (await sumOf("federation_awake_seconds_total")) - awake < 1 || undefined;
-    },
-    40_000,
-  );
+  await until("a second in which no socket keeps a hub awake", { ...SOON, withinMs: 40_000 }, async () => {
+    const awake = await sumOf("federation_awake_seconds_total");
+    await sleep(1_000);
+    return (await sumOf("federation_awake_seconds_total")) - awake < 1;
+  });
 });
 
 test("REST-2: a rumor reaches hubs of both regions without a socket", async () => {
@@ -119,8 +116,8 @@ test("REST-1, REST-8, AGENT-6: an idle hub is rarely billed and is not restarted
 test("REST-3: after an eviction, peers reconnect to the restarted hub immediately", async () => {
   const before = await countOf("regional-eu", "federation_incarnation");
   await eu.evict("regional-eu", "hibernate");
-  await eventually("the next run", async () => {
-    return (await countOf("regional-eu", "federation_incarnation")) > before ? true : undefined;
+  await until("the next run", SOON, async () => {
+    return (await countOf("regional-eu", "federation_incarnation")) > before;
   });
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);
   expect(await countOf("global-hub", "membership_failures_total")).toBe(0);

@@ -8,7 +8,8 @@ import { SignJWT } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { PeerTokens } from "../../durable-objects/links/index.ts";
 import { apiDocument } from "../../workers/edge/app.test-helper.ts";
-import { eventually, FEDERATION, Planet, type Region } from "./region.ts";
+import { until } from "../planet/local-planet.ts";
+import { FEDERATION, Planet, type Region, SOON } from "./region.ts";
 
 const ENV = readFileSync(join(import.meta.dirname, "../../durable-objects/deployment/env.ts"), "utf8");
 /** Read from the source, so that a new secret is covered automatically. */
@@ -103,9 +104,9 @@ test("a peer that is refused is logged with the reason, and without its token", 
     hidden.add(token);
     expect(await send("/peer/global-hub", "GET", `Bearer ${token}`)).toBe(401);
   }
-  await eventually("the refusals in the log", async () => {
+  await until("the refusals in the log", SOON, async () => {
     const reasons = seen.flatMap((line) => /"event":"peer_refused".*"reason":"(\w+)"/.exec(line)?.[1] ?? []);
-    return reasons.includes("unauthenticated") && reasons.includes("wrong_region") ? true : undefined;
+    return reasons.includes("unauthenticated") && reasons.includes("wrong_region");
   });
   expect(leaks()).toEqual([]);
 });
@@ -117,7 +118,7 @@ test("a crash is logged with its cause and without secrets", async () => {
   // The addressed hub itself stores an eventual key. A registration could be redirected to another hub.
   const write = JSON.stringify({ type: "counter", op: "increment" });
   await send("/hubs/global-hub/api/state/hits?consistency=eventual", "PUT", `Bearer ${good}`, write);
-  await eventually("the crash in the log", async () => (/hub_crashed/.test(seen.join()) ? true : undefined));
+  await until("the crash in the log", SOON, async () => /hub_crashed/.test(seen.join()));
   expect(leaks()).toEqual([]);
 });
 
@@ -145,8 +146,6 @@ test.each([
   await us.stop();
   await us.start();
   expect(await send("/health")).toBe(500);
-  await eventually("the reason in the log", async () =>
-    /deployment_misconfigured/.test(seen.slice(before).join()) ? true : undefined,
-  );
+  await until("the reason in the log", SOON, async () => /deployment_misconfigured/.test(seen.slice(before).join()));
   expect(leaks()).toEqual([]);
 });

@@ -2,9 +2,10 @@
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openSocket } from "../../client/node-socket.ts";
+import { until } from "../planet/local-planet.ts";
 import { ended, openAgent } from "./agent-socket.ts";
 import { counters, everyoneAlive, hubsSeenFrom } from "./answers.ts";
-import { call, eventually, type Planet, type Region, userToken } from "./region.ts";
+import { call, type Planet, type Region, SOON, userToken } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 const HUB = "/hubs/global-hub";
@@ -67,7 +68,7 @@ test("a hub that crashes closes its sockets, and its peers link to it again", as
   );
   socket.send(JSON.stringify({ id: 1, method: "PUT", path: "/api/state/lost", body: "1" }));
   await closed;
-  await eventually("global-hub is alive again", async () => {
+  await until("global-hub is alive again", SOON, async () => {
     const seen = (await hubsSeenFrom(eu)).get("global-hub");
     return seen?.state === "alive" && seen.incarnation > before ? seen : undefined;
   });

@@ -4,9 +4,10 @@ import { encode } from "../../hub-core/base/wire/codec.ts";
 import { type Message, message } from "../../hub-core/base/wire/messages.ts";
 import { partsOf } from "../../hub-core/base/wire/parts.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { until } from "../planet/local-planet.ts";
 import { everyoneAlive, registration, sendTestMessage } from "./answers.ts";
 import { PeerSocket } from "./peer-socket.ts";
-import { call, eventually, type Planet, type Region } from "./region.ts";
+import { call, type Planet, type Region, SOON } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
 const HELD_BACK: Readonly<Record<string, number>> = { "us-east": OLDEST_VERSION, "eu-west": NEWEST_VERSION };
@@ -52,9 +53,9 @@ test("what is registered in either is routed to from both, and a test message of
     const body = registration(cluster, region.id, service);
     expect((await call(region, "/api/clusters", { method: "POST", role: "operator", body })).status).toBe(201);
     for (const from of planet.regions) {
-      await eventually(`a route to ${cluster} from ${from.id}`, async () => {
+      await until(`a route to ${cluster} from ${from.id}`, SOON, async () => {
         const { body: decision } = await call(from, `/api/route?service=${service}`);
-        return (decision as { chosen?: { cluster_id: string } }).chosen?.cluster_id === cluster ? true : undefined;
+        return (decision as { chosen?: { cluster_id: string } }).chosen?.cluster_id === cluster;
       });
     }
     expect((await sendTestMessage(region)).delivered.map(({ hub_id }) => hub_id).sort()).toEqual(ALL_HUBS);

@@ -2,8 +2,9 @@
 import type { JWTPayload } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { events } from "../../client/event-stream.ts";
+import { until } from "../planet/local-planet.ts";
 import { everyoneAlive, everyoneSynced, registration } from "./answers.ts";
-import { call, eventually, Planet, type Region, userToken } from "./region.ts";
+import { call, Planet, type Region, SOON, userToken } from "./region.ts";
 
 interface Heard {
   readonly id: string | null;
@@ -51,7 +52,7 @@ class Watcher {
   }
 
   hears(name: string, what: string): Promise<true> {
-    return eventually(`${what} of ${name}`, async () => (this.of(name).includes(what) ? true : undefined));
+    return until(`${what} of ${name}`, SOON, async () => this.of(name).includes(what));
   }
 
   close(): void {
@@ -140,7 +141,7 @@ test("a watch of a service follows the clusters that offer it in the token's nam
 test("a stream marks the end of its initial snapshot and omits other namespaces", async () => {
   await register("theirs", "team-b");
   const all = await Watcher.open(us, "kinds=hubs,clusters&since=0");
-  await eventually("the whole", async () => all.heard.find(({ event }) => event === "complete"));
+  await until("the whole", SOON, async () => all.heard.find(({ event }) => event === "complete"));
   expect(all.heard.filter(({ event }) => event === "hubs").length).toBe(5);
   await all.hears("theirs", "put passing");
   const limited = await Watcher.open(us, "kinds=clusters&since=0", undefined, { namespaces: ["team-a"] });
@@ -158,7 +159,7 @@ test("a stream marks the end of its initial snapshot and omits other namespaces"
 test("one stream carries strong keys, hubs and clusters, and reports a failed region", async () => {
   const watcher = await Watcher.open(us, "kinds=state,hubs&prefix=x/");
   await call(us, "/api/state/x/y", { method: "PUT", role: "operator", body: 1 });
-  await eventually("the key", async () => watcher.heard.find(({ event }) => event === "state"));
+  await until("the key", SOON, async () => watcher.heard.find(({ event }) => event === "state"));
   await eu.stop();
   await watcher.hears("regional-eu", "put failed");
   // The edge may switch hubs if one answers slowly.
@@ -215,7 +216,7 @@ test("a ticket is refused for another path or method, and when it was altered", 
 test("watchers that share a poll lose nothing when the first one leaves, and are revoked one by one", async () => {
   const write = async (value: number, to: readonly Watcher[]) => {
     await call(us, "/api/state/shared/k", { method: "PUT", role: "operator", body: value });
-    await eventually(`value ${value}`, async () => to.every(({ heard }) => heard.length >= value) || undefined);
+    await until(`value ${value}`, SOON, async () => to.every(({ heard }) => heard.length >= value));
   };
   const open = (jti: string) => Watcher.open(us, "kinds=state&prefix=shared/", undefined, { jti });
   const [leaving, staying, revoked] = [await open("leaving"), await open("staying"), await open("revoked")];

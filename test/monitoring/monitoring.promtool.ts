@@ -5,8 +5,9 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { METRICS } from "../../hub-core/features.ts";
 import { QUERIES } from "../../infra/monitoring/files.test-helper.ts";
 import { read } from "../../infra/monitoring/promql.test-helper.ts";
-import { call, eventually } from "../hubs/region.ts";
+import { call, SOON } from "../hubs/region.ts";
 import { startTwoRegions, type TwoRegions } from "../hubs/two-regions.ts";
+import { until } from "../planet/local-planet.ts";
 import { promtool } from "./promtool.ts";
 
 const RULES = join(import.meta.dirname, "../../infra/monitoring/rules");
@@ -39,17 +40,17 @@ beforeAll(async () => {
   await call(us, "/api/clusters", { method: "POST", role: "operator", body: cluster });
   const unreachable = { ...cluster, cluster_id: "osaka-1", services: [{ name: "tickets" }], health_check: undefined };
   await call(us, "/api/clusters", { method: "POST", role: "operator", body: unreachable });
-  await eventually("the proxy asked a cluster that is not there", async () => {
+  await until("the proxy asked a cluster that is not there", SOON, async () => {
     const { status } = await call(us, "/proxy/tickets/today");
-    return status === 502 || undefined;
+    return status === 502;
   });
-  await eventually("a key is written", async () => {
+  await until("a key is written", SOON, async () => {
     const { status } = await call(eu, "/api/state/a", { method: "PUT", role: "operator", body: 1 });
-    return status < 300 || undefined;
+    return status < 300;
   });
-  await eventually("the cluster was checked, and both edges know it", async () => {
+  await until("the cluster was checked, and both edges know it", SOON, async () => {
     const answers = await Promise.all([us, eu].map((region) => call(region, "/api/route?service=checkout")));
-    return answers.every(({ status }) => status === 503) || undefined;
+    return answers.every(({ status }) => status === 503);
   });
   const pages = await Promise.all([us, eu].map((region) => call(region, "/metrics", { role: "viewer" })));
   exposed = pages.map(({ body }) => String(body));

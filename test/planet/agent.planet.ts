@@ -7,10 +7,11 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { Cluster } from "../../client/answers.ts";
 import { clusterDetails } from "../../infra/cli/commands/cluster-text.ts";
 import { everyoneAlive } from "../hubs/answers.ts";
-import { call, eventually, type Planet, type Region, userToken } from "../hubs/region.ts";
+import { call, type Planet, type Region, SOON, userToken } from "../hubs/region.ts";
 import { crashAll, Service } from "../hubs/service.ts";
 import { ALL_HUBS, startTwoRegions } from "../hubs/two-regions.ts";
 import { Wire } from "../hubs/wire.ts";
+import { until } from "./local-planet.ts";
 
 const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
 const NOWHERE = "http://127.0.0.1:9";
@@ -87,7 +88,7 @@ agent: { interval: 0.2 }
 
   says(event: string): Promise<Told> {
     const said = async () => this.told.find((each) => each.event === event);
-    return eventually(`the agent says ${event}`, said).catch((error: Error) => {
+    return until(`the agent says ${event}`, SOON, said).catch((error: Error) => {
       throw new Error(`${error.message}. It said: ${this.told.map((each) => each.detail).join("; ")}`);
     });
   }
@@ -99,7 +100,7 @@ agent: { interval: 0.2 }
 
 const routeTo = (service: string) => call(us, `/api/route?service=${service}`);
 const named = (service: string) =>
-  eventually(`a route names ${service}`, async () => ((await routeTo(service)).status === 200 ? true : undefined));
+  until(`a route names ${service}`, SOON, async () => (await routeTo(service)).status === 200);
 
 test("AGENT-2: an agent and its service are killed: no route names them any more, long before a heartbeat is missed", async () => {
   const service = await Service.start();
@@ -107,7 +108,7 @@ test("AGENT-2: an agent and its service are killed: no route names them any more
   await named("killed-both");
   service.crash();
   agent.kill("SIGKILL");
-  await eventually("no route names it", async () => ((await routeTo("killed-both")).status === 503 ? true : undefined));
+  await until("no route names it", SOON, async () => (await routeTo("killed-both")).status === 503);
   const { body } = await call(us, "/api/clusters/killed-both", { role: "viewer" });
   expect(body).toMatchObject({ state: "critical", reason: expect.stringMatching(/^endpoint: cannot connect to http/) });
 });
@@ -118,7 +119,7 @@ test("AGENT-2: when only the agent is killed, its cluster passes the check and t
   await named("killed-agent");
   const before = service.served;
   agent.kill("SIGKILL");
-  await eventually("its endpoint is asked", async () => (service.served > before ? true : undefined));
+  await until("its endpoint is asked", SOON, async () => service.served > before);
   expect((await routeTo("killed-agent")).status).toBe(200);
   await AgentProcess.beside(service, "killed-agent");
   expect((await routeTo("killed-agent")).status).toBe(200);
@@ -158,12 +159,12 @@ test("an agent that is told to stop drains its cluster first: no request fails, 
       answers.add(`${status} after ${headers.get("x-mpreg-attempts")}`);
     }
   });
-  await eventually("both serve", async () => (leaving.served > 5 && staying.served > 5 ? true : undefined));
+  await until("both serve", SOON, async () => leaving.served > 5 && staying.served > 5);
   agent.kill("SIGTERM");
   expect(await agent.exited).toBe(0);
   leaving.crash();
   const served = staying.served;
-  await eventually("the other goes on", async () => (staying.served > served + 20 ? true : undefined));
+  await until("the other goes on", SOON, async () => staying.served > served + 20);
   isOver = true;
   await Promise.all(clients);
   expect([...answers]).toEqual(["200 after 1"]);
@@ -181,7 +182,7 @@ test("AGENT-4: when its hub drains, the agent reconnects to the cluster's new ow
     status: 200,
   });
   const registrations = () => agent.told.filter(({ event }) => event === "registered");
-  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined));
+  await until("another registration", SOON, async () => registrations().length > 1);
   expect(registrations().at(-1)?.hub_id).not.toBe(first);
   expect((await owner()).hub_id).toBe(registrations().at(-1)?.hub_id);
   await call(us, `/hubs/${first}/admin/undrain`, { method: "POST", role: "admin" });
@@ -200,7 +201,7 @@ test("when its token expires, an agent reads the new one from the token file", a
   await agent.says("registered");
   await writeFile(tokenFile, await limitedToken());
   const registrations = () => agent.told.filter(({ event }) => event === "registered");
-  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);
+  await until("another registration", { ...SOON, withinMs: 40_000 }, async () => registrations().length > 1);
   expect(agent.told.filter(({ event }) => event === "refused")).toEqual([]);
   await named("renewed");
 });
@@ -211,7 +212,7 @@ test("an agent moves to an edge that its file does not name, and its cluster sta
   await us.stop();
   await agent.says("unreachable");
   const registrations = () => agent.told.filter(({ event }) => event === "registered");
-  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000).finally(
+  await until("another registration", { ...SOON, withinMs: 40_000 }, async () => registrations().length > 1).finally(
     () => us.start(),
   );
   for (const region of planet.regions) await everyoneAlive(region, ALL_HUBS.length);
@@ -236,7 +237,7 @@ test("a standby agent takes over when its replacement stops", async () => {
   second.kill("SIGTERM");
   expect(await second.exited).toBe(0);
   const registrations = () => first.told.filter(({ event }) => event === "registered");
-  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined));
+  await until("another registration", SOON, async () => registrations().length > 1);
   await named("taken-back");
 });
 
@@ -248,7 +249,7 @@ test("a standby agent takes over when its replacement crashes together with its 
   next.crash();
   second.kill("SIGKILL");
   const registrations = () => first.told.filter(({ event }) => event === "registered");
-  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);
+  await until("another registration", { ...SOON, withinMs: 40_000 }, async () => registrations().length > 1);
   await named("outlived");
 });
 
@@ -261,7 +262,7 @@ test("a standby agent takes over when its replacement is killed while it drains"
   await second.says("draining");
   second.kill("SIGKILL");
   const registrations = () => first.told.filter(({ event }) => event === "registered");
-  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);
+  await until("another registration", { ...SOON, withinMs: 40_000 }, async () => registrations().length > 1);
   await named("half-left");
 });
 
@@ -274,7 +275,7 @@ test("an agent that is replaced while it drains leaves the cluster to its succes
   // An open request keeps the first agent draining until the second one has registered.
   const open = new AbortController();
   void fetch(`${old.url}/slow`, { signal: open.signal }).catch(() => null);
-  await eventually("the request is open", async () => (old.served > 0 ? true : undefined));
+  await until("the request is open", SOON, async () => old.served > 0);
   first.kill("SIGTERM");
   await first.says("in_flight");
   const second = await AgentProcess.beside(next, "redeployed");
@@ -286,6 +287,7 @@ test("an agent that is replaced while it drains leaves the cluster to its succes
 
 test("AGENT-2: the hub tells an agent that its cluster was removed, and the agent registers it again", async () => {
   const agent = await AgentProcess.beside(await Service.start(), "removed");
+  await named("removed");
   expect((await call(us, "/api/clusters/removed", { method: "DELETE", role: "operator" })).status).toBe(204);
   expect((await agent.says("disconnected")).detail).toContain("needs a new registration");
   await expect.poll(() => agent.told.filter(({ event }) => event === "registered")).toHaveLength(2);
@@ -295,6 +297,7 @@ test("AGENT-2: the hub tells an agent that its cluster was removed, and the agen
 test("a second agent does not end an operator's drain", async () => {
   const [old, next] = [await Service.start(), await Service.start()];
   await AgentProcess.beside(old, "kept-out");
+  await named("kept-out");
   expect((await call(us, "/api/clusters/kept-out/drain", { method: "POST", role: "operator" })).status).toBe(200);
   await AgentProcess.beside(next, "kept-out");
   await expect.poll(() => shown("kept-out")).toMatchObject({ endpoints: [{ url: next.url }] });
@@ -322,7 +325,7 @@ test("REG-141: a hub of another region repeats a failed check, and `clusters sho
   const health_check = { url: `${service.url}/`, interval_ms: 1_000, body_contains: "all is well" };
   const { cluster: body } = service.registration("confirmed", { health_check });
   expect((await call(us, "/api/clusters", { method: "POST", role: "operator", body })).status).toBe(201);
-  const cluster = await eventually("two hubs have checked", async () => {
+  const cluster = await until("two hubs have checked", SOON, async () => {
     const shown = (await call(us, "/api/clusters/confirmed", { role: "viewer" })).body as unknown as Cluster;
     return shown.check_views && shown;
   });
@@ -350,15 +353,15 @@ agent: { interval: 0.2 }
   const { hub_id } = await read();
   agent.kill("SIGSTOP");
   behind.crash();
-  const before = await eventually("its heartbeats are missed", async () => {
+  const before = await until("its heartbeats are missed", SOON, async () => {
     const cluster = await read();
     return cluster.state === "critical" ? cluster : undefined;
   });
   // Moving the cluster makes the agent register again.
   await call(us, `/hubs/${hub_id}/admin/drain`, { method: "POST", role: "admin" });
-  await eventually("it has moved", async () => ((await read()).hub_id !== hub_id ? true : undefined));
+  await until("it has moved", SOON, async () => (await read()).hub_id !== hub_id);
   agent.kill("SIGCONT");
-  const after = await eventually("the agent has reported", async () => {
+  const after = await until("the agent has reported", SOON, async () => {
     const cluster = await read();
     return cluster.services?.[0]?.healthy === false ? cluster : undefined;
   });

@@ -140,6 +140,8 @@ test("ballots are accepted or rejected by hubs and operators, and list all votes
   expect(rejected.votes).toContainEqual(
     expect.objectContaining({ hub_id: "regional-ap", vote: "no", reason: "not on a Friday", by: "operator" }),
   );
+  // A hub finds the group of a vote among the proposals that it has applied.
+  await decided(planet, "sa-east", vetoed);
   const late = await write(planet, "sa-east", `/hubs/regional-sa/api/consensus/proposals/${vetoed}/votes`, {
     method: "POST",
     body: { vote: "yes" },

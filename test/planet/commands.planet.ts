@@ -53,6 +53,8 @@ test("clusters, services and hubs are listed and shown, by names in any letter c
 
 test("a cluster of another region is drained, maintained and removed", async () => {
   await output(`register --id extra --lat 53 --lon 0 --endpoint ${planet.state.url} --service checkout:1`);
+  // A hub redirects writes to the owner only for ten seconds, unless gossip has brought it the record.
+  await expect.poll(() => output("clusters"), PATIENTLY).toContain("extra");
   await expect.poll(() => output("clusters drain extra"), PATIENTLY).toContain("extra: draining");
   expect(await output("clusters undrain extra")).toContain("extra: passing");
   expect(await output("clusters maintenance extra --from 1h --for 1h")).toContain("\nmaintenance from ");

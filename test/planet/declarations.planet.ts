@@ -3,9 +3,10 @@ import { createServer } from "node:http";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
-import { call, eventually, type Region } from "../hubs/region.ts";
+import { call, type Region, SOON } from "../hubs/region.ts";
 import { crashAll, Service } from "../hubs/service.ts";
 import { ALL_HUBS, startTwoRegions, type TwoRegions } from "../hubs/two-regions.ts";
+import { until } from "./local-planet.ts";
 import { listen } from "./site-lab.ts";
 
 let running: TwoRegions;
@@ -75,9 +76,9 @@ test("SITE-1: 1,000 sites with a service each reach every hub", async () => {
   expect(await apply(running.eu, wanted)).toMatchObject({ version: 1, changed: true });
   expect(await apply(running.us, wanted)).toMatchObject({ version: 1, changed: false });
   for (const hub of ALL_HUBS)
-    await eventually(`${hub} lists the sites`, async () => {
+    await until(`${hub} lists the sites`, SOON, async () => {
       const { body } = await call(running.us, `/hubs/${hub}/api/sites?namespace=large`, { role: "viewer" });
-      return (body as { sites: unknown[] }).sites.length === 1_000 || undefined;
+      return (body as { sites: unknown[] }).sites.length === 1_000;
     });
 });
 

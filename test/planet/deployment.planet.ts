@@ -33,7 +33,7 @@ async function acknowledged(host: string): Promise<string[]> {
 async function expectWritesAt(...names: string[]): Promise<void> {
   for (const host of names) {
     const before = (await acknowledged(host)).length;
-    await hosts.eventually(host, "wc -l < acknowledged", (count) => Number(count) >= before + 3);
+    await hosts.rerun(host, "wc -l < acknowledged", (count) => Number(count) >= before + 3);
   }
 }
 
@@ -42,19 +42,17 @@ async function expectNoWriteMissing(): Promise<void> {
   for (const host of HUBS) {
     // A stale read is answered from the hub's own copy.
     const urls = keys.map((key) => `'https://${host}.internal:8080/api/state/${key}?consistency=stale'`);
-    await hosts.eventually(host, `curl ${urls.join(" ")}`, (all) =>
-      keys.every((key) => all.includes(`"value":"${key}"`)),
-    );
+    await hosts.rerun(host, `curl ${urls.join(" ")}`, (all) => keys.every((key) => all.includes(`"value":"${key}"`)));
   }
 }
 
 function expectLeaderFailed(): Promise<void> {
-  return hosts.eventually("hub-2", "mpreg status || true", (status) => /hub-1 +global +us-east +failed/.test(status));
+  return hosts.rerun("hub-2", "mpreg status || true", (status) => /hub-1 +global +us-east +failed/.test(status));
 }
 
 async function expectThreeVoters(): Promise<void> {
   for (const host of HUBS)
-    await hosts.eventually(host, `curl https://${host}.internal:8080/health`, (health) =>
+    await hosts.rerun(host, `curl https://${host}.internal:8080/health`, (health) =>
       /global: \w+, leader hub-1, term \d+, 3 votes \(2 needed\)/.test(health),
     );
 }
@@ -69,7 +67,7 @@ describe.runIf(CAN_CREATE_HOSTS)("three hosts with TLS", () => {
     for (const { hosts: names, text, printed } of STEPS) {
       for (const host of names) {
         if (printed === null) await hosts.run(host, text);
-        else await hosts.eventually(host, text, (output) => isPrinted(printed, output));
+        else await hosts.rerun(host, text, (output) => isPrinted(printed, output));
       }
     }
     await expectThreeVoters();
@@ -89,7 +87,7 @@ describe.runIf(CAN_CREATE_HOSTS)("three hosts with TLS", () => {
     await expectWritesAt(...HUBS);
     hosts.disconnect("hub-1");
     await expectWritesAt("hub-2", "hub-3");
-    await hosts.eventually("hub-1", "! mpreg state put minority 1", "no_quorum");
+    await hosts.rerun("hub-1", "! mpreg state put minority 1", "no_quorum");
     await expectLeaderFailed();
     hosts.connect("hub-1");
     await expectWritesAt(...HUBS);
@@ -117,13 +115,13 @@ describe.runIf(CAN_CREATE_HOSTS)("three hosts with TLS", () => {
        mpreg start-node --config other.yaml --node-id local-sg --hub-tier local --parent-hub hub-3 --log-level debug \\
          --listen-port 8180 --advertise-url https://unreachable.internal:8180 --metrics-enabled false > other.log 2>&1 &`,
     );
-    await hosts.eventually("hub-3", "grep discovery other.log", "Add its authority to security.ca_file");
+    await hosts.rerun("hub-3", "grep discovery other.log", "Add its authority to security.ca_file");
     // It knows its parent from the state directory, so this is the runtime's own verification.
-    await hosts.eventually("hub-3", "grep dial_failed other.log", "hub-3");
-    await hosts.eventually("hub-3", "cat other.log", "the certificate is not valid for unreachable.internal");
+    await hosts.rerun("hub-3", "grep dial_failed other.log", "hub-3");
+    await hosts.rerun("hub-3", "cat other.log", "the certificate is not valid for unreachable.internal");
     const health = "curl https://hub-3.internal:8180/health";
-    await hosts.eventually("hub-3", health, "no link to anyone");
+    await hosts.rerun("hub-3", health, "no link to anyone");
     await hosts.run("hub-3", "cat ca.pem >> other.pem");
-    await hosts.eventually("hub-3", health, "ap-southeast: 2 alive");
+    await hosts.rerun("hub-3", health, "ap-southeast: 2 alive");
   });
 });

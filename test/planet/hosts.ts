@@ -100,7 +100,7 @@ export class Hosts {
   }
 
   /** Repeats the commands until they succeed and their output is as expected. */
-  async eventually(host: string, text: string, expected: string | ((output: string) => boolean) = ""): Promise<void> {
+  async rerun(host: string, text: string, expected: string | ((output: string) => boolean) = ""): Promise<void> {
     await until(`${text} on ${host}`, PATIENCE_MS, async () => {
       const output = await this.run(host, text);
       if (typeof expected === "string" ? output.includes(expected) : expected(output)) return true;

@@ -239,12 +239,23 @@ export class LocalPlanet {
   }
 }
 
-/** Polls until there is a result. Errors are retried, and a timeout reports the last one. */
+export interface Patience {
+  readonly withinMs: number;
+  readonly everyMs?: number;
+  /** Selects the errors that end the wait immediately. */
+  readonly isFatal?: (error: unknown) => boolean;
+}
+
+/**
+ * Polls until `ask` returns a truthy value. Errors are retried, and a timeout reports the last one. A number as
+ * `patience` means `withinMs`.
+ */
 export async function until<T>(
   what: string,
-  withinMs: number,
+  patience: number | Patience,
   ask: () => Promise<T | undefined | false | null>,
 ): Promise<T> {
+  const { withinMs, everyMs = POLL_MS, isFatal } = typeof patience === "number" ? { withinMs: patience } : patience;
   const deadline = Date.now() + withinMs;
   let last: unknown = "the condition did not hold";
   for (;;) {
@@ -253,9 +264,10 @@ export async function until<T>(
       if (found) return found;
       last = "the condition did not hold";
     } catch (error) {
+      if (isFatal?.(error)) throw error;
       last = error;
     }
     if (Date.now() > deadline) throw new Error(`${what}: not within ${withinMs} ms`, { cause: last });
-    await sleep(POLL_MS);
+    await sleep(everyMs);
   }
 }

@@ -71,9 +71,9 @@ describe.runIf(CAN_CREATE_HOSTS)("the original deployment guide", () => {
        mpreg validate-config --config production.yaml
        MPREG_CONFIG_PATH="$PWD/production.yaml" nohup mpreg start-node > node.log 2>&1 &`,
     );
-    await hosts.eventually(ALONE, "cat node.log", '"event":"ready"');
+    await hosts.rerun(ALONE, "cat node.log", '"event":"ready"');
     await hosts.run(ALONE, "kill -HUP $!");
-    await hosts.eventually(ALONE, healthOf("localhost"), '{"status":"healthy"');
+    await hosts.rerun(ALONE, healthOf("localhost"), '{"status":"healthy"');
   });
 
   test.each(["mpreg token", "mpreg token --config production.yaml", "cd /; mpreg token --state-dir $OLDPWD/.mpreg"])(
@@ -118,8 +118,8 @@ describe.runIf(CAN_CREATE_HOSTS)("the original deployment guide", () => {
        script -qfc 'mpreg start-node --config secure.yaml --node-id orphan --hub-tier regional --parent-hub ${GLOBAL}' terminal.log > /dev/null &`,
     );
     for (const port of [8080, 8081, 8082, 8083])
-      await hosts.eventually(ALONE, `curl --cacert ca.pem https://localhost:${port}/health`);
-    await hosts.eventually(ALONE, "cat terminal.log", "INFO  orphan hub_started incarnation=");
+      await hosts.rerun(ALONE, `curl --cacert ca.pem https://localhost:${port}/health`);
+    await hosts.rerun(ALONE, "cat terminal.log", "INFO  orphan hub_started incarnation=");
   });
 
   test("plan accepts the security and tuning keys, and names those without an effect", async () => {
@@ -139,9 +139,8 @@ describe.runIf(CAN_CREATE_HOSTS)("the original deployment guide", () => {
       await hosts.run(host, 'export MPREG_HUB_TIER="local" MPREG_MAX_CLUSTERS=101');
       await start(host, `${AS_LOCAL} --node-id ${host} --log-level INFO --metrics-enabled`);
     }
-    for (const host of [GLOBAL, REGIONAL, ...LOCALS])
-      await hosts.eventually(host, healthOf(host), '{"status":"healthy"');
-    await hosts.eventually(
+    for (const host of [GLOBAL, REGIONAL, ...LOCALS]) await hosts.rerun(host, healthOf(host), '{"status":"healthy"');
+    await hosts.rerun(
       GLOBAL,
       "mpreg status",
       (status) => status.includes("5/5 hubs alive") && status.includes("0/101"),
@@ -151,13 +150,9 @@ describe.runIf(CAN_CREATE_HOSTS)("the original deployment guide", () => {
 
   test("a second global hub says how to join, and the first stays healthy", async () => {
     await start(SURPLUS, "--region eu-west --log-format TEXT");
-    await hosts.eventually(SURPLUS, healthOf(SURPLUS), `${GLOBAL} is a global hub too`);
-    await hosts.eventually(
-      SURPLUS,
-      "grep 'WARN  surplus discovery' node.log",
-      `--hub-tier regional --parent-hub ${GLOBAL}`,
-    );
-    await hosts.eventually(GLOBAL, healthOf(GLOBAL), '{"status":"healthy"');
+    await hosts.rerun(SURPLUS, healthOf(SURPLUS), `${GLOBAL} is a global hub too`);
+    await hosts.rerun(SURPLUS, "grep 'WARN  surplus discovery' node.log", `--hub-tier regional --parent-hub ${GLOBAL}`);
+    await hosts.rerun(GLOBAL, healthOf(GLOBAL), '{"status":"healthy"');
     await stop(SURPLUS);
     await hosts.run(SURPLUS, "rm -r .mpreg");
     await start(SURPLUS, `--region eu-west --hub-tier regional --parent-hub ${GLOBAL}`);
@@ -177,18 +172,18 @@ describe.runIf(CAN_CREATE_HOSTS)("the original deployment guide", () => {
     [`mpreg network-test --target ${REGIONAL}:8081`, `http://${REGIONAL}:8081/`],
     [`mpreg network-test --target ws://${REGIONAL}:8082`, `http://${REGIONAL}:8082/`],
     [`! mpreg network-test --target ${REGIONAL}:8084`, "ECONNREFUSED"],
-  ])("`%s` prints %s", (command, expected) => hosts.eventually(LOCALS[0], command, expected));
+  ])("`%s` prints %s", (command, expected) => hosts.rerun(LOCALS[0], command, expected));
 
   test("the rolling update loop brings every node back into service", async () => {
     for (const node of LOCALS) {
       // In place of the guide's fixed wait.
-      await hosts.eventually(GLOBAL, `curl -X POST "http://${node}:8080/admin/drain"`, '"handed_over":true');
+      await hosts.rerun(GLOBAL, `curl -X POST "http://${node}:8080/admin/drain"`, '"handed_over":true');
       await hosts.run(GLOBAL, `curl -X POST "http://${node}:8080/admin/shutdown"`);
       await stop(node);
       await start(node, AS_LOCAL);
       await hosts.run(GLOBAL, `timeout 60 bash -c "until curl -q -f http://${node}:8080/health; do sleep 0.2; done"`);
     }
-    await hosts.eventually(
+    await hosts.rerun(
       REGIONAL,
       "mpreg status || true",
       (status) => status.match(/local +us-east +alive/g)?.length === 3,
@@ -200,26 +195,22 @@ describe.runIf(CAN_CREATE_HOSTS)("the original deployment guide", () => {
     await hosts.run(node, "curl -X POST http://localhost:8080/admin/drain");
     await stop(node);
     await start(node, AS_LOCAL);
-    await hosts.eventually(node, healthOf(node), (health) => /"draining":true.* HTTP 503/.test(health));
+    await hosts.rerun(node, healthOf(node), (health) => /"draining":true.* HTTP 503/.test(health));
   });
 
   test("a hub beyond a capacity limit says so in its log, in /health and in status", async () => {
     const reason = `${GLOBAL} refused this hub because its limits.max_regional_hubs of 1 is reached`;
-    await hosts.eventually(SURPLUS, "cat node.log", reason);
-    await hosts.eventually(
-      SURPLUS,
-      healthOf(SURPLUS),
-      (health) => health.includes(reason) && health.endsWith("HTTP 503"),
-    );
-    await hosts.eventually(SURPLUS, "if mpreg status; then false; fi", reason);
+    await hosts.rerun(SURPLUS, "cat node.log", reason);
+    await hosts.rerun(SURPLUS, healthOf(SURPLUS), (health) => health.includes(reason) && health.endsWith("HTTP 503"));
+    await hosts.rerun(SURPLUS, "if mpreg status; then false; fi", reason);
   });
 
   test("a node without its parent's address says what to add", async () => {
-    await hosts.eventually(
+    await hosts.rerun(
       ALONE,
       "cat terminal.log",
       `no link to the parent hub ${GLOBAL}. Its address is not known. Add it as HOST:PORT to network.seeds`,
     );
-    await hosts.eventually(ALONE, "cat terminal.log", "Set network.listen_host");
+    await hosts.rerun(ALONE, "cat terminal.log", "Set network.listen_host");
   });
 });

@@ -56,6 +56,10 @@ test("a dead origin answers 521, which gives no latency, and a write fails over"
   const second = alive.registration("alive", { services, coordinates: { latitude: -34, longitude: 151 } }).cluster;
   await register(first);
   await register(second);
+  // The clusters have different owners, and the write can fail over only to a cluster that this edge knows.
+  await expect
+    .poll(async () => (await call(us, "/api/route?service=shop")).body, PATIENCE)
+    .toMatchObject({ chosen: { cluster_id: "dead" }, alternatives: [{ cluster_id: "alive" }] });
   const chosen = async () => (await call(us, "/proxy/shop/")).headers.get("x-mpreg-cluster");
   await expect.poll(chosen, PATIENCE).toBe("dead");
   dead.crash();

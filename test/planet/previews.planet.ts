@@ -120,6 +120,10 @@ test("WHATIF-3: an unsafe drain is carried out with a warning, and the visitors 
     expect(stderr).toMatch(/^warning: web: web-london would be at/);
   }, UNTIL_ALL_ARE_COUNTED);
   await until("us-east's visitors are in London", PATIENCE_MS, async () => (await servedAt("us-east")) === "london");
+  // The hub that predicts may learn of the first drain later than the site's process.
+  await expect
+    .poll(async () => (await mpreg("clusters", "drain", "web-london", "--dry-run")).stdout)
+    .toContain("no healthy cluster would be left");
   const { stdout, stderr } = await mpreg("clusters", "drain", "web-london", "--json");
   expect(stderr).toContain("warning: web: no healthy cluster would be left");
   expect(JSON.parse(stdout)).toMatchObject({ cluster_id: "web-london", draining: true });

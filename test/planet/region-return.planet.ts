@@ -1,8 +1,9 @@
 /** Clusters in Frankfurt that register without a region while Frankfurt's region is down. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive, hubsSeenFrom } from "../hubs/answers.ts";
-import { call, eventually, type Planet, type Region } from "../hubs/region.ts";
+import { call, type Planet, type Region, SOON } from "../hubs/region.ts";
 import { ALL_HUBS, startTwoRegions } from "../hubs/two-regions.ts";
+import { until } from "./local-planet.ts";
 
 let planet: Planet;
 let us: Region;
@@ -35,14 +36,10 @@ const seen = async (id: string): Promise<Seen> =>
   (await call(us, `/api/clusters/${id}`, { role: "viewer" })).body as unknown as Seen;
 
 const ownedIn = (id: string, hubs: readonly string[]): Promise<Seen> =>
-  eventually(
-    `${id} at one of ${hubs.join(", ")}`,
-    async () => {
-      const cluster = await seen(id);
-      return hubs.includes(cluster.hub_id) ? cluster : undefined;
-    },
-    60_000,
-  );
+  until(`${id} at one of ${hubs.join(", ")}`, { ...SOON, withinMs: 60_000 }, async () => {
+    const cluster = await seen(id);
+    return hubs.includes(cluster.hub_id) ? cluster : undefined;
+  });
 
 test("clusters are assigned to their region while it is down, and return to it", async () => {
   const [american, european] = [
@@ -52,14 +49,10 @@ test("clusters are assigned to their region while it is down, and return to it",
   await register("before");
   expect((await ownedIn("before", european)).region).toBe("eu-west");
   await eu.stop();
-  await eventually(
-    "the region failed",
-    async () => {
-      const hubs = await hubsSeenFrom(us);
-      return european.every((hub) => hubs.get(hub)?.state === "failed") ? true : undefined;
-    },
-    60_000,
-  );
+  await until("the region failed", { ...SOON, withinMs: 60_000 }, async () => {
+    const hubs = await hubsSeenFrom(us);
+    return european.every((hub) => hubs.get(hub)?.state === "failed");
+  });
   await register("meanwhile");
   await ownedIn("before", american);
   // An agent also registers again after its connection breaks.

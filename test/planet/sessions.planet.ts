@@ -8,8 +8,9 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from
 import { type Client, type ConnectOptions, connect } from "../../client/index.ts";
 import { Session } from "../../client/session.ts";
 import type { HeaderMap, SessionRequest } from "../../lib/session-protocol.ts";
-import { call, eventually, FEDERATION, Planet, type Region, userToken } from "../hubs/region.ts";
+import { call, FEDERATION, Planet, type Region, SOON, userToken } from "../hubs/region.ts";
 import { startTwoRegions } from "../hubs/two-regions.ts";
+import { until } from "./local-planet.ts";
 
 const KEY = ":key{[^]+}";
 const ONE_REGION = `
@@ -32,11 +33,11 @@ beforeAll(async () => {
   ({ planet, us } = await startTwoRegions({ federation: `${FEDERATION}limits: { max_requests_per_client: 100000 }` }));
   token = await userToken("admin", "test");
   for (const scope of ["global", "region:us-east", "region:eu-west"]) await writable(us, scope);
-  await eventually("all hubs have caught up", async () => {
+  await until("all hubs have caught up", SOON, async () => {
     const answers = await Promise.all(
       ["regional-us", "local-nyc", "global-hub"].map((hub) => call(us, `/hubs/${hub}/health`)),
     );
-    return answers.every(({ body }) => (body as { synced?: boolean }).synced) || undefined;
+    return answers.every(({ body }) => (body as { synced?: boolean }).synced);
   });
   subscribe("undici:request:create", note);
 }, 120_000);
@@ -64,10 +65,7 @@ async function oneRegion(settings: string): Promise<Region> {
 }
 
 async function open(bearer = token, region = us) {
-  const session = await eventually(
-    "a session",
-    async () => (await Session.open(region.url.origin, `Bearer ${bearer}`)) ?? undefined,
-  );
+  const session = await until("a session", SOON, () => Session.open(region.url.origin, `Bearer ${bearer}`));
   onTestFinished(() => session.close());
   return async (method: string, path: string, more: Partial<SessionRequest> = {}) => {
     const response = await session.request({ method, path, ...more });
@@ -90,7 +88,7 @@ const put = (mpreg: Client, key: string, json: number, query = {}) =>
   mpreg.call(({ api }) => api.state[KEY].$put({ param: { key }, query, header: {}, json }));
 
 async function usesSession(mpreg: Client): Promise<Client> {
-  return eventually("a read without HTTP", async () => {
+  return until("a read without HTTP", SOON, async () => {
     fetched.length = 0;
     await get(mpreg, "ready");
     return fetched.length === 0 ? mpreg : undefined;
@@ -130,14 +128,10 @@ test("far more output than the window arrives completely: listings, keys and a c
   onTestFinished(() => session?.close());
   // A slow machine refuses some of them as overload, and a client then asks again.
   const admitted = (path: string) =>
-    eventually(
-      `${path} is admitted`,
-      async () => {
-        const response = await session?.request({ method: "GET", path });
-        return String(response?.body).includes('"code":"overloaded"') ? undefined : (response ?? null);
-      },
-      120_000,
-    );
+    until(`${path} is admitted`, { ...SOON, withinMs: 120_000 }, async () => {
+      const response = await session?.request({ method: "GET", path });
+      return String(response?.body).includes('"code":"overloaded"') ? undefined : { response };
+    }).then(({ response }) => response);
   const many = (count: number, path: string) => Promise.all(Array.from({ length: count }, () => admitted(path)));
   const watches = await many(300, "/api/watch?kinds=state&prefix=large/0");
   const changes = watches.map(async (watch) => {
@@ -243,7 +237,7 @@ test("a session carries leases, proposals, eventual keys and routes, and leaves 
   const registered = await call(us, "/api/clusters", { method: "POST", role: "admin", body: cluster });
   expect(registered.body).toMatchObject({ cluster_id: "shop-1" });
   const mpreg = await connected({ transport: "session" });
-  const { chosen } = await eventually("a route", () => mpreg.route({ service: "shop" }).catch(() => undefined));
+  const { chosen } = await until("a route", SOON, () => mpreg.route({ service: "shop" }).catch(() => undefined));
   expect(chosen.cluster_id).toBe("shop-1");
   fetched.length = 0;
   await mpreg.route({ service: "shop" });
@@ -296,16 +290,16 @@ test("each request is checked for role, verbs, namespace, expiry and revocation"
   expect(await write("a/1", await userToken("viewer", "reader"))).toBe(403);
   expect(await write("a/1", await userToken("admin", "reader", { verbs: ["read"] }))).toBe(403);
   const brief = await userToken("admin", "brief", { exp: Math.ceil(Date.now() / 1_000) + 1 });
-  await eventually("the token expires", async () => (await write("a/1", brief)) === 401 || undefined);
+  await until("the token expires", SOON, async () => (await write("a/1", brief)) === 401);
   await call(us, "/admin/revocations", { method: "POST", role: "admin", body: { subject: "tenant" } });
-  await eventually("the token is revoked", async () => (await write("a/1")) === 401 || undefined);
+  await until("the token is revoked", SOON, async () => (await write("a/1")) === 401);
 });
 
 test("ROUTE-82: once a session has acknowledged a revocation, an edge with a lease refuses the token", async () => {
   const region = await oneRegion("security: { authorization: { open: [/health] } }");
   const headers = { authorization: `Bearer ${await userToken("viewer", "lost")}` };
   const route = async (): Promise<number> => (await call(region, "/api/route?service=none", { headers })).status;
-  await eventually("the edge has its mirror", async () => (await route()) === 404 || undefined);
+  await until("the edge has its mirror", SOON, async () => (await route()) === 404);
   const ask = await open(token, region);
   const times = { revoked_at: new Date().toISOString(), expires_at: new Date(Date.now() + 600_000).toISOString() };
   const written = await ask("PUT", "/api/state/mpreg/revoked/subjects/lost", { body: JSON.stringify(times) });
@@ -347,7 +341,7 @@ test("a session stays open while its hub hibernates", async () => {
   const ask = await open(token, region);
   await ask("PUT", "/api/state/k", { body: "7", timeout_ms: 600_000 });
   await region.evict("regional-us", "hibernate");
-  expect(await eventually("a read", async () => (await ask("GET", "/api/state/k?consistency=stale")).json.value)).toBe(
+  expect(await until("a read", SOON, async () => (await ask("GET", "/api/state/k?consistency=stale")).json.value)).toBe(
     7,
   );
 });
@@ -420,10 +414,10 @@ test("when the session's hub leaves, each write is applied once, the watch resum
   const writers = Array.from({ length: 4 }, async () => {
     while (interrupted.mock.calls.length === 0 && writes < 600) await put(mpreg, "moving/k", writes++);
   });
-  await eventually("the first change", async () => seen[0]);
+  await until("the first change", SOON, async () => seen.length > 0);
   await call(us, "/hubs/regional-us/admin/shutdown", { method: "POST", role: "admin", body: {} });
   await Promise.all(writers);
-  await eventually("the interruption", async () => interrupted.mock.calls[0]);
+  await until("the interruption", SOON, async () => interrupted.mock.calls[0]);
   await put(await usesSession(mpreg), "moving/end", 0);
   await watching;
   expect(seen).toEqual(Array.from({ length: writes }, (_, n) => revision + n + 1));

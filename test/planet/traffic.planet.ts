@@ -32,7 +32,7 @@ async function traffic(query = "", region: string | null = null): Promise<Traffi
   return (await planet.call(region, `/api/traffic?service=web&${query}`)).body as Traffic;
 }
 
-const eventually = (query = "", region: string | null = null) =>
+const expectTraffic = (query = "", region: string | null = null) =>
   expect.poll(() => traffic(query, region), { timeout: PATIENCE_MS, interval: 250 });
 
 /** A visit is not repeated, because a failed one may have been counted. */
@@ -59,7 +59,7 @@ afterAll(async () => {
 });
 
 test("every edge reports exactly the requests that the clusters received, from sites and from the proxy", async () => {
-  await eventually().toMatchObject({ clusters: Array(2).fill({ uptime: { ratio: expect.any(Number) } }) });
+  await expectTraffic().toMatchObject({ clusters: Array(2).fill({ uptime: { ratio: expect.any(Number) } }) });
   // A visit before its region knows the site would not be counted.
   for (const region of REGIONS)
     await expect
@@ -71,7 +71,7 @@ test("every edge reports exactly the requests that the clusters received, from s
     for (let i = 0; i < 5; i++) expect((await fetch(`${planet.region(region).url}/proxy/web/`)).status).toBe(200);
   }
   const statuses = { "2xx": count(190), "4xx": count(6), "5xx": count(4) };
-  for (const region of REGIONS) await eventually("", region).toMatchObject({ missing: [], total: { statuses } });
+  for (const region of REGIONS) await expectTraffic("", region).toMatchObject({ missing: [], total: { statuses } });
   const { total, clusters, sites, origins } = await traffic();
   const attempts = clusters.map(({ cluster_id, requests, failovers }) => [cluster_id, requests + failovers]);
   expect(Object.fromEntries(attempts)).toEqual({
@@ -120,7 +120,7 @@ test("TRAFFIC-20: the command lists the failed requests of all regions, and find
 test("a dead cluster shows in failovers and in its uptime", async () => {
   servers[1]?.close().closeAllConnections();
   await visit("eu-west", "/", 10);
-  await eventually().toMatchObject({ total: { requests: count(210) } });
+  await expectTraffic().toMatchObject({ total: { requests: count(210) } });
   await expect
     .poll(async () => (await traffic("cluster=web-Dublin")).clusters[0]?.uptime?.history[0]?.state, {
       timeout: PATIENCE_MS,
@@ -148,7 +148,7 @@ test("after a restart a day later, yesterday's figures are there, and the day in
   planet = planet.runBy(join(import.meta.dirname, "../../infra/bin/mpreg.js"), clock.env);
   await planet.start();
   for (const query of ["since=25h&until=23h", "since=7d", "since=90d"])
-    await eventually(query).toMatchObject({ missing: [], total: { requests: count(210) } });
+    await expectTraffic(query).toMatchObject({ missing: [], total: { requests: count(210) } });
   expect((await traffic()).total.requests).toBe(0);
   expect((await planet.mpreg("requests")).stdout).toContain("/500: 500 after");
   expect((await traffic("since=7d")).clusters[0]?.uptime?.up_ms).toBeLessThan(3_600_000);

@@ -29,7 +29,7 @@ import type { Echo } from "./visitors.ts";
 const SERVICES = ["web", "idle", "narrow", "stolen", "renewed", "cut", "silent", "stopped"];
 const ALL_CONNECTIONS = OBJECTS * CONNECTIONS_PER_OBJECT;
 const LIVE = { "content-type": "application/x-ndjson" };
-const eventually = { timeout: PATIENCE_MS };
+const PATIENTLY = { timeout: PATIENCE_MS };
 
 let planet: LocalPlanet;
 let agent: RunningCommand;
@@ -82,7 +82,7 @@ async function throughFaultyNetwork(service: string): Promise<FaultyNetwork> {
   const network = await new FaultyNetwork().start(planet.state.url);
   const tunnel = await openTunnel(service, { edge: network.edge });
   onTestFinished(() => tunnel.close(0).then(() => network.stop()));
-  await expect.poll(() => network.connections.size, eventually).toBe(ALL_CONNECTIONS);
+  await expect.poll(() => network.connections.size, PATIENTLY).toBe(ALL_CONNECTIONS);
   return network;
 }
 
@@ -152,18 +152,18 @@ test("a download that nobody reads stops the application, and delays no other re
   expect((web.sent - before) / stalled.length).toBeLessThan(40e6);
   for (let i = 0; i < 10; i++) expect(await answerer("web")).toBe("web");
   for (const answer of stalled) answer.destroy();
-  await expect.poll(() => web.open.has("GET /bytes/16384"), eventually).toBe(false);
+  await expect.poll(() => web.open.has("GET /bytes/16384"), PATIENTLY).toBe(false);
 });
 
 test("a visitor who leaves ends the application's request, before the response and during a quiet stream", async () => {
   const events = await visit("web", "/events");
   expect(String(await once(events, "data"))).toBe("data: 1\n\n");
   events.socket.resetAndDestroy();
-  await expect.poll(() => [...web.open], eventually).toEqual([]);
+  await expect.poll(() => [...web.open], PATIENTLY).toEqual([]);
   const waiting = request(planet.state.url, { path: "/hang", headers: { host: "web.localhost" } }).end();
-  await expect.poll(() => [...web.open], eventually).toEqual(["GET /hang"]);
+  await expect.poll(() => [...web.open], PATIENTLY).toEqual(["GET /hang"]);
   waiting.on("error", () => undefined).socket?.resetAndDestroy();
-  await expect.poll(() => [...web.open], eventually).toEqual([]);
+  await expect.poll(() => [...web.open], PATIENTLY).toEqual([]);
 });
 
 test("a body that breaks off never looks complete, in either direction", async () => {
@@ -175,9 +175,9 @@ test("a body that breaks off never looks complete, in either direction", async (
     headers: { ...LIVE, host: "web.localhost" },
   });
   upload.on("error", () => undefined).write("{}\n");
-  await expect.poll(() => [...web.open], eventually).toEqual(["PUT /part"]);
+  await expect.poll(() => [...web.open], PATIENTLY).toEqual(["PUT /part"]);
   upload.destroy();
-  await expect.poll(() => [...web.open], eventually).toEqual([]);
+  await expect.poll(() => [...web.open], PATIENTLY).toEqual([]);
   expect(web.uploaded).not.toContain("PUT /part");
 });
 
@@ -218,7 +218,7 @@ test("a WebSocket keeps its subprotocol, its kinds of messages, its close codes 
   expect(large.equals((await echoed(socket, large)) as Buffer)).toBe(true);
   socket.send("close");
   expect((await once(socket, "close")).map(String)).toEqual(["4001", "as asked"]);
-  await expect.poll(() => web.sockets.clients.size, eventually).toBe(0);
+  await expect.poll(() => web.sockets.clients.size, PATIENTLY).toBe(0);
 
   const leaving = await openSocket("web", "/", true);
   const closed = Promise.all([...web.sockets.clients, leaving].map((end) => once(end, "close")));
@@ -246,7 +246,7 @@ async function expectBackPressure(sender: WebSocket, reader: WebSocket): Promise
   expect(sent).toBeLessThan(count);
   count = sent + 600;
   reader.resume();
-  await expect.poll(() => read, eventually).toBe(count);
+  await expect.poll(() => read, PATIENTLY).toBe(count);
 }
 
 test("the sender of a WebSocket waits for a reader who pauses, in both directions, and nothing is lost", async () => {
@@ -254,7 +254,7 @@ test("the sender of a WebSocket waits for a reader who pauses, in both direction
   await expectBackPressure(visitor, application);
   await expectBackPressure(application, visitor);
   visitor.terminate();
-  await expect.poll(() => idle.inFlight + web.sockets.clients.size, eventually).toBe(0);
+  await expect.poll(() => idle.inFlight + web.sockets.clients.size, PATIENTLY).toBe(0);
 });
 
 test("a message beyond the platform's limit ends only its WebSocket, and the agent logs the cause", async () => {
@@ -266,7 +266,7 @@ test("a message beyond the platform's limit ends only its WebSocket, and the age
     ends[sender].send(Buffer.alloc(MAX_PLATFORM_MESSAGE_BYTES + 1));
     await Promise.all(ends.map((end) => once(end, "close")));
   }
-  await expect.poll(() => printed, eventually).toContain("the limit is 32 MiB");
+  await expect.poll(() => printed, PATIENTLY).toContain("the limit is 32 MiB");
   expect(await echoed(bystander, "still here")).toBe("still here");
   bystander.close();
 });
@@ -278,7 +278,7 @@ test("if the agent can open no further connection, a stream carries the WebSocke
   await expectBackPressure(application, visitor);
   visitor.send(Buffer.alloc(MAX_MESSAGE_BYTES + 1));
   expect((await once(visitor, "close"))[0]).toBe(1009);
-  await expect.poll(gatewayLog, eventually).toMatch(/"websocket_cut".*at most 4194304 bytes/);
+  await expect.poll(gatewayLog, PATIENTLY).toMatch(/"websocket_cut".*at most 4194304 bytes/);
 });
 
 test("no response contains the private address, and no client is sent directly to the tunnelled cluster", async () => {
@@ -335,7 +335,7 @@ test("losing a connection fails no new request, and losing all sends even an upl
   }
   expect([await answerer("cut", { method: "PUT" }, randomBytes(1e6)), await post()]).toEqual(["backup", "backup"]);
   network.state = "working";
-  await expect.poll(() => answerer("cut"), eventually).toBe("web");
+  await expect.poll(() => answerer("cut"), PATIENTLY).toBe("web");
 });
 
 test("a silent tunnel is noticed: reads go to the backup, a write that was sent is not repeated, and later ones move", async () => {
@@ -349,7 +349,7 @@ test("a silent tunnel is noticed: reads go to the backup, a write that was sent 
   await closed;
   network.state = "working";
   for (const connection of network.connections) connection.destroy();
-  await expect.poll(() => answerer("silent"), eventually).toBe("web");
+  await expect.poll(() => answerer("silent"), PATIENTLY).toBe("web");
 });
 
 test("an upload goes to the backup if the application behind the tunnel has stopped", async () => {
@@ -376,11 +376,11 @@ test("a revocation closes a tunnel and its streams, whereas a renewed token keep
   const closed = once(lost, "close");
   isCutOff = true;
   token.mockReturnValue(fresh);
-  await expect.poll(() => token, eventually).toHaveReturnedWith(fresh);
+  await expect.poll(() => token, PATIENTLY).toHaveReturnedWith(fresh);
   await planet.mpregJson("token", "revoke", "--subject", "old");
   await closed;
-  await expect.poll(() => answerer("stolen"), eventually).toBe(503);
-  await expect.poll(() => stolen.isOpen, eventually).toBe(false);
+  await expect.poll(() => answerer("stolen"), PATIENTLY).toBe(503);
+  await expect.poll(() => stolen.isOpen, PATIENTLY).toBe(false);
   expect([await echoed(kept, "still here"), await answerer("renewed")]).toEqual(["still here", "web"]);
   kept.close();
 });
@@ -397,9 +397,9 @@ test("requests beyond the limit of streams are refused, and the others continue"
   expect(held.filter(({ statusCode }) => statusCode !== 200)).toEqual([]);
   expect(await answerer("idle")).toBe(503);
   expect(await text(await ask(planet.state.url, { path: "/small", headers: { host: "web.localhost" } }))).toBe("ok\n");
-  await expect.poll(gatewayLog, eventually).toContain('"tunnel_full"');
+  await expect.poll(gatewayLog, PATIENTLY).toContain('"tunnel_full"');
   for (const answer of held) answer.socket.resetAndDestroy();
-  await expect.poll(() => idle.inFlight, eventually).toBe(0);
+  await expect.poll(() => idle.inFlight, PATIENTLY).toBe(0);
   expect(await answerer("idle")).toBe("web");
 });
 
@@ -412,5 +412,5 @@ test("without any hub, tunnels stay open, and an agent reconnects to a restarted
   expect(await echoed(socket, "still here")).toBe("still here");
   process.kill(planet.state.gateway.pid, "SIGKILL");
   await once(socket, "close");
-  await expect.poll(() => answerer("web"), eventually).toBe("web");
+  await expect.poll(() => answerer("web"), PATIENTLY).toBe("web");
 });

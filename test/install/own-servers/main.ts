@@ -42,7 +42,7 @@ try {
     const sites = readFileSync(file, "utf8").replace(/drain_time: .*/, "drain_time: 1s");
     writeFileSync(file, `${sites}dns: ${JSON.stringify({ ...net.dns, ttl: `${TTL_S}s` })}\n`);
     await follow("Take dead servers out of DNS");
-    await eventually("the hubs keep the records", async () => {
+    await recheck("the hubs keep the records", async () => {
       assert.match(await shell(net.laptop, "mpreg dns"), /in sync/);
     });
   });
@@ -138,7 +138,7 @@ async function faults(): Promise<void> {
   await job("renew all certificates", async () => {
     const serials = (): Promise<string[]> => Promise.all(three.map(({ address }) => visit(net, address)));
     const before = await serials();
-    await eventually(
+    await recheck(
       "all have a new certificate",
       async () => {
         for (const serial of await serials()) assert(!before.includes(serial));
@@ -150,7 +150,7 @@ async function faults(): Promise<void> {
 
 async function lose(server: Machine): Promise<void> {
   await server.powerOff();
-  await eventually("the resolver has dropped the server", async () => {
+  await recheck("the resolver has dropped the server", async () => {
     assert(!(await shell(net.laptop, `getent ahostsv4 ${HOST}`)).includes(server.address));
   });
   await shell(net.laptop, `mpreg state put lost ${server.address}`);
@@ -166,7 +166,7 @@ async function consoleSurvives(first: Machine): Promise<void> {
     await page.goto(/http:\S+/.exec(output())?.[0] ?? "");
     await page.getByText(HOST).first().waitFor();
     await first.powerOff();
-    await eventually("the others accept a change", () =>
+    await recheck("the others accept a change", () =>
       shell(net.laptop, `sed -i 's/\\[ ${HOST} /[ new.shop.example /' sites.yaml; mpreg apply --take-over --force`),
     );
     await page.getByText("new.shop.example").first().waitFor({ timeout: WITHIN_MS });
@@ -209,7 +209,7 @@ function type(text: string): Promise<string> {
 /** Exactly these servers are in DNS and vote, and each serves the site. */
 function settled(servers: readonly Machine[]): Promise<void> {
   const addresses = addressesOf(servers);
-  return eventually(`${addresses.join(", ")} serve the site`, async () => {
+  return recheck(`${addresses.join(", ")} serve the site`, async () => {
     assert.deepEqual(await net.records(HOST), addresses);
     await Promise.all(addresses.map((address) => visit(net, address)));
     assert.deepEqual((await shell(net.laptop, "mpreg servers")).match(/\S+(?= +healthy +yes)/g)?.sort(), addresses);
@@ -220,7 +220,7 @@ function settled(servers: readonly Machine[]): Promise<void> {
   });
 }
 
-async function eventually(what: string, check: () => Promise<unknown>, withinMs = WITHIN_MS): Promise<void> {
+async function recheck(what: string, check: () => Promise<unknown>, withinMs = WITHIN_MS): Promise<void> {
   // Each check starts several programs.
   await until(what, withinMs, () =>
     sleep(1_000)
