@@ -39,7 +39,8 @@ export class HubObject extends DurableObject<Env> {
         const log = logFor(config.hub.hubId, env, config.hub.tier, settings.monitoring.logLevel);
         const sessionApi = await loadSessionApi();
         const alarmAt = await ctx.storage.getAlarm();
-        this.#process = new code.HubProcess({ ctx, env, deployment, config, alarmAt, log, sessionApi });
+        const { feature } = code;
+        this.#process = new code.HubProcess({ ctx, env, deployment, config, alarmAt, log, feature, sessionApi });
         this.#process.start();
       })
       // Log the error here, because the platform resets the object without recording the cause.

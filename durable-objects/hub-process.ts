@@ -12,19 +12,14 @@ import { FEATURES } from "../hub-core/features.ts";
 import type { Asked } from "../hub-core/hub/contract.ts";
 import { Hub } from "../hub-core/hub/hub.ts";
 import type { Question } from "../hub-core/hub/index.ts";
-import type { DnsCall } from "../hub-core/sites/dns/calls.ts";
-import type { Post } from "../hub-core/sites/notifications/index.ts";
-import type { OutsideCheck, OutsideResult } from "../hub-core/sites/outside/check.ts";
-import type { Unstored } from "../hub-core/sites/traffic/parts.ts";
-import { endpointOf, mayFetch } from "../lib/proxy/endpoint.ts";
 import { type AcceptSocket, acceptAwake, acceptHibernating } from "./accept-socket.ts";
 import { AgentSockets } from "./agents/index.ts";
 import { AwakeTime } from "./awake-time.ts";
-import { CheckQueue, checkByName, checkBySupervisor, httpCheck } from "./checks/index.ts";
+import { CheckQueue, httpCheck } from "./checks/index.ts";
 import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
-import { type Deployment, type Env, hubObject, peerKeysOf, reachOf } from "./deployment/index.ts";
+import { type Deployment, type Env, hubObject, peerKeysOf } from "./deployment/index.ts";
 import { dataCentreOf } from "./diagnostics/index.ts";
-import { callDns } from "./sites/dns/index.ts";
+import type { RunningFeature, ShellFeature } from "./feature.ts";
 import { Inbox } from "./inbox.ts";
 import {
   CallBudget,
@@ -40,7 +35,6 @@ import { PollSockets } from "./poll-sockets.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import { Runner, type World } from "./runner.ts";
-import { sendPost } from "./sites/send-post.ts";
 import { RequestBatcher, type SessionApi, type SessionHost, SessionSockets } from "./sessions/index.ts";
 import { FreeSpace, Store } from "./storage/index.ts";
 import { type After, HubTimers, ownTimer, SharedTimer } from "./timers/index.ts";
@@ -52,8 +46,6 @@ import { type Arrival, type CallTimes, SenderClocks, timesOf, type Wait } from "
 const AGENTS_PER_CLUSTER = 3;
 /** Sockets allowed per configured connection. The extra ones may be in the handshake, being replaced or closing. */
 const SOCKETS_PER_CONNECTION = 4;
-/** The machine is measured when a timer fires anyway, at most this often. */
-const MEASURE_EVERY_MS = 10_000;
 /** The wait after an attempt to find the hub's data centre has failed. */
 const LOCATE_AGAIN_MS = 600_000;
 /** Long enough for the restart or the deployment that follows a shutdown. The time is billed, so it has an end. */
@@ -69,6 +61,7 @@ export interface HubProcessOptions {
   /** Time of the alarm that was set before this start, if any. */
   readonly alarmAt: Millis | null;
   readonly log: Log;
+  readonly feature: ShellFeature;
   readonly sessionApi: (host: SessionHost) => SessionApi;
 }
 
@@ -88,6 +81,7 @@ export class HubProcess {
   readonly #checks: CheckQueue;
   readonly #awake: AwakeTime;
   readonly #freeSpace: FreeSpace;
+  readonly #feature: RunningFeature;
   #shortage: string | null = null;
   /** Resolvers of unanswered requests, by request id. Long polls and consensus requests are answered later. */
   readonly #pending = new Map<string, (reply: Reply) => void>();
@@ -99,26 +93,25 @@ export class HubProcess {
     reply: (id, reply) => this.#reply(id, reply),
   });
   readonly #senders = new SenderClocks();
-  #measuredAt: Millis = 0;
   #locateAt: Millis = 0;
   #lastRequest = 0;
   #storageFailed = false;
   #staysLoaded = false;
 
   constructor(options: HubProcessOptions) {
-    const { ctx, config, log } = options;
+    const { ctx, env, deployment, config, log, feature } = options;
     const now = Date.now();
     this.#o = options;
-    this.#after = options.env.MPREG_SELF_HOSTED ? ownTimer : new SharedTimer().after;
-    this.#store = new Store(ctx.storage, now);
+    this.#after = env.MPREG_SELF_HOSTED ? ownTimer : new SharedTimer().after;
+    this.#store = new Store(ctx.storage, now, feature.openTables);
     const before = takeCrashReport(config.hub.hubId);
-    const isLost = options.env.MPREG_LOST_HUBS?.split(",").includes(config.hub.hubId) ?? false;
+    const isLost = env.MPREG_LOST_HUBS?.split(",").includes(config.hub.hubId) ?? false;
     const stored = { ...this.#store.load(), isLost, ...(before && { counts: before.counts }) };
     const databaseBytes = (): number => ctx.storage.sql.databaseSize;
-    this.#freeSpace = new FreeSpace({ disk: options.env.DISK, databaseBytes, now: Date.now });
-    const { protocolVersion } = options.deployment;
+    this.#freeSpace = new FreeSpace({ disk: env.DISK, databaseBytes, now: Date.now });
+    const { protocolVersion } = deployment;
     const seed = freshSeed();
-    const software = { softwareVersion: SOFTWARE_VERSION, build: options.env.MPREG_BUILD, protocolVersion };
+    const software = { softwareVersion: SOFTWARE_VERSION, build: env.MPREG_BUILD, protocolVersion };
     this.#hub = new Hub(
       {
         features: FEATURES,
@@ -127,7 +120,7 @@ export class HubProcess {
         stored,
         seed,
         crashed: before?.crash ?? null,
-        outside: outsideOf(options),
+        ...feature.hubOptions(env, deployment),
         ...software,
       },
       now,
@@ -139,10 +132,22 @@ export class HubProcess {
       (ms) => metrics.count("federation_awake_seconds_total", ms / 1_000),
       () => this.#timers.replan(),
     );
+    this.#feature = feature.open(
+      {
+        hubId: config.hub.hubId,
+        env,
+        deployment,
+        awake: this.#awake,
+        calls: this.calls,
+        freeSpace: this.#freeSpace,
+        feed: (event) => this.#inbox.feed(event),
+      },
+      this.#store.added,
+    );
     const runner = new Runner(this.#hub, this.#world());
     this.#inbox = new Inbox({ after: this.#after, feed: (event) => runner.feed(event) });
     const mayHibernate = config.network.restMs > 0;
-    const accept = options.env.MPREG_SELF_HOSTED && !mayHibernate ? acceptAwake(this) : acceptHibernating(ctx);
+    const accept = env.MPREG_SELF_HOSTED && !mayHibernate ? acceptAwake(this) : acceptHibernating(ctx);
     this.links = this.#openLinks(accept, now);
     this.tickets = new UsedTickets(this.#store.usedTokens(now), (...use) => this.#store.rememberToken(...use));
     this.agents = new AgentSockets({
@@ -211,8 +216,7 @@ export class HubProcess {
     const replies = asked.map(({ id, request }) => {
       const reply = new Promise<Reply>((resolve) => this.#pending.set(id, resolve));
       if (request.kind === "audit-list") return reply.then((listed) => this.#withArchive(listed, request));
-      if (request.kind === "traffic-read") return reply.then((unstored) => this.#withStoredTraffic(unstored));
-      if (request.kind !== "log-read") return reply;
+      if (request.kind !== "log-read") return this.#feature.completed(request, reply);
       return reply.then((allowed) =>
         allowed.ok ? answered(recentLinesOf(this.#hub.self.hubId).read(request)) : allowed,
       );
@@ -241,10 +245,6 @@ export class HubProcess {
   #withArchive(reply: Reply, filter: AuditFilter): Reply {
     if (!reply.ok) return reply;
     return { ...reply, value: this.#store.archive.completed(reply.value as AuditPage, this.#hub.self.hubId, filter) };
-  }
-
-  #withStoredTraffic(reply: Reply): Reply {
-    return reply.ok ? this.#store.traffic.read(this.#hub.self.hubId, reply.value as Unstored, Date.now()) : reply;
   }
 
   async #checkFreeSpace(): Promise<void> {
@@ -375,7 +375,7 @@ export class HubProcess {
       this.#o.alarmAt,
       (due) => {
         for (const { timer, token } of due) this.#inbox.feed({ kind: "timer", timer, token });
-        void this.#measure();
+        this.#feature.timerFired();
       },
     );
   }
@@ -394,9 +394,7 @@ export class HubProcess {
         if (this.#hub.departure.state === "left") this.#stayLoaded();
       },
       check: (check) => this.#checks.submit(check),
-      checkOutside: (check) => void this.#checkOutside(check),
-      callDns: (call) => void this.#callDns(call),
-      post: (post) => void this.#post(post),
+      performAdded: (effect) => void this.#feature.perform(effect),
       recallAgent: (clusterId) => this.agents.recall(clusterId),
       reply: (id, reply) => this.#reply(id, reply),
       log,
@@ -418,43 +416,6 @@ export class HubProcess {
     );
     // A failure of that object says nothing about the cluster.
     return this.calls.run<CheckOutcome>("stub", null, () => other.check(check)).catch(() => this.calls.check(run));
-  }
-
-  async #checkOutside(check: OutsideCheck): Promise<void> {
-    const { deployment, env } = this.#o;
-    const run = async (): Promise<OutsideResult[]> => {
-      if (env.OUTSIDE) return checkBySupervisor(check, env.OUTSIDE);
-      return mayFetch(check.url, reachOf(deployment, null)) ? checkByName(check) : [];
-    };
-    // Only nodes check by address, and the platform's limit on connections does not apply to them.
-    const results = await this.#awake.during(check.at ? run() : this.calls.check(run));
-    this.#inbox.feed({ kind: "checked-outside", url: check.url, token: check.at?.token, results });
-  }
-
-  async #measure(): Promise<void> {
-    const { MPREG_SELF_HOSTED, MPREG_CERTIFICATE = "null" } = this.#o.env;
-    if (!MPREG_SELF_HOSTED || Math.abs(Date.now() - this.#measuredAt) < MEASURE_EVERY_MS) return;
-    this.#measuredAt = Date.now();
-    const isDiskLow = await this.#freeSpace.isLow();
-    if (isDiskLow !== null)
-      this.#inbox.feed({ kind: "measured", isDiskLow, certificate: JSON.parse(MPREG_CERTIFICATE) });
-  }
-
-  async #post(post: Post): Promise<void> {
-    const { deployment, env } = this.#o;
-    const network = env.CLUSTERS ?? null;
-    // The mail library is evaluated at its first use, so that it delays no start.
-    const send = post.mail ? (await import("./sites/send-mail.ts")).sendMail : sendPost;
-    const outcome = await this.#awake.during(send(post, reachOf(deployment, network), network));
-    this.#inbox.feed({ kind: "posted", id: post.id, outcome });
-  }
-
-  async #callDns(call: DnsCall): Promise<void> {
-    const { deployment, env } = this.#o;
-    const access = { env, connect, reach: reachOf(deployment, env.CLUSTERS ?? null) };
-    // Otherwise checks would queue behind a silent provider, time out, and blame their clusters.
-    const outcome = await this.#awake.during(this.calls.check(() => callDns(call, access)));
-    this.#inbox.feed({ kind: "called-dns", id: call.id, outcome });
   }
 
   #persist(writes: readonly StoredWrite[]): void {
@@ -509,13 +470,6 @@ export class HubProcess {
     this.#pending.delete(id);
     this.#queue.answered(id);
   }
-}
-
-/** The local planet and `wrangler dev` check nothing, because the public names of their sites lead elsewhere. */
-function outsideOf({ env, deployment }: HubProcessOptions): "by-name" | "by-address" | undefined {
-  if (env.OUTSIDE) return "by-address";
-  const here = deployment.regionUrls.get(deployment.region.id);
-  return !env.CLUSTERS && here !== undefined && endpointOf(here).isPublic ? "by-name" : undefined;
 }
 
 /** Returns 48 random bits, which fit exactly in a double. */

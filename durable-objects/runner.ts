@@ -3,13 +3,11 @@
  * then externally visible effects, then timers.
  */
 
+import type { Added } from "../hub-core/base/machine/feature-types.ts";
 import type { Check, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
-import { type DurationMs, type HubIdentity, type Millis, unreachable } from "../hub-core/base/types.ts";
+import type { DurationMs, HubIdentity, Millis } from "../hub-core/base/types.ts";
 import type { Effect, HubEvent, LinkId } from "../hub-core/hub/contract.ts";
-import type { DnsCall } from "../hub-core/sites/dns/calls.ts";
-import type { Post } from "../hub-core/sites/notifications/index.ts";
-import type { OutsideCheck } from "../hub-core/sites/outside/check.ts";
 import type { Log } from "./logs/index.ts";
 
 export interface Machine {
@@ -28,9 +26,8 @@ export interface World {
   /** Called after all effects of a step. */
   stepped(): void;
   check(check: Check): void;
-  checkOutside(check: OutsideCheck): void;
-  post(post: Post): void;
-  callDns(call: DnsCall): void;
+  /** Performs an effect of a feature. */
+  performAdded(effect: Added<"effect">): void;
   recallAgent(clusterId: string): void;
   reply(id: string, reply: Reply): void;
   readonly log: Log;
@@ -92,12 +89,6 @@ export class Runner {
         return world.closeLink(effect.link, effect.code, effect.reason);
       case "check":
         return world.check(effect.check);
-      case "check-outside":
-        return world.checkOutside(effect.check);
-      case "post":
-        return world.post(effect.post);
-      case "call-dns":
-        return world.callDns(effect.call);
       case "recall-agent":
         return world.recallAgent(effect.clusterId);
       case "reply":
@@ -105,7 +96,7 @@ export class Runner {
       case "log":
         return world.log(effect.level, effect.event, effect.fields);
       default:
-        return unreachable(effect);
+        return world.performAdded(effect);
     }
   }
 }

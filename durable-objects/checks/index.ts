@@ -1,3 +1,2 @@
 export { CheckQueue } from "./check-queue.ts";
 export { type CheckEnv, httpCheck } from "./http-check.ts";
-export { checkByName, checkBySupervisor } from "../sites/outside-check.ts";

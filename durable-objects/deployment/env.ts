@@ -1,6 +1,5 @@
 /** Bindings, variables and secrets of a deployment. */
 import { bareKey } from "../../hub-core/base/input/shared-key.ts";
-import type { HostsByNamespace } from "../../hub-core/sites/edges/site-hosts.ts";
 import type { HubObject } from "../hub-object.ts";
 
 export interface Env {
@@ -40,9 +39,9 @@ export interface Env {
   readonly CLUSTERS?: Fetcher;
   /** Self-hosted only: the relay that can send any `Host` and TLS name. */
   readonly ORIGINS?: Pick<Fetcher, "fetch">;
-  /** Self-hosted only: the site processes of this machine, and the hosts that they had when this process started. */
+  /** Self-hosted only: the site processes of this machine, and the hosts of each namespace when this process started. */
   readonly SITES?: Pick<Fetcher, "fetch">;
-  readonly SITE_HOSTS?: HostsByNamespace;
+  readonly SITE_HOSTS?: Readonly<Record<string, readonly string[]>>;
   /** The gateway in which tunnels end, and its base URL for agents. A port alone means the host of the agent's edge. */
   readonly TUNNELS?: Pick<Fetcher, "fetch">;
   readonly MPREG_TUNNEL_URL?: string;

@@ -14,7 +14,8 @@ import {
 } from "../../hub-core/sites/traffic/parts.ts";
 import type { Series, Span, StoredJournal, TrafficRow } from "../../hub-core/sites/traffic/rows.ts";
 import { type Rows, rowIn } from "../../hub-core/sites/traffic/table.ts";
-import { trafficJournal as journal, recentRequests, traffic, uptime } from "../storage/schema.ts";
+import type { AddedTables } from "../storage/index.ts";
+import { trafficJournal as journal, recentRequests, traffic, uptime } from "./schema.ts";
 
 /** In a larger database, each new period replaces the oldest ones whatever their age. */
 const ROOMY_UP_TO_BYTES = 2 * 1_024 ** 3;
@@ -28,7 +29,7 @@ const ONLY_ROW = 1;
 
 type TrafficWrite = Extract<StoredWrite, { table: "traffic" | "traffic-journal" | "uptime" }>;
 
-export class TrafficArchive {
+export class TrafficArchive implements AddedTables {
   readonly #db: DrizzleSqliteDODatabase;
   readonly #databaseBytes: () => number;
   readonly #putSpan: (span: Span) => void;
@@ -39,16 +40,14 @@ export class TrafficArchive {
     this.#putSpan = spanWriter(db);
   }
 
-  /**
-   * Ends the spans of the previous run at its last sign of life, because the hub has not watched since. `aliveAt` is the
-   * latest such sign in other tables. Returns the journal.
-   */
-  reopen(aliveAt: Millis): StoredJournal | null {
+  /** Also ends the spans of the previous run at its last sign of life, because the hub has not watched since. */
+  load(aliveAt: Millis): { readonly trafficJournal: StoredJournal | null } {
     const saved = this.#db.select({ at: journal.at, rows: journal.rows }).from(journal).get() ?? null;
     const newest = this.#db.select({ since: uptime.since }).from(uptime).orderBy(desc(uptime.id)).limit(1).get();
     const until = Math.max(aliveAt, saved?.at ?? 0, newest?.since ?? 0);
     this.#db.update(uptime).set({ until }).where(isNull(uptime.until)).run();
-    return saved && { ...saved, requests: this.#db.select().from(recentRequests).get()?.requests ?? null };
+    const requests = this.#db.select().from(recentRequests).get()?.requests ?? null;
+    return { trafficJournal: saved && { ...saved, requests } };
   }
 
   apply(write: TrafficWrite): void {

@@ -3,6 +3,6 @@ import { defineConfig } from "drizzle-kit";
 export default defineConfig({
   dialect: "sqlite",
   driver: "durable-sqlite",
-  schema: "./durable-objects/storage/schema.ts",
+  schema: "./durable-objects/*/schema.ts",
   out: "./durable-objects/storage/migrations",
 });

@@ -1,2 +1,2 @@
 export { FreeSpace } from "./free-space.ts";
-export { Store } from "./store.ts";
+export { type AddedTables, type OpenTables, Store } from "./store.ts";

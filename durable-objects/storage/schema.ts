@@ -3,8 +3,6 @@ import { customType, index, integer, primaryKey, sqliteTable, text } from "drizz
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import type { StoredOutcome } from "../../hub-core/base/machine/outbox.ts";
 import type { HubIdentity } from "../../hub-core/base/types.ts";
-import { STEPS } from "../../hub-core/sites/traffic/figures.ts";
-import { type Figures, type StoredJournal, UPTIME_STATES } from "../../hub-core/sites/traffic/rows.ts";
 
 /** Drizzle's blob column needs Node's Buffer, which the platform offers only in compatibility mode. */
 const bytes = customType<{ data: Uint8Array; driverData: ArrayBuffer | Uint8Array }>({
@@ -132,49 +130,3 @@ export const auditDays = sqliteTable("audit_days", {
   day: integer().notNull(),
   at: integer().notNull(),
 });
-
-/** The figures of one series in one minute, hour or day. The table is `WITHOUT ROWID`. */
-export const traffic = sqliteTable(
-  "traffic",
-  {
-    step: text({ enum: STEPS }).notNull(),
-    at: integer().notNull(),
-    namespace: text().notNull(),
-    service: text().notNull(),
-    site: text().notNull(),
-    cluster: text().notNull(),
-    figures: text({ mode: "json" }).$type<Figures>().notNull(),
-  },
-  (table) => [
-    primaryKey({ columns: [table.step, table.at, table.namespace, table.service, table.site, table.cluster] }),
-  ],
-);
-
-/** This table has a single row. */
-export const trafficJournal = sqliteTable("traffic_journal", {
-  id: integer().primaryKey(),
-  at: integer().notNull(),
-  rows: text({ mode: "json" }).$type<StoredJournal["rows"]>().notNull(),
-});
-
-/** This table has a single row. It is apart from the journal, whose frequent writes would copy it. */
-export const recentRequests = sqliteTable("recent_requests", {
-  id: integer().primaryKey(),
-  requests: text({ mode: "json" }).$type<NonNullable<StoredJournal["requests"]>>().notNull(),
-});
-
-/** Each row is a time in which a service of a cluster had one state. `until` is null while that lasts. */
-export const uptime = sqliteTable(
-  "uptime",
-  {
-    id: integer().primaryKey(),
-    namespace: text().notNull(),
-    service: text().notNull(),
-    cluster: text().notNull(),
-    state: text({ enum: UPTIME_STATES }).notNull(),
-    reason: text().notNull(),
-    since: integer().notNull(),
-    until: integer(),
-  },
-  (table) => [index("uptime_until").on(table.until, table.cluster)],
-);

@@ -1,8 +1,9 @@
 /** The hub's storage. Except for the archives, it is read completely at startup. It is written in one transaction per step. */
 import { eq, gt, lte, sql } from "drizzle-orm";
 import { type DrizzleSqliteDODatabase, drizzle } from "drizzle-orm/durable-sqlite";
+import type { Added } from "../../hub-core/base/machine/feature-types.ts";
 import type { StoredIdentity, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
-import { unreachable } from "../../hub-core/base/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import { isAuditKey } from "../../hub-core/base/wire/catalog.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
 import { AuditArchive } from "./audit-archive.ts";
@@ -11,15 +12,23 @@ import { migrations } from "./migrations.ts";
 import { migrate } from "./migrator.ts";
 import { RaftLogs } from "./raft-logs.ts";
 import { identity, outcomes, peers, records, usedTokens } from "./schema.ts";
-import { TrafficArchive } from "../sites/traffic-archive.ts";
 
 /** Primary key in single-row tables. */
 const ONLY_ROW = 1;
 
-export class Store {
+/** The tables of a feature. Their writes are part of the step's transaction. */
+export interface AddedTables {
+  /** `aliveAt` is the previous run's last sign of life in the other tables. */
+  load(aliveAt: Millis): Partial<StoredState>;
+  apply(write: Added<"write">): void;
+}
+
+export type OpenTables<Tables> = (db: DrizzleSqliteDODatabase, databaseBytes: () => number) => Tables;
+
+export class Store<Tables extends AddedTables = AddedTables> {
   readonly rowsWritten: CountedRows;
   readonly archive: AuditArchive;
-  readonly traffic: TrafficArchive;
+  readonly added: Tables;
   readonly #storage: DurableObjectStorage;
   readonly #db: DrizzleSqliteDODatabase;
   readonly #logs: RaftLogs;
@@ -27,7 +36,7 @@ export class Store {
   readonly #putRecord: { run(row: typeof records.$inferInsert): unknown };
 
   /** Migrates first, so a `Store` always has its tables. Throws `MigrationError`. */
-  constructor(storage: DurableObjectStorage, now: number) {
+  constructor(storage: DurableObjectStorage, now: number, openAdded: OpenTables<Tables>) {
     this.rowsWritten = new CountedRows(storage);
     const { database } = this.rowsWritten;
     migrate(database, migrations, now);
@@ -36,7 +45,7 @@ export class Store {
     this.#db = drizzle(database as DurableObjectStorage);
     this.#logs = new RaftLogs(this.#db);
     this.archive = new AuditArchive(this.#db, now);
-    this.traffic = new TrafficArchive(this.#db, () => storage.sql.databaseSize);
+    this.added = openAdded(this.#db, () => storage.sql.databaseSize);
     this.#putRecord = this.#db
       .insert(records)
       .values({ key: sql.placeholder("key"), bytes: sql.placeholder("bytes"), newest: sql.placeholder("newest") })
@@ -70,7 +79,7 @@ export class Store {
       ),
       logs: this.#logs.load(),
       counts: saved,
-      trafficJournal: this.traffic.reopen(saved?.at ?? 0),
+      ...this.added.load(saved?.at ?? 0),
       archivedUpTo: this.archive.upTo(),
     };
   }
@@ -157,12 +166,8 @@ export class Store {
       case "audit-rejected":
       case "audit-gap":
         return this.archive.apply(write);
-      case "traffic":
-      case "traffic-journal":
-      case "uptime":
-        return this.traffic.apply(write);
       default:
-        return unreachable(write);
+        return this.added.apply(write);
     }
   }
 }

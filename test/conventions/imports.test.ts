@@ -4,6 +4,7 @@ import { isTest, type SourceFile, sourceFile, sourceFiles } from "./source-files
 
 const topOf = (path: string): string => path.split("/")[0] as string;
 const folderOf = (path: string): string => path.split("/").slice(0, 2).join("/");
+const isOfSites = (path: string): boolean => folderOf(path).endsWith("/sites");
 
 /** The other top folders that each top folder may import. */
 const ALLOWED: Record<string, readonly string[]> = {
@@ -193,6 +194,20 @@ const RULES: readonly Rule[] = [
         "passiveHealth",
         "notifications",
       ].map((text) => ["hub-core/catalog/a.ts", text] as const),
+    ],
+  },
+  {
+    title: "the shell gets sites from one place",
+    folders: ["durable-objects"],
+    offences: exceptTests(({ path, imports }) =>
+      imports
+        .filter((target) => isOfSites(target) && !isOfSites(path))
+        .filter((target) => path !== "durable-objects/hub-code.ts" || target !== "durable-objects/sites/index.ts"),
+    ),
+    samples: [
+      ["durable-objects/storage/a.ts", 'import type { A } from "../../hub-core/sites/a.ts";'],
+      ["durable-objects/a.ts", 'await import("./sites/index.ts");'],
+      ["durable-objects/hub-code.ts", 'export * from "./sites/dns/index.ts";'],
     ],
   },
   {

@@ -1,4 +1,4 @@
-/** Keeps the public records of the sites' hosts equal to their healthy addresses. README.md has the idea. */
+/** Keeps the public records of the sites' hosts equal to their healthy addresses. SPEC/dns.md has the rules. */
 
 import type { CheckOutcome } from "../../base/checks/outcome.ts";
 import { canonical } from "../../base/json/canonical-json.ts";
