@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Budget } from "../../hub-core/base/load/budget.ts";
 import type { Send } from "./attempt.ts";
 import type { Target } from "./candidates.ts";
 import { type Call, type Choice, firstAnswer } from "./failover.ts";
 import { Outliers } from "./outliers.ts";
 import type { Payload } from "./payload.ts";
-import { RetryBudget } from "./retry-budget.ts";
 import { Unsent } from "./transport.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -18,7 +18,7 @@ interface FailoverOptions extends Omit<Call<Response>, "limits">, Pick<Choice, "
   readonly maxAttempts: number;
   readonly timeoutMs: number;
   readonly hedgeAfterMs: number | null;
-  readonly budget: RetryBudget;
+  readonly budget: Budget;
   readonly outliers: Outliers;
   readonly send: Send<Response>;
 }
@@ -49,7 +49,7 @@ function fixture(behaviour: Behaviour, more: Partial<FailoverOptions> = {}, name
     maxAttempts: 3,
     timeoutMs: 30_000,
     hedgeAfterMs: 100,
-    budget: new RetryBudget(0.1, 5),
+    budget: new Budget({ max: 5, perSecond: 5 / 60 }),
     outliers: new Outliers(),
     others: async () => [],
     now: Date.now,
@@ -63,7 +63,7 @@ function fixture(behaviour: Behaviour, more: Partial<FailoverOptions> = {}, name
     .map((cluster_id): Target => ({ cluster_id, hub_id: "h", url: "http://x" }));
   const ask = async () => {
     const startedAt = Date.now();
-    const limits = { ...about, hedgeAfter: about.hedgeAfterMs, maxRequestBytes: 0, retryPart: 0 };
+    const limits = { ...about, hedgeAfter: about.hedgeAfterMs, maxRequestBytes: 0, retryPart: 0.1 };
     const choice = { ...about, named: [first as Target, ...others], stats: about };
     const outcome = firstAnswer({ ...about, limits }, about.payload, choice, about.send, about.budget);
     await vi.runAllTimersAsync();
@@ -94,7 +94,7 @@ test("writes, bodies and requests past the budget are never hedged", async () =>
     { method: "PUT" },
     { isUpgrade: true },
     { payload: kept },
-    { budget: new RetryBudget(0, 0) },
+    { budget: new Budget({ max: 0, perSecond: 0 }) },
     { hedgeAfterMs: null },
   ]) {
     const { ask, asked } = fixture({ a: 500, b: 10 }, more);
@@ -136,7 +136,7 @@ test.each([
 );
 
 test("unsent requests fail over regardless of the retry budget, but others do not", async () => {
-  const budget = new RetryBudget(0, 0);
+  const budget = new Budget({ max: 0, perSecond: 0 });
   expect(await fixture({ a: "refuses", b: 10 }, { budget }).ask()).toMatchObject({ by: "b", answered: true });
   const silent = fixture({ a: "silent", b: 10 }, { budget, hedgeAfterMs: null, timeoutMs: 100 });
   expect(await silent.ask()).toMatchObject({ by: "a", attempts: 1, answered: false });
@@ -166,9 +166,15 @@ test("a hanging cluster is ejected, and its trial request is hedged", async () =
 
 test("clusters that come back from a crash and cannot keep up are spared by the budget, like any others", async () => {
   const outliers = new Outliers();
-  const dead = fixture({ a: "refuses", b: "refuses", c: "refuses" }, { outliers, budget: new RetryBudget(0.1, 5) });
+  const dead = fixture(
+    { a: "refuses", b: "refuses", c: "refuses" },
+    { outliers, budget: new Budget({ max: 5, perSecond: 5 / 60 }) },
+  );
   await dead.ask();
-  const busy = fixture({ a: "is busy", b: "is busy", c: "is busy" }, { outliers, budget: new RetryBudget(0.1, 5) });
+  const busy = fixture(
+    { a: "is busy", b: "is busy", c: "is busy" },
+    { outliers, budget: new Budget({ max: 5, perSecond: 5 / 60 }) },
+  );
   for (let i = 0; i < 50; i++) await busy.ask();
   expect(busy.asked.length).toBeLessThanOrEqual(50 + 5 + 5);
 });
@@ -232,7 +238,7 @@ test("the end of an attempt carries its response, which may come from a cache", 
 });
 
 test("hedging past a hanging cluster costs no retry budget", async () => {
-  const budget = new RetryBudget(0, 0);
+  const budget = new Budget({ max: 0, perSecond: 0 });
   const more = { budget, hedgeAfterMs: null, outliers: new Outliers() };
   const hangs = fixture({ a: "silent", b: 10 }, more);
   const waiting = Array.from({ length: 100 }, () => hangs.ask());
@@ -303,7 +309,7 @@ test("a client disconnect cancels all attempts without blaming the clusters", as
     expect([cancelled, ends]).toEqual([asked, []]);
     expect(asked).not.toContain("c");
     expect(about.outliers.isSilent("a http://x", 0)).toBe(false);
-    expect(balance.spend()).toBe(true);
+    expect(balance.take(0)).toBe(true);
   }
 });
 

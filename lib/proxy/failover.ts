@@ -4,6 +4,7 @@
  */
 
 import type { Settings } from "../../hub-core/base/config/index.ts";
+import { Budget, type BudgetOptions } from "../../hub-core/base/load/budget.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { Attempt, type Ended, type Send } from "./attempt.ts";
 import { Candidates, type Ranking, type Target } from "./candidates.ts";
@@ -11,9 +12,15 @@ import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
 import { endingOf, isCausedByCluster, isFromCache, isOfCloudflare } from "./ending.ts";
 import type { Circumstances } from "./outliers.ts";
 import { isSpent, mayAwaitClient, mayBeIdle, type Payload, uploadMs } from "./payload.ts";
-import { budgetOf, type RetryBudget } from "./retry-budget.ts";
 import type { Trail } from "./trail.ts";
 import type { Answer, BodyEnd, Restarting, Signal, Transport } from "./transport.ts";
+
+/** The budget refills within a minute, so that it recovers on an edge with little traffic. */
+export const PROXY_RETRIES: BudgetOptions = { max: 50, perSecond: 50 / 60 };
+/** The fraction of the budget that a speculative retry, such as a hedge, may not use. */
+export const KEPT_FOR_FAILURES = 0.5;
+/** All requests of this isolate or process share it. */
+const sharedBudget = new Budget(PROXY_RETRIES);
 
 type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
 
@@ -78,13 +85,13 @@ export async function firstAnswer<A extends Answer>(
   payload: Payload,
   choice: Choice,
   send: Send<A>,
-  budget: RetryBudget = budgetOf(call.limits.retryPart),
+  budget: Budget = sharedBudget,
 ): Promise<Outcome<A>> {
   const { method, isUpgrade, gone, transport, now } = call;
   const { maxAttempts, timeoutMs, hedgeAfter } = call.limits;
   const { outliers, times } = choice.stats;
   const startedAt = now();
-  budget.earn(startedAt);
+  budget.earn(call.limits.retryPart);
   const leftMs = (): DurationMs => {
     const movedAt = payload.kind === "stream" ? payload.movedAt() : startedAt;
     return Math.max(startedAt, movedAt) + timeoutMs + uploadMs(payload) - now();
@@ -140,7 +147,7 @@ export async function firstAnswer<A extends Answer>(
         const hangs = running.some(({ key, askedAt }) => outliers.isSilent(key, askedAt));
         const cost = decide(DECISIONS.hedgeCost, { hangs, hasDelay: hedgeAfterMs !== null });
         hedgeAfterMs = null;
-        if (cost === "free" || (cost === "paid" ? budget.spend() : budget.spendSpare())) ask();
+        if (cost === "free" || budget.take(now(), cost === "paid" ? 0 : KEPT_FOR_FAILURES)) ask();
         continue;
       }
       const { attempt, ended } = first;
@@ -161,7 +168,7 @@ export async function firstAnswer<A extends Answer>(
         isExhausted: isExhausted(),
         isDown: outliers.isDown(attempt.key),
       });
-      const mayAsk = (next === "free" || (next === "paid" && budget.spend())) && (await candidates.more());
+      const mayAsk = (next === "free" || (next === "paid" && budget.take(now()))) && (await candidates.more());
       const cause = (attempt.error as { cause?: Restarting } | undefined)?.cause;
       if (cause?.isBack) restart ??= { target: attempt.target, cause };
       if (restart && !restart.hasWaited && !mayAsk && unsent === asked.length && !isSpent(payload)) {

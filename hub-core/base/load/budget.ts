@@ -26,11 +26,11 @@ export class Budget {
     this.#left = Math.min(this.#o.max, this.#left + amount);
   }
 
-  /** Returns false if nothing is left. */
-  take(now: Millis): boolean {
+  /** Returns false if less than the fraction `kept` of the maximum would be left. */
+  take(now: Millis, kept = 0): boolean {
     this.earn((Math.max(0, now - (this.#takenAt ?? now)) * this.#o.perSecond) / 1_000);
     this.#takenAt = now;
-    if (this.#left < 1) return false;
+    if (this.#left - kept * this.#o.max < 1) return false;
     this.#left -= 1;
     return true;
   }

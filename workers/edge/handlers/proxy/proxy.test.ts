@@ -1,9 +1,10 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { Budget } from "../../../../hub-core/base/load/budget.ts";
 import { mayRepeat } from "../../../../lib/proxy/decisions.ts";
 import { endingOf } from "../../../../lib/proxy/ending.ts";
 import { endpointOf } from "../../../../lib/proxy/endpoint.ts";
-import { RetryBudget } from "../../../../lib/proxy/retry-budget.ts";
+import { KEPT_FOR_FAILURES, PROXY_RETRIES } from "../../../../lib/proxy/failover.ts";
 import { cookiesUnder, cookieUnder, relocated, rewriteAnswer } from "../../../../lib/proxy/upstream-answer.ts";
 import { passesOf, upstreamHeaders, upstreamUrl } from "../../../../lib/proxy/upstream-request.ts";
 import { endingOfError } from "../../../base/proxy/transport.ts";
@@ -191,11 +192,11 @@ test("another cluster is asked when the request never arrived, or may be repeate
 test("retries are limited to a fraction of requests plus the reserve", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 2_000 }), (failures) => {
-      const budget = new RetryBudget(0.1, 5);
+      const budget = new Budget({ ...PROXY_RETRIES, max: 5 });
       let retries = 0;
       for (const failed of failures) {
-        budget.earn(0);
-        if (failed && budget.spend()) retries += 1;
+        budget.earn(0.1);
+        if (failed && budget.take(0)) retries += 1;
       }
       return retries <= 5 + failures.length * 0.1 + 1e-6;
     }),
@@ -203,23 +204,20 @@ test("retries are limited to a fraction of requests plus the reserve", () => {
 });
 
 test("the retry reserve refills within a minute", () => {
-  const budget = new RetryBudget(0.1, 50);
-  budget.earn(0);
-  while (budget.spend());
-  budget.earn(1_000);
-  expect(budget.spend()).toBe(false);
-  budget.earn(61_000);
-  const retries = Array.from({ length: 60 }, () => budget.spend()).filter(Boolean);
+  const budget = new Budget(PROXY_RETRIES);
+  while (budget.take(0));
+  budget.earn(0.1);
+  expect(budget.take(1_000)).toBe(false);
+  const retries = Array.from({ length: 60 }, () => budget.take(61_000)).filter(Boolean);
   expect(retries).toHaveLength(50);
 });
 
 test("reads that only wait for long leave half of the reserve to requests that have failed", () => {
-  const budget = new RetryBudget(0.1, 50);
-  budget.earn(0);
+  const budget = new Budget(PROXY_RETRIES);
   let waiting = 0;
-  while (budget.spendSpare()) waiting += 1;
+  while (budget.take(0, KEPT_FOR_FAILURES)) waiting += 1;
   let failed = 0;
-  while (budget.spend()) failed += 1;
+  while (budget.take(0)) failed += 1;
   expect([waiting, failed]).toEqual([25, 25]);
 });
 
