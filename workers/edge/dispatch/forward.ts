@@ -9,7 +9,7 @@ import type { HttpProblem } from "../filters/http/index.ts";
 import type { RequestScope } from "../filters/request-scope.ts";
 import { count } from "../filters/respond.ts";
 import { isGateway, visitorAddress } from "../handlers/proxy/visitor.ts";
-import { edgeName, forward, forwardedWithin, Hubs, locateHub, namespaceStubs } from "../hub-client/index.ts";
+import { forward, forwardedWithin, Hubs, locateHub, namespaceStubs } from "../hub-client/index.ts";
 
 /** Forwards a request to the edge that hosts `hub`. The request lists the edges it has passed, which prevents loops. */
 export async function forwardTo(
@@ -20,8 +20,8 @@ export async function forwardTo(
 ): Promise<Response | Problem> {
   const startedAt = Date.now();
   const { method, url, headers } = request;
-  const { deployment, handovers, telemetry, caller, binding } = bindings;
-  const { federation, region, hosted } = deployment;
+  const { deployment, telemetry } = bindings;
+  const { federation, region } = deployment;
   const isWrite = !["GET", "HEAD"].includes(method);
   const stranger = refuseRemoteWhenAuthIsOff(bindings, url, headers.get("origin") ?? undefined, isWrite);
   if (stranger) return stranger;
@@ -33,13 +33,11 @@ export async function forwardTo(
     const detail = `no hub named ${hub} is known in region ${region.id} of federation ${federation.name}`;
     return { status: 404, code: "hub_unknown", detail };
   }
-  const edge = edgeName(region.id, hosted);
   const { pathname } = new URL(url);
   const withinMs = forwardedWithin(pathname, federation.settings, bindings.feature?.rules?.timeoutMs);
-  const handover = { ...bindings.handover, client: bindings.network, address: bindings.clientAddress, binding };
   const isProxied = pathname.startsWith("/proxy/");
   const sent = isProxied && isGateway(headers, bindings) ? withVisitor(request, bindings) : request;
-  const answer = await forward(sent, to, { edge, handovers, withinMs, telemetry, caller }, handover);
+  const answer = await forward(sent, to, bindings, bindings.handover, withinMs);
   const outcome = answer instanceof Response ? answer : answer.problem;
   count(bindings, { method, route: "forwarded", status: outcome.status, startedAt });
   return isProxied ? withAttempts(outcome) : outcome;

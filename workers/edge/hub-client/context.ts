@@ -1,8 +1,7 @@
 /** The parts of a request with which the edge reaches hubs. */
 
 import type { CheckEnv } from "../../../durable-objects/checks/index.ts";
-import type { Deployment } from "../../../durable-objects/deployment/index.ts";
-import type { DnsAccess } from "../../../durable-objects/dns/index.ts";
+import type { Deployment, Env } from "../../../durable-objects/deployment/index.ts";
 import type { Binding } from "../../../hub-core/base/caller.ts";
 import type { Refusal } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, GroupId, HubId } from "../../../hub-core/base/types.ts";
@@ -45,7 +44,8 @@ export interface HubAccess {
   /** Keeps work running after the response. */
   readonly keep?: (work: Promise<unknown>) => void;
   readonly privateNetworks: PrivateNetworks;
-  readonly checkEnv: CheckEnv & DnsAccess["env"] & { readonly MPREG_SELF_HOSTED?: unknown };
+  readonly checkEnv: CheckEnv &
+    Pick<Env, "CLUSTERS" | "CLOUDFLARE_API_BASE_URL"> & { readonly MPREG_SELF_HOSTED?: unknown };
   /** The gateway through which the edge reaches tunnelled clusters. */
   readonly tunnels: Tunnels["env"] | null;
 }

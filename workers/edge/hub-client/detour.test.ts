@@ -1,35 +1,52 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
-import { askSynced } from "./ask-synced.ts";
+import { ask } from "./ask.ts";
+import { forRoute } from "./catalog-plans.ts";
 import type { HubContext } from "./context.ts";
-import { Detour } from "./detour.ts";
-import { FROM_CLIENT } from "./handover.ts";
+import { FROM_CLIENT, Handovers } from "./handover.ts";
+import { OtherRegions } from "./other-regions.ts";
 
 beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+afterEach(() => void vi.useRealTimers().restoreAllMocks());
 
 /** An edge whose hubs catch up. `routes` returns the places at which each of three routes has asked. */
 function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lacksCatalog = true } = {}) {
   const replies: { here: Reply; there: Reply | null } = { here: answered({ synced: false }), there: answered({}) };
   const asked: string[] = [];
-  const ask = async (hubId: "here" | "there") => {
+  const send = async (hubId: "here" | "there") => {
     asked.push(hubId);
     const takesMs = hubId === "here" ? hubsTakeMs : othersTakeMs;
     if (takesMs > 0) await new Promise((resolve) => setTimeout(resolve, takesMs));
-    return replies[hubId] && { hubId, reply: replies[hubId] };
+    return { hubId, reply: replies[hubId] ?? refused(503, "region_unreachable", "") };
   };
-  const otherRegions = { detour: new Detour(), ask: async () => ({ answer: await ask("there"), isStarting: false }) };
+  vi.spyOn(globalThis, "fetch").mockImplementation(async () => {
+    const { reply } = await send("there");
+    return reply.ok ? Response.json(reply.value) : Response.json(reply.problem, { status: reply.problem.status });
+  });
+  const coordinates = { latitude: 0, longitude: 0 };
+  const federation = { hubs: [{ id: "there", tier: "global", region: "far", coordinates }] };
   const env = {
     addressed: null,
     handover: FROM_CLIENT,
-    hubs: { ask: () => ask("here") },
-    otherRegions,
-    waitUntil: vi.fn(),
+    deployment: {
+      federation,
+      hosted: ["here"],
+      region: { coordinates },
+      regionUrls: new Map([["far", "https://far.example"]]),
+    },
+    handovers: new Handovers("planet", []),
+    caller: { requestId: "r", trace: null },
+    hubs: {
+      ask: async ({ kind }: { kind: string }) => (kind === "route" ? send("here") : { reply: answered({ hubs: [] }) }),
+    },
+    otherRegions: new OtherRegions(),
   };
-  const c = { env, req: { method: "GET" }, header: () => undefined } as unknown as HubContext;
+  const req = { method: "GET", url: "https://near.example/api/route", header: () => ({}) };
+  const c = { env, req, header: () => undefined } as unknown as HubContext;
+  const to = forRoute(lacksCatalog ? "none" : "complete");
   const route = async (): Promise<string> => {
-    expect(await askSynced(c, { kind: "route", question: {} as RouteQuestion }, { lacksCatalog })).toMatchObject({
+    expect(await ask(c, { kind: "route", question: {} as RouteQuestion }, { to })).toMatchObject({
       ok: true,
     });
     return asked.splice(0).join();

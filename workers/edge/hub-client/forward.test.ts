@@ -1,13 +1,14 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { quiet } from "../../base/telemetry/quiet.test-helper.ts";
-import { edgeName, forward, replyOf } from "./forward.ts";
+import { edgeName, forward, replyOf, type Sender } from "./forward.ts";
 import { FROM_CLIENT, HANDOVER_HEADER, Handovers } from "./handover.ts";
 
 const to = { hub: "regional-eu", region: "eu-west", url: "https://eu.example" };
 const handovers = new Handovers("planet", ["a key that only the edges of one federation know"]);
 const caller = { requestId: "r-1", trace: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01" };
-const from = { edge: "us-east/global-hub", handovers, withinMs: 1_000, telemetry: quiet(), caller };
 const NAIROBI = { latitude: -1.29, longitude: 36.82 };
+const deployment = { region: { id: "us-east" }, hosted: ["global-hub"] };
+const from = { deployment, handovers, telemetry: quiet(), caller, network: NAIROBI } as unknown as Sender;
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -22,7 +23,7 @@ test("a request arrives under the hub's prefix with its body, its way and the cl
     body: "{}",
     headers: { authorization: "Bearer t", [HANDOVER_HEADER]: "the client's own words" },
   });
-  await forward(request, to, from, { passed: ["ap-south/a"], redirects: 2, client: NAIROBI });
+  await forward(request, to, from, { passed: ["ap-south/a"], redirects: 2 }, 1_000);
   const [url, init] = sent.mock.calls[0] ?? [];
   const headers = new Headers(init?.headers);
   expect(url).toBe("https://eu.example/hubs/regional-eu/api/clusters?x=1");
@@ -45,7 +46,7 @@ test.each([[["us-east/global-hub"]], [["b", "us-east/global-hub"]], [["a", "b", 
   async (passed) => {
     const sent = answering(Response.json({}));
     const request = new Request("https://us.example/health");
-    expect(await forward(request, to, from, { ...FROM_CLIENT, passed })).toMatchObject({
+    expect(await forward(request, to, from, { ...FROM_CLIENT, passed }, 1_000)).toMatchObject({
       ok: false,
       problem: { status: 404, code: "hub_unknown" },
     });
@@ -56,7 +57,7 @@ test.each([[["us-east/global-hub"]], [["b", "us-east/global-hub"]], [["a", "b", 
 test("a region that does not answer is 503, and says which", async () => {
   vi.spyOn(globalThis, "fetch").mockRejectedValue(new Error("Network connection lost."));
   vi.spyOn(console, "warn").mockReturnValue();
-  expect(await forward(new Request("https://us.example/health"), to, from, FROM_CLIENT)).toMatchObject({
+  expect(await forward(new Request("https://us.example/health"), to, from, FROM_CLIENT, 1_000)).toMatchObject({
     problem: { status: 503, code: "region_unreachable", extra: { hub_id: "regional-eu", region: "eu-west" } },
   });
 });

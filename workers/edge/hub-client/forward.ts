@@ -4,13 +4,15 @@ import { USER_AGENT } from "../../../durable-objects/version.ts";
 import { parseExactly } from "../../../hub-core/base/json/exact-json.ts";
 import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../../hub-core/base/types.ts";
-import type { Caller } from "../../../hub-core/hub/index.ts";
 import { TOKEN_HEADER } from "../../../lib/http/bearer-token.ts";
 import { REQUEST_ID_HEADER } from "../../../lib/http/request-id.ts";
 import { handTraceOn, type Telemetry } from "../../base/telemetry/index.ts";
-import type { Handover, Handovers } from "./handover.ts";
-import { isStream } from "./patience.ts";
+import type { HubAccess, HubContext } from "./context.ts";
+import type { Handover } from "./handover.ts";
+import { locateHub } from "./locate-hub.ts";
+import { forwardedWithin, isStream } from "./patience.ts";
 
+export const MAX_REDIRECTS = 3;
 const MAX_FORWARDS = 3;
 /** Cloudflare's statuses for an origin that refuses connections or is unreachable. */
 const NOT_REACHED: readonly number[] = [521, 523];
@@ -22,15 +24,80 @@ export interface Destination {
   readonly url: string;
 }
 
-export interface Sender {
-  /** Unique name of this edge, from `edgeName`. */
-  readonly edge: string;
-  readonly handovers: Handovers;
-  /** Timeout for the whole response, or for the headers of a stream. */
-  readonly withinMs: DurationMs;
-  readonly telemetry: Telemetry;
-  /** The trace context and request id to propagate. */
-  readonly caller: Pick<Caller, "trace" | "requestId">;
+export type Sender = Pick<
+  HubAccess,
+  "deployment" | "handovers" | "telemetry" | "caller" | "network" | "clientAddress" | "binding"
+>;
+
+export interface ForwardOptions {
+  /** Timeout per hub. */
+  readonly withinMs?: DurationMs;
+  /** Idempotency-Key to add when the request is forwarded to another edge. */
+  readonly idempotencyKey?: string | undefined;
+  /** The HTTP request to forward instead of the client's own. */
+  readonly instead?: Instead;
+}
+
+export interface Instead {
+  readonly method: string;
+  readonly url: string;
+  /** JSON text. */
+  readonly body: string | null;
+}
+
+/** Builds a GET for an intermediate lookup. Forwarding the client's own request could execute a write. */
+export function reading({ req }: HubContext, path: string): Instead {
+  return { method: "GET", url: new URL(path, req.url).href, body: null };
+}
+
+/** Like `handOn`, but reads the response as a hub's reply. */
+export async function relay<T>(
+  c: HubContext,
+  hub: HubId,
+  redirects: number,
+  options: ForwardOptions,
+): Promise<Reply<T>> {
+  const answer = await handOn(c, hub, redirects, options);
+  if (!(answer instanceof Response)) return answer;
+  return replyOf<T>(answer).catch((error: unknown) => regionUnreachable(hub, error, c.env.telemetry));
+}
+
+/** Forwards a handler's request to `hub`. The list of passed edges starts empty, but the redirect count carries over. */
+export async function handOn(
+  c: HubContext,
+  hub: HubId,
+  redirects: number,
+  options: ForwardOptions = {},
+): Promise<Response | Refusal> {
+  const { session, deployment, hubs, handover } = c.env;
+  if (session) return session.refuseForwarding();
+  const to = redirects > MAX_REDIRECTS ? null : await locateHub(hub, deployment, hubs);
+  if (!to) return unsettled(hub);
+  const { method, url, body } = options.instead ?? (await ownRequest(c));
+  const headers = new Headers(c.req.header());
+  if (options.instead) describeBody(headers, body);
+  if (options.idempotencyKey !== undefined) headers.set("idempotency-key", options.idempotencyKey);
+  const withinMs = options.withinMs ?? forwardedWithin(new URL(url).pathname, deployment.federation.settings);
+  const until = redirects > 0 ? (handover.until ?? Date.now() + withinMs) : undefined;
+  return forward(new Request(url, { method, headers, body }), to, c.env, { passed: [], redirects, until }, withinMs);
+}
+
+async function ownRequest({ req }: HubContext): Promise<Instead> {
+  const { method, url } = req;
+  return { method, url, body: method === "GET" || method === "HEAD" ? null : (await req.text()) || null };
+}
+
+/** Replaces the content headers, which describe the client's original body. */
+function describeBody(headers: Headers, body: string | null): void {
+  headers.delete("content-length");
+  if (body === null) headers.delete("content-type");
+  else headers.set("content-type", "application/json");
+}
+
+/** The error for a redirect loop, which occurs briefly after concurrent writes to a cluster or a hub failure. */
+export function unsettled(hubId: HubId): Refusal {
+  const detail = `Cluster ownership is still settling (last redirect: ${hubId}). Retry.`;
+  return refused(503, "owner_unsettled", detail, { hub_id: hubId });
 }
 
 /** A region can have several edges, but each hub has exactly one, so a hub id makes the name unique. */
@@ -38,35 +105,47 @@ export function edgeName(region: RegionId, hosted: readonly HubId[]): string {
   return `${region}/${hosted[0] ?? ""}`;
 }
 
-/** Sends `request` to the destination's edge under `/hubs/{id}`. Returns 404 if it detects a forwarding loop. */
+/**
+ * Sends `request` to the destination's edge under `/hubs/{id}`. Returns 404 if it detects a forwarding loop.
+ * `withinMs` limits the whole response, or the headers of a stream.
+ */
 export async function forward(
   request: Request,
   to: Destination,
   from: Sender,
-  said: Handover,
+  { passed, redirects, until }: Pick<Handover, "passed" | "redirects" | "until">,
+  withinMs: DurationMs,
 ): Promise<Response | Refusal> {
-  const { passed } = said;
-  if (passed.includes(from.edge) || passed.length >= MAX_FORWARDS) {
-    const detail = `hub ${to.hub} was not found at any of these edges: ${[...passed, from.edge].join(" → ")}`;
+  const { deployment, network: client, clientAddress: address, binding } = from;
+  const edge = edgeName(deployment.region.id, deployment.hosted);
+  if (passed.includes(edge) || passed.length >= MAX_FORWARDS) {
+    const detail = `hub ${to.hub} was not found at any of these edges: ${[...passed, edge].join(" → ")}`;
     return refused(404, "hub_unknown", detail);
   }
   const headers = new Headers(request.headers);
   if (!headers.get("user-agent")) headers.set("user-agent", USER_AGENT);
   headers.set(REQUEST_ID_HEADER, from.caller.requestId);
   if (from.caller.trace !== null) handTraceOn(headers, from.caller.trace);
-  await from.handovers.write(headers, to.hub, { ...said, passed: [...passed, from.edge] });
+  await from.handovers.write(headers, to.hub, {
+    passed: [...passed, edge],
+    redirects,
+    until,
+    client,
+    address,
+    binding,
+  });
   const { pathname, search } = new URL(request.url);
   if (!pathname.startsWith("/proxy/")) {
     // An older edge reads only `authorization`, which may hold a visitor's credentials for a service.
     const credential = headers.get(TOKEN_HEADER);
     headers.delete(TOKEN_HEADER);
-    if (said.binding) headers.delete("authorization");
+    if (binding) headers.delete("authorization");
     else if (credential !== null) headers.set("authorization", credential);
   }
   const url = `${to.url}/hubs/${encodeURIComponent(to.hub)}${pathname}${search}`;
   try {
     const { method, body } = request;
-    const late = AbortSignal.timeout(from.withinMs);
+    const late = AbortSignal.timeout(withinMs);
     const given = new AbortController();
     const giveUp = (): void => given.abort(late.reason);
     late.addEventListener("abort", giveUp);

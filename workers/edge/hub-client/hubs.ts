@@ -12,6 +12,7 @@ import type { Telemetry } from "../../base/telemetry/index.ts";
 import { limitIn, wasNotDelivered, wasRestarted } from "./call-errors.ts";
 import type { HubLoad } from "./hub-load.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
+import { isIncomplete } from "./outcome.ts";
 import type { Pace } from "./pace.ts";
 
 /** The rules of the requests import most of a hub's code, and an edge needs them only under overload. */
@@ -230,12 +231,6 @@ export class Hubs {
 function hasLeft(reply: Reply): boolean {
   if (!reply.ok) return reply.problem.code === "hub_left";
   return (reply.value as { draining?: unknown } | null)?.draining === true;
-}
-
-/** Whether the reply comes from a hub that has not yet synced since it started. */
-export function isIncomplete(reply: Reply): boolean {
-  if (!reply.ok) return reply.problem.extra?.synced === false;
-  return reply.synced === false || (reply.value as { synced?: unknown } | null)?.synced === false;
 }
 
 function unreachable(hubs: readonly HubId[], limit: string | null): Refusal {

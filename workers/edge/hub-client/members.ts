@@ -12,7 +12,8 @@ import {
 } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import { type Hubs, isIncomplete } from "./hubs.ts";
+import type { Hubs } from "./hubs.ts";
+import { isIncomplete } from "./outcome.ts";
 
 interface Placed {
   readonly tier: Tier;

@@ -11,7 +11,7 @@ import { storedDeclarationSchema } from "../../../hub-core/sites/declaration/dec
 import { needsConfirmation, type TakenOver } from "../../../hub-core/sites/dns/answers.ts";
 import { clusters } from "../handlers/admin/backup/clusters.ts";
 import { notEmpty } from "../handlers/admin/backup/not-empty.ts";
-import { askHere, writeHere } from "../handlers/admin/backup/reach.ts";
+import { writeHere } from "../handlers/admin/backup/reach.ts";
 import { type Write, withRetries, writeAll } from "../handlers/admin/backup/retries.ts";
 import type {
   BackupPart,
@@ -21,7 +21,7 @@ import type {
   RestoreOptions,
 } from "../handlers/admin/backup/schemas.ts";
 import { askComplete } from "../handlers/admin/backup/sections.ts";
-import type { HubContext } from "../hub-client/index.ts";
+import { ask, type HubContext } from "../hub-client/index.ts";
 import { applyHere } from "./api/apply.ts";
 import { unconfirmed } from "./api/take-over.ts";
 
@@ -94,7 +94,7 @@ async function holdDeclared(c: HubContext, entries: readonly ClusterBackup[], { 
 
 /** Leaves out the namespaces that declare nothing any more. */
 async function declarationsOf(c: HubContext): Promise<Reply<SavedDeclaration[]>> {
-  const reply = await askHere(c, GLOBAL_GROUP, { kind: "sites-backup" }, { effect: "read" });
+  const reply = await ask(c, { kind: "sites-backup" });
   // Nothing can be declared while a hub runs an older build.
   if (!reply.ok) return reply.problem.code === "hub_outdated" ? answered([]) : reply;
   const isUsed = ({ sites, services, notifications = [], dns }: Declaration): boolean =>

@@ -16,7 +16,7 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../filters/http/index.ts";
-import { ask, askAny, writeOptions } from "../../hub-client/index.ts";
+import { ask, writeOptions } from "../../hub-client/index.ts";
 
 export const gossipStatsSchema = z
   .looseObject({
@@ -120,7 +120,7 @@ export const gossipRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     return c.json(reply.value, 202);
   })
   .openapi(getTestMessage, async (c) => {
-    const reply = await askAny(c, { kind: "test-message-report", messageId: c.req.valid("param").id });
+    const reply = await ask(c, { kind: "test-message-report", messageId: c.req.valid("param").id });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 200);
   });

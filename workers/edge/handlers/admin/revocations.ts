@@ -21,7 +21,7 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../filters/http/index.ts";
-import { askGroup, type HubContext, reading, writeKey } from "../../hub-client/index.ts";
+import { ask, type HubContext, reading, writeKey } from "../../hub-client/index.ts";
 
 /** A token id or subject. It becomes part of a strong key. */
 const name = asName(z.string(), "subject").min(1).max(16_384).overwrite(storedName);
@@ -156,7 +156,7 @@ type Write =
 function write(c: HubContext, asked: Write): Promise<Reply> {
   const idempotencyKey = writeKey(c);
   const question = { ...asked, group: GLOBAL_GROUP, idempotencyKey };
-  return askGroup(c, GLOBAL_GROUP, question, { effect: "write", idempotencyKey });
+  return ask(c, question);
 }
 
 async function pageOf(
@@ -169,7 +169,7 @@ async function pageOf(
   const question = { kind: "state-list", group: GLOBAL_GROUP, consistency, ...page } as const;
   const from = cursor === undefined ? "" : `&cursor=${encodeURIComponent(cursor)}`;
   const instead = reading(c, `/admin/revocations?limit=${limit}${from}`);
-  const reply = await askGroup(c, GLOBAL_GROUP, question, { effect: "read", instead });
+  const reply = await ask(c, question, { instead });
   if (!reply.ok) return reply;
   // Another region's edge answers in the API's form.
   if ("revocations" in reply.value) return answered(reply.value as unknown as RevocationPage);
@@ -208,11 +208,7 @@ function removeSpelling(c: HubContext, kind: string, id: string): Promise<Reply>
     idempotencyKey,
   } as const;
   const url = new URL(`/admin/revocations/${kind}/${encodeURIComponent(id)}`, c.req.url).href;
-  return askGroup(c, GLOBAL_GROUP, question, {
-    effect: "write",
-    idempotencyKey,
-    instead: { method: "DELETE", url, body: null },
-  });
+  return ask(c, question, { instead: { method: "DELETE", url, body: null } });
 }
 
 function isAbsent(reply: Reply): boolean {

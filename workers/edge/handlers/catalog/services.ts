@@ -4,7 +4,7 @@ import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { requires } from "../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
 import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../../filters/http/index.ts";
-import { askSynced } from "../../hub-client/index.ts";
+import { ask } from "../../hub-client/index.ts";
 
 const serviceShape = z.looseObject({
   name: z.string(),
@@ -61,12 +61,12 @@ const getService = createRoute({
 
 export const servicesRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(listServices, async (c) => {
-    const reply = await askSynced(c, { kind: "service-list", ...c.req.valid("query") });
+    const reply = await ask(c, { kind: "service-list", ...c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 200);
   })
   .openapi(getService, async (c) => {
-    const reply = await askSynced(c, { kind: "service-get", name: c.req.valid("param").name });
+    const reply = await ask(c, { kind: "service-get", name: c.req.valid("param").name });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 200);
   });

@@ -14,7 +14,7 @@ import {
   problems,
 } from "../../filters/http/index.ts";
 import { operation, refusal, routesOf } from "../../filters/operation.ts";
-import { askGroup, writeKey } from "../../hub-client/index.ts";
+import { ask, writeKey } from "../../hub-client/index.ts";
 import { leasedOutside, leaseOutside, scopeSchema } from "./state/index.ts";
 
 export const grantSchema = z
@@ -65,12 +65,7 @@ export const grantLease = operation(
   }),
   (c, { json: { ttl_ms: ttlMs, scope: group = GLOBAL_GROUP } }) => {
     const idempotencyKey = writeKey(c);
-    return askGroup(
-      c,
-      group,
-      { kind: "lease-grant", group, ttlMs, idempotencyKey },
-      { effect: "write", idempotencyKey },
-    );
+    return ask(c, { kind: "lease-grant", group, ttlMs, idempotencyKey });
   },
 );
 
@@ -85,8 +80,7 @@ export const listLeases = operation(
     request: { query: leaseListQuerySchema },
     responses: { 200: jsonOf<AnswerTo<"lease-list">>()(leasePageSchema, "One page"), ...problems },
   }),
-  (c, { query: { scope: group = GLOBAL_GROUP, ...page } }) =>
-    askGroup(c, group, { kind: "lease-list", group, ...page }, { effect: "read" }),
+  (c, { query: { scope: group = GLOBAL_GROUP, ...page } }) => ask(c, { kind: "lease-list", group, ...page }),
 );
 
 export const getLease = operation(
@@ -101,7 +95,7 @@ export const getLease = operation(
     responses: { 200: jsonOf<AnswerTo<"lease-get">>()(leaseSchema, "The lease"), ...problems },
   }),
   async (c, { params: { id: lease }, query: { scope: group = GLOBAL_GROUP } }) => {
-    const reply = await askGroup(c, group, { kind: "lease-get", group, lease }, { effect: "read" });
+    const reply = await ask(c, { kind: "lease-get", group, lease });
     const outside = reply.ok && leasedOutside(c, reply.value);
     return outside ? refusal(outside) : reply;
   },
@@ -124,7 +118,7 @@ export const renewLease = operation(
     // Renewals are idempotent and frequent, so do not generate an idempotency key that the group must store.
     const idempotencyKey = headers["idempotency-key"];
     const once = idempotencyKey === undefined ? {} : { idempotencyKey };
-    return askGroup(c, group, { kind: "lease-renew", group, lease, ...once }, { effect: "write", ...once });
+    return ask(c, { kind: "lease-renew", group, lease, ...once });
   },
 );
 
@@ -143,12 +137,7 @@ export const revokeLease = operation(
     const outside = await leaseOutside(c, group, lease);
     if (outside) return refusal(outside);
     const idempotencyKey = writeKey(c);
-    return askGroup(
-      c,
-      group,
-      { kind: "lease-revoke", group, lease, idempotencyKey },
-      { effect: "write", idempotencyKey },
-    );
+    return ask(c, { kind: "lease-revoke", group, lease, idempotencyKey });
   },
 );
 

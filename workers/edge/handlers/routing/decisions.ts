@@ -1,11 +1,11 @@
 /** Routes that look up and replay past routing decisions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../../../hub-core/hub/index.ts";
+import type { AnswerTo, ReplyTo } from "../../../../hub-core/hub/index.ts";
 import { requires } from "../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
 import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../../filters/http/index.ts";
-import { askAny, type Instead, reading } from "../../hub-client/index.ts";
+import { ask, reading } from "../../hub-client/index.ts";
 import { type Decision, decisionSchema, outsideNamespaces } from "./route/index.ts";
 
 const madeSchema = z
@@ -60,7 +60,7 @@ export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     if (!made.ok) return sendProblem(c, made.problem);
     const decisionId = c.req.valid("param").id;
     const instead = { ...reading(c, `${pathOf(decisionId)}/replay`), method: "POST" };
-    const reply = await askWhoeverDecided(c, { kind: "decision-replay", decisionId }, instead);
+    const reply = await ask(c, { kind: "decision-replay", decisionId }, { instead });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value as Decision, 200);
   });
@@ -68,7 +68,7 @@ export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
 /** Looks up a decision. If routing requires a token, the decision must be within the caller's namespaces. */
 async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<ReplyTo<"decision-get">> {
   await c.env.reporter.flushDecisions();
-  const made = await askWhoeverDecided(c, { kind: "decision-get", decisionId }, reading(c, pathOf(decisionId)));
+  const made = await ask(c, { kind: "decision-get", decisionId }, { instead: reading(c, pathOf(decisionId)) });
   const isOpen = c.env.deployment.federation.settings.security.open.includes("/api/route");
   if (!made.ok || isOpen) return made;
   const { question } = made.value;
@@ -76,16 +76,3 @@ async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<Re
 }
 
 const pathOf = (decisionId: string): string => `/api/decisions/${encodeURIComponent(decisionId)}`;
-
-/** Also tries other regions, which may have made the decision while this region's hubs were starting. */
-async function askWhoeverDecided<K extends RequestKind>(
-  c: Context<EdgeEnv>,
-  question: RequestOf<K>,
-  instead: Instead,
-): Promise<ReplyTo<K>> {
-  const here = await askAny(c, question);
-  const isUnknown = !here.ok && (here.problem.status === 404 || here.problem.code === "hub_starting");
-  if (!isUnknown || c.env.addressed !== null) return here;
-  const there = await c.env.otherRegions.ask(c, question, { mayRepeat: true, instead });
-  return there.answer?.reply ?? here;
-}

@@ -10,7 +10,7 @@ import {
 } from "../../../../hub-core/sites/active/answers.ts";
 import { requires } from "../../filters/auth/index.ts";
 import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../../filters/http/index.ts";
-import { askBroadest, askGroup, hostedMembers, writeKey } from "../../hub-client/index.ts";
+import { ask, GROUP, hostedMembers, writeKey } from "../../hub-client/index.ts";
 import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { sitesQuerySchema } from "./schemas.ts";
 
@@ -111,26 +111,23 @@ export const activeRoutes = newRoutes()
     const { namespace, promotes } = c.req.valid("query");
     const mayPromote = promotes !== "false" && c.env.caller.role !== "viewer";
     const question = { kind: "active-list", namespace, mayPromote } as const;
-    const reply = await askBroadest(c, question);
+    const reply = await ask(c, question);
     // Only a member of the global group can note that somebody is ready.
     const isAwaited = mayPromote && reply.ok && reply.value.services.some(awaitsReadiness);
-    if (isAwaited && hostedMembers(GLOBAL_GROUP, c.env.deployment).length === 0)
-      await askGroup(c, GLOBAL_GROUP, question, { effect: "read" });
+    if (isAwaited && hostedMembers(GLOBAL_GROUP, c.env.deployment).length === 0) await ask(c, question, { to: GROUP });
     return sendReply(c, reply);
   })
   .openapi(postPromote, async (c) => {
     const { namespace, cluster_id: clusterId, force, skip_promotion: skipPromotion } = c.req.valid("json");
     const idempotencyKey = writeKey(c);
     const asked = { namespace, service: c.req.valid("param").name, clusterId, force, skipPromotion, idempotencyKey };
-    const options = { effect: "write", idempotencyKey } as const;
-    return sendReply(c, askGroup(c, GLOBAL_GROUP, { kind: "active-promote", ...asked }, options));
+    return sendReply(c, ask(c, { kind: "active-promote", ...asked }));
   })
   .openapi(postReport, async (c) => {
     const { error, ...result } = c.req.valid("json");
     const report = { ...result, service: c.req.valid("param").name, error: error === null ? null : oneLine(error) };
     // The epoch and the attempt make a repetition harmless.
-    const options = { effect: "write", idempotencyKey: writeKey(c) } as const;
-    return sendReply(c, askGroup(c, GLOBAL_GROUP, { kind: "active-report", ...report }, options));
+    return sendReply(c, ask(c, { kind: "active-report", ...report }, { idempotencyKey: writeKey(c) }));
   });
 
 /** The text comes from a command's output, and goes to terminals and chats. */

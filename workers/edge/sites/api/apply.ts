@@ -11,15 +11,12 @@ import { needsConfirmation } from "../../../../hub-core/sites/dns/answers.ts";
 import { startOf } from "../../../../hub-core/sites/traffic/figures.ts";
 import { sleep } from "../../../../lib/waits.ts";
 import {
-  agreementWithin,
-  askInTurn,
+  ask,
   groupUnknown,
   type HubContext,
-  handOn,
   hostedMembers,
   membersElsewhere,
-  regionUnreachable,
-  replyOf,
+  relay,
   writeKey,
 } from "../../hub-client/index.ts";
 import { gatherParts } from "../traffic/gather.ts";
@@ -71,16 +68,12 @@ export function switchMaintenance(
 
 /** Runs `here`, or hands the call to the nearest edge that has a working hub of the global group. */
 async function atGlobalGroup<T>(c: HubContext, here: (request: string) => Promise<Reply<T>>): Promise<Reply<T>> {
-  const { deployment, hubs, addressed, telemetry } = c.env;
+  const { deployment, hubs, addressed } = c.env;
   const idempotencyKey = writeKey(c);
   let reply = membersHere(c).length > 0 ? await here(idempotencyKey) : null;
   if (reply && (addressed !== null || !mayWorkElsewhere(reply))) return reply;
   for await (const hub of membersElsewhere(deployment, hubs)) {
-    const answer = await handOn(c, hub, 0, { idempotencyKey });
-    const there =
-      answer instanceof Response
-        ? await replyOf<T>(answer).catch((error: unknown) => regionUnreachable(hub, error, telemetry))
-        : answer;
+    const there = await relay<T>(c, hub, 0, { idempotencyKey });
     if (!mayWorkElsewhere(there)) return there;
     reply ??= there;
   }
@@ -154,9 +147,8 @@ async function untilUncontended<T>(attempt: () => Promise<Reply<T>>): Promise<Re
 }
 
 function store(c: HubContext, write: Omit<RequestOf<"sites-write">, "kind" | "idempotencyKey">, request: string) {
-  const withinMs = agreementWithin(c.env.deployment.federation.settings.consensus);
   const storing = { kind: "sites-write", idempotencyKey: crypto.randomUUID(), ...write } as const;
-  return askInTurn(c, membersHere(c), storing, { withinMs, effect: "write", idempotencyKey: request });
+  return ask(c, storing, { idempotencyKey: request });
 }
 
 function membersHere({ env }: HubContext): HubId[] {
@@ -171,9 +163,8 @@ function mayWorkElsewhere(reply: Reply): boolean {
 
 /** An apply often follows the start of a federation at once. */
 async function plan<K extends "sites-plan" | "sites-switch">(c: HubContext, question: RequestOf<K>) {
-  const withinMs = agreementWithin(c.env.deployment.federation.settings.consensus);
   for (const deadline = Date.now() + STARTED_WITHIN_MS; ; await sleep(5 * POLL_MS)) {
-    const reply = await askInTurn(c, membersHere(c), question, { withinMs, effect: "read" });
+    const reply = await ask(c, question);
     if (reply.ok || reply.problem.extra?.synced !== false || Date.now() >= deadline) return reply;
   }
 }

@@ -8,7 +8,7 @@ import { CANARY_STATES, MAX_STEPS, STOP_CAUSES } from "../../../../hub-core/site
 import { DEFAULT_PLAN } from "../../../../hub-core/sites/canary/requests.ts";
 import { WAIT_REASONS } from "../../../../hub-core/sites/canary/verdict.ts";
 import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../../filters/http/index.ts";
-import { askBroadest, writeKey } from "../../hub-client/index.ts";
+import { ask, writeKey } from "../../hub-client/index.ts";
 import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { sitesQuerySchema } from "./schemas.ts";
 
@@ -123,10 +123,10 @@ const deleteCanary = createRoute({
 });
 
 export const canaryRoutes = newRoutes()
-  .openapi(getCanaries, (c) => sendReply(c, askBroadest(c, { kind: "canary-list", ...c.req.valid("query") })))
+  .openapi(getCanaries, (c) => sendReply(c, ask(c, { kind: "canary-list", ...c.req.valid("query") })))
   .openapi(postStart, async (c) => {
     const plan = c.req.valid("json");
-    const reply = await askBroadest(c, {
+    const reply = await ask(c, {
       kind: "canary-start",
       id: idOf(writeKey(c), plan),
       ...c.req.valid("param"),
@@ -141,10 +141,10 @@ export const canaryRoutes = newRoutes()
   })
   .openapi(postStop, async (c) => {
     const asked = { ...c.req.valid("param"), ...c.req.valid("json") };
-    return sendReply(c, askBroadest(c, { kind: "canary-stop", id: idOf(writeKey(c), asked), ...asked }));
+    return sendReply(c, ask(c, { kind: "canary-stop", id: idOf(writeKey(c), asked), ...asked }));
   })
   .openapi(deleteCanary, (c) =>
-    sendReply(c, askBroadest(c, { kind: "canary-clear", ...c.req.valid("param"), ...c.req.valid("query") })),
+    sendReply(c, ask(c, { kind: "canary-clear", ...c.req.valid("param"), ...c.req.valid("query") })),
   );
 
 /** A repeated request names the same run, also at another hub. A key that is reused for another plan does not. */

@@ -3,7 +3,7 @@ import { createRoute, z } from "@hono/zod-openapi";
 import { PROVIDER_NAMES } from "../../../../hub-core/sites/declaration/dns-providers.ts";
 import { ADDRESS_STATES, DNS_STATES, type DnsList } from "../../../../hub-core/sites/dns/answers.ts";
 import { body, idempotencyHeader, jsonOf, problems } from "../../filters/http/index.ts";
-import { askBroadest } from "../../hub-client/index.ts";
+import { ask } from "../../hub-client/index.ts";
 import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { dnsRecordSchema, namespaceQuerySchema, sitesQuerySchema } from "./schemas.ts";
 
@@ -71,8 +71,6 @@ const postResume = createRoute({
 });
 
 export const dnsRecordRoutes = newRoutes()
-  .openapi(getRecords, (c) => sendReply(c, askBroadest(c, { kind: "dns-list", ...c.req.valid("query") })))
-  .openapi(postPause, (c) => sendReply(c, askBroadest(c, { kind: "dns-pause", ...c.req.valid("json"), paused: true })))
-  .openapi(postResume, (c) =>
-    sendReply(c, askBroadest(c, { kind: "dns-pause", ...c.req.valid("json"), paused: false })),
-  );
+  .openapi(getRecords, (c) => sendReply(c, ask(c, { kind: "dns-list", ...c.req.valid("query") })))
+  .openapi(postPause, (c) => sendReply(c, ask(c, { kind: "dns-pause", ...c.req.valid("json"), paused: true })))
+  .openapi(postResume, (c) => sendReply(c, ask(c, { kind: "dns-pause", ...c.req.valid("json"), paused: false })));

@@ -11,7 +11,7 @@ import {
   pastTimeSchema,
   problems,
 } from "../../filters/http/index.ts";
-import { askSynced } from "../../hub-client/index.ts";
+import { ask } from "../../hub-client/index.ts";
 import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 
 const stateSchema = z.enum(["open", "ended"]);
@@ -129,11 +129,11 @@ const endIncident = createRoute({
 export const incidentRoutes = newRoutes()
   .openapi(listIncidents, async (c) => {
     const { cluster_id: clusterId, ...filter } = c.req.valid("query");
-    return sendReply(c, askSynced(c, { kind: "incident-list", ...filter, clusterId }));
+    return sendReply(c, ask(c, { kind: "incident-list", ...filter, clusterId }));
   })
   .openapi(endIncident, (c) =>
-    sendReply(c, askSynced(c, { kind: "incident-end", incidentId: c.req.valid("param").id.toLowerCase() })),
+    sendReply(c, ask(c, { kind: "incident-end", incidentId: c.req.valid("param").id.toLowerCase() })),
   )
   .openapi(getIncident, (c) =>
-    sendReply(c, askSynced(c, { kind: "incident-get", incidentId: c.req.valid("param").id.toLowerCase() })),
+    sendReply(c, ask(c, { kind: "incident-get", incidentId: c.req.valid("param").id.toLowerCase() })),
   );

@@ -6,7 +6,7 @@ import { RECEIVER_TYPES } from "../../../../hub-core/sites/declaration/declarati
 import { DELIVERY_STATES, PHASES } from "../../../../hub-core/sites/notifications/records.ts";
 import { sleep } from "../../../../lib/waits.ts";
 import { body, idempotencyHeader, idSchema, jsonOf, problems, sendProblem } from "../../filters/http/index.ts";
-import { askBroadest, writeKey } from "../../hub-client/index.ts";
+import { ask, writeKey } from "../../hub-client/index.ts";
 import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { sitesQuerySchema } from "./schemas.ts";
 
@@ -70,12 +70,10 @@ const postTest = createRoute({
 });
 
 export const notificationRoutes = newRoutes()
-  .openapi(getNotifications, (c) =>
-    sendReply(c, askBroadest(c, { kind: "notifications-list", ...c.req.valid("query") })),
-  )
+  .openapi(getNotifications, (c) => sendReply(c, ask(c, { kind: "notifications-list", ...c.req.valid("query") })))
   .openapi(postTest, async (c) => {
     const { namespace, name } = c.req.valid("json");
-    const started = await askBroadest(c, {
+    const started = await ask(c, {
       kind: "notifications-test",
       namespace,
       name,
@@ -86,7 +84,7 @@ export const notificationRoutes = newRoutes()
     const deadline = Date.now() + TESTED_WITHIN_MS;
     while (deliveries.some(({ state }) => state === "pending") && Date.now() < deadline) {
       await sleep(POLL_MS);
-      const listed = await askBroadest(c, { kind: "notifications-list", namespace });
+      const listed = await ask(c, { kind: "notifications-list", namespace });
       if (listed.ok)
         deliveries = deliveries.map((old) => listed.value.deliveries.find(({ id }) => id === old.id) ?? old);
     }

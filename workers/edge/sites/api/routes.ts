@@ -4,7 +4,7 @@ import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import type { Applied, Maintenance } from "../../../../hub-core/sites/apply/answers.ts";
 import { requires } from "../../filters/auth/index.ts";
 import { body, idempotencyHeader, jsonOf, problems, sendProblem } from "../../filters/http/index.ts";
-import { askBroadest } from "../../hub-client/index.ts";
+import { ask } from "../../hub-client/index.ts";
 import { newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { delaysAt } from "../traffic/cluster-use.ts";
 import { apply, switchMaintenance } from "./apply.ts";
@@ -119,10 +119,10 @@ export const siteRoutes = newRoutes()
   })
   .openapi(getSites, async (c) => {
     const { namespace, clusters } = c.req.valid("query");
-    const reply = await askBroadest(c, { kind: "sites-list", namespace });
+    const reply = await ask(c, { kind: "sites-list", namespace });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(clusters === "count" ? withCounts(reply.value) : reply.value, 200);
   })
-  .openapi(getExport, (c) => sendReply(c, askBroadest(c, { kind: "sites-export", ...c.req.valid("query") })))
-  .openapi(getHosts, (c) => sendReply(c, askBroadest(c, { kind: "service-hosts", ...c.req.valid("query") })))
-  .openapi(getVersions, (c) => sendReply(c, askBroadest(c, { kind: "sites-versions", ...c.req.valid("query") })));
+  .openapi(getExport, (c) => sendReply(c, ask(c, { kind: "sites-export", ...c.req.valid("query") })))
+  .openapi(getHosts, (c) => sendReply(c, ask(c, { kind: "service-hosts", ...c.req.valid("query") })))
+  .openapi(getVersions, (c) => sendReply(c, ask(c, { kind: "sites-versions", ...c.req.valid("query") })));

@@ -1,7 +1,7 @@
 /** The requests and answers of the routes under /api/sites. */
 
 import { z } from "@hono/zod-openapi";
-import { RECORD_TYPES } from "../../../../durable-objects/dns/index.ts";
+import { RECORD_TYPES } from "../../../../durable-objects/sites/dns/index.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { SITE_STATES } from "../../../../hub-core/sites/apply/answers.ts";
 import { HOLDS } from "../../../../hub-core/sites/declaration/declaration.ts";

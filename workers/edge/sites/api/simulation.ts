@@ -22,7 +22,7 @@ import {
 } from "../../../../hub-core/sites/what-if/index.ts";
 import { nextTurn } from "../../../../lib/waits.ts";
 import { Turns } from "../../../base/turns.ts";
-import { askBroadest, type HubContext } from "../../hub-client/index.ts";
+import { ask, type HubContext } from "../../hub-client/index.ts";
 import { gatherParts } from "../traffic/gather.ts";
 
 export interface Simulated extends Consequences {
@@ -106,7 +106,7 @@ function onCopy<T>(
 async function copyOf(c: HubContext): Promise<Reply<AnswerTo<"mirror"> & { readonly catalog: Mirror }>> {
   const follower = new Follower(sharedCluster);
   for (let calls = 0; calls < MOST_CALLS; calls++) {
-    const reply = await askBroadest(c, { kind: "mirror", ...follower.request, forSimulation: true });
+    const reply = await ask(c, { kind: "mirror", ...follower.request, forSimulation: true });
     if (!reply.ok) return reply;
     if (follower.hear(reply.value) && follower.mirror) return answered({ ...reply.value, catalog: follower.mirror });
   }

@@ -5,7 +5,7 @@ import { readTakeOver } from "./take-over.ts";
 
 vi.mock("cloudflare:sockets", () => ({ connect: null }));
 vi.mock("../../../../durable-objects/deployment/index.ts", () => ({ reachOf: () => null }));
-vi.mock("../../../../durable-objects/dns/index.ts", () => ({
+vi.mock("../../../../durable-objects/sites/dns/index.ts", () => ({
   callDns: async () => ({ kind: "read", records: [{ type: "A", value: "192.0.2.1", attributes: { proxied: true } }] }),
 }));
 

@@ -1,7 +1,7 @@
 /** Reads the DNS records that an apply would hand to the hubs, so that a person can confirm it. */
 import { withDeadline } from "../../../../durable-objects/deadline.ts";
 import { reachOf } from "../../../../durable-objects/deployment/index.ts";
-import { callDns } from "../../../../durable-objects/dns/index.ts";
+import { callDns } from "../../../../durable-objects/sites/dns/index.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../../hub-core/base/types.ts";
 import type { TakenOver, TakeOver } from "../../../../hub-core/sites/dns/answers.ts";

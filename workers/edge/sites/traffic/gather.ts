@@ -7,7 +7,7 @@ import { isGone } from "../../../../hub-core/base/wire/catalog.ts";
 import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
 import { combined, grouped, type TrafficPart, type TrafficQuery } from "../../../../hub-core/sites/traffic/parts.ts";
 import { type RequestQuery, type RequestsPart, selected } from "../../../../hub-core/sites/traffic/request-list.ts";
-import { type HubContext, handOn, reading, replyOf } from "../../hub-client/index.ts";
+import { type HubContext, reading, relay } from "../../hub-client/index.ts";
 
 export const PART_PATH = "/api/traffic/part";
 export const REQUESTS_PART_PATH = "/api/requests/part";
@@ -103,10 +103,9 @@ async function remotePart<Part>(
 ): Promise<Reply<Part> | null> {
   const given = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]));
   const instead = reading(c, `${path}?${new URLSearchParams(given)}`);
-  const answer = await handOn(c, hub, 0, { instead, withinMs });
-  const reply = answer instanceof Response ? await replyOf<Part>(answer).catch(() => null) : null;
+  const reply = await relay<Part>(c, hub, 0, { instead, withinMs });
   // Any other refusal is about that edge, which may for example run an older build.
-  return reply?.ok || reply?.problem.code === "too_many_rows" ? reply : null;
+  return reply.ok || reply.problem.code === "too_many_rows" ? reply : null;
 }
 
 /** A hub that does not answer is only missing. A refusal of the query or of the token ends the request. */

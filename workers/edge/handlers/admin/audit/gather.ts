@@ -5,7 +5,7 @@ import { answered, type Reply } from "../../../../../hub-core/base/problem.ts";
 import type { AuditReach } from "../../../../../hub-core/base/telemetry/audit-reach.ts";
 import { isoTime } from "../../../../../hub-core/base/time/iso-time.ts";
 import type { DurationMs, HubId } from "../../../../../hub-core/base/types.ts";
-import { answeredBy, askHub, askNearest, type HubContext, reading } from "../../../hub-client/index.ts";
+import { answeredBy, type HubContext, reading, sendHere, sendTo } from "../../../hub-client/index.ts";
 
 /** The platform lets six calls wait for their headers. This also bounds the pages in memory. */
 const AT_ONCE = 6;
@@ -21,7 +21,7 @@ export interface AuditAnswer extends Pick<AuditPage, "entries" | "next_cursor"> 
 type Received = AuditPage | AuditAnswer | Pick<AuditPage, "entries" | "next_cursor">;
 
 export async function gatherAudit(c: HubContext, filter: AuditFilter): Promise<Reply<AuditAnswer>> {
-  const first = await askNearest(c, { kind: "audit-list", ...filter }, {});
+  const first = await sendHere(c, { kind: "audit-list", ...filter }, {});
   const reply = answeredBy(c, first);
   if (!reply.ok) return reply;
   let page = pageIn(reply.value) ?? outdatedPage(reply.value, first.hubId);
@@ -38,7 +38,7 @@ async function ownPart(c: HubContext, hub: HubId, filter: AuditFilter): Promise<
   const query = new URL(c.req.url).searchParams;
   query.set("hub", hub);
   const instead = reading(c, `/admin/audit?${query}`);
-  const { reply } = await askHub(c, hub, { kind: "audit-list", ...filter, hub }, { instead, withinMs: EACH_WITHIN_MS });
+  const { reply } = await sendTo(c, hub, { kind: "audit-list", ...filter, hub }, { instead, withinMs: EACH_WITHIN_MS });
   return reply.ok ? reply.value : null;
 }
 

@@ -4,7 +4,7 @@ import type { DurationMs, HubId } from "../../../../../hub-core/base/types.ts";
 import { registrationOf } from "../../../../../hub-core/catalog/registry/index.ts";
 import type { RequestOf } from "../../../../../hub-core/hub/index.ts";
 import { jsonBytes, MAX_BODY_BYTES } from "../../../filters/http/index.ts";
-import { askSynced, type HubContext, handOn, membersOf, replyOf } from "../../../hub-client/index.ts";
+import { ask, type HubContext, membersOf, relay } from "../../../hub-client/index.ts";
 import { instead } from "./reach.ts";
 import { batchesOf, type Write, writeAll } from "./retries.ts";
 import type { ClusterBackup } from "./schemas.ts";
@@ -33,7 +33,7 @@ export function writeFromHere(
   const writeOf = (entry: ClusterBackup): Write => {
     const question = { ...restoring(entry), onlyIfSynced: true };
     const options = instead(c, "POST", RESTORE_CLUSTER, entry);
-    return { send: () => askSynced(c, question, options) };
+    return { send: () => ask(c, question, options) };
   };
   return writeAll(entries.map(writeOf), atOnce);
 }
@@ -61,8 +61,7 @@ async function writeInRegion(c: HubContext, region: string, entries: readonly Cl
 /** Returns true if all clusters are registered. */
 async function sendBatch(c: HubContext, hub: HubId, entries: readonly ClusterBackup[]): Promise<boolean> {
   const options = { ...instead(c, "POST", RESTORE_CLUSTERS, { entries }), withinMs: BATCH_WITHIN_MS };
-  const answer = await handOn(c, hub, 0, options);
-  return answer instanceof Response && (await replyOf(answer).catch(() => null))?.ok === true;
+  return (await relay(c, hub, 0, options)).ok;
 }
 
 export function restoring({ registration, draining, maintenance }: ClusterBackup): RequestOf<"cluster-register"> {

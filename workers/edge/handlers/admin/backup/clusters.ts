@@ -6,7 +6,7 @@ import type { Json } from "../../../../../hub-core/base/types.ts";
 import { asCarried } from "../../../../../hub-core/base/wire/catalog.ts";
 import { registrationSchema } from "../../../../../hub-core/catalog/registry/index.ts";
 import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
-import { askSynced, type HubContext } from "../../../hub-client/index.ts";
+import { ask, type HubContext } from "../../../hub-client/index.ts";
 import { FORWARDED_AT_ONCE, writeClusters } from "./cluster-writes.ts";
 import { instead } from "./reach.ts";
 import type { ClusterBackup } from "./schemas.ts";
@@ -38,7 +38,7 @@ export const clusters: Section<ClusterBackup> = {
   remove(c, clusterId) {
     const options = instead(c, "DELETE", `/api/clusters/${encodeURIComponent(clusterId)}`);
     const question = { kind: "cluster-remove", clusterId, isRestored: true, onlyIfSynced: true } as const;
-    return { send: () => askSynced(c, question, options), asGood: "cluster_unknown" };
+    return { send: () => ask(c, question, options), asGood: "cluster_unknown" };
   },
 };
 

@@ -1,8 +1,7 @@
 /** Eventual keys as a section of a backup. */
 import { answered } from "../../../../../hub-core/base/problem.ts";
-import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
 import type { EventualContent } from "../../../../../hub-core/protocols/state/index.ts";
-import { askHere } from "./reach.ts";
+import { ask, GLOBAL_HERE } from "../../../hub-client/index.ts";
 import { writeAll } from "./retries.ts";
 import { askComplete, CONFLICT, type Section } from "./sections.ts";
 
@@ -27,12 +26,12 @@ export const eventualKeys: Section<EventualContent> = {
   write: (c, entries) =>
     writeAll(
       entries.map(({ key, content }) => ({
-        send: () => askHere(c, GLOBAL_GROUP, { kind: "state-eventual-restore", key, content }, { effect: "write" }),
+        send: () => ask(c, { kind: "state-eventual-restore", key, content }),
         characters: JSON.stringify(content).length,
       })),
     ),
   remove: (c, key) => ({
-    send: () => askHere(c, GLOBAL_GROUP, { kind: "state-eventual-delete", key }, { effect: "write" }),
+    send: () => ask(c, { kind: "state-eventual-delete", key }, { to: GLOBAL_HERE }),
     asGood: "key_unknown",
   }),
 };

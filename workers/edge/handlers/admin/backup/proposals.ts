@@ -2,8 +2,8 @@
 import { answered, type Reply } from "../../../../../hub-core/base/problem.ts";
 import type { DurationMs, GroupId, Json } from "../../../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
-import { agreementWithin, askHub, type HubContext } from "../../../hub-client/index.ts";
-import { askHere, instead, writeHere } from "./reach.ts";
+import { agreementWithin, ask, type HubContext, membersHere, sendTo } from "../../../hub-client/index.ts";
+import { instead, writeHere } from "./reach.ts";
 import { withRetries, writeAll } from "./retries.ts";
 import type { ProposalBackup, RestoredProposals, RestoreOptions } from "./schemas.ts";
 
@@ -21,11 +21,10 @@ export async function proposalsOf(c: HubContext, group: GroupId, state?: "active
   const all: Proposal[] = [];
   for (let cursor: string | null = ""; cursor !== null; ) {
     const question = { kind: "proposal-list", group, limit: PAGE, ...(state && { state }) } as const;
-    const page: Reply<AnswerTo<"proposal-list">> = await askHere(
+    const page: Reply<AnswerTo<"proposal-list">> = await ask(
       c,
-      group,
       { ...question, ...(cursor !== "" && { cursor }) },
-      { effect: "read" },
+      { to: membersHere(group) },
     );
     if (!page.ok) return page;
     all.push(...page.value.proposals);
@@ -115,7 +114,7 @@ async function reopen(c: HubContext, group: GroupId, saved: ProposalBackup): Pro
 async function castAgain(c: HubContext, group: GroupId, saved: ProposalBackup): Promise<Reply<number>> {
   if (saved.votes.length === 0) return answered(0);
   const proposalId = saved.proposal_id;
-  const read = () => askHere(c, group, { kind: "proposal-get", proposalId }, { effect: "read" });
+  const read = () => ask(c, { kind: "proposal-get", proposalId }, { to: membersHere(group) });
   const proposal = await withRetries(read, "proposal_unknown");
   if (!proposal.ok) return proposal;
   const { voters } = proposal.value;
@@ -127,8 +126,8 @@ async function castAgain(c: HubContext, group: GroupId, saved: ProposalBackup): 
     const cast = { vote, ...(reason && { reason }) };
     const path = `/api/consensus/proposals/${encodeURIComponent(proposalId)}/votes`;
     const options = { withinMs, ...instead(c, "POST", path, cast) };
-    const ask = async () => (await askHub(c, hub_id, { kind: "proposal-vote", proposalId, ...cast }, options)).reply;
-    if ((await withRetries(ask, "proposal_unknown")).ok) uncast -= 1;
+    const send = async () => (await sendTo(c, hub_id, { kind: "proposal-vote", proposalId, ...cast }, options)).reply;
+    if ((await withRetries(send, "proposal_unknown")).ok) uncast -= 1;
   }
   return answered(uncast);
 }
@@ -136,7 +135,7 @@ async function castAgain(c: HubContext, group: GroupId, saved: ProposalBackup): 
 /** Returns 0 for a key that does not exist. */
 async function versionOf(c: HubContext, group: GroupId, key: string): Promise<Reply<number>> {
   const question = { kind: "state-get", group, key, consistency: "linearizable" } as const;
-  const reply = await askHere(c, group, question, { effect: "read" });
+  const reply = await ask(c, question, { to: membersHere(group) });
   if (reply.ok) return answered(reply.value.version);
   return reply.problem.code === "key_unknown" ? answered(0) : reply;
 }

@@ -2,19 +2,17 @@
 import type { Reply } from "../../../../../hub-core/base/problem.ts";
 import type { DurationMs, GroupId } from "../../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
-import type { ReplyTo, RequestKind, RequestOf } from "../../../../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestOf } from "../../../../../hub-core/hub/index.ts";
 import {
-  agreementWithin,
-  askInTurn,
+  type AskedKind,
+  ask,
   groupUnknown,
   type HubContext,
-  handOn,
   hostedMembers,
   type Instead,
+  membersHere,
   membersOf,
-  regionUnreachable,
-  replyOf,
-  type TurnOptions,
+  relay,
 } from "../../../hub-client/index.ts";
 import { noted } from "../audit/noted.ts";
 import { withRetries } from "./retries.ts";
@@ -33,25 +31,14 @@ export function failedRegions(hubs: readonly { region: GroupId; tier: string; st
   return regions.filter(([, all]) => all.every(({ state }) => state === "failed")).map(([region]) => region);
 }
 
-export function askHere<K extends RequestKind>(
-  c: HubContext,
-  group: GroupId,
-  question: RequestOf<K>,
-  options: Omit<TurnOptions, "withinMs">,
-): Promise<ReplyTo<K>> {
-  const { deployment } = c.env;
-  const withinMs = agreementWithin(deployment.federation.settings.consensus);
-  return askInTurn(c, hostedMembers(group, deployment), question, { withinMs, ...options });
-}
-
 /** Returns a function that sends a write to the group. However often it is called, the write is applied once. */
-export function writeHere<K extends RequestKind>(
+export function writeHere<K extends AskedKind>(
   c: HubContext,
   group: GroupId,
   write: RequestOf<K>,
 ): () => Promise<ReplyTo<K>> {
   const idempotencyKey = crypto.randomUUID();
-  return () => askHere<K>(c, group, { ...write, idempotencyKey }, { effect: "write", idempotencyKey });
+  return () => ask<K>(c, { ...write, idempotencyKey }, { to: membersHere(group) });
 }
 
 /**
@@ -95,14 +82,7 @@ export async function askElsewhere<T>(
     url.search = new URLSearchParams(query).toString();
     const request = { method: "POST", url: url.href, body: JSON.stringify(body) };
     // The edge of the global group may send the parts for other groups on.
-    const answer = await handOn(c, hub, group === GLOBAL_GROUP ? 0 : 1, {
-      withinMs: GROUP_WITHIN_MS,
-      instead: request,
-    });
-    last =
-      answer instanceof Response
-        ? await replyOf<T>(answer).catch((error: unknown) => regionUnreachable(hub, error, c.env.telemetry))
-        : answer;
+    last = await relay<T>(c, hub, group === GLOBAL_GROUP ? 0 : 1, { withinMs: GROUP_WITHIN_MS, instead: request });
     if (last.ok || last.problem.status !== 503) break;
   }
   return last ?? groupUnknown(group, deployment, hubs);

@@ -2,9 +2,9 @@
 import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
 import type { GroupId } from "../../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
-import type { HubContext } from "../../../hub-client/index.ts";
+import { ask, GLOBAL_HERE, type HubContext } from "../../../hub-client/index.ts";
 import { restoreProposals } from "./proposals.ts";
-import { askElsewhere, askHere, audited, failedRegions, isHere } from "./reach.ts";
+import { askElsewhere, audited, failedRegions, isHere } from "./reach.ts";
 import {
   type Backup,
   checksumOf,
@@ -90,7 +90,7 @@ async function restoreGroup(
 /** A region that is cut off refuses no connection, so asking it would take minutes. In doubt, the region is asked. */
 async function hasFailed(c: HubContext, group: GroupId): Promise<boolean> {
   if (c.env.handover.redirects > 0) return false;
-  const status = await askHere(c, GLOBAL_GROUP, { kind: "registry-status" }, { effect: "read" });
+  const status = await ask(c, { kind: "registry-status" }, { to: GLOBAL_HERE });
   return status.ok && failedRegions(status.value.hubs).includes(group);
 }
 

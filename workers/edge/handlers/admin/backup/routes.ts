@@ -15,7 +15,7 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../../filters/http/index.ts";
-import { askSynced, writeOptions } from "../../../hub-client/index.ts";
+import { ask, writeOptions } from "../../../hub-client/index.ts";
 import { registeredSchema } from "../../catalog/clusters/index.ts";
 import { MAX_BATCH, RESTORE_CLUSTER, RESTORE_CLUSTERS, restoring, writeFromHere } from "./cluster-writes.ts";
 import { atGlobalGroup } from "./reach.ts";
@@ -127,7 +127,7 @@ export const backupRoutes = (feature?: BackupPart) =>
     })
     .openapi(postCluster, async (c) => {
       const question = restoring(withMetadataOf(exactBody(c) as unknown as ClusterBackup, c.req.valid("json")));
-      const reply = await askSynced(c, { ...question, ...writeOptions(c) });
+      const reply = await ask(c, { ...question, ...writeOptions(c) });
       if (!reply.ok) return sendProblem(c, reply.problem);
       return c.json(reply.value, 200);
     });

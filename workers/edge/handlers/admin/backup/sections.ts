@@ -4,13 +4,11 @@
  */
 
 import { answered, type Reply, refused } from "../../../../../hub-core/base/problem.ts";
-import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
 import type { LogEnds } from "../../../../../hub-core/catalog/registry/index.ts";
-import type { ReplyTo, RequestKind, RequestOf } from "../../../../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestOf } from "../../../../../hub-core/hub/index.ts";
 import { jsonBytes } from "../../../filters/http/index.ts";
-import { type HubContext, isIncomplete } from "../../../hub-client/index.ts";
+import { type AskedKind, ask, GLOBAL_HERE, type HubContext, isIncomplete } from "../../../hub-client/index.ts";
 import { notEmpty } from "./not-empty.ts";
-import { askHere } from "./reach.ts";
 import { type Write, withRetries, writeAll } from "./retries.ts";
 import { checksumOfPage, type Page, type RestoredEntries, type RestoreOptions } from "./schemas.ts";
 
@@ -45,9 +43,9 @@ export interface Section<Entry> {
 }
 
 /** Asks a hub of the global group, and rejects the answer of one that may still lack records. */
-export function askComplete<K extends RequestKind>(c: HubContext, question: RequestOf<K>): Promise<ReplyTo<K>> {
+export function askComplete<K extends AskedKind>(c: HubContext, question: RequestOf<K>): Promise<ReplyTo<K>> {
   return withRetries(async () => {
-    const reply = await askHere(c, GLOBAL_GROUP, question, { effect: "read" });
+    const reply = await ask(c, question, { to: GLOBAL_HERE });
     if (!reply.ok || !isIncomplete(reply)) return reply;
     const detail = "This region's hubs have just started and may not have all records yet. Try again in a moment.";
     return refused(503, "hub_starting", detail);

@@ -2,8 +2,7 @@ import { answered, type Reply } from "../../../../../hub-core/base/problem.ts";
 import type { GroupId } from "../../../../../hub-core/base/types.ts";
 import type { KeyAnswer } from "../../../../../hub-core/base/wire/key-values.ts";
 import type { ReplyTo } from "../../../../../hub-core/hub/index.ts";
-import type { HubContext } from "../../../hub-client/index.ts";
-import { askHere } from "./reach.ts";
+import { ask, type HubContext, membersHere } from "../../../hub-client/index.ts";
 
 /** A deleted key has only its name. */
 type Held = Pick<KeyAnswer, "key"> & Partial<KeyAnswer>;
@@ -51,10 +50,10 @@ export async function snapshotOf(c: HubContext, group: GroupId): Promise<Reply<S
 function listed(c: HubContext, group: GroupId, cursor: string): Promise<ReplyTo<"state-list">> {
   const page = { prefix: "", limit: PAGE, ...(cursor === "" ? {} : { cursor }) };
   const question = { kind: "state-list", group, consistency: "linearizable", ...page } as const;
-  return askHere(c, group, question, { effect: "read" });
+  return ask(c, question, { to: membersHere(group) });
 }
 
 function changedSince(c: HubContext, group: GroupId, since: number): Promise<ReplyTo<"state-watch">> {
   const question = { kind: "state-watch", group, prefix: "", since, waitMs: 0, limit: PAGE } as const;
-  return askHere(c, group, question, { effect: "read" });
+  return ask(c, question, { to: membersHere(group) });
 }

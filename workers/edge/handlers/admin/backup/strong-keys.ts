@@ -8,10 +8,10 @@ import { CONFIG_KEY, isRevocation, RESERVED } from "../../../../../hub-core/hub/
 import { restorableFrom, revisionAfterRestore } from "../../../../../hub-core/protocols/consensus/index.ts";
 import { mayUseReserve } from "../../../../../hub-core/protocols/state/strong/index.ts";
 import { sleep } from "../../../../../lib/waits.ts";
-import type { HubContext } from "../../../hub-client/index.ts";
+import { GLOBAL_HERE, type HubContext } from "../../../hub-client/index.ts";
 import { decide } from "../configuration/index.ts";
 import { notEmpty } from "./not-empty.ts";
-import { askHere, writeHere } from "./reach.ts";
+import { writeHere } from "./reach.ts";
 import { type Write, withRetries, writeAll } from "./retries.ts";
 import type { BackupPart, GroupBackup, RestoredGroup, RestoreOptions } from "./schemas.ts";
 import { snapshotOf } from "./snapshot.ts";
@@ -128,7 +128,7 @@ async function applyPlan(
   // Federation decisions need a new ballot. They come last, because one may remove a region.
   for (const [key, value] of missing.filter(([key]) => isBalloted(key))) {
     const decision = { key, value: JSON.parse(value) as Json, idempotencyKey: crypto.randomUUID() };
-    const decided = await withRetries(() => decide(c, { ...decision, isRestored: true }, askHere));
+    const decided = await withRetries(() => decide(c, { ...decision, isRestored: true }, GLOBAL_HERE));
     if (!decided.ok) return decided;
     if (decided.status === 202) return undecided(key);
   }

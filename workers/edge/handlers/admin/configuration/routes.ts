@@ -16,7 +16,7 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../../filters/http/index.ts";
-import { ask, askGroup, type HubContext, reading, writeKey } from "../../../hub-client/index.ts";
+import { ask, GROUP, type HubContext, type Plan, reading, writeKey } from "../../../hub-client/index.ts";
 import { agreedSchema, configSchema, type Decided, decidedSchema } from "./schemas.ts";
 
 const admin = { tags: ["Administration"], middleware: requires("admin") };
@@ -71,20 +71,15 @@ export const decisionsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   });
 
 /** Opens a ballot and waits. Returns 200 if committed, 202 if still pending, or 409 with the voters' reasons. */
-export async function decide(
-  c: HubContext,
-  decision: Decision,
-  ask: typeof askGroup = askGroup,
-): Promise<Reply<Decided>> {
-  const { idempotencyKey } = decision;
+export async function decide(c: HubContext, decision: Decision, to: Plan = GROUP): Promise<Reply<Decided>> {
   const ballot = { kind: "proposal-create", proposalKind: "ballot", group: GLOBAL_GROUP, ...decision } as const;
-  const opened = await ask(c, GLOBAL_GROUP, ballot, { effect: "write", idempotencyKey });
+  const opened = await ask(c, ballot, { to });
   if (!opened.ok) return opened;
   const { proposal_id: proposalId } = opened.value;
   const until = Date.now() + DECIDED_WITHIN_MS;
   const instead = reading(c, `/api/consensus/proposals/${encodeURIComponent(proposalId)}`);
   for (;;) {
-    const seen = await ask(c, GLOBAL_GROUP, { kind: "proposal-get", proposalId }, { effect: "read", instead });
+    const seen = await ask(c, { kind: "proposal-get", proposalId }, { to, instead });
     const proposal = seen.ok ? seen.value : opened.value;
     const { state } = proposal;
     if (state === "committed") return { ok: true, status: 200, value: { ...proposal, state } };

@@ -3,13 +3,13 @@ import type { HubId } from "../../../../../hub-core/base/types.ts";
 import type { AnswerTo, ReplyTo } from "../../../../../hub-core/hub/index.ts";
 import { hiddenKeysOutside } from "../../../filters/auth/index.ts";
 import {
-  agreementWithin,
-  askHub,
-  askInTurn,
+  among,
+  ask,
   broadestFirst,
   type HubContext,
   reading,
   remoteParentHubs,
+  sendTo,
 } from "../../../hub-client/index.ts";
 
 const UNKNOWN = "proposal_unknown";
@@ -35,13 +35,12 @@ async function lookFor(c: HubContext, proposalId: string, addressed: HubId | nul
   const question = { kind: "proposal-get", proposalId } as const;
   const { deployment, hubs } = c.env;
   const order = addressed === null ? broadestFirst(deployment) : [addressed];
-  const withinMs = agreementWithin(deployment.federation.settings.consensus);
   const instead = reading(c, `/api/consensus/proposals/${encodeURIComponent(proposalId)}`);
-  const here = await askInTurn(c, order, question, { effect: "read", withinMs, instead, passOn: [UNKNOWN] });
+  const here = await ask(c, question, { to: among(() => order, UNKNOWN), instead });
   if (addressed !== null || here.ok || ![UNKNOWN, STARTING].includes(here.problem.code)) return here;
   const others = await remoteParentHubs(deployment, hubs);
   const options = { withinMs: ELSEWHERE_WITHIN_MS, instead };
-  const heard = await Promise.all(others.map((hub) => askHub(c, hub, question, options)));
+  const heard = await Promise.all(others.map((hub) => sendTo(c, hub, question, options)));
   const found = heard.find(({ reply }) => reply.ok)?.reply;
   if (found) return found;
   // A hub in this region is still starting and may have the proposal, so do not answer 404.

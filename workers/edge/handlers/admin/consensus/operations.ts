@@ -4,18 +4,20 @@ import type { z } from "@hono/zod-openapi";
 import { answered, type Problem } from "../../../../../hub-core/base/problem.ts";
 import type { GroupId, Json } from "../../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP, SMALL_VALUE_BYTES } from "../../../../../hub-core/base/wire/log.ts";
-import {
-  type AnswerTo,
-  RESERVED,
-  type ReplyTo,
-  type RequestKind,
-  type RequestOf,
-} from "../../../../../hub-core/hub/index.ts";
+import { type AnswerTo, RESERVED, type ReplyTo, type RequestOf } from "../../../../../hub-core/hub/index.ts";
 import { authorize, keysOutside } from "../../../filters/auth/index.ts";
 import type { Call } from "../../../filters/edge-env.ts";
 import { type HttpProblem, invalid, jsonFault } from "../../../filters/http/index.ts";
 import { operation, refusal, routesOf } from "../../../filters/operation.ts";
-import { agreementWithin, askGroup, askInTurn, broadestFirst, writeKey } from "../../../hub-client/index.ts";
+import {
+  type AskedKind,
+  agreementWithin,
+  among,
+  ask,
+  broadestFirst,
+  inGroup,
+  writeKey,
+} from "../../../hub-client/index.ts";
 import { oversizedValue } from "../../keys/state/index.ts";
 import * as described from "./descriptions.ts";
 import { findProposal, ofAnotherGroup, votersHere } from "./find-proposal.ts";
@@ -53,7 +55,7 @@ const withdrawProposal = operation(described.deleteProposal, async (c, { params:
   if (forbidden) return refusal(forbidden);
   const idempotencyKey = writeKey(c);
   const question = { kind: "proposal-withdraw", proposalId, idempotencyKey } as const;
-  return askGroup(c, group, question, { effect: "write", idempotencyKey });
+  return ask(c, question, { to: inGroup(group) });
 });
 
 const castVote = operation(described.postVote, async (c, { params: { id: proposalId }, json: { vote, reason } }) => {
@@ -61,12 +63,7 @@ const castVote = operation(described.postVote, async (c, { params: { id: proposa
   const voters = await votersHere(c, proposalId);
   const question = { kind: "proposal-vote", proposalId, vote, ...(reason && { reason }), idempotencyKey } as const;
   // A vote is cast for one hub, so try another only if that hub does not know the proposal.
-  const reply = await askInTurn(c, voters, question, {
-    withinMs: agreementWithin(c.env.deployment.federation.settings.consensus),
-    effect: "write-once",
-    idempotencyKey,
-    passOn: ["proposal_unknown"],
-  });
+  const reply = await ask(c, question, { to: among(() => voters, "proposal_unknown") });
   const isUnknown = !reply.ok && reply.problem.code === "proposal_unknown";
   return (isUnknown ? await ofAnotherGroup(c, proposalId) : null) ?? reply;
 });
@@ -106,12 +103,9 @@ async function forbiddenKey(c: Call, key: string): Promise<HttpProblem | null> {
 }
 
 /** Reads from a member of `group`, or by default from the hub in this region that belongs to the most groups. */
-function look<K extends RequestKind>(c: Call, group: GroupId | undefined, question: RequestOf<K>): Promise<ReplyTo<K>> {
-  const { addressed, deployment } = c.env;
-  if (group !== undefined) return askGroup(c, group, question, { effect: "read" });
-  const order = addressed === null ? broadestFirst(deployment) : [addressed];
-  const withinMs = agreementWithin(deployment.federation.settings.consensus);
-  return askInTurn(c, order, question, { effect: "read", withinMs });
+function look<K extends AskedKind>(c: Call, group: GroupId | undefined, question: RequestOf<K>): Promise<ReplyTo<K>> {
+  const broadest = among(({ addressed, deployment }) => (addressed === null ? broadestFirst(deployment) : [addressed]));
+  return ask(c, question, { to: group === undefined ? broadest : inGroup(group) });
 }
 
 async function propose(
@@ -144,5 +138,5 @@ async function propose(
   // For a ballot, wait only until it is opened. Voting continues after the response.
   const waitMs = kind === "write" ? timeoutMs : undefined;
   const withinMs = agreementWithin(deployment.federation.settings.consensus, waitMs);
-  return askGroup(c, group ?? GLOBAL_GROUP, question, { effect: "write", idempotencyKey, withinMs });
+  return ask(c, question, { withinMs });
 }

@@ -4,12 +4,10 @@ import { METADATA_BYTES } from "../../../../../hub-core/base/wire/catalog.ts";
 import { registrationOf, reportOf } from "../../../../../hub-core/catalog/registry/index.ts";
 import { invalid, jsonFault } from "../../../filters/http/index.ts";
 import { operation, refusal, routesOf } from "../../../filters/operation.ts";
-import { askFullest, askSynced, type HubContext, writeKey, writeOptions } from "../../../hub-client/index.ts";
+import { ask, type HubContext, isIncomplete, writeKey, writeOptions } from "../../../hub-client/index.ts";
 import * as described from "./descriptions.ts";
 
-export const getRegistryStatus = operation(described.getRegistryStatus, (c) =>
-  askSynced(c, { kind: "registry-status" }),
-);
+export const getRegistryStatus = operation(described.getRegistryStatus, (c) => ask(c, { kind: "registry-status" }));
 
 export const registerCluster = operation(described.postCluster, async (c, { json, exact }) => {
   const { metadata } = exact as { readonly metadata?: Json };
@@ -17,23 +15,30 @@ export const registerCluster = operation(described.postCluster, async (c, { json
   const fault = metadata === undefined ? null : jsonFault(metadata, METADATA_BYTES);
   if (fault !== null) return refusal(invalid([{ path: "metadata", message: fault }]));
   const cluster = { ...registrationOf(json), metadata };
-  return askSynced(c, { kind: "cluster-register", cluster, ...instanceOf(c), ...writeOptions(c) });
+  return ask(c, { kind: "cluster-register", cluster, ...instanceOf(c), ...writeOptions(c) });
 });
 
 export const listClusters = operation(described.listClusters, (c, { query }) =>
-  askSynced(c, { kind: "cluster-list", ...query }),
+  ask(c, { kind: "cluster-list", ...query }),
 );
 
-export const getCluster = operation(described.getCluster, (c, { params }) =>
-  askFullest(c, { kind: "cluster-get", clusterId: params.id }),
-);
+/** Local hubs hold full records only for their own region, so any other record is read from the highest-tier hub. */
+export const getCluster = operation(described.getCluster, async (c, { params }) => {
+  const { hubs, deployment } = c.env;
+  const question = { kind: "cluster-get", clusterId: params.id } as const;
+  const reply = await ask(c, question);
+  const widest = hubs.candidates.slice(1).at(-1);
+  if (widest === undefined || (reply.ok && deployment.hosted.includes(reply.value.hub_id))) return reply;
+  const { reply: fuller } = await hubs.askAt(widest, question);
+  return fuller.ok && !isIncomplete(fuller) ? fuller : reply;
+});
 
 export const removeCluster = operation(described.deleteCluster, (c, { params }) =>
-  askSynced(c, { kind: "cluster-remove", clusterId: params.id, ...instanceOf(c), ...writeOptions(c) }),
+  ask(c, { kind: "cluster-remove", clusterId: params.id, ...instanceOf(c), ...writeOptions(c) }),
 );
 
 export const sendHeartbeat = operation(described.putHeartbeat, (c, { params, json }) =>
-  askSynced(c, {
+  ask(c, {
     kind: "cluster-heartbeat",
     clusterId: params.id,
     ...instanceOf(c),
@@ -43,7 +48,7 @@ export const sendHeartbeat = operation(described.putHeartbeat, (c, { params, jso
 );
 
 const checkCluster = operation(described.postCheck, (c, { params }) =>
-  askSynced(c, { kind: "cluster-check", clusterId: params.id, ...writeOptions(c) }),
+  ask(c, { kind: "cluster-check", clusterId: params.id, ...writeOptions(c) }),
 );
 
 const drainCluster = operation(described.postDrain, (c, { params }) => askKeyed(c, "cluster-drain", params.id));
@@ -52,17 +57,16 @@ const undrainCluster = operation(described.postUndrain, (c, { params }) => askKe
 
 /** The edge asks again if a hub is slow. With a key, the owner recognizes that, and audits the change once. */
 function askKeyed(c: HubContext, kind: "cluster-drain" | "cluster-undrain", clusterId: string) {
-  const idempotencyKey = writeKey(c);
-  return askSynced(c, { kind, clusterId, ...instanceOf(c), ...writeOptions(c), idempotencyKey }, { idempotencyKey });
+  return ask(c, { kind, clusterId, ...instanceOf(c), ...writeOptions(c), idempotencyKey: writeKey(c) });
 }
 
 const endMaintenance = operation(described.deleteMaintenance, (c, { params }) =>
-  askSynced(c, { kind: "cluster-maintenance-end", clusterId: params.id, ...writeOptions(c) }),
+  ask(c, { kind: "cluster-maintenance-end", clusterId: params.id, ...writeOptions(c) }),
 );
 
 const scheduleMaintenance = operation(described.postMaintenance, (c, { params, json }) => {
   const window = { startsAt: Date.parse(json.starts_at), endsAt: Date.parse(json.ends_at) };
-  return askSynced(c, { kind: "cluster-maintenance", clusterId: params.id, ...window, ...writeOptions(c) });
+  return ask(c, { kind: "cluster-maintenance", clusterId: params.id, ...window, ...writeOptions(c) });
 });
 
 /** An instance names its registration. The operation's description has validated the header. */

@@ -7,7 +7,7 @@ import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
 import { refusalOfRevoked, requires } from "../../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../../filters/edge-env.ts";
 import { choice, problems, refuseInvalid, sendProblem } from "../../../filters/http/index.ts";
-import { ask, type HubContext } from "../../../hub-client/index.ts";
+import { ask, type HubContext, NEAREST } from "../../../hub-client/index.ts";
 
 const TARGET_KINDS = ["edge", "hub", "cluster"] as const;
 type TargetKind = (typeof TARGET_KINDS)[number];
@@ -73,7 +73,7 @@ function edges(c: HubContext): TargetGroup[] {
 }
 
 async function hubs(c: HubContext): Promise<Reply<TargetGroup[]>> {
-  const reply = await ask(c, { kind: "registry-status" });
+  const reply = await ask(c, { kind: "registry-status" }, { to: NEAREST });
   if (!reply.ok && reply.problem.code !== "hub_unreachable") return reply;
   const known = reply.ok ? reply.value.hubs.filter(({ state }) => state !== "left") : configured(c);
   const value = known.map(({ hub_id, tier, region }) =>
@@ -91,11 +91,8 @@ async function clusters(c: HubContext): Promise<Reply<TargetGroup[]>> {
   const value: TargetGroup[] = [];
   let cursor: string | undefined;
   for (;;) {
-    const reply = await ask(c, {
-      kind: "cluster-list",
-      limit: MOST_IN_A_PAGE,
-      ...(cursor !== undefined && { cursor }),
-    });
+    const question = { kind: "cluster-list", limit: MOST_IN_A_PAGE, ...(cursor !== undefined && { cursor }) } as const;
+    const reply = await ask(c, question, { to: NEAREST });
     if (!reply.ok) return reply;
     const page = reply.value;
     for (const { cluster_id, hub_id, region, endpoints } of page.clusters) {

@@ -1,7 +1,6 @@
 /** The operations on strong and eventual keys. */
 import { createRoute } from "@hono/zod-openapi";
 import type { Problem, Refusal, Reply } from "../../../../../hub-core/base/problem.ts";
-import type { HubId } from "../../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
 import type { ReplyTo } from "../../../../../hub-core/hub/index.ts";
 import type { Fence } from "../../../../../hub-core/protocols/consensus/requests.ts";
@@ -10,14 +9,7 @@ import { keysOutside, prefixOutside, requires } from "../../../filters/auth/inde
 import type { Call } from "../../../filters/edge-env.ts";
 import { invalid, invalidInput, jsonFault } from "../../../filters/http/index.ts";
 import { operation, refusal, routesOf } from "../../../filters/operation.ts";
-import {
-  askGroup,
-  askInTurn,
-  askSynced,
-  type HubContext,
-  membersElsewhere,
-  writeKey,
-} from "../../../hub-client/index.ts";
+import { ask, type HubContext, writeKey } from "../../../hub-client/index.ts";
 import * as described from "./descriptions.ts";
 import { oversizedValue } from "./keys.ts";
 import { leaseOutside } from "./lease-outside.ts";
@@ -28,15 +20,15 @@ export const listKeys = operation(described.listKeys, async (c, { query }) => {
   const outside = prefixOutside(c, page.prefix);
   if (outside) return refusal(outside);
   if (consistency === "eventual")
-    return onlyStrong({ "query.scope": group }) ?? askSynced(c, { kind: "state-eventual-list", ...page });
+    return onlyStrong({ "query.scope": group }) ?? ask(c, { kind: "state-eventual-list", ...page });
   const { prefix, limit, cursor } = page;
   const question = { kind: "state-list", group, consistency, prefix, limit, ...(cursor && { cursor }) } as const;
-  return askGroup(c, group, question, { effect: "read" });
+  return ask(c, question);
 });
 
 export const listConflicts = operation(described.listConflicts, async (c, { query }) => {
   const outside = prefixOutside(c, query.prefix);
-  return outside ? refusal(outside) : askSynced(c, { kind: "state-conflicts", ...query });
+  return outside ? refusal(outside) : ask(c, { kind: "state-conflicts", ...query });
 });
 
 /** Falls back to the eventual key only if no strong key exists and `linearizable` was not requested. */
@@ -46,7 +38,7 @@ export const getKey = operation(described.getKey, async (c, { params: { key }, q
   if (outside) return refusal(outside);
   if (consistency === "eventual") return onlyStrong({ "query.scope": group }) ?? getEventual(c, key);
   const question = { kind: "state-get", group, key, consistency: consistency ?? "linearizable" } as const;
-  const strong = await askGroup(c, group, question, { effect: "read" });
+  const strong = await ask(c, question);
   if (consistency === "linearizable" || !isUnknown(strong)) return withEtag(c, strong);
   const eventual = await getEventual(c, key);
   return isUnknown(eventual) ? strong : eventual;
@@ -70,7 +62,7 @@ export const putKey = operation(described.putKey, async (c, { params: { key }, q
   const idempotencyKey = writeKey(c);
   const conditions = { ...(expect && { expect }), ...(fence && { fence }), ...(lease && { lease }) };
   const question = { kind: "state-put", ...conditions, group, key, value, idempotencyKey } as const;
-  return withEtag(c, await askGroup(c, group, question, { effect: "write", idempotencyKey }));
+  return withEtag(c, await ask(c, question));
 });
 
 export const deleteKey = operation(described.deleteKey, async (c, { params: { key }, query, headers }) => {
@@ -83,7 +75,7 @@ export const deleteKey = operation(described.deleteKey, async (c, { params: { ke
   const idempotencyKey = writeKey(c);
   const conditions = { ...(expect && { expect }), ...(fence && { fence }) };
   const question = { kind: "state-delete", ...conditions, group, key, idempotencyKey } as const;
-  return askGroup(c, group, question, { effect: "write", idempotencyKey });
+  return ask(c, question);
 });
 
 /** `listConflicts` must precede `getKey`, which would also match its path. */
@@ -126,34 +118,14 @@ function onlyStrong(query: Readonly<Record<string, unknown>>, headers: Condition
 
 const WITHIN_MS = 6_000;
 
-/** Hubs do not share idempotency keys for eventual writes, so only idempotent operations fail over. */
 function putEventual(c: HubContext, key: string, op: EventualOp): Promise<ReplyTo<"state-eventual-put">> {
-  const idempotencyKey = writeKey(c);
-  const effect = mayBeRepeated(op) ? "write" : "write-once";
-  const question = { kind: "state-eventual-put", key, op, idempotencyKey } as const;
-  return askInTurn(c, c.env.hubs.candidates, question, { withinMs: WITHIN_MS, effect, idempotencyKey });
+  return ask(c, { kind: "state-eventual-put", key, op, idempotencyKey: writeKey(c) }, { withinMs: WITHIN_MS });
 }
 
 function deleteEventual(c: HubContext, key: string): Promise<ReplyTo<"state-eventual-delete">> {
-  const idempotencyKey = writeKey(c);
-  const question = { kind: "state-eventual-delete", key, idempotencyKey } as const;
-  return askInTurn(c, withOthers(c), question, { withinMs: WITHIN_MS, effect: "write", idempotencyKey });
-}
-
-/** Yields this region's hubs and then remote ones, because a starting hub may not know the key yet. */
-async function* withOthers({ env: { addressed, deployment, hubs } }: HubContext): AsyncGenerator<HubId> {
-  yield* hubs.candidates;
-  if (addressed === null) yield* membersElsewhere(deployment, hubs);
+  return ask(c, { kind: "state-eventual-delete", key, idempotencyKey: writeKey(c) }, { withinMs: WITHIN_MS });
 }
 
 function getEventual(c: HubContext, key: string): Promise<ReplyTo<"state-eventual-get">> {
-  return askSynced(c, { kind: "state-eventual-get", key });
-}
-
-/**
- * Whether applying `op` at two hubs is harmless. A counter would count twice, and an mv register would gain a sibling.
- */
-function mayBeRepeated(op: EventualOp): boolean {
-  const { type } = op.type === "map" && op.op === "update" ? op.update : op;
-  return type === "lww" || type === "set" || type === "map";
+  return ask(c, { kind: "state-eventual-get", key });
 }

@@ -22,7 +22,7 @@ import {
   problems,
 } from "../../../filters/http/index.ts";
 import { operation, refusal, routesOf } from "../../../filters/operation.ts";
-import { askGroup, type HubContext, writeKey } from "../../../hub-client/index.ts";
+import { ask, type HubContext, writeKey } from "../../../hub-client/index.ts";
 import { keySchema, prefixSchema, scopeSchema } from "./keys.ts";
 import { leaseOutside } from "./lease-outside.ts";
 
@@ -84,7 +84,7 @@ export const commitTransaction = operation(postTransaction, async (c, { json, ex
   if (problem) return refusal(problem);
   const idempotencyKey = writeKey(c);
   const request = { kind: "state-transaction", group, conditions, writes, idempotencyKey } as const;
-  return askGroup(c, group, request, { effect: "write", idempotencyKey });
+  return ask(c, request);
 });
 
 export const transactionRoutes = routesOf([commitTransaction]);

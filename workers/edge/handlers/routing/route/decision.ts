@@ -13,7 +13,7 @@ import { within } from "../../../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../../../base/awaitable.ts";
 import type { Telemetry } from "../../../../base/telemetry/index.ts";
 import type { RoutingAccess } from "../../../filters/edge-env.ts";
-import { answeredBy, askSynced, type ContextWith, isIncomplete, reading } from "../../../hub-client/index.ts";
+import { answeredBy, ask, type ContextWith, forRoute, isIncomplete, reading } from "../../../hub-client/index.ts";
 import type { Decided } from "../../../isolate/edge-router.ts";
 import type { ServiceLeases } from "../../../isolate/feature-state.ts";
 
@@ -57,9 +57,8 @@ async function hubsDecision(
   }
   // For a proxied request, another region must receive a route query instead of the original request.
   const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
-  const whenSilent = own === null;
-  const options = { whenSilent, lacksCatalog: own === null || isIncomplete(own.reply), ...(instead && { instead }) };
-  const theirs = await askSynced(c, { kind: "route", question }, options);
+  const to = forRoute(own === null ? "none" : isIncomplete(own.reply) ? "incomplete" : "complete");
+  const theirs = await ask(c, { kind: "route", question }, { to, ...(instead && { instead }) });
   if (!own || !isAway(theirs)) return theirs;
   return own.reply === TOKEN_REVOKED ? own.reply : answeredBy(c, counted(c, own));
 }

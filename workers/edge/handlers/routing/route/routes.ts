@@ -16,7 +16,7 @@ import { opens, requires } from "../../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../../filters/edge-env.ts";
 import { body, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../../../filters/http/index.ts";
 import { operation, routesOf } from "../../../filters/operation.ts";
-import { ask, askSynced, writeOptions } from "../../../hub-client/index.ts";
+import { ask, writeOptions } from "../../../hub-client/index.ts";
 import { pathRoutes } from "../paths.ts";
 import { decisionOf } from "./decision.ts";
 import {
@@ -111,17 +111,17 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
   .route("/", routesOf([getRoute]))
   .route("/", pathRoutes)
   .openapi(getPaths, async (c) => {
-    const reply = await askSynced(c, { kind: "paths", ...c.req.valid("query") });
+    const reply = await ask(c, { kind: "paths", ...c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 200);
   })
   .openapi(getTopology, async (c) => {
-    const reply = await askSynced(c, { kind: "topology" });
+    const reply = await ask(c, { kind: "topology" });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 200);
   })
   .openapi(getOverview, async (c) => {
-    const reply = await askSynced(c, { kind: "topology", overview: c.req.valid("query") });
+    const reply = await ask(c, { kind: "topology", overview: c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 200);
   })

@@ -26,7 +26,7 @@ import {
   notSupported,
   parseBody,
 } from "../../../../../../lib/consul/index.ts";
-import { askGroup, reading } from "../../../../hub-client/index.ts";
+import { ask, reading } from "../../../../hub-client/index.ts";
 import { grantLease, renewLease, revokeLease } from "../../../keys/leases.ts";
 import { putKey } from "../../../keys/state/index.ts";
 import type { Call, Handler } from "../call.ts";
@@ -112,7 +112,7 @@ export async function exists({ c, query, method }: Call, key: string): Promise<b
   const consistency = method === "GET" && query.has("stale") ? "stale" : "linearizable";
   const instead = reading(c, `/api/state/${encodeURIComponent(key)}?consistency=${consistency}`);
   const request = { kind: "state-get", group: GLOBAL_GROUP, key, consistency } as const;
-  const reply = await askGroup(c, GLOBAL_GROUP, request, { effect: "read", instead });
+  const reply = await ask(c, request, { instead });
   if (reply.ok || reply.problem.code === "key_unknown") return reply.ok;
   throw new NativeError(reply.problem);
 }

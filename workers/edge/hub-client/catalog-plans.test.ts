@@ -1,5 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import { sleep } from "../../../lib/waits.ts";
 import { edgeWorld, type Says } from "../dispatch/edge-world.test-helper.ts";
 
 const world = edgeWorld();
@@ -7,6 +8,7 @@ const world = edgeWorld();
 const EU = ["regional-eu", "local-eu"];
 const starting = refused(503, "hub_starting", "just started", { synced: false });
 const unknown = refused(404, "cluster_unknown", "no such cluster");
+const moving = refused(404, "cluster_unknown", "no such cluster", { changing_owner: true });
 const cluster = {
   cluster_id: "c",
   coordinates: { latitude: 1, longitude: 1 },
@@ -108,7 +110,6 @@ test("a heartbeat waits until the hubs have noticed that the cluster's owner is 
 });
 
 test("REG-98: a heartbeat waits for the record of a cluster's new owner, but not for ever", async () => {
-  const moving = refused(404, "cluster_unknown", "no such cluster", { changing_owner: true });
   const heartbeat = { method: "PUT", json: { load: 0.5 } };
   let asked = 0;
   world.says = () => (++asked < 5 ? moving : answered({ ttl_ms: null }));
@@ -117,6 +118,18 @@ test("REG-98: a heartbeat waits for the record of a cluster's new owner, but not
   const before = world.asked.length;
   expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 404 });
   expect(world.asked.length - before).toBeLessThanOrEqual(8);
+});
+
+test.each<[string, (hub: string, isFirst: boolean) => Reply | "dead" | Promise<Reply> | null]>([
+  ["from another region, while the hubs here start", (hub) => (EU.includes(hub) ? null : starting)],
+  ["from another region, while the hubs here are down", (hub) => (EU.includes(hub) ? null : "dead")],
+  [
+    "late, from slow hubs",
+    (hub, isFirst) => (isFirst ? sleep(2_500).then(() => (hub === "local-us" ? starting : moving)) : null),
+  ],
+])("REG-98: a heartbeat also waits for the new owner if the 404 comes %s", async (_, says) => {
+  world.says = (hub) => says(hub, askedIn([hub]) === 1) ?? (askedIn([hub]) < 3 ? moving : answered({ ttl_ms: null }));
+  expect(await answerOf("/api/clusters/moved/heartbeat", { method: "PUT" })).toMatchObject({ status: 200 });
 });
 
 test("ROUTE-70: a partial answer from here is better than none", async () => {
