@@ -4,7 +4,8 @@
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { call, eventually, Planet } from "../hubs/region.ts";
+import { call, Planet, SOON } from "../hubs/region.ts";
+import { until } from "../planet/local-planet.ts";
 import { oneRegion } from "./isolates/federation.ts";
 import type { Phase, Result, Setup } from "./isolates/worker.ts";
 import { median, p99, printReport, span, thisMachine } from "./table.ts";
@@ -29,9 +30,9 @@ const planet = await Planet.start(["east"], {
 try {
   const region = planet.region("east");
   for (const { id } of hubs)
-    await eventually(`${id} has caught up`, async () => {
+    await until(`${id} has caught up`, SOON, async () => {
       const { body } = await call(region, `/hubs/${id}/health`);
-      return (typeof body === "object" && body.synced) || undefined;
+      return typeof body === "object" && body.synced;
     });
   const response = await fetch(new URL("/fleet", region.url), { method: "POST", body: JSON.stringify(setup) });
   if (!response.ok) throw new Error(await response.text());

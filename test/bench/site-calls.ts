@@ -7,7 +7,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import measured from "../../infra/deploy/measured.json" with { type: "json" };
-import { call, eventually, Planet } from "../hubs/region.ts";
+import { call, Planet, SOON } from "../hubs/region.ts";
+import { until } from "../planet/local-planet.ts";
 import { cpuMsOf } from "./edge/runtime.ts";
 import { oneRegion } from "./isolates/federation.ts";
 import { median, medianAndRange, printReport, thisMachine } from "./table.ts";
@@ -31,9 +32,9 @@ try {
   const region = planet.region("east");
   const clusters = ["a", "b"].map((id) => cluster(id, "east", { endpoints: [{ url: region.url.origin }] }));
   const body = { declaration: declaration([service("web", clusters)]), force: true };
-  await eventually("the site is applied", async () => {
+  await until("the site is applied", SOON, async () => {
     const { status } = await call(region, "/api/sites/apply", { method: "POST", role: "operator", body });
-    return status === 200 || undefined;
+    return status === 200;
   });
   const samples: number[] = [];
   // The first round warms up.

@@ -1,6 +1,7 @@
 /** Three Consul servers with data folders. Consul's development mode would not write to disk. */
 import type { Workspace } from "../../interop/workspace.ts";
-import { until } from "../consensus/lab.ts";
+import { until } from "../../planet/local-planet.ts";
+import { SET_UP } from "../consensus/lab.ts";
 import { Http, parsed, type Reply } from "./http.ts";
 import { nextPort, urlOf } from "./programs.ts";
 import { HEALTH_PATH } from "./services.ts";
@@ -39,7 +40,7 @@ export async function startConsul(workspace: Workspace): Promise<System> {
   });
   const first = new Http(urlOf(memberFor(servers, 0).http));
   let leader = "";
-  await until("Consul has three voters and a leader", async () => {
+  await until("Consul has three voters and a leader", SET_UP, async () => {
     type Raft = { Servers: { Node: string; Voter: boolean; Leader: boolean }[] };
     const { Servers } = await first.json<Raft>("GET", "/v1/operator/raft/configuration");
     leader = Servers.find(({ Leader }) => Leader)?.Node ?? "";

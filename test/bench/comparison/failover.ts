@@ -1,7 +1,8 @@
 /** Kills an instance while clients of all contenders use its service, and finds the last use of the dead instance. */
 import { ok } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "../consensus/lab.ts";
+import { until } from "../../planet/local-planet.ts";
+import { SET_UP } from "../consensus/lab.ts";
 import type { Service } from "./services.ts";
 import { type Balancer, CHECK_INTERVAL_MS } from "./system.ts";
 import { supervised } from "./turns.ts";
@@ -17,7 +18,7 @@ const MEMBERS = [0, 1, 2];
 export async function inService(balancers: readonly Balancer[], service: Service): Promise<void> {
   await Promise.all(
     balancers.map((balancer) =>
-      until(`${balancer.name} serves ${service.name}`, async () => {
+      until(`${balancer.name} serves ${service.name}`, SET_UP, async () => {
         if ("get" in balancer) return (await balancer.get(service.name)).body === service.instances[0].body;
         const answers = await Promise.all(MEMBERS.map((member) => balancer.lookUp(service.name, member)));
         return answers.every(({ length }) => length === service.instances.length);

@@ -1,6 +1,7 @@
 /** Each instance of a service is an nginx that returns a constant, which leaves most of the CPU to the proxies. */
 import type { Running, Workspace } from "../../interop/workspace.ts";
-import { until } from "../consensus/lab.ts";
+import { until } from "../../planet/local-planet.ts";
+import { SET_UP } from "../consensus/lab.ts";
 import { nextPort, urlOf } from "./programs.ts";
 
 const BODY_BYTES = 1_000;
@@ -27,7 +28,7 @@ export async function startInstance(workspace: Workspace): Promise<Instance> {
     "master_process off;",
     `server { listen 127.0.0.1:${port}; location / { return 200 "${body}"; } location ${HEALTH_PATH} { return 200; } }`,
   );
-  await until("an instance answers", async () => (await (await fetch(urlOf(port))).text()) === body);
+  await until("an instance answers", SET_UP, async () => (await (await fetch(urlOf(port))).text()) === body);
   return { ...running, port, body };
 }
 

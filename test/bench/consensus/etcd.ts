@@ -3,7 +3,8 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort, until } from "./lab.ts";
+import { until } from "../../planet/local-planet.ts";
+import { freePort, SET_UP } from "./lab.ts";
 
 const MEMBERS = ["a", "b", "c"];
 
@@ -31,7 +32,7 @@ export async function startEtcd(): Promise<Etcd | null> {
   try {
     const urls = members.map(({ client }) => client);
     let leader = "";
-    await until("etcd has a leader", async () => {
+    await until("etcd has a leader", SET_UP, async () => {
       const standings = await Promise.all(urls.map(standingAt));
       leader = urls[standings.findIndex(({ member, leader: led }) => member === led && led !== "0")] ?? "";
       return leader !== "";

@@ -11,11 +11,12 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { issueToken } from "../../../infra/base/runtime/tokens.ts";
 import { PairProxy } from "../../../infra/local/wan/proxy.ts";
+import { type Patience, until } from "../../planet/local-planet.ts";
 
 const COMMAND = join(import.meta.dirname, "../../../infra/bin/mpreg.js");
 const ISSUER = "mpreg-federation";
-const PATIENCE_MS = 90_000;
-const POLL_MS = 50;
+/** Nobody waits for a node whose process has ended. */
+export const SET_UP: Patience = { withinMs: 90_000, everyMs: 50, isFatal: (error) => error instanceof Ended };
 const CALL_TIMEOUT_MS = 5_000;
 /** Arbitrary, distinct locations for the regions. */
 const PLACES = [
@@ -123,7 +124,7 @@ export class Lab {
   /** Waits until every node votes, all agree on the leader, and a write through each succeeds. */
   async whole(): Promise<void> {
     const { voters } = this.options;
-    await until("all vote, and know one leader", async () => {
+    await until("all vote, and know one leader", SET_UP, async () => {
       const all = await Promise.all(this.ids.map((id) => this.status(id)));
       const [first] = all;
       return all.every(
@@ -136,7 +137,7 @@ export class Lab {
           group.quorum.have === voters,
       );
     });
-    for (const url of this.urls) await until(`a write at ${url}`, () => this.put(url, "bench/read"));
+    for (const url of this.urls) await until(`a write at ${url}`, SET_UP, () => this.put(url, "bench/read"));
   }
 
   /** @returns whether it was acknowledged. */
@@ -249,7 +250,7 @@ export class Lab {
       said = (said + chunk.toString()).slice(-4_000);
     });
     node.process = child;
-    await until(`${node.id} answers`, async () => {
+    await until(`${node.id} answers`, SET_UP, async () => {
       if (child.exitCode !== null) throw new Ended(`${node.id} ended with ${child.exitCode}:\n${said}`);
       return (await fetch(`${node.url}/health`, { signal: AbortSignal.timeout(CALL_TIMEOUT_MS) })).status !== 404;
     });
@@ -273,21 +274,6 @@ export class Lab {
 }
 
 class Ended extends Error {}
-
-/** Polls until `ask` returns true. Errors are retried, and a timeout reports the last one. */
-export async function until(what: string, ask: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + PATIENCE_MS;
-  for (let last: unknown; ; ) {
-    try {
-      if (await ask()) return;
-    } catch (error) {
-      if (error instanceof Ended) throw error;
-      last = error;
-    }
-    if (Date.now() > deadline) throw new Error(`${what}: not within ${PATIENCE_MS} ms`, { cause: last });
-    await sleep(POLL_MS);
-  }
-}
 
 export async function freePort(): Promise<number> {
   const server = createServer();

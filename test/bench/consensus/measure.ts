@@ -1,7 +1,8 @@
 /** The measurements of one group. Each returns rows of the result table. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../../planet/local-planet.ts";
 import { median, p99, span } from "../table.ts";
-import { type Lab, type LabOptions, until } from "./lab.ts";
+import { type Lab, type LabOptions, SET_UP } from "./lab.ts";
 import { failuresOf, type Generator, type Job, type JobResult } from "./load.ts";
 
 export type Row = readonly (string | number)[];
@@ -232,7 +233,7 @@ export async function idle(lab: Lab, generator: Generator, effort: Effort): Prom
   const url = lab.urlOf(await lab.leader());
   const quiet = async (): Promise<boolean> =>
     (await Promise.all(lab.ids.map((id) => lab.status(id)))).every(({ quiesced }) => quiesced);
-  await until("the group is quiesced", quiet);
+  await until("the group is quiesced", SET_UP, quiet);
   const before = await Promise.all(lab.ids.map((id) => lab.status(id)));
   const nothing = await counted(lab, () => sleep(effort.idleMs));
   const after = await Promise.all(lab.ids.map((id) => lab.status(id)));

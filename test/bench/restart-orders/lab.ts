@@ -1,7 +1,7 @@
 /** Takes one set of processes through one order after the other. */
 import { type ChildProcess, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../../planet/local-planet.ts";
 import type { Ending, Order } from "./orders.ts";
 import type { System } from "./systems.ts";
 
@@ -14,7 +14,6 @@ export interface Outcome {
 
 export const GIVES_UP_AFTER_MS = 15_000;
 const SET_UP_WITHIN_MS = 90_000;
-const POLL_MS = 100;
 
 export class Lab {
   readonly #system: System;
@@ -91,11 +90,5 @@ function withDescendants(pid: string): string[] {
 }
 
 async function retried<T>(attempt: () => Promise<T>, withinMs = SET_UP_WITHIN_MS): Promise<T> {
-  for (const until = performance.now() + withinMs; ; await sleep(POLL_MS)) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (performance.now() > until) throw error;
-    }
-  }
+  return (await until("a call succeeds", withinMs, async () => ({ result: await attempt() }))).result;
 }

@@ -1,6 +1,6 @@
 /** The judge's own requests. `node:http` takes a third of the CPU time of `fetch`, which the federations need. */
 import { Agent, request } from "node:http";
-import { setTimeout as sleep } from "node:timers/promises";
+import type { Patience } from "../../planet/local-planet.ts";
 
 export interface Reply {
   /** 0 if no response arrived. `text` then has the reason. */
@@ -34,13 +34,5 @@ export function send(url: string, token: string | null, json?: object): Promise<
   });
 }
 
-/** Repeats `attempt` until it returns null. Otherwise it returns what is still missing, which becomes the error. */
-export async function until(withinMs: number, attempt: () => Promise<string | null>): Promise<void> {
-  const deadline = performance.now() + withinMs;
-  for (;;) {
-    const missing = await attempt();
-    if (missing === null) return;
-    if (performance.now() > deadline) throw new Error(`after ${withinMs / 1_000} s, ${missing}`);
-    await sleep(1_000);
-  }
-}
+/** Frequent polls would take CPU time from the federations. */
+export const slowly = (withinMs: number): Patience => ({ withinMs, everyMs: 1_000 });

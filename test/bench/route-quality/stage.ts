@@ -4,11 +4,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { parse, stringify } from "yaml";
+import { until } from "../../planet/local-planet.ts";
 import { addressOf, FIRST } from "./addresses.ts";
 import { type Behaviour, CLUSTER_PORT, Clusters, HEALTH_PATH } from "./clusters.ts";
 import { dice } from "./dice.ts";
 import { type Answers, type Exam, keyOf, NO_CLUSTER, type Question, questionsOf } from "./exam.ts";
-import { send, until } from "./http.ts";
+import { send, slowly } from "./http.ts";
 import type { Layout } from "./layout.ts";
 import { withOutposts } from "./matrix.ts";
 import { environmentOf, Network, type Party } from "./network.ts";
@@ -145,12 +146,13 @@ export class Stage {
     const registered = await Promise.all([...this.#behaviours].map((entry) => this.#register(operator, ...entry)));
     const count = registered.filter(Boolean).length;
     for (const { id, port } of this.#used) {
-      await until(READY_WITHIN_MS, async () => {
+      await until(`${id} is ready`, slowly(READY_WITHIN_MS), async () => {
         const { status, text } = await send(`http://127.0.0.1:${port}/api/clusters?limit=500`, viewer);
-        if (status !== 200) return `${id} does not list the clusters: ${text}`;
+        if (status !== 200) throw new Error(`${id} does not list the clusters: ${text}`);
         const { clusters } = JSON.parse(text) as { clusters: { state: string }[] };
         const healthy = clusters.filter(({ state }) => state === "passing").length;
-        return healthy === count ? null : `${id} lists ${healthy} of ${count} clusters as healthy`;
+        if (healthy === count) return true;
+        throw new Error(`${id} lists ${healthy} of ${count} clusters as healthy`);
       });
     }
   }
@@ -209,11 +211,12 @@ export class Stage {
     const { latitude, longitude } = this.placeOf(place);
     const query = `service=${serviceName(service)}&lat=${latitude}&lon=${longitude}${sticky ? `&sticky=${sticky}` : ""}`;
     let decision: Decision | null = null;
-    await until(30_000, async () => {
+    await until("a route is answered", slowly(30_000), async () => {
       const url = `${edge ?? `http://127.0.0.1:${this.regionNear(place).port}`}/api/route?${query}`;
       const { status, text } = await send(url, this.viewerToken);
       if (status === 200) decision = JSON.parse(text) as Decision;
-      return status === 200 || text.includes("no_eligible_cluster") ? null : `${url} answers ${status} ${text}`;
+      if (status === 200 || text.includes("no_eligible_cluster")) return true;
+      throw new Error(`${url} answers ${status} ${text}`);
     });
     return decision;
   }
@@ -248,9 +251,10 @@ export class Stage {
       ...(isNeighbour && place % 2 === 0 && { namespace: "finance" }),
       ...(pageMs !== null && { health_check: check }),
     };
-    await until(60_000, async () => {
+    await until("the cluster is registered", slowly(60_000), async () => {
       const { status, text } = await send(`http://127.0.0.1:${region.port}/api/clusters`, token, cluster);
-      return status === 200 || status === 201 ? null : `a registration gets ${status} ${text}`;
+      if (status === 200 || status === 201) return true;
+      throw new Error(`a registration gets ${status} ${text}`);
     });
     return true;
   }

@@ -1,10 +1,11 @@
 /** Real requests from the callers' places, and the programs through which they go. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../../planet/local-planet.ts";
 import { FIRST } from "./addresses.ts";
 import { dice, shuffled } from "./dice.ts";
 import { type Question, questionsOf, type Trip } from "./exam.ts";
-import { send, until } from "./http.ts";
+import { send, slowly } from "./http.ts";
 import { type Caller, type Stage, serviceName, urlOf } from "./stage.ts";
 
 export interface Pace {
@@ -35,7 +36,7 @@ async function open(stage: Stage, { way, place, claims = place }: Caller, at: nu
   const edge = stage.edgeOf(at);
   // A region's isolates share one thread here, so the start of one would hold up the requests of all others.
   if (way !== "agent")
-    await until(180_000, async () => ((await send(`${edge}/health`, null)).status === 200 ? null : `${edge} is down`));
+    await until(`${edge} is up`, slowly(180_000), async () => (await send(`${edge}/health`, null)).status === 200);
   if (way === "edge") return { url: edge, token };
   const port = String(FIRST_PORT + at);
   const { latitude, longitude } = stage.placeOf(claims);
@@ -46,7 +47,7 @@ async function open(stage: Stage, { way, place, claims = place }: Caller, at: nu
       : [join(import.meta.dirname, "client-program.ts"), product.client, port, JSON.stringify(options)];
   stage.launch(at, words, token);
   const url = `http://127.0.0.1:${port}`;
-  await until(180_000, async () => ((await send(url, null)).status === 0 ? `no ${way} listens at ${url}` : null));
+  await until(`the ${way} listens at ${url}`, slowly(180_000), async () => (await send(url, null)).status !== 0);
   return { url, token: null };
 }
 

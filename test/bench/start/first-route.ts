@@ -3,7 +3,8 @@ import { mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { loadPlatformSettings } from "../../../infra/base/runtime/platform-settings.ts";
 import { listening, startWorkerd } from "../../../infra/base/runtime/workerd-process.ts";
-import { eventually } from "../../hubs/region.ts";
+import { SOON } from "../../hubs/region.ts";
+import { until } from "../../planet/local-planet.ts";
 import { cpuMsOf } from "../edge/runtime.ts";
 
 export async function firstRouteCpuMs(
@@ -20,7 +21,11 @@ export async function firstRouteCpuMs(
   try {
     await Promise.all(names.map((name) => listening("127.0.0.1", name, process, 120_000)));
     const [hubs = "", ...edges] = names.map((name) => `http://127.0.0.1:${process.portOf(name)}`);
-    await eventually("the hubs know a route", async () => (await register(hubs)) && route(hubs), 60_000);
+    await until(
+      "the hubs know a route",
+      { ...SOON, withinMs: 60_000 },
+      async () => (await register(hubs)) && route(hubs),
+    );
     const before = cpuMsOf(process.pid);
     for (const edge of edges) if (!(await route(edge))) throw new Error("a new edge has found no route");
     return (cpuMsOf(process.pid) - before) / isolates;
