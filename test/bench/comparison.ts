@@ -6,7 +6,6 @@
 import { once } from "node:events";
 import { parseArgs } from "node:util";
 import { Workspace } from "../interop/workspace.ts";
-import { withBareObjects } from "./comparison/bare.ts";
 import { startConsul } from "./comparison/consul.ts";
 import { etcdSystem } from "./comparison/etcd.ts";
 import { inService, killFirstInstance } from "./comparison/failover.ts";
@@ -48,6 +47,7 @@ if (obstacles.length > 0) {
   process.exit(2);
 }
 
+const notes: string[] = [];
 const workspace = new Workspace();
 // The workspace's programs have their own process groups, so they would outlive an interrupted run.
 const interrupted = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
@@ -69,15 +69,12 @@ async function compare(): Promise<undefined> {
   if (!etcd) throw new Error("etcd --version failed");
   const mpreg = await mpregSystem(lab);
   const systems = [etcdSystem(etcd), consul, mpreg];
-  const { cpu, cores, node } = thisMachine();
-  console.error(
-    `${cpu}, ${cores} cores, Node ${node}, etcd ${etcd.version}, ${(await versions(workspace)).join(", ")}`,
-  );
+  notes.push([`etcd ${etcd.version}`, ...(await versions(workspace))].join(", "));
 
   const stores = systems.flatMap((system) => system.stores);
   if (wanted.includes("writes")) await throughput("writes", stores, writes);
   if (wanted.includes("reads")) await throughput("linearizable reads", stores, reads);
-  if (wanted.includes("watches")) await withBareObjects(workspace.folder, (bare) => fanOut([...stores, ...bare]));
+  if (wanted.includes("watches")) await fanOut(stores);
   if (!["look-ups", "proxy", "failover"].some((name) => wanted.includes(name))) return;
 
   // Each kill has its own service, so that no system remembers an earlier failure.
@@ -129,13 +126,13 @@ async function throughput<Target extends Contender>(
 ): Promise<void> {
   const loaded = await takeTurns(contenders, workload, MANY_CLIENTS);
   const alone = await takeTurns(contenders, workload, ONE_CLIENT);
-  const rate = ({ latencies, elapsedMs }: Result): number => (1_000 * latencies.length) / elapsedMs;
+  const rate = ({ rates }: Result, share = 0.5): string => rounded(quantile(rates, share), 3);
   printTable(
     [title, `per second, ${MANY_CLIENTS.clients} clients`, "ratio", "p99", "CPU time", "median, 1 client"],
     loaded.map((result, row) => [
       result.name,
-      rounded(rate(result), 3),
-      (rate(result) / rate(loaded[0] as Result)).toFixed(2),
+      `${rate(result)} (${rate(result, 0)}–${rate(result, 1)})`,
+      (median(result.rates) / median((loaded[0] as Result).rates)).toFixed(2),
       ms(quantile(result.latencies, 0.99)),
       `${rounded((1_000 * result.cpuMs) / result.latencies.length, 2)} µs`,
       ms(median((alone[row] as Result).latencies)),
@@ -168,9 +165,7 @@ async function failover(balancers: readonly Balancer[], services: readonly Servi
 }
 
 function printTable(columns: readonly [string, ...string[]], rows: readonly string[][]): void {
-  if (values.json) return printReport({ title: columns[0], machine: thisMachine(), columns, rows, notes: [] }, true);
-  const alignments = columns.map((_, column) => (column === 0 ? "---" : "---:"));
-  console.log(`\n${[columns, alignments, ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n")}`);
+  printReport({ title: columns[0], machine: thisMachine(), columns, rows, notes }, values.json);
 }
 
 function ms(value: number): string {

@@ -10,7 +10,6 @@ import type { Coordinates } from "../../hub-core/base/types.ts";
 import { loadTopology } from "../../infra/local/topology.ts";
 import { LocalPlanet } from "../planet/local-planet.ts";
 import { AgentSocket } from "./cpu-per-event/agent-socket.ts";
-import { BarePlanet } from "./cpu-per-event/bare-planet.ts";
 import { printReport, span, thisMachine } from "./table.ts";
 
 const { values } = parseArgs({
@@ -53,7 +52,6 @@ try {
   await measure("stale reads, which involve one edge and one hub", 50, staleRead);
   await measure("heartbeats, each with an unrelated load", 50, heartbeat(1));
   await measureAgents(50);
-  await measureBareHeartbeats(50);
   await measure("writes to the global group", 50, write);
   const total = Number(values.clusters ?? (values.quick ? 0 : 2_500));
   if (total > clusters.length + federation.clusters.length) {
@@ -136,21 +134,6 @@ async function measureAgents(perSecond: number): Promise<void> {
   await sendFor(WARM_UP.seconds, WARM_UP.heartbeats, send);
   await measure("the same over agents' sockets", perSecond, send);
   for (const agent of agents) await agent.leave();
-}
-
-async function measureBareHeartbeats(perSecond: number): Promise<void> {
-  const bare = new BarePlanet();
-  const send: Send = (n) => bare.heartbeat(n % clusters.length, random.float());
-  try {
-    await bare.start(federation, folder);
-    await sendFor(WARM_UP.seconds, WARM_UP.heartbeats, send);
-    const before = bare.cpuMs;
-    const failed = await sendFor(SECONDS, perSecond, send);
-    const eachMs = (bare.cpuMs - before) / (perSecond * SECONDS);
-    rows.push(["heartbeats to bare objects", perSecond, "-", span(eachMs), failed]);
-  } finally {
-    await bare.stop();
-  }
 }
 
 /** Returns the number of failed requests. */

@@ -9,9 +9,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   changes: "what one change costs hubs, local routers and watchers in a full catalog, and the cost of a restore",
   comparison: "keys, look-ups and the proxy next to etcd, Consul, nginx, HAProxy and Traefik",
   consensus: "latency, throughput and failover of strong keys",
-  console: "the time until the console has drawn its map",
   "cpu-per-event": "the CPU time that a planet spends on a heartbeat or a write",
-  crash: "proxied reads while a cluster or a region is killed",
   detection: "the time until hubs notice a failed hub, simulated",
   "detection-real": "the time until hubs notice a failed hub, on workerd",
   "dns-failover": "how long curl and Chromium are harmed when a server loses power, with Knot and Unbound",
@@ -20,16 +18,15 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   failures: "the requests that a sick copy harms, next to HAProxy",
   gate: "routes and proxied requests per second, with and without the gate",
   gossip: "the delay and traffic of gossip, simulated",
+  headlines: "routes, failover, size, overload, keys and the proxy in one run, for the table of the README",
   histories: "whether a decision about a cluster is lost while regions are cut off, paused and killed, on workerd",
   "hub-hours": "the billable work of idle hubs, next to the estimate of mpreg plan",
   isolates: "the load that 1,000 edge isolates put on hubs",
   "large-catalog": "an edge's first route, a simulation and the overview, with 211 hubs",
   "large-planet": "the commands and the console with 20,000 clusters, and 211 hubs on workerd",
   leaders: "how long three workers have no leader while regions fail, with PostgreSQL and next to etcd",
-  linearizability: "the speed of the linearizability checker",
   load: "where traffic goes after a region fails, simulated",
   "local-routing": "routing in the client or the agent, next to asking an edge",
-  memory: "a hub's memory per record",
   mirror: "the size of the catalog at an edge",
   outages: "what clients see while a hub, a disk, a link or a region is lost",
   overload: "what is served and who is harmed at two and five times the capacity, next to etcd",
@@ -42,10 +39,8 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   "region-returns": "what the default planet refuses under light load while two regions die and return",
   "restart-orders": "the time until a quorum writes again after stops, kills and reboots in every order, beside etcd",
   "route-quality": "how often running edges choose the wrong cluster, judged by real round trips",
-  "route-steps": "where the time of a route goes, from a constant string to the edge",
   routing: "the CPU time of one routing decision",
   scale: "211 hubs with 20,000 clusters in the simulator, and one of their regions on workerd",
-  sessions: "keys over sessions, next to HTTP, etcd and bare Durable Objects",
   "single-active": "the pause of a planned change of the active cluster, and the outage after its crash",
   "site-calls": "the CPU time of a call from a site Worker to a region",
   proxies: "a node's site process beside Caddy and HAProxy",
@@ -54,11 +49,10 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   "soak-regions": "steady requests while one region after another is killed",
   start: "the CPU time that the scripts need to start, and a region's first answers",
   tunnel: "the rate, latency, download speed and memory of a site through a tunnel, next to the same site without one",
-  traffic: "what counting adds to a request to a site",
   worker: "the time of a flag and of a forwarded request in a user's Worker, and the requests that hubs get",
 };
 
-const SWITCHES = ["--quick", "--json", "--keep", "--list", "--no-instances", "--full"];
+const SWITCHES = ["--quick", "--json", "--keep", "--list", "--no-instances", "--full", "--write"];
 
 /** Separates the names of benchmarks from their options. Every option except the switches takes a value. */
 export function splitArguments(all: readonly string[]): { names: string[]; options: string[] } {

@@ -1,6 +1,6 @@
 /**
  * Asks running edges where clients should go, and judges their choices by a matrix of round trips. The benchmark
- * supplies only delayed packets and traffic. It never reports a latency. docs/reference/BENCHMARKS.md has the method.
+ * supplies only delayed packets and traffic. It never reports a latency. route-quality/README.md has the scenarios.
  *
  * Usage: [MPREG=COMMAND-OR-FOLDER] route-quality.ts [--matrix FILE]… [--only=NAME,…] [--seed N] [--jobs N] [--keep]
  *                                                   [--list] [--quick] [--json]
@@ -27,7 +27,7 @@ import pLimit from "p-limit";
 import { messageOf } from "../../infra/base/errors.ts";
 import { type Answers, type Exam, examOf, TOLERANCE } from "./route-quality/exam.ts";
 import { type Finding, isMissed } from "./route-quality/findings.ts";
-import { generatedMatrix, type Matrix, parseMatrix } from "./route-quality/matrix.ts";
+import { DEFAULT_MATRICES, generatedMatrix, type Matrix, parseMatrix } from "./route-quality/matrix.ts";
 import { compileNetwork } from "./route-quality/network.ts";
 import { hasDataCentre, type Place } from "./route-quality/places.ts";
 import type { Outcome } from "./route-quality/play.ts";
@@ -46,10 +46,6 @@ interface Run {
   readonly scenario: string;
 }
 
-const DATA = join(import.meta.dirname, "../../../shared/data");
-const AZURE = "latency/azure-p50-2026-az-scout.csv";
-/** A network of Europe, one of North America and one of three continents. */
-const ZOO = ["Geant2011", "Uunet", "Tinet"].map((name) => `topology-zoo/${name}.graphml`);
 const QUICK = ["slow-pages", "agent"];
 const ON_FURTHER_MATRICES = ["agent"];
 const GIVE_UP_AFTER_MS = 15 * 60_000;
@@ -96,9 +92,9 @@ function readTruths(): Truth[] {
   };
   if (options.matrix) return options.matrix.map(read);
   if (options.quick) return [truthOf("generated", generatedMatrix(24, seed))];
-  const [first, ...further] = [AZURE, ...(options.only ? [] : ZOO)].map((name) => {
-    if (existsSync(join(DATA, name))) return read(join(DATA, name));
-    console.error(`Skipped, because it does not exist: ${join(DATA, name)}`);
+  const [first, ...further] = DEFAULT_MATRICES.slice(0, options.only ? 1 : undefined).map((file) => {
+    if (existsSync(file)) return read(file);
+    console.error(`Skipped, because it does not exist: ${file}`);
     return null;
   });
   return [first ?? truthOf("generated", generatedMatrix(50, seed)), ...further.filter((truth) => truth !== null)];

@@ -25,6 +25,10 @@ export function thisMachine(): Machine {
   };
 }
 
+export function machineText({ cpu, cores, memoryGiB, node }: Machine): string {
+  return `${cpu}, ${cores} cores, ${memoryGiB} GiB, Node ${node}`;
+}
+
 export function printReport(report: Report, json: boolean): void {
   if (json) {
     console.log(JSON.stringify(report, null, 2));
@@ -32,7 +36,7 @@ export function printReport(report: Report, json: boolean): void {
   }
   const { title, machine, columns, rows, notes } = report;
   console.log(`\n${title}`);
-  console.log(`${machine.cpu}, ${machine.cores} cores, ${machine.memoryGiB} GiB, Node ${machine.node}\n`);
+  console.log(`${machineText(machine)}\n`);
   console.log(`${markdownOf(columns, rows)}\n`);
   for (const note of notes) console.log(`- ${note}`);
 }

@@ -32,7 +32,7 @@ export async function mpregSystem(lab: Lab): Promise<System & { readonly proxy: 
     return [chosen, ...alternatives].map(({ url }) => Number(url?.split(":").at(-1)));
   };
   return {
-    stores: keyStores({ name: "MPREG", pids, urls }, lab.token),
+    stores: keyStores(pids, urls, lab.token),
     catalogs: [
       { name: "MPREG, `/api/route`", pids, lookUp: route },
       { name: "MPREG, Consul's API", pids, lookUp: healthQuery(members, `stale&dc=${HOME.region}`) },
@@ -69,12 +69,12 @@ function headersOf(token: string): { authorization: string; "content-type": stri
   return { authorization: `Bearer ${token}`, "content-type": "application/json" };
 }
 
-export function keyStores({ name, pids, urls }: Omit<Store, "connect">, token: string): Store[] {
+function keyStores(pids: readonly number[], urls: readonly string[], token: string): Store[] {
   const headers = headersOf(token);
   const overSession = async (url: string) => keysThrough(await session(url, headers.authorization));
   return [
-    { name: `${name}, HTTP`, pids, urls, connect: async (url) => keysThrough(new Http(url, headers)) },
-    { name: `${name}, session`, pids, urls, connect: overSession },
+    { name: "MPREG, HTTP", pids, urls, connect: async (url) => keysThrough(new Http(url, headers)) },
+    { name: "MPREG, session", pids, urls, connect: overSession },
   ];
 }
 

@@ -23,7 +23,8 @@ export interface Schedule {
 export interface Result {
   readonly name: string;
   readonly latencies: number[];
-  elapsedMs: number;
+  /** The requests per second in each round. */
+  readonly rates: number[];
   /** CPU time of the contender's processes. */
   cpuMs: number;
 }
@@ -38,9 +39,10 @@ export async function takeTurns<Target extends Contender>(
       const turn = await workload(contender);
       // The first request of each client opens its connection.
       await load(turn, clients, 0, []);
+      const earlier = result.latencies.length;
       const [cpuBefore, since] = [processUse(contender.pids).cpuMs, performance.now()];
       await load(turn, clients, forMs, result.latencies);
-      result.elapsedMs += performance.now() - since;
+      result.rates.push((1_000 * (result.latencies.length - earlier)) / (performance.now() - since));
       result.cpuMs += processUse(contender.pids).cpuMs - cpuBefore;
       await turn.end?.();
     });
@@ -52,7 +54,7 @@ export async function takeTurns<Target extends Contender>(
 }
 
 function emptyResult({ name }: Contender): Result {
-  return { name, latencies: [], elapsedMs: 0, cpuMs: 0 };
+  return { name, latencies: [], rates: [], cpuMs: 0 };
 }
 
 /** Each client sends its next request as soon as it has an answer. */

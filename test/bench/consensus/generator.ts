@@ -1,7 +1,12 @@
 /** The clients of the benchmark, in a process of their own: each asks again as soon as it is answered. Jobs come and results go by IPC. */
 import { Agent, request } from "node:http";
 import type { Job, JobResult } from "./load.ts";
-import { multiplexed, type Sent } from "./multiplexed.ts";
+
+interface Sent {
+  readonly method: string;
+  readonly path: string;
+  readonly body: string | null;
+}
 
 const ANSWER_WITHIN_MS = 15_000;
 /** Pause after a failure, so that a hub that refuses immediately is not flooded. */
@@ -14,7 +19,6 @@ process.once("disconnect", () => process.exit(0));
 
 async function run(job: Job): Promise<JobResult> {
   const agent = new Agent({ keepAlive: true, maxSockets: Number.POSITIVE_INFINITY });
-  const channels = job.via ? await multiplexed(job.via, job) : [];
   const latencies: number[] = [];
   const failures: Record<string, number> = {};
   const measuredFrom = performance.now() + job.warmUpMs;
@@ -25,12 +29,11 @@ async function run(job: Job): Promise<JobResult> {
   const busy = process.cpuUsage();
   const client = async (index: number): Promise<void> => {
     const url = new URL(job.urls[index % job.urls.length] as string);
-    const channel = channels[index % channels.length];
     for (let n = 0; performance.now() < until && left > 0; n++) {
       const from = performance.now();
       const measured = from >= measuredFrom;
       const sent = sentOf(job, index, n);
-      const failure = await (channel ? channel.ask(sent) : ask(agent, url, sent, job.token));
+      const failure = await ask(agent, url, sent, job.token);
       const now = performance.now();
       if (measured) {
         if (failure !== null) failures[failure] = (failures[failure] ?? 0) + 1;
@@ -49,7 +52,6 @@ async function run(job: Job): Promise<JobResult> {
   const elapsedMs = performance.now() - measuredFrom;
   const { user, system } = process.cpuUsage(busy);
   agent.destroy();
-  for (const channel of channels) channel.close();
   return { latencies, failures, elapsedMs, longestGapMs: longestGap, cpuMs: (user + system) / 1_000 };
 }
 

@@ -1,11 +1,8 @@
 /** The load generator, as the benchmark sees it. */
 import { type ChildProcess, fork } from "node:child_process";
-import type { Via } from "./multiplexed.ts";
 
 export interface Job {
   readonly what: "put" | "get" | "get-stale" | "etcd-put" | "etcd-get";
-  /** Default: HTTP/1.1 with one connection per client. */
-  readonly via?: Via;
   /** Clients are assigned to these URLs round-robin. */
   readonly urls: readonly string[];
   readonly token: string | null;

@@ -13,13 +13,8 @@ import { Runtime, type WorkerOptions } from "./runtime.ts";
 const REGION = "us-east";
 const SECRET = "the key that signs the tokens of this benchmark's users";
 const SETTLES_MS = 2_000;
-const SET_BY_RUNTIME = ["content-length", "content-encoding", "transfer-encoding"];
 
-type Variables = Readonly<Record<string, string>>;
-
-/** `entry` can wrap the edge in another script. */
-interface EdgeOptions extends Pick<WorkerOptions, "entry" | "gate"> {
-  readonly vars?: Variables;
+interface EdgeOptions extends Pick<WorkerOptions, "gate"> {
   /** Closes routes and the proxy to callers without a token. */
   readonly needsToken?: boolean;
 }
@@ -64,7 +59,6 @@ export class Lab {
     const edge = await this.#start({
       ...more,
       vars: (url) => ({
-        ...more.vars,
         MPREG_REGION: REGION,
         MPREG_FEDERATION: JSON.stringify({ ...topology, settings, clusters: [] }),
         MPREG_REGION_URLS: JSON.stringify({ [REGION]: url }),
@@ -83,16 +77,6 @@ export class Lab {
     const route = await fetch(edge.url + ROUTE);
     const vars = { CONSTANT: await route.text(), ORIGIN: this.#originUrl };
     return this.#start({ entry: join(import.meta.dirname, worker), vars: () => vars });
-  }
-
-  /** Starts a Worker that imitates the response of `edge` to `path`. */
-  async startSteps(edge: Runtime, path: string, place: "alone" | "with hubs"): Promise<Runtime> {
-    const route = await fetch(edge.url + path);
-    const headers = [...route.headers].filter(([name]) => !SET_BY_RUNTIME.includes(name));
-    const vars = { HEADERS: JSON.stringify(headers), BODY: await route.text() };
-    return place === "alone"
-      ? this.#start({ entry: join(import.meta.dirname, "steps-worker.ts"), vars: () => vars })
-      : this.startEdge({ entry: join(import.meta.dirname, "steps-with-hubs.ts"), vars });
   }
 
   async close(): Promise<void> {

@@ -125,8 +125,8 @@ async function* measure(planet: LocalPlanet, size: Size, inspector: number): Asy
   await sleep(LOAD_REFRESH_MS);
   await sendHeartbeats(planet, own, (number) => (isRedeployed(number) ? all + number : number));
   await synced(planet, all);
-  yield ["hubs taken for failed until all loads are published again", `${(await failuresIn(planet)) - failedBefore}`];
-  yield ["heap then", await heap()];
+  yield ["hubs taken for failed after that restart", `${(await failuresIn(planet)) - failedBefore}`];
+  yield ["heap after that restart", await heap()];
 }
 
 async function failuresIn({ stateDir }: LocalPlanet): Promise<number> {
