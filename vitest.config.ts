@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { failOnSkippedTests } from "./test/conventions/skipped-tests.ts";
+import { CACHED, LOADED_BY_NODE } from "./test/loading.ts";
 import { LONG_HUB_FILES, LONG_SIMULATION_FILES } from "./test/long-files.ts";
 import { longestFirst } from "./test/longest-first.ts";
 
@@ -26,9 +27,6 @@ const NEED_PROCESS = FILES.filter((file) =>
   ).test(textOf(file)),
 );
 
-/** Vite's module runner translates each module, and makes each use of an import a call of a getter. Node does neither. */
-const LOADED_BY_NODE = { viteModuleRunner: false, nodeLoader: false };
-
 export default defineConfig({
   plugins: [failOnSkippedTests()],
   test: {
@@ -51,8 +49,7 @@ export default defineConfig({
       { extends: true, test: { name: "vite", include: NEED_VITE } },
     ],
     setupFiles: ["test/seeded.test-helper.ts", "test/restore-globals.test-helper.ts"],
-    // Each process would otherwise compile the same sources again.
-    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/mpreg") },
+    env: CACHED,
     // One more worker than cores, because tests on the real runtime mostly wait. Each further one compiles the code again.
     maxWorkers: availableParallelism() + 1,
     // Simulations are processor time: on a machine that does other things as well they take several times as long.

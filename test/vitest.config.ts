@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { failOnSkippedTests } from "./conventions/skipped-tests.ts";
+import { CACHED, LOADED_BY_NODE } from "./loading.ts";
 import { LONG_HUB_FILES, LONG_SIMULATION_FILES } from "./long-files.ts";
 import { longestFirst } from "./longest-first.ts";
 
@@ -36,10 +37,20 @@ export default defineConfig({
           name: "planet",
           include: ["test/{planet,deploy}/*.planet.ts"],
           exclude: ALONE,
-          env: STRICT,
+          env: { ...STRICT, ...CACHED },
+          experimental: LOADED_BY_NODE,
         },
       },
-      { extends: true, test: { name: "planet-alone", include: ALONE, env: STRICT, maxWorkers: 1 } },
+      {
+        extends: true,
+        test: {
+          name: "planet-alone",
+          include: ALONE,
+          env: { ...STRICT, ...CACHED },
+          experimental: LOADED_BY_NODE,
+          maxWorkers: 1,
+        },
+      },
       {
         extends: true,
         test: {
@@ -57,6 +68,8 @@ export default defineConfig({
         test: {
           name: "hubs",
           include: LONG_HUB_FILES,
+          env: CACHED,
+          experimental: LOADED_BY_NODE,
           setupFiles: ["test/seeded.test-helper.ts"],
           expect: { poll: { timeout: 20_000 } },
         },
@@ -67,8 +80,8 @@ export default defineConfig({
           name: "simulation",
           include: LONG_SIMULATION_FILES,
           setupFiles: ["test/seeded.test-helper.ts"],
-          // Vite's module runner would make each use of an import a call of a getter.
-          experimental: { viteModuleRunner: false, nodeLoader: false },
+          env: CACHED,
+          experimental: LOADED_BY_NODE,
         },
       },
       { extends: true, test: { name: "console", include: ["test/console/*.browser.ts"] } },
