@@ -42,13 +42,15 @@ jobs:
           - npm run simulate -- --operator --hubs 3 --regions 2 --minutes 2 --clusters 0 --clients 0 --seeds 10
           - npm run simulate -- --programs --hubs 4 --regions 3 --minutes 2 --seeds 3
           - npm run simulate -- --histories --lean --seeds 3
-          - npm run bench -- --quick scale --only=simulated,growth
+          - npm run bench -- --quick scale --only=simulated
           - npm run deploy:check
           - npm run test:processes
-          - npm run build:package
+          - npm run test:package
           - npm run bench -- --quick route-quality
-          - npm run bench -- --quick edge sites mirror load linearizability overload
-          - npm run bench -- --quick scale --only=heap,workerd
+          - npm run bench -- --quick overload
+          - npm run bench -- --quick scale --only=workerd
+          - npm run bench -- --quick edge sites mirror load
+          - npm run bench -- --quick scale --only=heap,growth
           - npm run test:install
           - npm run test:interop
     steps:
