@@ -47,6 +47,7 @@ const WAIT_MS = {
   "new-owner": 5_000,
 } satisfies Record<string, DurationMs>;
 type Cause = keyof typeof WAIT_MS;
+const ALL_WAITS_MS: DurationMs = 10_000;
 
 /** All heartbeats for a dead region pause, just when the hubs are busy with adopting its clusters. */
 const PAUSE: Backoff = { firstMs: 250, longestMs: 1_000 };
@@ -62,6 +63,7 @@ async function inRounds(
   const idempotencyKey = "idempotencyKey" in question ? question.idempotencyKey : undefined;
   const run = (): Promise<Reply> => new Round(c, question, effect, { idempotencyKey, ...options }).run(plan);
   const deadlines: Partial<Record<Cause, Millis>> = {};
+  const latest = Date.now() + ALL_WAITS_MS;
   for (let pauses = 0; ; pauses++) {
     const startedAt = Date.now();
     const reply = await (plan.isPaced ? hubs.paced(question, run) : run());
@@ -70,7 +72,7 @@ async function inRounds(
     if (cause === null) return reply;
     // A slow round must not use up the wait for a new owner, because the client would get a wrong 404.
     deadlines[cause] ??= (cause === "new-owner" ? Date.now() : startedAt) + WAIT_MS[cause];
-    const leftMs = deadlines[cause] - Date.now();
+    const leftMs = Math.min(deadlines[cause], latest) - Date.now();
     if (leftMs < PAUSE.firstMs) return reply;
     await sleep(Math.min(delayOf(PAUSE, pauses), leftMs));
   }

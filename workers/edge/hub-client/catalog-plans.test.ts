@@ -132,6 +132,17 @@ test.each<[string, (hub: string, isFirst: boolean) => Reply | "dead" | Promise<R
   expect(await answerOf("/api/clusters/moved/heartbeat", { method: "PUT" })).toMatchObject({ status: 200 });
 });
 
+test("the waits for starting hubs and for a new owner have one limit together", async () => {
+  world.says = (hub) => (hub === "local-us" && askedIn([hub]) > 9 ? moving : starting);
+  expect(await answerOf("/api/services/api")).toMatchObject({ status: 404 });
+  expect(askedIn(["local-us"])).toBeLessThanOrEqual(13);
+});
+
+test("ROUTE-70: HEAD gets the status that another region answers", async () => {
+  world.says = elsewhere(unknown);
+  expect(await answerOf("/api/clusters/c", { method: "HEAD" })).toMatchObject({ status: 404, by: "regional-eu" });
+});
+
 test("ROUTE-70: a partial answer from here is better than none", async () => {
   const some = { clusters: [], next_cursor: null };
   world.says = (hub) => (EU.includes(hub) ? starting : { ok: true, status: 200, value: some, synced: false });

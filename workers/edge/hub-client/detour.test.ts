@@ -11,7 +11,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers().restoreAllMocks());
 
 /** An edge whose hubs catch up. `routes` returns the places at which each of three routes has asked. */
-function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lacksCatalog = true } = {}) {
+function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lookUpTakesMs = 0, lacksCatalog = true } = {}) {
   const replies: { here: Reply; there: Reply | null } = { here: answered({ synced: false }), there: answered({}) };
   const asked: string[] = [];
   const send = async (hubId: "here" | "there") => {
@@ -26,6 +26,10 @@ function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lacksCatalog = true
   });
   const coordinates = { latitude: 0, longitude: 0 };
   const federation = { hubs: [{ id: "there", tier: "global", region: "far", coordinates }] };
+  const lookUp = vi.fn(async () => {
+    if (lookUpTakesMs > 0) await new Promise((resolve) => setTimeout(resolve, lookUpTakesMs));
+    return { reply: answered({ hubs: [] }) };
+  });
   const env = {
     addressed: null,
     handover: FROM_CLIENT,
@@ -38,7 +42,7 @@ function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lacksCatalog = true
     handovers: new Handovers("planet", []),
     caller: { requestId: "r", trace: null },
     hubs: {
-      ask: async ({ kind }: { kind: string }) => (kind === "route" ? send("here") : { reply: answered({ hubs: [] }) }),
+      ask: async ({ kind }: { kind: string }) => (kind === "route" ? send("here") : lookUp()),
     },
     otherRegions: new OtherRegions(),
   };
@@ -51,7 +55,7 @@ function returningRegion({ hubsTakeMs = 0, othersTakeMs = 0, lacksCatalog = true
     });
     return asked.splice(0).join();
   };
-  return { replies, route, routes: async () => [await route(), await route(), await route()] };
+  return { replies, lookUp, route, routes: async () => [await route(), await route(), await route()] };
 }
 
 test("ROUTE-70: one route each second asks hubs that catch up, and all do once those are synced", async () => {
@@ -96,6 +100,25 @@ test("ROUTE-70: a late answer from here does not wait for a silent region", asyn
   void route().then(done);
   await vi.advanceTimersByTimeAsync(1_100);
   expect(done).toHaveBeenCalledWith("here,there");
+});
+
+test("ROUTE-70: a late answer from here does not wait for the search for further regions", async () => {
+  const { replies, route } = returningRegion({ hubsTakeMs: 1_100, lookUpTakesMs: 3_000 });
+  Object.assign(replies, { here: answered({}), there: answered({ synced: false }) });
+  const done = vi.fn();
+  void route().then(done);
+  await vi.advanceTimersByTimeAsync(1_100);
+  expect(done).toHaveBeenCalledWith("here,there");
+});
+
+test("ROUTE-70: while all regions start, at most 64 requests search for further ones", async () => {
+  const { replies, route, lookUp } = returningRegion({ lookUpTakesMs: 3_000 });
+  replies.there = answered({ synced: false });
+  for (let routes = 0; routes < 100; routes++) {
+    void route();
+    await vi.advanceTimersByTimeAsync(1);
+  }
+  expect(lookUp).toHaveBeenCalledTimes(64);
 });
 
 test("ROUTE-70: the detour ends when the hubs here turn out to be overloaded", async () => {

@@ -84,7 +84,9 @@ export async function handOn(
 
 async function ownRequest({ req }: HubContext): Promise<Instead> {
   const { method, url } = req;
-  return { method, url, body: method === "GET" || method === "HEAD" ? null : (await req.text()) || null };
+  // The reply is read from the body, which a response to HEAD lacks.
+  if (method === "GET" || method === "HEAD") return { method: "GET", url, body: null };
+  return { method, url, body: (await req.text()) || null };
 }
 
 /** Replaces the content headers, which describe the client's original body. */

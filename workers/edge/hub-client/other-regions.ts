@@ -37,28 +37,36 @@ export class OtherRegions {
   /** Returns true if another region may know more than this one later, for example because it is still starting. */
   async *attempts(round: Round, { isStartingHere, isOptional }: Situation = {}): AsyncGenerator<Attempt, boolean> {
     const { c, question, effect, options } = round;
-    if (c.env.addressed !== null || this.#underWay >= MAX_AT_ONCE) return true;
+    if (c.env.addressed !== null) return true;
     const isFinal = (reply: Reply): boolean => failureIn(reply) === null && !(isOptional && isShed(reply));
     let isStarting = false;
-    let tries = 0;
-    for await (const hub of this.#order(c)) {
+    const order = this.#order(c);
+    for (let tries = 0; tries < MAX_ASKED; tries++) {
       if (this.#underWay >= MAX_AT_ONCE) return true;
+      // After the configured hubs, the search for the next one asks this region's hubs, which may be slow.
+      const next = await round.unlessFinal(this.#counted(c, order.next()));
+      if (!next || next.done) break;
       const askedAt = Date.now();
-      const asked = this.#send(hub, round);
-      // A call that the runtime cancels with its request would keep its place among the concurrent ones for ever.
-      c.env.keep?.(asked);
+      const asked = this.#counted(c, this.#send(next.value, round));
       yield { asked, isFinal };
       isStarting ||= isIncomplete((await asked).reply);
       if (isStartingHere && effect !== "write-once" && Date.now() - askedAt >= WITHIN_MS)
         yield { asked: sendHere(c, question, options), isFinal };
-      if (++tries === MAX_ASKED || round.failedWith("busy")) break;
+      if (round.failedWith("busy")) break;
     }
     return isStarting || [...this.#resting.keys()].some((hub) => this.#failureOf(hub) === "starting");
   }
 
-  async #send(hub: HubId, { c, question, options }: Round): Promise<Asked> {
+  #counted<T>(c: HubContext, call: Promise<T>): Promise<T> {
     this.#underWay += 1;
-    const asked = await sendTo(c, hub, question, { withinMs: WITHIN_MS, ...options }).finally(() => this.#underWay--);
+    const counted = call.finally(() => this.#underWay--);
+    // A call that the runtime cancels with its request would keep its place among the concurrent ones for ever.
+    c.env.keep?.(counted);
+    return counted;
+  }
+
+  async #send(hub: HubId, { c, question, options }: Round): Promise<Asked> {
+    const asked = await sendTo(c, hub, question, { withinMs: WITHIN_MS, ...options });
     const failure = failureIn(asked.reply);
     if (failure) this.#resting.renew(hub, { until: Date.now() + AGAIN_AFTER_MS[failure], failure });
     return asked;

@@ -79,12 +79,21 @@ export class Round {
     return this.failures.find(({ reply }) => outcomes.includes(outcomeOf(reply)));
   }
 
-  async #receive(withinMs: DurationMs = Infinity): Promise<void> {
+  /** Lets a plan wait for something else. Returns null as soon as an open attempt gets a final reply. */
+  async unlessFinal<T>(work: Promise<T>): Promise<T | null> {
+    const done = Promise.allSettled([work]).then(() => null);
+    while (!this.final && this.open.size > 0) if (!(await this.#receive(Infinity, done))) break;
+    return this.final ? null : work;
+  }
+
+  /** Returns false if the time or an interruption came before the next reply. */
+  async #receive(withinMs: DurationMs = Infinity, ...interruptions: readonly Promise<null>[]): Promise<boolean> {
     const replies = [...this.open].map(async (attempt) => ({ attempt, asked: await attempt.asked }));
-    const first = await within(withinMs, Promise.race(replies));
-    if (!first) return;
+    const first = await within(withinMs, Promise.race([...replies, ...interruptions]));
+    if (!first) return false;
     this.open.delete(first.attempt);
     if (first.attempt.isFinal(first.asked.reply)) this.final = first;
     else this.failures.push(first.asked);
+    return true;
   }
 }
