@@ -34,5 +34,9 @@ export function send(url: string, token: string | null, json?: object): Promise<
   });
 }
 
-/** Frequent polls would take CPU time from the federations. */
-export const slowly = (withinMs: number): Patience => ({ withinMs, everyMs: 1_000 });
+/** Frequent polls would take CPU time from the federations. A malformed answer is not retried. */
+export const slowly = (withinMs: number): Patience => ({
+  withinMs,
+  everyMs: 1_000,
+  isFatal: (error) => error instanceof SyntaxError || error instanceof TypeError,
+});
