@@ -10,9 +10,9 @@ import { Visitor } from "./visitor.ts";
 
 /** For each view's URL, a text that only this planet's data produces. */
 const SHOWN: Readonly<Record<string, string>> = {
+  map: "eu-west",
   sites: "checkout",
   incidents: "Nobody is notified",
-  map: "eu-west",
   "routes?service=checkout&from=london": "london-1",
   "what-if?fail=eu-west": "Rerouted traffic",
   state: "config/rate",
@@ -50,6 +50,14 @@ async function arrive(role: "viewer" | "operator" | "admin", view: string): Prom
   await visitor.open(view, planet.state.tokens[role]);
   return visitor;
 }
+
+test("the console opens on the map, and the browser's back button still leaves it", async () => {
+  const { page } = await arrive("viewer", "");
+  await page.getByRole("heading", { level: 1, name: "Map" }).waitFor();
+  expect(page.url()).toBe(`${visitor.url}/console/map`);
+  await page.goBack();
+  expect(page.url()).toBe("about:blank");
+});
 
 test("every view opens by URL, shows current data and is accessible in both themes and on a phone", async () => {
   await arrive("admin", "");
@@ -151,7 +159,7 @@ test("the audit log says how far back it reaches, and can show only administrati
   await planet.mpreg("state", "put", "audited", "1");
   await arrive("admin", "events?kind=audit");
   await visitor.sees("global:audited");
-  await visitor.sees("Administrative changes are complete since");
+  await visitor.sees(/Administrative changes are complete since \d+ \w+ \d{4}/);
   await visitor.page.getByRole("button", { name: "administrative" }).click();
   await visitor.page.getByText("global:audited").waitFor({ state: "detached" });
 });
@@ -177,11 +185,30 @@ test("an admin of one namespace sees its actions, but no federation-wide ones", 
 });
 
 test("an event-driven view stays marked as live while no events arrive", async () => {
-  await arrive("viewer", "events");
+  visitor = await Visitor.arrive(browser, planet.state.url);
+  const { page } = visitor;
+  await page.clock.install({ time: "2030-01-01" });
+  await page.addInitScript(`
+    globalThis.polls = [];
+    const send = fetch;
+    globalThis.fetch = (path, init) => {
+      const response = send(path, init);
+      if (path.endsWith("/api/session")) polls.push(response.then((answer) => answer.clone().text()));
+      return response;
+    };
+  `);
+  await visitor.open("events", planet.state.tokens.viewer);
   await visitor.sees("frankfurt-1");
-  await visitor.page.waitForTimeout(8_000);
-  // The mark is gone while an answer is late.
-  await visitor.page.getByRole("banner").getByText("live").waitFor({ timeout: 10_000 });
+  // The page's clock stands still while a poll is under way, so no answer is late.
+  await page.clock.pauseAt("2030-01-02");
+  const markAfter = async (ms: number): Promise<string | null> => {
+    await page.evaluate("Promise.allSettled(polls)");
+    await page.clock.runFor(ms);
+    return page.locator(".freshness").textContent();
+  };
+  // The jump of the clock may have made a poll time out, and this second repeats it.
+  await markAfter(1_000);
+  for (let second = 1; second <= 20; second++) expect(await markAfter(1_000), `second ${second}`).toBe("live");
 });
 
 test("unbreakable names of maximum length do not make any view wider than a phone", async () => {

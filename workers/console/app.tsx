@@ -2,14 +2,16 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
-import { place, queryParam } from "./address.ts";
+import { linkTo, place, queryParam, replaceAddress } from "./address.ts";
 import { answer, api, troubleOf } from "./api.ts";
 import { followChanges } from "./event-history.ts";
+import { firstView } from "./first-view.ts";
 import { Frame } from "./frame.tsx";
 import { forgetAll } from "./live.ts";
 import { Empty } from "./parts/empty.tsx";
 import { Notice } from "./parts/notice.tsx";
 import { Waiting } from "./parts/waiting.tsx";
+import { useDeclared, useOffered } from "./services.ts";
 import { leave, session, token, visit } from "./session.ts";
 import { SignIn } from "./sign-in/form.tsx";
 import { type View, viewAt } from "./views.ts";
@@ -54,6 +56,8 @@ function Signed() {
     <Frame current={view}>
       {view ? (
         <Shown key={`${view.path} ${name}`} view={view} title={name || view.title} />
+      ) : place.value.view === "" ? (
+        <Entrance />
       ) : (
         <header class="view-head">
           <h1>Page not found</h1>
@@ -62,6 +66,17 @@ function Signed() {
       )}
     </Frame>
   );
+}
+
+/** Replaces the address, so that the view stays when the federation's services change. */
+function Entrance() {
+  const [declared, offered] = [useDeclared(), useOffered()];
+  const path = firstView(declared.data, offered.data) ?? ((declared.problem ?? offered.problem) && "map");
+  useEffect(() => {
+    const { view, query } = place.peek();
+    if (path && view === "") replaceAddress(linkTo(path, Object.fromEntries(query)));
+  }, [path]);
+  return <Waiting />;
 }
 
 let hasArrived = false;

@@ -24,7 +24,7 @@ void start();
 async function start(): Promise<void> {
   if (place.peek().view === CALLBACK) await (await import("./sign-in/oidc.ts")).complete();
   // Preload the view while the session request is in flight.
-  void viewAt(place.peek().view)?.load();
+  void viewAt(place.peek().view || "map")?.load();
   render(<App />, document.getElementById("page") as HTMLElement);
 }
 

@@ -19,6 +19,13 @@ export interface MenuView extends View {
 
 export const VIEWS: readonly MenuView[] = [
   {
+    path: "map",
+    title: "Map",
+    about: "Current state of hubs, links and clusters",
+    key: "m",
+    load: () => import("./views/map/index.tsx"),
+  },
+  {
     path: "sites",
     title: "Sites",
     about: "Whether each site and service works, with its traffic and errors",
@@ -31,13 +38,6 @@ export const VIEWS: readonly MenuView[] = [
     about: "What failed, who saw it, and what changed before",
     key: "i",
     load: () => import("./views/incidents/index.tsx"),
-  },
-  {
-    path: "map",
-    title: "Map",
-    about: "Current state of hubs, links and clusters",
-    key: "m",
-    load: () => import("./views/map/index.tsx"),
   },
   {
     path: "routes",
@@ -119,7 +119,6 @@ const DETAILS: readonly View[] = [
   },
 ];
 
-/** The empty path shows the first view. */
 export function viewAt(path: string): View | undefined {
-  return path === "" ? VIEWS[0] : [...VIEWS, ...DETAILS].find((view) => view.path === path);
+  return [...VIEWS, ...DETAILS].find((view) => view.path === path);
 }

@@ -19,3 +19,8 @@ export function clockTime(at: number): string {
   const isToday = time.toDateString() === new Date().toDateString();
   return time.toLocaleString("en-GB", { timeStyle: "long", ...(!isToday && { dateStyle: "medium" }) });
 }
+
+/** Replaces the ISO times in a text that the command line shares. */
+export function withClockTimes(text: string): string {
+  return text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) => clockTime(Date.parse(time)));
+}

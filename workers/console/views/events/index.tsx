@@ -11,6 +11,7 @@ import { Choice } from "../../parts/choice.tsx";
 import { Empty } from "../../parts/empty.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
+import { withClockTimes } from "../../parts/wording.ts";
 import { may } from "../../session.ts";
 import { auditFeed } from "./audit-feed.ts";
 import { type EventRow, KINDS, ofAudit, ofChange } from "./event-rows.ts";
@@ -69,7 +70,7 @@ export default function EventsView() {
       </div>
       {data && (kind === null || kind === "audit") && (
         <p class="dim reach">
-          {describeReach(data.reach, !onlyAdministrative).join(" ")}
+          {withClockTimes(describeReach(data.reach, !onlyAdministrative).join(" "))}
           {data.next_cursor !== null && " This view shows only the latest entries. Use mpreg audit to search all."}
         </p>
       )}

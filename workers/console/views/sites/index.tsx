@@ -1,4 +1,4 @@
-/** The first view: whether each site and service works, with its traffic now, today and yesterday. */
+/** The sites view: whether each site and service works, with its traffic now, today and yesterday. */
 
 import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
 import { linkTo } from "../../address.ts";
