@@ -51,8 +51,8 @@ export function Chart({ title, times, lines, format, empty }: ChartProps) {
   }, [lines, width, theme.value, isSystemDark.value]);
   return (
     <Panel title={title}>
-      <div class="plot" ref={place} aria-hidden="true" />
       {lines.length === 0 && <p class="hint">{empty}</p>}
+      <div class="plot" ref={place} aria-hidden="true" />
       <ul class="lines">
         {lines.map(({ name, colour, figure }) => (
           <li key={name} class={colour}>

@@ -24,8 +24,10 @@ const WIDE_DEGREES = 150;
 const MARGIN = 0.07;
 /** Top margin in pixels, for the label above the northernmost marker. */
 const LEAST_ABOVE = 40;
-/** Padding in degrees around each place, so that a single city appears in context. */
+/** Padding in degrees around each place. */
 const AROUND = 5;
+/** A single city needs no detail, and the coarse coastlines are recognisable only from afar. */
+const BESIDE_ONE_CITY = 25;
 /** The area to show when there are no places. */
 const INHABITED: readonly Place[] = [
   [-125, 60],
@@ -40,9 +42,10 @@ export function projectionFor(places: readonly Place[], { width, height }: Size)
     [aside, above],
     [width - aside, height - above],
   ];
+  const beside = new Set(places.map(String)).size === 1 ? BESIDE_ONE_CITY : AROUND;
   const coordinates = (places.length > 0 ? places : INHABITED).flatMap(([longitude, latitude]) => [
-    [longitude - AROUND, latitude - AROUND / 2],
-    [longitude + AROUND, latitude + AROUND / 2],
+    [longitude - beside, latitude - AROUND / 2],
+    [longitude + beside, latitude + AROUND / 2],
   ]);
   return filled(projection.fitExtent(frame, { type: "MultiPoint", coordinates }), height);
 }

@@ -1,6 +1,8 @@
 /** The map view: the live state of the whole federation. */
 import { go, linkTo, queryParam, setQuery } from "../../address.ts";
+import { clusterCounts, totalOf } from "../../cluster-counts.ts";
 import { useShortcut } from "../../keys.ts";
+import { Empty } from "../../parts/empty.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { type Picked, PlanetMap } from "../../parts/planet/index.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
@@ -40,6 +42,11 @@ function Shown({ planet }: { planet: Planet }) {
         {hub !== null && <HubDetails key={hub} id={hub} planet={planet} />}
         {cluster !== null && <ClusterDetails key={cluster} id={cluster} />}
         <Regions planet={planet} open={region} />
+        {totalOf(clusterCounts(planet)) === 0 && (
+          <Empty title="No clusters yet">
+            Register one with <code>mpreg agent</code>, or declare a site with <code>mpreg apply</code>.
+          </Empty>
+        )}
         <Detours detours={detours} />
         <RecentChanges />
       </div>

@@ -44,7 +44,7 @@ function Row({ region, nodes, planet, isOpen }: RegionProps & { isOpen: boolean 
 function Share({ of, good, what }: { of: readonly Count[]; good: string; what: string }) {
   const total = totalOf(of);
   const worst = of.find(({ state }) => toneOf(state) === "bad") ?? of.find(({ state }) => state !== good);
-  if (!worst) return <Badge state={`${total} ${what}`} tone="good" />;
+  if (!worst) return <Badge state={`${total} ${what}`} tone={total > 0 ? "good" : "plain"} />;
   const count = totalOf(of, worst.state);
   const share = count === total ? count : `${count}/${total}`;
   return <Badge state={`${share} ${what} ${worst.state}`} tone={toneOf(worst.state)} />;

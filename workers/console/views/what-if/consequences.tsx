@@ -26,6 +26,9 @@ export function Consequences({ of }: { of: Found }) {
         <Outcome name="Round trip, p95" value={change(latency.before.p95, latency.after.p95)} />
       </dl>
       <Warnings of={warnings} total={totals?.warnings} />
+      {moves.some(({ is_assumed }) => is_assumed) && (
+        <p class="dim">Where no traffic is known, one request is assumed, to show where clients would go.</p>
+      )}
       {mergedKm && <p class="dim">This is an estimate. Clients up to {mergedKm} km apart were routed together.</p>}
       {totals && Math.max(totals.moves, totals.loads) > MOST_LISTED && (
         <p class="dim">

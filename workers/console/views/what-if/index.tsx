@@ -29,7 +29,7 @@ export default function WhatIfView() {
 function Nothing({ planet }: { planet: Planet }) {
   const regions = [...new Set(planet.nodes.map(({ region }) => region))].sort();
   return (
-    <Empty title="Can the other regions take the load?">
+    <Empty title={regions.length > 1 ? "Can the other regions take the load?" : "What would an outage affect?"}>
       Simulate the failure of a region:{" "}
       {regions.map((region) => (
         <button key={region} type="button" onClick={() => setQuery({ fail: region }, { step: true })}>
