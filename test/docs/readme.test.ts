@@ -10,12 +10,15 @@ test("the README's sites file needs no other file and causes no warning", () => 
   });
 });
 
-test("the README's lines for Miniflare are those of the example that the test of the package runs", () => {
-  const [, snippet = ""] = /^```js\n([\s\S]*?)^```$/m.exec(readText("README.md")) ?? [];
+test.each([
+  ["js", "miniflareFederation(", "examples/testing/miniflare.test.mjs"],
+  ["ts", "mpreg.fetch(", "examples/worker/src/index.ts"],
+])("the README's %s block with %s quotes %s, which the test of the package runs", (language, call, file) => {
+  const snippet = readText("README.md").split(`\`\`\`${language}\n`)[1]?.split("```")[0] ?? "";
   const linesOf = (text: string): string[] => text.match(/\S.*/g) ?? [];
   const quoted = linesOf(snippet);
-  expect(snippet).toContain("miniflareFederation(");
-  expect(linesOf(readText("examples/testing/miniflare.test.mjs")).filter((line) => quoted.includes(line))).toEqual(
-    quoted,
-  );
+  // The README omits the Worker's lock, which alone needs this import.
+  const example = readText(file).replace(", waitUntil }", " }");
+  expect(snippet).toContain(call);
+  expect(linesOf(example).filter((line) => quoted.includes(line))).toEqual(quoted);
 });
