@@ -32,6 +32,13 @@ jobs:
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 6 --minutes 3 --faults all --canaries
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 20 --jobs 4 --hubs 3 --regions 2 --minutes 10 --faults none --outages
           - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 4 --regions 3 --faults all --dns
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 100 --jobs 4 --hubs 3 --regions 2 --minutes 2 --clusters 0 --clients 0 --operator
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 4 --regions 3 --minutes 2 --programs
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 3 --regions 2 --minutes 6 --snapshots
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 7 --regions 2 --minutes 3 --faults all --nodes
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --hubs 7 --minutes 3 --faults all --kernel
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 40 --jobs 4 --group 7 --minutes 3 --faults all
+          - npm run simulate -- --seed "$(date +%y%m%d)00" --seeds 20 --jobs 4 --hubs 6 --regions 5 --minutes 3 --faults none --demand 0.7
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 500 --jobs 4 --histories --lean
           - npm run simulate -- --seed "$(date +%y%m%d)000" --seeds 100 --jobs 4 --turnover --lean
     steps:

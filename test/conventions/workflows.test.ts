@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { PART_NAMES } from "../../infra/cli/program.ts";
+import { parseCli, USAGE } from "../simulation/cli-options.ts";
 import { root } from "./source-files.ts";
 
 interface Step {
@@ -74,6 +75,24 @@ test("the checks of a change are the steps of .ci/run", () => {
   );
   const matrix = new Map(workflows).get("check.yml")?.jobs.step?.strategy?.matrix?.step ?? [];
   expect(["npm ci --no-audit --no-fund", ...matrix]).toEqual(steps);
+});
+
+/** These options only narrow a run or change its output. Every other option of the simulator counts as a mode. */
+const NO_MODES = ["--exactly", "--every", "--state-writes", "--actions", "--no-instances", "--trace", "--json"];
+
+function modesMissingFrom(runs: readonly (readonly string[])[]): string[] {
+  const covered = [...NO_MODES, ...runs.flat()];
+  return (USAGE.match(/(?<=^ +)--[\w-]+/gm) ?? []).filter((option) => !covered.includes(option));
+}
+
+test("the nightly search runs every mode of the simulator, with valid options", () => {
+  const steps = new Map(workflows).get("search.yml")?.jobs.search?.strategy?.matrix?.step ?? [];
+  const runs = steps
+    .flatMap((step) => /^npm run simulate -- (.+)/.exec(step)?.[1] ?? [])
+    .map((options) => options.replace(/"\$\(date .*?"/, "1").split(" "));
+  expect(runs.map(parseCli).filter((parsed) => typeof parsed === "string")).toEqual([]);
+  expect(modesMissingFrom(runs)).toEqual([]);
+  expect(modesMissingFrom(runs.filter((run) => !run.includes("--programs")))).toEqual(["--programs"]);
 });
 
 test("a script or a command that does not exist is found", () => {
