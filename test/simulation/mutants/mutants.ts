@@ -1,6 +1,7 @@
 /** Typical protocol bugs that the simulator must catch when they are injected. */
 
 import { ACTIVE_MUTANTS } from "./active-mutants.ts";
+import { CATALOG_MUTANTS } from "./catalog-mutants.ts";
 import { CONSENSUS_MUTANTS } from "./consensus-mutants.ts";
 import { DNS_MUTANTS } from "./dns-mutants.ts";
 import { FAILOVER_MUTANTS } from "./failover-mutants.ts";
@@ -80,22 +81,6 @@ export const MUTANTS: readonly Mutant[] = [
     find: "const commitsBefore = hub.storage.commits;\n    hub.storage.commit(writes);",
     replace: "const commitsBefore = hub.storage.commits;",
     scenario: struck("crash"),
-    withinSeeds: 2,
-  },
-  {
-    name: "lets an adoption outbid a removal",
-    file: "hub-core/catalog/registry/model/merge.ts",
-    find: 'c.registration, c.kind === "removed", c.declaredIn, c.incarnation,',
-    replace: 'c.kind !== "removed", c.registration, c.declaredIn, c.incarnation,',
-    scenario: ["--hubs", "9", "--minutes", "2", "--exactly", "--faults", "isolation,silent-death"],
-    withinSeeds: 12,
-  },
-  {
-    name: "lets a change of owner outrank a later registration",
-    file: "hub-core/catalog/registry/model/merge.ts",
-    find: 'c.registration, c.kind === "removed", c.declaredIn, c.incarnation,',
-    replace: 'c.incarnation, c.registration, c.kind === "removed", c.declaredIn,',
-    scenario: ["--histories"],
     withinSeeds: 2,
   },
   {
@@ -189,14 +174,6 @@ export const MUTANTS: readonly Mutant[] = [
     withinSeeds: 6,
   },
   {
-    name: "gives a cluster up to an adopter that does not know what was asked of it",
-    file: "hub-core/catalog/registry/model/merge.ts",
-    find: "drain: higher(ours.drain, theirs.drain, RANKS.drain),",
-    replace: "drain: theirs.drain,",
-    scenario: ["--histories"],
-    withinSeeds: 2,
-  },
-  {
     name: "forgets the removal of a cluster that an absent hub holds",
     file: "hub-core/catalog/registry/records/confirmations.ts",
     find: "return until > 0 && usedSince <= until;",
@@ -236,6 +213,7 @@ export const MUTANTS: readonly Mutant[] = [
     scenario: struck("silent-death"),
     withinSeeds: 2,
   },
+  ...CATALOG_MUTANTS,
   ...CONSENSUS_MUTANTS,
   ...STATE_MUTANTS,
   ...FAILOVER_MUTANTS,
