@@ -1,10 +1,10 @@
 import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { defineConfig } from "vitest/config";
+import type { ViteUserConfig } from "vitest/config";
 import { failOnSkippedTests } from "./test/conventions/skipped-tests.ts";
 import { CACHED, LOADED_BY_NODE } from "./test/loading.ts";
-import { LONG_HUB_FILES, LONG_SIMULATION_FILES } from "./test/long-files.ts";
+import { LONG_HUB_FILES, LONG_SIMULATION_FILES, LONG_UNIT_FILES } from "./test/long-files.ts";
 import { longestFirst } from "./test/longest-first.ts";
 
 const LONGEST = ["/test/planet/", "/test/hubs/", "/test/simulation/", "/test/exploration/"];
@@ -27,7 +27,9 @@ const NEED_PROCESS = FILES.filter((file) =>
   ).test(textOf(file)),
 );
 
-export default defineConfig({
+/** Runs the selected files, each in the cheapest way that it allows. */
+export const unitTests = (isSelected: (file: string) => boolean): ViteUserConfig => ({
+  root: import.meta.dirname,
   plugins: [failOnSkippedTests()],
   test: {
     projects: [
@@ -36,7 +38,7 @@ export default defineConfig({
         // Most files leave nothing behind, so they can share a process, its modules and what V8 has compiled.
         test: {
           name: "shared",
-          include: FILES,
+          include: FILES.filter(isSelected),
           exclude: [...NEED_VITE, ...NEED_PROCESS],
           isolate: false,
           experimental: LOADED_BY_NODE,
@@ -44,9 +46,14 @@ export default defineConfig({
       },
       {
         extends: true,
-        test: { name: "isolated", include: NEED_PROCESS, exclude: NEED_VITE, experimental: LOADED_BY_NODE },
+        test: {
+          name: "isolated",
+          include: NEED_PROCESS.filter(isSelected),
+          exclude: NEED_VITE,
+          experimental: LOADED_BY_NODE,
+        },
       },
-      { extends: true, test: { name: "vite", include: NEED_VITE } },
+      { extends: true, test: { name: "vite", include: NEED_VITE.filter(isSelected) } },
     ],
     setupFiles: ["test/seeded.test-helper.ts", "test/restore-globals.test-helper.ts"],
     env: CACHED,
@@ -59,3 +66,5 @@ export default defineConfig({
     sequence: { sequencer: longestFirst(LONGEST) },
   },
 });
+
+export default unitTests((file) => !LONG_UNIT_FILES.includes(file));

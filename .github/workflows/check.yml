@@ -43,13 +43,14 @@ jobs:
           - npm run simulate -- --programs --hubs 4 --regions 3 --minutes 2 --seeds 3
           - npm run simulate -- --histories --lean --seeds 3
           - npm run bench -- --quick scale --only=simulated
+          - npm run test:long
           - npm run deploy:check
           - npm run test:processes
           - npm run test:package
           - npm run bench -- --quick route-quality
-          - npm run bench -- --quick overload
+          - npm run bench -- --quick edge sites overload
           - npm run bench -- --quick scale --only=workerd
-          - npm run bench -- --quick edge sites mirror load
+          - npm run bench -- --quick mirror load
           - npm run bench -- --quick scale --only=heap,growth
           - npm run test:install
           - npm run test:interop
