@@ -48,9 +48,9 @@ jobs:
           - npm run test:processes
           - npm run test:package
           - npm run bench -- --quick route-quality
-          - npm run bench -- --quick edge sites overload
+          - npm run bench -- --quick edge sites load overload
           - npm run bench -- --quick scale --only=workerd
-          - npm run bench -- --quick mirror load
+          - npm run bench -- --quick mirror
           - npm run bench -- --quick scale --only=heap,growth
           - npm run test:install
           - npm run test:interop
