@@ -1,7 +1,7 @@
 import { isShed } from "../../../hub-core/base/load/priorities.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 
-/** What a reply means for the decision to ask another hub. */
+/** The class of a reply, which decides whether the edge may ask another hub. */
 export type Outcome =
   /** A result, or a refusal that concerns the request and not the hub. */
   | "answer"
