@@ -16,7 +16,7 @@ import { answeredBy, followed, sendTo } from "./send.ts";
  * Maximum hubs tried per request, not counting those that are starting or outside the group. Three get past a dead hub
  * and a dead region without overloading the group.
  */
-const MAX_ASKED = 3;
+export const MAX_ASKED = 3;
 const HEDGE_AFTER_MS: DurationMs = 3_000;
 /** Shorter hedging delay after a hub has reported no quorum, so that the client gets that error quickly. */
 const SECOND_OPINION_MS: DurationMs = 750;
@@ -97,7 +97,7 @@ async function* oneByOne(round: Round, order: Order, { passOn, known, delayMs = 
   }
 }
 
-function isBehindSilentEdge(hub: HubId, { c, failures }: Round): boolean {
+export function isBehindSilentEdge(hub: HubId, { c, failures }: Pick<Round, "c" | "failures">): boolean {
   return failures.some(({ reply }) => {
     if (reply.ok || reply.problem.code !== "region_unreachable") return false;
     return reply.problem.extra?.region === c.env.deployment.federation.hubs.find(({ id }) => id === hub)?.region;

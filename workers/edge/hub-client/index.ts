@@ -4,6 +4,7 @@ export { ask } from "./ask.ts";
 export { Calls } from "./calls.ts";
 export { forRoute, NEAREST } from "./catalog-plans.ts";
 export type { ApiRequest, ContextWith, HubAccess, HubContext, SessionAccess } from "./context.ts";
+export { delegate } from "./delegate.ts";
 export { forward, handOn, type Instead, reading, regionUnreachable, relay } from "./forward.ts";
 export { among, GLOBAL_HERE, GROUP, inGroup, membersHere } from "./group-plans.ts";
 export { FROM_CLIENT, type Handover, Handovers } from "./handover.ts";
@@ -15,10 +16,8 @@ export {
   broadestFirst,
   groupUnknown,
   hostedMembers,
-  membersElsewhere,
   membersOf,
   remoteParentHubs,
-  unlessRemoved,
 } from "./members.ts";
 export { nearestFirst, widestFirst } from "./nearest.ts";
 export { OtherRegions } from "./other-regions.ts";

@@ -20,11 +20,11 @@ const ENDED_BY: Readonly<Record<Effect, readonly Outcome[]>> = {
 };
 
 /** Which hubs may answer a request, and when their reply is final. */
-export interface Plan {
+export interface Plan<Question = HubRequest> {
   /** Starts each attempt only when the loop needs it, so it can depend on the replies so far. */
-  attempts(round: Round): AsyncIterable<Attempt> | Iterable<Attempt>;
+  attempts(round: Round<Question>): AsyncIterable<Attempt> | Iterable<Attempt>;
   /** The client's reply if none was final. */
-  failure(round: Round): Reply | Promise<Reply>;
+  failure(round: Round<Question>): Reply | Promise<Reply>;
   /** Whether the request waits for starting hubs and for a cluster's next owner. */
   readonly waits?: true;
   /** Whether the whole round takes one place in the queue of listings, because its attempts share a deadline. */
@@ -42,9 +42,9 @@ export interface Attempt {
   readonly hedgeAfterMs?: DurationMs | undefined;
 }
 
-export class Round {
+export class Round<Question = HubRequest> {
   readonly c: HubContext;
-  readonly question: HubRequest;
+  readonly question: Question;
   readonly effect: Effect;
   readonly options: ForwardOptions;
   readonly attempts: Attempt[] = [];
@@ -54,14 +54,14 @@ export class Round {
   readonly open = new Set<Attempt>();
   final: { readonly attempt: Attempt; readonly asked: Asked } | null = null;
 
-  constructor(c: HubContext, question: HubRequest, effect: Effect, options: ForwardOptions) {
+  constructor(c: HubContext, question: Question, effect: Effect, options: ForwardOptions) {
     this.c = c;
     this.question = question;
     this.effect = effect;
     this.options = options;
   }
 
-  async run(plan: Plan): Promise<Reply> {
+  async run(plan: Plan<Question>): Promise<Reply> {
     for await (const attempt of plan.attempts(this)) {
       this.attempts.push(attempt);
       this.open.add(attempt);

@@ -5,19 +5,10 @@ import type { DurationMs, GroupId, HubId, Millis } from "../../../../hub-core/ba
 import { sleep } from "../../../../lib/waits.ts";
 import type { WatchStatus } from "../../../../lib/watch-status.ts";
 import type { Call } from "../../filters/edge-env.ts";
-import {
-  groupUnknown,
-  type HubContext,
-  handOn,
-  hostedMembers,
-  membersOf,
-  redirectOf,
-  unlessRemoved,
-} from "../../hub-client/index.ts";
+import { delegate, type HubContext, handOn, hostedMembers, redirectOf } from "../../hub-client/index.ts";
 import { CONFIRM_WITHIN_MS, isHubAway, MARGIN_MS, type Page, Poller } from "../../isolate/watch/shared-polls.ts";
 import { Backlog, type EventBatch, maxPolls, OVERLOAD_PAUSE_MS, type Source } from "../../isolate/watch/source.ts";
 
-const MAX_EDGES = 2;
 /** A stream that needs a quorum outlasts this much time without one. */
 const ELECTION_MS: DurationMs = 5_000;
 
@@ -47,16 +38,12 @@ export async function watchState(c: Call, watched: Watched): Promise<Reply<Sourc
 
 /** Forwards the whole watch to the first reachable edge that hosts a member of the group. */
 async function elsewhere(c: HubContext, group: GroupId): Promise<Response | Refusal> {
-  const { deployment, hubs, handover } = c.env;
-  let refusal: Refusal | null = null;
-  let tries = 0;
-  for await (const member of membersOf(group, deployment, hubs)) {
-    const answer = await handOn(c, member, handover.redirects);
-    if (answer instanceof Response) return answer;
-    refusal ??= answer;
-    if (++tries === MAX_EDGES) break;
-  }
-  return refusal ? unlessRemoved(refusal, group, deployment, hubs) : groupUnknown(group, deployment, hubs);
+  const there = async (member: HubId): Promise<Reply<Response>> => {
+    const answer = await handOn(c, member, c.env.handover.redirects);
+    return answer instanceof Response ? answered(answer) : answer;
+  };
+  const reply = await delegate(c, group, { effect: "read", there });
+  return reply.ok ? reply.value : reply;
 }
 
 async function begin({ env }: Call, hubs: readonly HubId[], watched: Watched): Promise<Reply<Source>> {

@@ -1,7 +1,7 @@
 /** Carries out an apply: a hub plans it, the edge tries the new clusters, and one transaction stores it. */
 
 import { answered, type Refusal, type Reply, refused } from "../../../../hub-core/base/problem.ts";
-import type { ClusterId, DurationMs, HubId } from "../../../../hub-core/base/types.ts";
+import type { ClusterId, DurationMs } from "../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { RequestOf } from "../../../../hub-core/hub/index.ts";
 import type { Applied, Maintenance, Unserved } from "../../../../hub-core/sites/apply/answers.ts";
@@ -10,15 +10,7 @@ import type { Revived } from "../../../../hub-core/sites/declaration/declaration
 import { needsConfirmation } from "../../../../hub-core/sites/dns/answers.ts";
 import { startOf } from "../../../../hub-core/sites/traffic/figures.ts";
 import { sleep } from "../../../../lib/waits.ts";
-import {
-  ask,
-  groupUnknown,
-  type HubContext,
-  hostedMembers,
-  membersElsewhere,
-  relay,
-  writeKey,
-} from "../../hub-client/index.ts";
+import { ask, delegate, type HubContext, hostedMembers, relay, writeKey } from "../../hub-client/index.ts";
 import { gatherParts } from "../traffic/gather.ts";
 import { simulate } from "./simulation.ts";
 import { readTakeOver, unconfirmed } from "./take-over.ts";
@@ -67,17 +59,13 @@ export function switchMaintenance(
 }
 
 /** Runs `here`, or hands the call to the nearest edge that has a working hub of the global group. */
-async function atGlobalGroup<T>(c: HubContext, here: (request: string) => Promise<Reply<T>>): Promise<Reply<T>> {
-  const { deployment, hubs, addressed } = c.env;
+function atGlobalGroup<T>(c: HubContext, here: (request: string) => Promise<Reply<T>>): Promise<Reply<T>> {
   const idempotencyKey = writeKey(c);
-  let reply = membersHere(c).length > 0 ? await here(idempotencyKey) : null;
-  if (reply && (addressed !== null || !mayWorkElsewhere(reply))) return reply;
-  for await (const hub of membersElsewhere(deployment, hubs)) {
-    const there = await relay<T>(c, hub, 0, { idempotencyKey });
-    if (!mayWorkElsewhere(there)) return there;
-    reply ??= there;
-  }
-  return reply ?? groupUnknown(GLOBAL_GROUP, deployment, hubs);
+  return delegate(c, GLOBAL_GROUP, {
+    effect: "write",
+    here: () => here(idempotencyKey),
+    there: (member) => relay<T>(c, member, 0, { idempotencyKey }),
+  });
 }
 
 /** `request` makes a repetition harmless, also after another apply. */
@@ -151,16 +139,6 @@ function store(c: HubContext, write: Omit<RequestOf<"sites-write">, "kind" | "id
   return ask(c, storing, { idempotencyKey: request });
 }
 
-function membersHere({ env }: HubContext): HubId[] {
-  return hostedMembers(GLOBAL_GROUP, env.deployment);
-}
-
-/** Every member would report a missing quorum, but only after a wait of its own. */
-function mayWorkElsewhere(reply: Reply): boolean {
-  if (reply.ok || reply.problem.status !== 503) return false;
-  return reply.problem.code !== "no_quorum" || reply.problem.extra?.synced === false;
-}
-
 /** An apply often follows the start of a federation at once. */
 async function plan<K extends "sites-plan" | "sites-switch">(c: HubContext, question: RequestOf<K>) {
   for (const deadline = Date.now() + STARTED_WITHIN_MS; ; await sleep(5 * POLL_MS)) {
@@ -189,7 +167,9 @@ async function movesOf(c: HubContext, { supposition, write }: Plan): Promise<App
 /** Waits until the catalog matches the version, so that the caller's next request finds its clusters. */
 async function pendingAt(c: HubContext, namespace: string, version: number): Promise<readonly ClusterId[]> {
   for (const deadline = Date.now() + REGISTERED_WITHIN_MS; ; await sleep(POLL_MS)) {
-    const replies = await c.env.hubs.among(membersHere(c)).askEach({ kind: "sites-progress", namespace });
+    const replies = await c.env.hubs
+      .among(hostedMembers(GLOBAL_GROUP, c.env.deployment))
+      .askEach({ kind: "sites-progress", namespace });
     const progress = replies.flatMap(({ reply }) => (reply.ok ? [reply.value] : []));
     const pending = [...new Set(progress.flatMap((each) => each.pending))];
     const isDone = pending.length === 0 && progress.every((each) => each.version >= version);

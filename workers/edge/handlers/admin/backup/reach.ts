@@ -6,12 +6,12 @@ import type { ReplyTo, RequestOf } from "../../../../../hub-core/hub/index.ts";
 import {
   type AskedKind,
   ask,
+  delegate,
   groupUnknown,
   type HubContext,
   hostedMembers,
   type Instead,
   membersHere,
-  membersOf,
   relay,
 } from "../../../hub-client/index.ts";
 import { noted } from "../audit/noted.ts";
@@ -67,23 +67,22 @@ export function atGlobalGroup<T>(c: HubContext, body: unknown, work: () => Promi
 }
 
 /** Sends a request for the current path, with the given query and body, to the edge of the group's region. */
-export async function askElsewhere<T>(
+export function askElsewhere<T>(
   c: HubContext,
   group: GroupId,
   query: Readonly<Record<string, string>>,
   body: unknown,
 ): Promise<Reply<T>> {
   const { deployment, hubs, handover } = c.env;
-  let last: Reply<T> | null = null;
   // Never redirect twice: a nonzero count means that another edge already expected the group here.
-  const members = handover.redirects > 0 ? [] : membersOf(group, deployment, hubs);
-  for await (const hub of members) {
-    const url = new URL(c.req.url);
-    url.search = new URLSearchParams(query).toString();
-    const request = { method: "POST", url: url.href, body: JSON.stringify(body) };
-    // The edge of the global group may send the parts for other groups on.
-    last = await relay<T>(c, hub, group === GLOBAL_GROUP ? 0 : 1, { withinMs: GROUP_WITHIN_MS, instead: request });
-    if (last.ok || last.problem.status !== 503) break;
-  }
-  return last ?? groupUnknown(group, deployment, hubs);
+  if (handover.redirects > 0) return groupUnknown(group, deployment, hubs);
+  const url = new URL(c.req.url);
+  url.search = new URLSearchParams(query).toString();
+  const request = { method: "POST", url: url.href, body: JSON.stringify(body) };
+  // The edge of the global group may send the parts for other groups on.
+  const redirects = group === GLOBAL_GROUP ? 0 : 1;
+  return delegate(c, group, {
+    effect: url.pathname.endsWith("/restore") ? "write" : "read",
+    there: (member) => relay<T>(c, member, redirects, { withinMs: GROUP_WITHIN_MS, instead: request }),
+  });
 }
