@@ -12,7 +12,7 @@ const REMOVED: Readonly<Record<RuleName, string>> = {
   tunnel: "has no address, and is reached only through a site or a public proxy",
   split: "serves another arm of the traffic split",
   standby: "is not the active cluster",
-  health: "fails its checks",
+  health: "is unhealthy",
   drain: "is draining",
   maintenance: "is in maintenance",
   capacity: "is full",

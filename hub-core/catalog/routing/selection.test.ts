@@ -48,12 +48,12 @@ test("ROUTE-68: an answer says that another cluster took a client because its ow
   const lost: ClusterSpec = { ...busy(0.5), record: { state: "critical" } };
   expect(answer({ near: lost, far: { at: FAR, service: { capacity: 100 } } }).selection).toEqual({
     by: "room",
-    reason: "its own cluster would be near, which fails its checks; this is one of the nearest with room for it",
+    reason: "its own cluster would be near, which is unhealthy; this is one of the nearest with room for it",
   });
   expect(answer({ near: lost, far: { at: FAR, ...busy(2) } }).selection).toEqual({
     by: "overflow",
     reason:
-      "its own cluster would be near, which fails its checks; no cluster has room for it, so the excess is spread over all of them",
+      "its own cluster would be near, which is unhealthy; apart from last resorts, no cluster has room for it, so the excess is spread over all of them",
   });
 });
 
@@ -92,4 +92,12 @@ test("ROUTE-68: the chosen cluster is one of those that the answer calls equal, 
     ),
     { numRuns: 300, seed: 1 },
   );
+});
+
+test("ROUTE-68: no other cluster is within the stated margin, even if a failed cluster has narrowed the tie", () => {
+  const costing = (cost_ms: number): ClusterSpec => ({ record: { metadata: { routing: { cost_ms } } } });
+  const specs = { lost: { record: { state: "critical" } }, a: costing(1.5), b: costing(2.5) } as const;
+  const { equals } = answer(specs, { sticky: "ada" }).selection;
+  expect(equals?.clusters).toEqual(["a"]);
+  expect(equals?.margin_ms).toBeLessThan(1);
 });

@@ -53,11 +53,11 @@ function reasonOfScore(by: SelectedBy, { count, clusters, margin_ms }: NonNullab
 }
 
 function reasonOfRoom(table: CandidateTable, { by, spilled }: Decision): string {
-  if (!spilled) return "no other cluster has room for it";
+  if (!spilled) return "apart from last resorts, no other cluster has room for it";
   const own = `its own cluster would be ${idAt(table, spilled.from)}, which ${reasonWords(spilled.because)}`;
   return by === "room"
     ? `${own}; this is one of the nearest with room for it`
-    : `${own}; no cluster has room for it, so the excess is spread over all of them`;
+    : `${own}; apart from last resorts, no cluster has room for it, so the excess is spread over all of them`;
 }
 
 export function idAt(table: CandidateTable, row: number): ClusterId {

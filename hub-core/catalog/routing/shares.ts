@@ -95,6 +95,8 @@ const LEAST_RAMP = 0.05;
 const RAMP_STEP_MS = 100;
 /** A smaller fraction is a rounding error. */
 const LEAST_PART = 1e-9;
+/** An answer rounds its margin to this step. */
+const MARGIN_STEP_MS = 0.1;
 const NO_ROOM: Room = { rows: [], weights: [], asHomes: null, rest: 1 };
 
 /** Computes the part of the shares that does not depend on the time. The levels have at least `breadth` clusters. */
@@ -121,13 +123,19 @@ export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean)
   const homes = (lost.size === 0 ? levels[0] : levelsOf(withLost(), absent, strategy, 1)[0]) ?? [];
   const equal = lost.size === 0 ? homes : homes.filter((row) => !lost.has(row));
   const highest = equal.reduce((most, row) => Math.max(most, scoreAt(table, latency, strategy, row)), -Infinity);
+  const usual = tieCutoff(best.score, strategy);
+  // A tie that begins at an unavailable cluster ends earlier than one that begins at the best score.
+  const cutoff = near.reduce(
+    (least, { score }) => (score > highest && score <= usual ? Math.min(least, score - MARGIN_STEP_MS) : least),
+    usual,
+  );
   return {
     isSticky,
     levels,
     homes,
     equal,
     // The scores that an answer shows include the load, also for a sticky client.
-    marginMs: Math.max(tieCutoff(best.score, strategy), highest) - best.score,
+    marginMs: Math.max(cutoff, highest) - best.score,
     lost,
     strained,
     rampsUntil: strained.reduce(
