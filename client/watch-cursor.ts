@@ -5,6 +5,7 @@
 import { hash32 } from "../hub-core/base/random.ts";
 import type { KeyList } from "../hub-core/base/wire/key-values.ts";
 import type { Problem } from "./errors.ts";
+import { scopeOf } from "./state.ts";
 
 const NAME_FIELDS = { hubs: "hub_id", clusters: "cluster_id", state: "key" } as const;
 type Kind = keyof typeof NAME_FIELDS;
@@ -36,7 +37,8 @@ export interface Watched {
   readonly service?: string | undefined;
   /** Watch only state keys with this prefix. */
   readonly prefix?: string;
-  readonly scope?: string;
+  /** `global`, which is the default, or a region, as `eu-west` or `region:eu-west`. */
+  readonly scope?: string | undefined;
   /**
    * Begins with all present entries, unless `since` is given. A reader that falls behind the history gets the
    * differences from a fresh snapshot instead of the error `compacted`. Each snapshot ends with the kind `complete`.
@@ -70,7 +72,7 @@ export class WatchCursor {
 
   constructor(options: Watched) {
     const { kinds, since, snapshot = false } = options;
-    this.#o = options;
+    this.#o = { ...options, scope: scopeOf(options) };
     this.#hasKeys = kinds.includes("state");
     this.#catalogKinds = kinds.filter((kind) => kind !== "state");
     this.#moveTo(since ?? "");

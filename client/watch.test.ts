@@ -119,3 +119,13 @@ test("a watch of a service leaves out the other clusters that an older edge send
   const lines = await transcript({ kinds: ["clusters"], service: "web", since: "0" }, [[snapshot + changes]]);
   expect(lines).toEqual(["edge 0 since 0", "put a", "complete", "current", "delete a", "put b"]);
 });
+
+test("a watch takes a region's id as its scope, like the methods for keys", async () => {
+  const scopes: (string | null)[] = [];
+  const send: Edges["send"] = async (path) => {
+    scopes.push(new URL(path, "http://edge").searchParams.get("scope"));
+    return path.startsWith("/api/state") ? page(1, { a: 1 }) : new Response(CURRENT + put("b", 2, 2));
+  };
+  for await (const _ of watch({ send }, { kinds: ["state"], scope: "eu-west", snapshot: true })) break;
+  expect(scopes).toEqual(["region:eu-west", "region:eu-west"]);
+});
