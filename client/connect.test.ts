@@ -113,7 +113,7 @@ test("a write is repeated with the same Idempotency-Key", async () => {
 
 test("an unsafe proxied request is not retried if it may have arrived, and the service's response is returned", async () => {
   const breaking = await edgeThat((response) => response.destroy());
-  const well = await edgeThat((response) => response.writeHead(503).end("closed today"));
+  const well = await edgeThat((response) => response.writeHead(503, { "x-mpreg-attempts": "1" }).end("closed today"));
   const mpreg = connect({ edges: [breaking.url, well.url] });
   await expect(mpreg.fetch("shop", "/orders", { method: "POST", body: "1" })).rejects.toBeInstanceOf(UnreachableError);
   expect([breaking.asked.length, well.asked.length]).toEqual([1, 0]);

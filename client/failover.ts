@@ -52,7 +52,8 @@ type Outcome =
   | { readonly kind: "answered"; readonly response: Response }
   | { readonly kind: "silent"; readonly error: unknown };
 
-type Failure = "unsent" | "overloaded" | "limited" | "cut-off" | "failed";
+/** `gateway` is the error page of a gateway in front of the edge, for a request that a service may have got. */
+type Failure = "gateway" | "unsent" | "overloaded" | "limited" | "cut-off" | "failed";
 
 /** Time after a failover until the preferred edges are probed, and between probes. */
 const BACK_AFTER_MS = 30_000;
@@ -64,6 +65,8 @@ const ALIVE_MS = 1_000;
 const NEEDS_TOKEN = /^\/api\/(?!route)/;
 /** The refusals that concern one edge, and not the service. */
 const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left"];
+/** In `wrangler dev`, a binding gives this answer while its Worker is not running. */
+const NOT_RUNNING = /^Worker "\S+" not found/;
 const GRANT = /^\/api\/(?:leases|clusters)$/;
 const RENEWED = /^\/api\/(?:leases|clusters)\/([^/?]+)/;
 const GRANTED = /"(?:lease|cluster)_id":"([^"]+)"/;
@@ -228,7 +231,10 @@ export class Failover {
       const wasRefused = failure === "unsent" || failure === "overloaded";
       if (wasRefused && sent.body instanceof ReadableStream) sent.body = (await options.bodyAgain?.()) ?? sent.body;
       const isSpent = sent.body instanceof ReadableStream && (sent.body.locked || outcome.kind === "answered");
-      const isRepeatable = mayRepeat(sent) || (wasRefused && !isSpent);
+      const isRepeatable =
+        failure === "gateway"
+          ? isRead(sent.method) && mayRepeat(sent) && attempt < this.#edges.length
+          : mayRepeat(sent) || (wasRefused && !isSpent);
       const mayGoOn = !isDone && attempt < attempts && isRepeatable && this.#affords(sent, failure, attempt);
       const wait = mayGoOn ? this.#waitAfter(outcome, attempt) : null;
       // Only the retries leave an overloaded edge. If all its clients moved on, they would overload the next one.
@@ -250,7 +256,8 @@ export class Failover {
    * so is anything that keeps a cluster or a lease alive.
    */
   #affords({ method, path }: Sent, failure: Failure, attempt: number): boolean {
-    if (failure === "unsent" || (failure === "failed" && attempt < this.#edges.length)) return true;
+    if (failure === "unsent" || failure === "gateway" || (failure === "failed" && attempt < this.#edges.length))
+      return true;
     return isUrgent(method, path.replace(ADDRESSED, "").replace(/\?.*/, "")) || this.#retries.take(steadyNow());
   }
 
@@ -411,7 +418,9 @@ async function refusalOf(method: string, response: Response): Promise<Failure | 
   if (headers.has("x-mpreg-attempts") || redirected || IS_BROWSER) return null;
   if (UNSENT.has(status)) return "unsent";
   if (status >= 520 && isRead(method)) return "failed";
-  if (status !== 503 || !headers.get("content-type")?.includes("problem+json")) return null;
+  if (status >= 500 && !headers.get("content-type")?.includes("problem+json"))
+    return status === 503 && NOT_RUNNING.test(await response.clone().text().catch(String)) ? "unsent" : "gateway";
+  if (status !== 503) return null;
   const problem = await problemOf(response.clone());
   if (problem.code === OVERLOADED) return "overloaded";
   return EDGE_FAULTS.includes(problem.code) || problem.reached === false ? "unsent" : null;

@@ -4,6 +4,7 @@ import { connect } from "./worker.ts";
 const PROBLEM = { "content-type": "application/problem+json" };
 const refusal = (code: string, more = {}) =>
   Response.json({ code, detail: "" }, { status: 503, headers: { ...PROBLEM, ...more } });
+const errorPage = (status: number, text = "<h1>Error</h1>") => new Response(text, { status });
 const redirect = (location: string) => new Response(null, { status: 307, headers: { location } });
 const order = (init: RequestInit = {}) =>
   new Request("https://shop.example/orders?n=2", { method: "POST", body: "books", ...init });
@@ -28,6 +29,7 @@ test.each([
     new Error("fetch failed", { cause: Object.assign(new Error(), { code: "ECONNREFUSED" }) }),
   ],
   ["Cloudflare's 521", 2, new Response(null, { status: 521 })],
+  ["wrangler's answer for a Worker that is not running", 2, errorPage(503, 'Worker "mpreg-eu-west" not found.')],
   ["an edge without hubs", 2, refusal("hub_unreachable")],
   ["a lost answer of another region", 1, refusal("region_unreachable")],
   ["an overloaded edge", 2, refusal("overloaded")],
@@ -39,6 +41,41 @@ test.each([
   await mpreg.fetch("shop", order({ headers: { "idempotency-key": "theirs" } })).catch(String);
   const urls = ["a", "b"].slice(0, times).map((edge) => `http://${edge}/proxy/shop/orders?n=2`);
   expect(sent).toMatchObject(urls.map((url) => ({ url, body: "books" })));
+});
+
+test.each([500, 502, 503, 504, 520])("a read goes to the next edge after a gateway's %d", async (status) => {
+  const { sent, mpreg } = edgesThat(errorPage(status));
+  expect((await mpreg.fetch("shop", "/")).status).toBe(200);
+  expect(sent.map(({ url }) => new URL(url).host)).toEqual(["a", "b"]);
+});
+
+test.each([500, 502, 503, 504, 520])(
+  "after a gateway's %d, only the next write goes to the next edge",
+  async (status) => {
+    const { sent, mpreg } = edgesThat(errorPage(status));
+    const write = async () => (await mpreg.fetch("shop", "/", { method: "PUT" })).status;
+    expect([await write(), await write()]).toEqual([status, 200]);
+    expect(sent.map(({ url }) => new URL(url).host)).toEqual(["a", "b"]);
+  },
+);
+
+test("a read that is too slow for every gateway is sent to each edge once", async () => {
+  const { sent, mpreg } = edgesThat(errorPage(504), errorPage(504));
+  expect([(await mpreg.fetch("shop", "/")).status, sent.length]).toEqual([504, 2]);
+});
+
+test("an error of the service, or the lack of a cluster, does not change the edge", async () => {
+  const failure = new Response("broken", { status: 502, headers: { "x-mpreg-attempts": "1" } });
+  const { sent, mpreg } = edgesThat(failure, refusal("no_eligible_cluster"));
+  for (const status of [502, 503, 200]) expect((await mpreg.fetch("shop", "/")).status).toBe(status);
+  expect(sent.map(({ url }) => new URL(url).host)).toEqual(["a", "a", "a"]);
+});
+
+test.each([{ body: "books" }, { method: "NO METHOD" }])("the invalid options %j are not an outage", async (init) => {
+  const { sent, mpreg } = edgesThat();
+  await expect(mpreg.fetch("shop", "/", init)).rejects.toThrow(TypeError);
+  await mpreg.fetch("shop", "/");
+  expect(sent).toMatchObject([{ url: "http://a/proxy/shop/" }]);
 });
 
 test("a binding does not get the length of a body that has been replaced", async () => {

@@ -68,6 +68,8 @@ async function callService(
   init: RequestInit,
   sending: Pick<SendOptions, "isForwarded" | "bodyAgain"> = {},
 ): Promise<Response> {
+  // Throws for invalid options, such as a GET with a body. The same error from `fetch` would count as an outage.
+  new Request("http://edge", { ...init, headers: {}, signal: null, body: (init.body ?? null) === null ? null : "" });
   // In a browser, each service would have to allow the header in its CORS preflight.
   const separatesToken = !IS_BROWSER && (sending.isForwarded || new Headers(init.headers).has("authorization"));
   const options = { isStream: true, isProxied: true, withinMs: SERVICE_WITHIN_MS, ...sending, separatesToken };
