@@ -1,4 +1,6 @@
 import { afterEach, expect, test, vi } from "vitest";
+import { Edges } from "../../client/edges.ts";
+import { UnreachableError } from "../../client/errors.ts";
 import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { Agent } from "./agent.ts";
 import { HubSocket, SocketClosed } from "./hub-socket.ts";
@@ -8,7 +10,7 @@ cluster: { id: c, coordinates: { latitude: 0, longitude: 0 }, endpoints: ["http:
 services: [{ name: s }]
 `;
 
-afterEach(() => void vi.restoreAllMocks());
+afterEach(() => void vi.restoreAllMocks().useRealTimers());
 
 test("an agent moves to the next edge if a hub closes the socket before it accepts the registration", async () => {
   const parsed = parseClusterFile(FILE, {});
@@ -24,4 +26,49 @@ test("an agent moves to the next edge if a hub closes the socket before it accep
   const context = { edges, token: async () => null, coordinates: null, namespace: null, log: () => undefined };
   await new Agent({ ...context, file: parsed.value, stop: stop.signal }).run();
   expect(dialled).toEqual(["first", "second", "first"]);
+});
+
+/** Stops an agent as its hub fails. Returns the writes that an edge has accepted, with their virtual times. */
+async function stopDuringOutage(outageMs: number, isOtherEdgeUp = true) {
+  const parsed = parseClusterFile(FILE, {});
+  if (!parsed.ok) throw new Error("the cluster file is invalid");
+  vi.useFakeTimers();
+  const startedAt = Date.now();
+  const stop = new AbortController();
+  const ask = async (type: string): Promise<object> => {
+    if (type === "register") return { status: 201, body: { registration: 1 } };
+    stop.abort();
+    throw new SocketClosed({ code: 1006, reason: "" });
+  };
+  vi.spyOn(HubSocket, "open").mockResolvedValue({ ask, close: () => null } as unknown as HubSocket);
+  const accepted: Record<string, number> = {};
+  vi.spyOn(Edges.prototype, "send").mockImplementation(async (path, init) => {
+    if (path === "/health" && isOtherEdgeUp) return Response.json({ node_id: "other" });
+    if (Date.now() - startedAt < outageMs) throw new UnreachableError(edges, "refused");
+    accepted[String(init?.method)] = Date.now() - startedAt;
+    return new Response(null, { status: 204 });
+  });
+  const edges = ["http://first", "http://second"];
+  const context = { edges, token: async () => null, coordinates: null, namespace: null, log: () => undefined };
+  const ended = new Agent({ ...context, file: parsed.value, stop: stop.signal })
+    .run()
+    .catch((error: unknown) => error)
+    .then((error) => ({ error, accepted, tookMs: Date.now() - startedAt }));
+  await vi.advanceTimersByTimeAsync(60_000);
+  return ended;
+}
+
+test("an agent that stops while its hub fails drains and removes its cluster once another hub accepts that", async () => {
+  expect(await stopDuringOutage(12_000)).toMatchObject({
+    error: undefined,
+    accepted: { POST: 12_000, DELETE: 22_000 },
+  });
+});
+
+test("an agent retries its drain only until drain_timeout", async () => {
+  expect(await stopDuringOutage(Infinity)).toMatchObject({ error: expect.any(UnreachableError), tookMs: 25_000 });
+});
+
+test("an agent without open requests exits at once if no edge answers", async () => {
+  expect(await stopDuringOutage(Infinity, false)).toMatchObject({ error: expect.any(UnreachableError), tookMs: 0 });
 });

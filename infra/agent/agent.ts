@@ -4,7 +4,7 @@
  */
 
 import { Edges } from "../../client/edges.ts";
-import { type Problem, ProblemError, problemOf, reasonOf, UnreachableError } from "../../client/errors.ts";
+import { isTemporary, type Problem, ProblemError, problemOf, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { proxyPageHint } from "../../client/forward-proxy.ts";
 import {
   type Instance,
@@ -53,6 +53,7 @@ const UNKNOWN_IN_FLIGHT_MS = 10_000;
 const LAST_WORDS_MS = 3_000;
 /** How long an agent on standby has to take over, before the drain begins. */
 const HANDOVER_MS = 3_000;
+const RETRY_MS = 1_000;
 const REPLACED = 4409;
 
 /** The hub that the agent was redirected to. */
@@ -407,30 +408,50 @@ export class Agent implements AgentPart {
   async #leave(): Promise<void> {
     const { file, log } = this.#o;
     await this.#handOver();
-    const startedAt = steadyNow();
-    await this.#say("drain");
+    const endsAt = steadyNow() + file.drainTimeoutMs;
+    await this.#sendUntil(endsAt, "drain");
+    const drainedAt = steadyNow();
     log("draining", `${file.clusterId} drains: no new traffic`);
     for (let last = 0; ; ) {
       // The successor has ended the drain, so an open tunnel would get new requests.
       if (this.#hasLeft() && this.#tunnel) {
-        await this.#tunnel.close(file.drainTimeoutMs - (steadyNow() - startedAt));
+        await this.#tunnel.close(endsAt - steadyNow());
         break;
       }
-      const inFlight = this.#tunnel?.inFlight ?? awaitedOf(await this.#probe());
-      const waited = steadyNow() - startedAt;
+      const inFlight = await this.#inFlight();
+      const waited = steadyNow() - drainedAt;
       const isEmpty = inFlight === null ? waited >= UNKNOWN_IN_FLIGHT_MS : inFlight === 0;
-      if ((isEmpty && waited >= SETTLE_MS) || waited >= file.drainTimeoutMs) break;
+      if ((isEmpty && waited >= SETTLE_MS) || steadyNow() >= endsAt) break;
       if (inFlight && inFlight !== last) log("in_flight", `${inFlight} requests in flight`, { inFlight });
       last = inFlight ?? last;
       await sleep(Math.min(500, file.intervalMs));
     }
-    await this.#say("leave");
+    await this.#sendUntil(endsAt, "leave");
     log(
       "left",
       this.#hasLeft()
         ? `${file.clusterId} stays with the agent that has replaced this one`
         : `${file.clusterId} has left`,
     );
+  }
+
+  async #inFlight(): Promise<number | null> {
+    return this.#tunnel?.inFlight ?? awaitedOf(await this.#probe());
+  }
+
+  /** Retries a command, because the other hubs may refuse it until they have detected the failure of the owner. */
+  async #sendUntil(endsAt: number, what: "drain" | "leave"): Promise<void> {
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await this.#say(what);
+      } catch (error) {
+        if (!isTemporary(error) || steadyNow() >= endsAt) throw error;
+        const isEdgeUp = error instanceof ProblemError || (await hasEdge(this.edges));
+        if (!isEdgeUp && !(await this.#inFlight())) throw error;
+        if (isFirst) this.#o.log("unreachable", `${error.message}: trying again to ${what}`);
+        await sleep(RETRY_MS);
+      }
+    }
   }
 
   /** A drain would take the cluster out of service until an agent on standby has noticed it. */
@@ -500,8 +521,13 @@ async function sparesAmong(named: readonly string[], { edges, stop }: AgentConte
   return others.filter((_, i) => answers[i]).slice(0, MAX_SPARES);
 }
 
+function hasEdge(urls: readonly string[]): Promise<boolean> {
+  const answers = urls.map(async (url) => (await isEdge(url, null)) || Promise.reject());
+  return Promise.any(answers).catch(() => false);
+}
+
 /** It sends no token, because a hub's private address can belong to another program in the agent's network. */
-async function isEdge(url: string, signal: AbortSignal): Promise<boolean> {
+async function isEdge(url: string, signal: AbortSignal | null): Promise<boolean> {
   const edge = new Edges({ edges: [url], token: null, attempts: 1, timeoutMs: ANSWER_WITHIN_MS });
   const body = (await (await edge.send("/health", { signal })).json()) as { node_id?: string; code?: string };
   return body.node_id !== undefined || body.code === "unauthenticated";
