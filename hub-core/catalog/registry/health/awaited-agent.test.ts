@@ -131,6 +131,22 @@ test("the agent is awaited after an adoption and a hand-back", () => {
   expect(view()?.owner).toBe(OWNER);
 });
 
+test("REG-151: a restarted owner does not take back a cluster that has failed meanwhile by its check alone", () => {
+  const { world, view, ask, after } = fixture();
+  world.kill(OWNER);
+  after("refuses", 30_000);
+  expect(after("answers")).toMatchObject(AWAITED);
+  // The owner's first check passes before the adopter's record arrives.
+  world.start(OWNER);
+  world.cut([OWNER]);
+  after("answers", 2_500);
+  world.heal([OWNER]);
+  expect(after("answers", 60_000)).toMatchObject(AWAITED);
+  expect(view()?.owner).toBe(OWNER);
+  ask("cluster-heartbeat");
+  expect(after("answers", 100)?.state).toBe("passing");
+});
+
 test.each([
   ["drain", "cluster-drain", "cluster-undrain"],
   ["window", "cluster-maintenance", "cluster-maintenance-end"],

@@ -221,13 +221,17 @@ export class OwnedCluster {
   }
 
   /**
-   * True if this hub knows the cluster better than an adopter, whose state for it began at `theirsSince`. After a restart or a
-   * pause of this hub, the record is only a memory.
+   * True if this hub knows the cluster better than the hub that has adopted it. After a restart or a pause of this hub,
+   * its own record is only a memory.
    */
-  knowsBetter(theirsSince: Millis, now: Millis, { deafAt }: LocalHealth): boolean {
+  knowsBetter(adopted: ClusterRecord, now: Millis, { deafAt }: LocalHealth): boolean {
     const { ttlMs, healthCheck } = this.record;
     const isRecent = (at: Millis | null, ms: DurationMs): boolean => at !== null && at >= Math.max(now - ms, deafAt);
-    if (isStatic(this.record)) return Math.max(this.#heldSince, deafAt) < theirsSince;
+    const wasRunning = Math.max(this.#heldSince, deafAt) < adopted.stateSince;
+    if (isStatic(this.record)) return wasRunning;
+    // The adopter's checks pass too, but only the adopter has seen them fail. Another service may have the address now.
+    const lacksOnlyAgent = adopted.agent === "awaited" && !adopted.checkFailure;
+    if (lacksOnlyAgent && !wasRunning && !isRecent(this.#heardAt, now - adopted.stateSince)) return false;
     if (ttlMs !== null && !isRecent(this.#heardAt, ttlMs)) return false;
     if (!healthCheck) return true;
     return this.checkers.some(({ passedAt }) => isRecent(passedAt, 2 * healthCheck.intervalMs + healthCheck.timeoutMs));

@@ -123,7 +123,7 @@ export class OwnedClusters {
   /** True if another hub has adopted the cluster blindly, and this one has reason to say that it works (REG-151). */
   knowsBetter(id: ClusterId, { now, health }: Context): boolean {
     const adopted = this.#o.catalog.claims.blindAdoption(id);
-    return adopted !== undefined && this.#clusters.get(id)?.knowsBetter(adopted.stateSince, now, health) === true;
+    return adopted !== undefined && this.#clusters.get(id)?.knowsBetter(adopted, now, health) === true;
   }
 
   /** Restores a stored cluster at startup, even above a lowered limit. */
