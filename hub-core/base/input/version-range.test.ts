@@ -65,3 +65,11 @@ test("ROUTE-7: a version that is a name matches only that name and *", () => {
     expect(versionSchema.safeParse(text).success).toBe(false);
   }
 });
+
+test("ROUTE-7: a version with a build matches only that build, and a range matches every build", () => {
+  const builds = ["1.2.3", "1.2.3+b5", "1.2.3+b6", "1.2.3+ab6", "1.2.4+b6"];
+  const matching = (text: string) => builds.filter((version) => versionMatcher(text)?.(version));
+  for (const text of ["1.2.3+b6", "v1.2.3+b6", "= 1.2.3+b6"]) expect(matching(text)).toEqual(["1.2.3+b6"]);
+  expect(matching("1.2.3")).toEqual(builds.slice(0, -1));
+  expect(matching("^1.2.3+b6")).toEqual(builds);
+});

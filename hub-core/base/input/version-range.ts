@@ -13,6 +13,8 @@ const VERSION = /^v?(\d+)(?:\.(\d+))?(?:\.(\d+))?(?=[-+]|$)/;
 const LEADING_ZEROS = /(?<![0-9A-Za-z])(v?)0+(?=\d)/g;
 /** A pure wildcard range also matches services whose version is missing or is a name. */
 const ANY = /^[\s*xX]*$/;
+/** Semver ignores the part after `+`, but a canary may differ from the stable version in nothing else. */
+const BUILD = /^[\s=]*[\w.-]+(\+[\w.-]+)\s*$/;
 
 /** Returns a matcher for the range, or null if the range is invalid. */
 export function versionRange(text: string): VersionMatcher | null {
@@ -22,9 +24,12 @@ export function versionRange(text: string): VersionMatcher | null {
   return (version) => (version === null || !VERSION.test(version) ? isAny : range.test(withThreeNumbers(version)));
 }
 
-/** Like `versionRange`, but a name matches the version of exactly that name. */
+/** Like `versionRange`, but a name matches only that name, and a single version with a build matches only that build. */
 export function versionMatcher(text: string): VersionMatcher | null {
-  return versionRange(text) ?? (VERSION_NAME.test(text) ? (version) => version === text : null);
+  const inRange = versionRange(text);
+  const build = BUILD.exec(text)?.[1];
+  if (inRange && build) return (version) => version?.endsWith(build) === true && inRange(version);
+  return inRange ?? (VERSION_NAME.test(text) ? (version) => version === text : null);
 }
 
 function parsed(text: string): Range | null {

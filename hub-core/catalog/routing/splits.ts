@@ -3,7 +3,7 @@
  * arm, so the client stays there, even when the arm's share grows.
  */
 import type { Arm, Splits } from "../../base/config/hub-config.ts";
-import { versionRange } from "../../base/input/version-range.ts";
+import { versionMatcher } from "../../base/input/version-range.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import { hash32 } from "../../base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
@@ -51,7 +51,7 @@ export function hasRunningSplit(splits: Splits): boolean {
 
 /** `wanted` is a range, or the exact name of a version that is no number, such as a commit's hash. */
 export function hasVersion(wanted: string, offered: string | null): boolean {
-  return wanted === (offered ?? NO_VERSION) || versionRange(wanted)?.(offered) === true;
+  return wanted === (offered ?? NO_VERSION) || versionMatcher(wanted)?.(offered) === true;
 }
 
 /** Assigns the client to a part of the service's traffic split, unless the request specifies a version or tags. */
