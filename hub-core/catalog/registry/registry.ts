@@ -424,14 +424,13 @@ export class Registry {
     this.#settle(ctx);
   }
 
-  request(request: RegistryRequest, ctx: Context): Reply {
-    const reply = this.#answer(request, ctx);
+  #markMoving(request: RegistryRequest, reply: Reply, now: Millis): Reply {
     if (reply.ok || reply.problem.code !== "cluster_unknown" || !("clusterId" in request)) return reply;
-    if (!isChangingOwner(request.clusterId, this.#o, ctx.now)) return reply;
+    if (!isChangingOwner(request.clusterId, this.#o, now)) return reply;
     return refused(404, "cluster_unknown", reply.problem.detail, { changing_owner: true });
   }
 
-  #answer(request: RegistryRequest, ctx: Context): Reply {
+  request(request: RegistryRequest, ctx: Context): Reply {
     const { now } = ctx;
     const catalog = this.#catalog;
     switch (request.kind) {
@@ -449,7 +448,7 @@ export class Registry {
         if (view) return answered(clusterAnswer(view, now, formAt(this.#o.self, catalog.hub(view.owner))));
         const kept = this.keptFor(request.clusterId, now) === undefined ? undefined : { decisions_kept: true };
         const unknown = refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`, kept);
-        return this.#writes.whereSent(request.clusterId, now) ?? unknown;
+        return this.#writes.whereSent(request.clusterId, now) ?? this.#markMoving(request, unknown, now);
       }
       case "hub-remove": {
         const reply = this.once(request, () => this.#hubStatePublisher.remove(request.hubId, ctx), ctx);
@@ -464,7 +463,7 @@ export class Registry {
       default: {
         const reply =
           (request.kind === "cluster-register" && this.#recall(request.cluster, ctx)) ||
-          this.once(request, () => this.#writes.answer(request, ctx), ctx);
+          this.once(request, () => this.#markMoving(request, this.#writes.answer(request, ctx), now), ctx);
         this.#settle(ctx);
         return reply;
       }
@@ -493,6 +492,12 @@ export class Registry {
   /** Returns the namespace of a cluster that has left, while its drain or window is kept. */
   keptFor(id: ClusterId, now: Millis): string | undefined {
     return keptFor(this.#catalog, id, now);
+  }
+
+  /** Returns the namespace in which a removal of an absent cluster would take effect at this hub. */
+  removedFrom(id: ClusterId, now: Millis): string | undefined {
+    const last = this.#catalog.claims.winner(id)?.body;
+    return this.keptFor(id, now) ?? (last?.kind === "tombstone" ? last.removal?.namespace : undefined);
   }
 
   /** Returns when a hub was last reported to have left, or 0. */

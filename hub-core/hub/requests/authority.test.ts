@@ -240,3 +240,12 @@ test("DECIDE-13: the audit log keeps the role of an agent across a restart", () 
   for (const at of ["l-west", "g"])
     expect(ask(at, { kind: "audit-list", target: "web-1" }, admin).value?.entries).toMatchObject([{ role: "agent" }]);
 });
+
+test("REG-30: only a token of the cluster's namespace can repeat its removal", () => {
+  const remove = { kind: "cluster-remove", clusterId: "web-1", idempotencyKey: "k" };
+  ask("l-west", cluster("web-1"));
+  expect(ask("l-west", remove).status).toBe(204);
+  world.run(1_000);
+  expect(ask("r-east", remove, by({ namespaces: ["shop"] })).problem?.code).toBe("cluster_unknown");
+  expect(ask("r-east", remove, by({ namespaces: ["default"] })).status).toBe(204);
+});

@@ -125,13 +125,15 @@ function change(action: string | null): Rules<Hub, OfCluster> {
   };
 }
 
-/** The drain and the window that a cluster has left behind belong to its namespace too. */
+/** The drain and the window that a cluster has left behind belong to its namespace too. So does a repeat of its removal. */
 function access(
-  request: { readonly clusterId: ClusterId },
+  request: { readonly kind: string; readonly clusterId: ClusterId },
   limit: Namespaces,
   hub: Pick<Hub, "registry" | "now">,
 ): Reply | null {
-  const kept = hub.registry.keptFor(request.clusterId, hub.now);
+  const { kind, clusterId } = request;
+  const kept =
+    kind === "cluster-remove" ? hub.registry.removedFrom(clusterId, hub.now) : hub.registry.keptFor(clusterId, hub.now);
   if (kept === undefined || covers(limit, kept)) return inClustersNamespace(request, limit, hub);
   return refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`);
 }

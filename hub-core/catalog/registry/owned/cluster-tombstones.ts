@@ -103,7 +103,8 @@ export class ClusterTombstones implements TombstoneHolder {
 
   end(id: ClusterId, removal: Omit<Removal, "at">, ctx: Context): void {
     const { catalog, drop } = this.#o;
-    const offer = this.#offerOf(catalog.cluster(id)?.record);
+    const last = catalog.claims.winner(id)?.body;
+    const offer = last?.kind === "tombstone" ? last.offer : this.#offerOf(catalog.cluster(id)?.record);
     const highest = catalog.claims.highestIncarnation(id);
     drop(id, ctx.now);
     const at = Math.floor(ctx.now);

@@ -17,7 +17,7 @@ type Options = Uses<"log" | "owned" | "tombstones">;
 /** Time for a returning hub's log to spread. It may have the removal of the record to which this hub would yield. */
 const RIVAL_WAIT_MS: DurationMs = 30_000;
 /** Time for a hub to receive what it has missed during its own pause. */
-const CATCH_UP_MS: DurationMs = 5_000;
+export const CATCH_UP_MS: DurationMs = 5_000;
 
 export class DecisionPublisher {
   readonly #o: Options;

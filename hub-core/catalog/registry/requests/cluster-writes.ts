@@ -10,6 +10,7 @@ import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import { decisionsIn, entryOf, merge, type Stamp, stampAfter } from "../model/merge.ts";
 import { adopterOf } from "../owned/capacity.ts";
+import { CATCH_UP_MS } from "../owned/decision-publisher.ts";
 import { shortfalls } from "../owned/maintenance-safety.ts";
 import type { Uses } from "../owned/parts.ts";
 import { clusterAnswer } from "./answers.ts";
@@ -114,8 +115,8 @@ export class ClusterWrites {
   #changeAbsent(write: Change, ctx: Context): Reply {
     const { catalog, tombstones } = this.#o;
     const { kind, clusterId } = write;
-    const sent = this.whereSent(clusterId, ctx.now);
-    if (sent) return sent;
+    const refusal = this.whereSent(clusterId, ctx.now) ?? this.#late(write, ctx.now) ?? this.#behind(write, ctx);
+    if (refusal) return refusal;
     const namespace = isOfInstance(write) ? undefined : keptFor(catalog, clusterId, ctx.now);
     if (namespace !== undefined && (kind === "cluster-undrain" || kind === "cluster-maintenance-end"))
       return this.#decide(clusterId, namespace, (at) => decisionOf(write, at, 0), ctx) ?? answered(null, 204);
@@ -125,8 +126,21 @@ export class ClusterWrites {
       return answered(null, 204);
     }
     // Another hub, or this hub before a restart, may have performed the first attempt.
-    const isRetry = write.idempotencyKey !== undefined && catalog.claims.winner(clusterId)?.body.kind === "tombstone";
-    return isRetry ? answered(null, 204) : unknown(write);
+    const last = catalog.claims.winner(clusterId)?.body;
+    if (write.idempotencyKey === undefined || last?.kind !== "tombstone") return unknown(write);
+    // The request may also be new, and mean a registration that this hub has not received.
+    const { removal } = last;
+    if (removal && (write.ifRegistration ?? 0) > removal.registration) return unknown(write);
+    if (removal && !isOfInstance(write)) tombstones.remove(clusterId, removal.namespace, ctx);
+    return answered(null, 204);
+  }
+
+  /** The cluster may have been registered during this hub's pause. After a heartbeat's 404, it just registers again. */
+  #behind({ kind, onlyIfSynced }: Change, { now, health }: Context): Refusal | null {
+    if (!onlyIfSynced || kind === "cluster-heartbeat" || now >= health.deafAt + CATCH_UP_MS) return null;
+    const { hubId } = this.#o.self;
+    const detail = `Hub ${hubId} was paused and is still receiving what it has missed. Nothing was changed. Try again in a moment.`;
+    return refused(503, "hub_starting", detail, { hub_id: hubId, synced: false });
   }
 
   #decide(id: ClusterId, namespace: string, change: (at: Stamp) => Partial<Decisions>, ctx: Context): Refusal | null {

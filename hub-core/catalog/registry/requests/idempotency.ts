@@ -82,6 +82,8 @@ export class IdempotentWrites {
    */
   #record(write: WriteOptions, reply: Reply, ctx: Context): void {
     if (write.idempotencyKey === undefined || (!reply.ok && reply.problem.status >= 500)) return;
+    // The edge repeats this request with the same key (REG-98).
+    if (!reply.ok && reply.problem.extra?.changing_owner === true) return;
     this.#forget(write.idempotencyKey, ctx);
     this.cleanUp(ctx, MAX_IDEMPOTENCY_KEYS - 1);
     const value = { request: fingerprint(write), reply, at: ctx.now };

@@ -1,0 +1,77 @@
+import { expect, test } from "vitest";
+import { LocalHealth } from "../../../base/load/local-health.ts";
+import { contextAt } from "../../../base/machine/context.test-helper.ts";
+import { recordKeys } from "../../../base/wire/catalog.ts";
+import { testConfig } from "../planet.test-helper.ts";
+import { federation } from "./requests.test-helper.ts";
+
+const R2 = ["r2", "r2-l1", "r2-l2"];
+const REMOVE = { kind: "cluster-remove", clusterId: "a", idempotencyKey: "k" } as const;
+const DRAIN = { kind: "cluster-drain", clusterId: "a", idempotencyKey: "k" } as const;
+
+/** The region r2 has the cluster's tombstone, and has missed its second registration. */
+function registeredAgain() {
+  const { world, ask, register } = federation();
+  const start = () => {
+    register("r1-l1", "a", {}, { assigned: true });
+    world.run(1_000);
+    return world.registry("r1-l1").catalog.cluster("a")?.record.registeredAt;
+  };
+  const first = start();
+  ask("r1-l1", { kind: "cluster-remove", clusterId: "a" });
+  world.run(1_000);
+  world.cut(R2);
+  const second = start();
+  const listedAfterHealing = () => {
+    world.heal(R2);
+    world.run(20_000);
+    return [...new Set([...world.nodes.values()].map(({ registry }) => registry.catalog.cluster("a") !== undefined))];
+  };
+  return { ask, first, second, listedAfterHealing };
+}
+
+test("REG-30: an operator's acknowledged removal ends a registration that the hub has missed", () => {
+  const { ask, listedAfterHealing } = registeredAgain();
+  expect(ask("r2", REMOVE)).toMatchObject({ status: 204 });
+  expect(listedAfterHealing()).toEqual([false]);
+});
+
+test("REG-30: a tombstone confirms an instance's removal only if it covers that registration", () => {
+  const { ask, first, second, listedAfterHealing } = registeredAgain();
+  expect(ask("r2", { ...REMOVE, ifRegistration: first })).toMatchObject({ status: 204 });
+  expect(ask("r2", { ...REMOVE, idempotencyKey: "other", ifRegistration: second })).toMatchObject({
+    problem: { code: "cluster_unknown" },
+  });
+  expect(listedAfterHealing()).toEqual([true]);
+});
+
+test("REG-29: a hub with only a tombstone refuses a removal that the edge has given up", () => {
+  const { ask, first, listedAfterHealing } = registeredAgain();
+  expect(ask("r2", { ...REMOVE, notAfter: first })).toMatchObject({ problem: { code: "region_unreachable" } });
+  expect(listedAfterHealing()).toEqual([true]);
+});
+
+test("just after a pause, a hub leaves a decision about an unknown cluster to other hubs", () => {
+  const { world } = federation();
+  const [node, health] = [world.node("r2"), new LocalHealth()];
+  health.delayed(20_000, world.now);
+  const drain = (options: object) =>
+    node.registry.request({ ...DRAIN, ...options }, contextAt(world.now, { ...world.outbox(node), health }));
+  expect(drain({ onlyIfSynced: true })).toMatchObject({ problem: { code: "hub_starting", extra: { synced: false } } });
+  expect(drain({ idempotencyKey: "last-resort" })).toMatchObject({ problem: { code: "cluster_unknown" } });
+  world.run(5_000);
+  expect(drain({ onlyIfSynced: true })).toMatchObject({ problem: { code: "cluster_unknown" } });
+});
+
+test("REG-98: a retry with the same key finds the cluster once its new owner's record has arrived", () => {
+  const { world, ask, register } = federation();
+  const former = world.node("r1");
+  const expiresAt = world.now + testConfig(former.identity).registry.tombstoneTtlMs;
+  const ctx = contextAt(world.now, world.outbox(former));
+  former.registry.publish(recordKeys.cluster("a"), { kind: "withdrawn", incarnation: 0 }, "normal", expiresAt, ctx);
+  world.run(1_000);
+  expect(ask("r2", DRAIN)).toMatchObject({ problem: { extra: { changing_owner: true } } });
+  register("r1-l1", "a", {}, { assigned: true });
+  world.run(1_000);
+  expect(ask("r2", DRAIN)).toMatchObject({ problem: { code: "redirect", extra: { hub_id: "r1-l1" } } });
+});
