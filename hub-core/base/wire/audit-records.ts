@@ -3,7 +3,7 @@
  * value.
  */
 import { nullable, oneOf, type StructOf, text, uint } from "./codec.ts";
-import { coreKind } from "./record-kind.ts";
+import { hubsKind } from "./record-kind.ts";
 import { AGENT_TOKENS_SINCE } from "./versions.ts";
 
 /**
@@ -16,16 +16,16 @@ export const MAX_AUDITED = 128;
 
 export const NAME_BYTES = 128;
 export const TARGET_BYTES = 512;
-const anyRole = nullable(oneOf(["viewer", "operator", "admin", "agent"]));
+const anyRole = /* @__PURE__ */ nullable(/* @__PURE__ */ oneOf(["viewer", "operator", "admin", "agent"]));
 /** An older peer gets no role in place of one that it could not decode. */
 const role: typeof anyRole = {
   write: (w, value) => anyRole.write(w, value === "agent" && w.version < AGENT_TOKENS_SINCE ? null : value),
-  read: anyRole.read,
+  read: (r) => anyRole.read(r),
 };
 
 export const auditKey = (number: number): string => `audit/${number % MAX_AUDITED}`;
 
-export const auditRecord = coreKind({
+export const auditRecord = /* @__PURE__ */ hubsKind(() => ({
   tag: 12,
   since: AUDIT_SINCE,
   key: { prefix: "audit/", fits: (key, { number }) => key === auditKey(number) },
@@ -54,5 +54,5 @@ export const auditRecord = coreKind({
     /** Number of requests whose outcome is unknown, because the hub stopped before they completed. */
     unsettled: uint,
   },
-});
+}));
 export type AuditRecord = StructOf<typeof auditRecord.fields>;

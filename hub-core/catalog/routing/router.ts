@@ -14,6 +14,7 @@ import {
   unreachable,
 } from "../../base/types.ts";
 import type { ActiveAnswer } from "./active.ts";
+import { AnswerTables } from "./answer-tables.ts";
 import { type CandidateTable, rowOf } from "./candidate-table.ts";
 import { orOtherSide } from "./choices.ts";
 import { asOf } from "./data-age.ts";
@@ -27,7 +28,7 @@ import type { LatencyReport } from "./latency-report.ts";
 import { type Overview, overviewOf } from "./overview.ts";
 import { answerPaths, answerTopology, type PathsAnswer } from "./paths.ts";
 import { askedOf, type Position, type PositionSource, type RouteQuestion, type RoutingRequest } from "./question.ts";
-import { type Basis, RoutingTables } from "./routing-tables.ts";
+import type { Basis } from "./routing-tables.ts";
 import { idAt, type Selection, selectionOf } from "./selection.ts";
 import { SharedOutcomes } from "./shared-outcomes.ts";
 import { fractionsOf, furtherLevels, partsOf, type SpillReason, sharesOf } from "./shares.ts";
@@ -143,18 +144,18 @@ export function expectedMs(router: Router, question: RouteQuestion, to: ClusterI
 
 export class Router {
   readonly #options: RouterOptions;
-  readonly #tables: RoutingTables;
+  readonly #tables: AnswerTables;
   readonly #outcomes = new SharedOutcomes<Outcome>();
   readonly #countChosen: CountChosen;
 
   constructor(options: RouterOptions) {
     this.#options = options;
     this.#countChosen = chosenCounter(options.metrics);
-    this.#tables = new RoutingTables(options.catalog, options.config.maxGraphCacheSize, options.metrics);
+    this.#tables = new AnswerTables(options.catalog, options.config.maxGraphCacheSize, options.metrics);
   }
 
   /** Cache statistics. The cache holds at most `maxGraphCacheSize` entries. */
-  get cached(): RoutingTables["cached"] {
+  get cached(): AnswerTables["cached"] {
     return this.#tables.cached;
   }
 
@@ -168,7 +169,7 @@ export class Router {
     this.#tables.clear();
   }
 
-  get network(): readonly [CatalogView, ReturnType<RoutingTables["graph"]>] {
+  get network(): readonly [CatalogView, ReturnType<AnswerTables["graph"]>] {
     return [this.#options.catalog, this.#tables.graph()];
   }
 

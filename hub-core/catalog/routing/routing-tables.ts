@@ -3,18 +3,18 @@
  * change: a row when its cluster changes, a ranking when a row changes, and latencies and the graph when the network
  * changes. A heartbeat therefore updates only one row. The cache is bounded by `max_graph_cache_size` and MAX_CELLS.
  */
-import type { CatalogView, HubView } from "../../base/machine/catalog-view.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Counters } from "../../base/telemetry/metrics.ts";
-import type { Coordinates, HubId, Millis } from "../../base/types.ts";
-import { cellKey, cellOf } from "../view/great-circle.ts";
+import type { Coordinates, Millis } from "../../base/types.ts";
+import { cellKey } from "../view/great-circle.ts";
 import { BoundedCache } from "./cache.ts";
 import type { CandidateTable } from "./candidate-table.ts";
 import { breadthOf } from "./decide.ts";
-import { type PathTree, shortestPathTree } from "./dijkstra.ts";
-import { type DecisionInputs, type Explanation, explain } from "./explain.ts";
-import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
+import type { PathTree } from "./dijkstra.ts";
+import type { DecisionInputs } from "./explain.ts";
+import type { HubGraph } from "./hub-graph.ts";
 import { buildLatencyColumn, columnKey, type LatencyColumn, type Viewpoint, vantageKey } from "./latency-column.ts";
-import { type ClientVantage, LatencyModel, type Location, locationOf, predict } from "./latency-model.ts";
+import { type ClientVantage, LatencyModel, type Location, locationOf } from "./latency-model.ts";
 import type { Position, RouteQuestion } from "./question.ts";
 import { constraintsKey, evaluateRules, type Verdicts } from "./rules.ts";
 import { ServiceTable } from "./service-table.ts";
@@ -27,9 +27,6 @@ const CELLS_PER_ROW = 10;
 const CELLS_PER_CLIENT = 100;
 /** Maximum locations whose nearest waypoints are cached. Further ones are recomputed on each use. */
 const MAX_LOCATIONS = 4_096;
-/** Bounds of the cached explanations. Each keeps its table alive, and an edge keeps its JSON text. */
-const MAX_EXPLANATIONS = 256;
-const MAX_EXPLAINED_ROWS = 4_096;
 const REVIEW_EVERY_VERSIONS = 1_024;
 
 /** The inputs of a decision, with the ranking derived from them. */
@@ -61,10 +58,9 @@ type Cached =
   | { readonly kind: "client"; readonly client: ClientVantage; readonly model: LatencyModel };
 
 export class RoutingTables {
-  readonly #view: CatalogView;
-  readonly #metrics: Counters;
-  readonly #cache: BoundedCache<Cached>;
-  readonly #explanations = new BoundedCache<Explanation>(MAX_EXPLANATIONS, MAX_EXPLAINED_ROWS);
+  protected readonly view: CatalogView;
+  protected readonly metrics: Counters;
+  protected readonly cache: BoundedCache<Cached>;
   readonly #locations = new Map<string, Location>();
   #latest: Latest | null = null;
   #model: LatencyModel | null = null;
@@ -72,59 +68,41 @@ export class RoutingTables {
   #reviewed = 0;
   #revisions = 0;
   #rankings = 0;
-  #graph: HubGraph | null = null;
-  #graphOf: LatencyModel | null = null;
-  #graphInputs: readonly object[] = [];
 
   constructor(view: CatalogView, maxEntries: number, metrics: Counters) {
-    this.#view = view;
-    this.#metrics = metrics;
-    this.#cache = new BoundedCache(maxEntries, MAX_CELLS);
+    this.view = view;
+    this.metrics = metrics;
+    this.cache = new BoundedCache(maxEntries, MAX_CELLS);
   }
 
   get cached(): { readonly entries: number; readonly hits: number; readonly misses: number } {
-    const { size, hits, misses } = this.#cache;
+    const { size, hits, misses } = this.cache;
     return { entries: size, hits, misses };
   }
 
   clear(): void {
-    this.#cache.clear();
+    this.cache.clear();
     this.#latest = null;
   }
 
   /** Keeps the tables that nobody asks for from holding the records of long replaced clusters. */
   review(): void {
-    const { version } = this.#view;
+    const { version } = this.view;
     if (Math.abs(version - this.#reviewed) < REVIEW_EVERY_VERSIONS) return;
-    for (const cached of this.#cache.values()) if (cached.kind === "table") cached.table.releaseBefore(this.#reviewed);
+    for (const cached of this.cache.values()) if (cached.kind === "table") cached.table.releaseBefore(this.#reviewed);
     this.#reviewed = version;
     this.#latest = null;
   }
 
   /** Returns the same model object until the network changes or a report expires. */
   model(): LatencyModel {
-    const { networkVersion, changedAt } = this.#view;
+    const { networkVersion, changedAt } = this.view;
     if (this.#model && this.#modelVersion === networkVersion && changedAt <= this.#model.validUntil) return this.#model;
-    const model = new LatencyModel(this.#view);
+    const model = new LatencyModel(this.view);
     this.#model = model;
     this.#modelVersion = networkVersion;
-    this.#metrics.count("routing_rebuilds_total", 1, { of: "model" });
+    this.metrics.count("routing_rebuilds_total", 1, { of: "model" });
     return model;
-  }
-
-  graph(): HubGraph {
-    const model = this.model();
-    if (this.#graph && this.#graphOf === model) return this.#graph;
-    this.#graphOf = model;
-    // Most changes of the model are callers' times, which the graph does not use.
-    const inputs = [...this.#view.hubs(), ...Array.from(this.#view.links(), ({ record }) => record)];
-    const before = this.#graphInputs;
-    this.#graphInputs = inputs;
-    if (this.#graph && inputs.length === before.length && inputs.every((input, i) => input === before[i]))
-      return this.#graph;
-    this.#graph = buildHubGraph(this.#view);
-    this.#metrics.count("routing_rebuilds_total", 1, { of: "graph" });
-    return this.#graph;
   }
 
   /**
@@ -133,16 +111,16 @@ export class RoutingTables {
    */
   table(service: string): ServiceTable {
     const key = `table/${service}`;
-    const cached = this.#cache.get(key);
+    const cached = this.cache.get(key);
     if (cached?.kind === "table") return cached.table;
-    const table = new ServiceTable(this.#view, service, this.#metrics, () => ++this.#revisions);
-    this.#cache.set(key, { kind: "table", table }, CELLS_PER_ROW * (table.current()?.size ?? 0) + 1);
+    const table = new ServiceTable(this.view, service, this.metrics, () => ++this.#revisions);
+    this.cache.set(key, { kind: "table", table }, CELLS_PER_ROW * (table.current()?.size ?? 0) + 1);
     return table;
   }
 
   /** Returns the candidates and their ranking for a request, or null if no cluster offers the service. */
   basis(question: RouteQuestion, now: Millis): Basis | null {
-    const { version } = this.#view;
+    const { version } = this.view;
     const model = this.model();
     const latest = this.#latest;
     // A busy client repeats its question, and comparing two questions is much cheaper than building a cache key.
@@ -161,7 +139,7 @@ export class RoutingTables {
     const breadth = breadthOf(limit);
     const isSticky = question.sticky !== null;
     const key = `basis/${service}/${strategy}/${breadth}/${isSticky}/${columnKey(question)}/${constraintsKey(question)}`;
-    const cached = this.#cache.get(key);
+    const cached = this.cache.get(key);
     if (cached?.kind === "basis" && cached.revision === source.revision && cached.model === model) {
       const { id, verdicts, latency, ranking } = cached.basis;
       if (isValid(verdicts, now)) return { table, id, verdicts, latency, strategy, ranking };
@@ -176,86 +154,34 @@ export class RoutingTables {
       ranking: rank({ table, verdicts, latency, strategy }, breadth, isSticky),
     };
     const weight = basis.ranking.levels.reduce((sum, { length }) => sum + 4 * length, Math.ceil(table.size / 10));
-    this.#cache.set(key, { kind: "basis", basis, revision: source.revision, model }, weight);
+    this.cache.set(key, { kind: "basis", basis, revision: source.revision, model }, weight);
     return { table, ...basis };
-  }
-
-  /** Returns the explanation that all decisions with this ranking and these tied rows share. */
-  explanation(basis: Basis, equal: readonly number[]): Explanation {
-    // Tied rows are those below a cutoff score, so their number identifies them.
-    const key = `${basis.id}/${equal.length}`;
-    const cached = this.#explanations.get(key);
-    if (cached) return cached;
-    // The explanation reads the table lazily, so later updates must go to a copy.
-    this.table(basis.table.service).lend();
-    const explanation = explain(basis, equal);
-    this.#explanations.set(key, explanation, basis.table.size);
-    return explanation;
-  }
-
-  /** Returns the live hub with the lowest latency from the client, or null if there is none. */
-  entryHub(position: Position): HubId | null {
-    const graph = this.graph();
-    const model = this.model();
-    const key = `entry/${cellKey(cellOf(position))}`;
-    const cached = this.#cache.get(key);
-    const known = cached?.kind === "entry" && cached.model === model ? cached.entry : undefined;
-    const entry = known ?? this.#nearest(graph.hubs, position);
-    if (known === undefined) this.#cache.set(key, { kind: "entry", entry, model });
-    return graph.hubs[entry]?.hubId ?? null;
-  }
-
-  /** Shortest paths from a node of `graph()`. */
-  tree(node: number): PathTree {
-    const graph = this.graph();
-    const key = `tree/${node}`;
-    const cached = this.#cache.get(key);
-    if (cached?.kind === "tree" && cached.graph === graph) return cached.tree;
-    const tree = shortestPathTree(graph.graph, node);
-    this.#cache.set(key, { kind: "tree", tree, graph }, graph.graph.nodes + 1);
-    return tree;
   }
 
   #column(source: ServiceTable, table: CandidateTable, viewpoint: Viewpoint): LatencyColumn {
     const { position, strategy, own, isStale } = viewpoint;
     const model = this.model();
     const key = `column/${table.service}/${columnKey(viewpoint)}`;
-    const cached = this.#cache.get(key);
+    const cached = this.cache.get(key);
     if (cached?.kind === "column" && cached.shape === source.shape && cached.model === model) return cached.column;
-    const locations = source.locations((cell) => this.#location(cell));
-    const column = buildLatencyColumn(table, locations, this.#client(model, position, isStale), strategy, own);
-    this.#metrics.count("routing_rebuilds_total", 1, { of: "column" });
+    const locations = source.locations((cell) => this.location(cell));
+    const column = buildLatencyColumn(table, locations, this.client(model, position, isStale), strategy, own);
+    this.metrics.count("routing_rebuilds_total", 1, { of: "column" });
     const weight = column.terms.length + (column.slotOf?.length ?? 0) + 1;
-    this.#cache.set(key, { kind: "column", column, shape: source.shape, model }, weight);
+    this.cache.set(key, { kind: "column", column, shape: source.shape, model }, weight);
     return column;
   }
 
-  #client(model: LatencyModel, position: Position, isStale = false): ClientVantage {
+  protected client(model: LatencyModel, position: Position, isStale = false): ClientVantage {
     const key = `client/${isStale}/${vantageKey(position)}`;
-    const cached = this.#cache.get(key);
+    const cached = this.cache.get(key);
     if (cached?.kind === "client" && cached.model === model) return cached.client;
     const client = model.client(position, isStale);
-    this.#cache.set(key, { kind: "client", client, model }, CELLS_PER_CLIENT + CELLS_PER_ROW * client.reported.size);
+    this.cache.set(key, { kind: "client", client, model }, CELLS_PER_CLIENT + CELLS_PER_ROW * client.reported.size);
     return client;
   }
 
-  /** Returns the index of the nearest hub, or -1 if there are no hubs. */
-  #nearest(hubs: readonly HubView[], position: Position): number {
-    const model = this.model();
-    const client = this.#client(model, position);
-    let nearest = -1;
-    let least = Infinity;
-    hubs.forEach(({ coordinates }, i) => {
-      const { ms } = predict(client, this.#location(cellOf(coordinates)));
-      if (ms < least) {
-        least = ms;
-        nearest = i;
-      }
-    });
-    return nearest;
-  }
-
-  #location(cell: Coordinates): Location {
+  protected location(cell: Coordinates): Location {
     const known = this.#locations.get(cellKey(cell));
     if (known) return known;
     const location = locationOf(cell);
