@@ -55,6 +55,8 @@ export interface CandidateTable {
   /** In concurrent requests: the cluster's own demand (`asked`) and its spare capacity for spilled traffic (`room`). */
   readonly asked: Float64Array;
   readonly room: Float64Array;
+  /** The capacity from which `asked` and `room` are calculated for a cluster that declares none. */
+  assumedCapacity: number;
   /** Fraction of its own clients that the cluster keeps. */
   readonly keeps: Float64Array;
   /** Rows of clusters that spill clients because they are nearly full, ramping up or unavailable. */
@@ -70,7 +72,7 @@ export function inFlight(requests: number): number {
 }
 
 const STEPS_PER_REQUEST = 64;
-/** Capacity assumed for a cluster that declares none. */
+/** Gives the share of a cluster without a capacity. A value that depended on its peers would move sticky clients. */
 const UNSTATED_CAPACITY = 100;
 const UNLIMITED = 2 ** 30;
 /** Floor for the free fraction. Without it, traffic would oscillate between nearly full clusters. */
@@ -105,6 +107,7 @@ export function buildCandidateTable(view: ClusterSource, service: string): Candi
     steady: new Float32Array(size),
     asked: new Float64Array(size),
     room: new Float64Array(size),
+    assumedCapacity: assumedCapacityOf(candidates),
     keeps: new Float64Array(size),
     strained: new Set(),
   };
@@ -151,10 +154,11 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   const { record } = cluster;
   const terms = fixedTerms(cluster, offered);
   // Loads are fractions of the declared capacity, also while some endpoints fail.
-  const declared = offered.capacity ?? UNSTATED_CAPACITY;
-  const capacity = declared * healthyPart(record, offered.name);
+  const declared = offered.capacity ?? table.assumedCapacity;
+  const healthy = healthyPart(record, offered.name);
+  const capacity = declared * healthy;
   // Clusters of weight 0 share clients only with each other. An active cluster is used even with a capacity of 0.
-  const share = (offered.weight || 1) * (capacity || 1);
+  const share = (offered.weight || 1) * ((offered.capacity ?? UNSTATED_CAPACITY) * healthy || 1);
   // If no demand was published, assume that it equals the load.
   const demand = offered.demand || effectiveLoad(cluster, offered);
   table.candidates[row] = candidate;
@@ -172,6 +176,24 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   table.keeps[row] = partKept(demand);
   if (serves && table.keeps[row] === 1 && record.rampUntil === null) table.strained.delete(row);
   else table.strained.add(row);
+}
+
+/** Rewrites the rows without a capacity, if a changed capacity has changed what is assumed for them. */
+export function reviseAssumedCapacity(table: CandidateTable): void {
+  const assumed = assumedCapacityOf(table.candidates);
+  if (assumed === table.assumedCapacity) return;
+  table.assumedCapacity = assumed;
+  table.candidates.forEach((candidate, row) => {
+    if (candidate.offered.capacity === null) writeRow(table, row, candidate);
+  });
+}
+
+/** Returns the median of the declared capacities, if some cluster lacks one. */
+function assumedCapacityOf(candidates: readonly Candidate[]): number {
+  if (candidates.every(({ offered }) => offered.capacity !== null)) return UNSTATED_CAPACITY;
+  const declared: number[] = [];
+  for (const { offered } of candidates) if (offered.capacity) declared.push(offered.capacity);
+  return Float64Array.from(declared).sort()[(declared.length - 1) >> 1] ?? UNSTATED_CAPACITY;
 }
 
 /** The terms that `fixed` is the sum of. */

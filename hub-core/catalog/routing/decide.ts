@@ -58,7 +58,7 @@ export function decide(
   const home = ranked[0] as number;
   const spilling = shares.spilling.size === 0 ? undefined : shares.spilling.get(home);
   const stays = !spilling || drawOf(table, home, hash ^ STAYS) < spilling.keeps;
-  const room = stays && count > 1 && shares.heedsRoom ? roomWithout(table, shares, home) : shares.room;
+  const room = stays && count > 1 && shares.heedsRoom ? roomWithout(basis, ranking, shares, home) : shares.room;
   const hasRoom = room.rest === 0 || (room.rest < 1 && drawOf(table, home, hash ^ FINDS_ROOM) >= room.rest);
   if (!stays && (hasRoom || !spilling.takesRest)) ranked.pop();
   if (hasRoom) race(table, room, hash, ranked, count, time);

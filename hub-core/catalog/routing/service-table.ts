@@ -7,6 +7,7 @@ import {
   type CandidateTable,
   candidateOf,
   copyTable,
+  reviseAssumedCapacity,
   rowOf,
   sameShape,
   writeRow,
@@ -99,11 +100,14 @@ export class ServiceTable {
     if (this.#lent) this.#table = copyTable(this.#table);
     this.#lent = false;
     this.#revision = this.#nextRevision();
+    let isResized = false;
     for (const [row, candidate] of changed) {
-      if (!hasSameCheck((this.#table.candidates[row] as Candidate).cluster, candidate.cluster))
-        this.#shape = this.#revision;
+      const held = this.#table.candidates[row] as Candidate;
+      isResized ||= held.offered.capacity !== candidate.offered.capacity;
+      if (!hasSameCheck(held.cluster, candidate.cluster)) this.#shape = this.#revision;
       writeRow(this.#table, row, candidate);
     }
+    if (isResized) reviseAssumedCapacity(this.#table);
     this.#metrics.count("routing_rows_written_total", changed.size);
   }
 

@@ -4,8 +4,9 @@
  *
  * 1. The clusters with the best scores are the clients' homes, and share the clients by weight and free capacity.
  * 2. A home that is unavailable, nearly full or ramping up spills clients.
- * 3. Spilled clients fill the room of the nearest levels, by the same weights. A cluster takes the fraction of all
- *    displaced traffic that fits, so independent edges fill it without overloading it.
+ * 3. Spilled clients fill the room of the nearest levels, by the same weights. A cluster takes the fraction of the
+ *    displaced traffic that fits, so independent edges fill it without overloading it. During a failure, each
+ *    spilling location has its own part of that room (`reservations.ts`).
  * 4. Clients that find no room overflow to all clusters.
  *
  * The calculation uses demand, which spilled traffic hardly changes. Using load would make the traffic oscillate
@@ -16,6 +17,7 @@ import { type Candidate, type CandidateTable, inFlight } from "./candidate-table
 import type { DecisionInputs } from "./explain.ts";
 import { slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
+import { MAX_PAIRS, reservedParts, type Source } from "./reservations.ts";
 import { type RuleName, removedBy } from "./rules.ts";
 import { resortOf, tieCutoff, UNVOUCHED_MS } from "./score.ts";
 import { type Level, levelsOf, type Scored, scoreAt, shortlistOf } from "./shortlist.ts";
@@ -181,13 +183,13 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
     without: new Map(),
   };
   ranking.shares = shares;
-  if (spilling.size > 0) shares.room = fill(table, shares, peersOf(table, levels), null);
+  if (spilling.size > 0) shares.room = fill(inputs, ranking, shares, peersOf(table, levels), null);
   if (spilling.size === 0 || shares.room.rest === 0) return shares;
   const far = peersOf(table, furtherLevels(inputs, isSticky, NEARBY, at));
   const all = far.flatMap(({ rows }) => rows);
-  shares.room = fill(table, shares, far, null);
+  shares.room = fill(inputs, ranking, shares, far, null);
   if (shares.room.rest > 0 && all.length >= NEARBY && all.length < table.size)
-    shares.room = fill(table, shares, peersOf(table, furtherLevels(inputs, isSticky, table.size, at)), null);
+    shares.room = fill(inputs, ranking, shares, peersOf(table, furtherLevels(inputs, isSticky, table.size, at)), null);
   shares.overflow = poolOf(table, table.share, all, at);
   // If all clusters are ramping up, sending their clients around the world would spare none of them.
   const isAllRamping = all.every((row) => rampAt(table, row, at) < 1);
@@ -199,10 +201,10 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
  * Returns the room that the clients of a home will be sent to once its failure is known. A proxy that notices the
  * failure earlier sends them to the same clusters.
  */
-export function roomWithout(table: CandidateTable, shares: Shares, home: number): Room {
+export function roomWithout(inputs: DecisionInputs, ranking: Ranking, shares: Shares, home: number): Room {
   let room = shares.without.get(home);
   if (!room) {
-    room = fill(table, shares, peersOf(table, shares.levels), home);
+    room = fill(inputs, ranking, shares, peersOf(inputs.table, shares.levels), home);
     shares.without.set(home, room);
   }
   return room;
@@ -241,10 +243,25 @@ export function furtherLevels(inputs: DecisionInputs, isSticky: boolean, breadth
 }
 
 /** Pours the displaced requests into the levels, best first. The requests of `failed` count as displaced too. */
-function fill(table: CandidateTable, shares: Shares, levels: readonly Pool[], failed: number | null): Room {
+function fill(
+  inputs: DecisionInputs,
+  ranking: Ranking,
+  shares: Shares,
+  levels: readonly Pool[],
+  failed: number | null,
+): Room {
+  const { table } = inputs;
   const { at, homes, spilling } = shares;
   const kept = failed === null ? 0 : (table.asked[failed] as number) - spilledBy(table, failed, at);
   const displaced = shares.displaced + kept;
+  let reserved: ReadonlyMap<number, number> | undefined;
+  const fitting = (row: number): number => {
+    const ofAll = (table.room[row] as number) / displaced;
+    // Room that suffices for all displaced requests need not be divided. Only a failure justifies that work.
+    if (ofAll >= 1 || ranking.lost.size === 0 || 2 * table.size > MAX_PAIRS) return ofAll;
+    reserved ??= reserve(inputs, ranking, shares, failed);
+    return reserved.get(row) ?? ofAll;
+  };
   const asHome = new Map(homes.rows.map((row, i) => [row, homes.weights[i] as number]));
   const room = { rows: [] as number[], weights: [] as number[], asHomes: [] as number[], rest: 1 };
   for (const { rows, weights } of levels) {
@@ -253,7 +270,8 @@ function fill(table: CandidateTable, shares: Shares, levels: readonly Pool[], fa
     for (let i = 0; i < rows.length; i++) {
       const [row, weight] = [rows[i] as number, weights[i] as number];
       if (table.room[row] === 0 || row === failed || spilling.has(row)) continue;
-      const most = Math.min(room.rest, (table.room[row] as number) / displaced) * rampAt(table, row, at);
+      const most = Math.min(room.rest, fitting(row)) * rampAt(table, row, at);
+      if (most === 0) continue;
       open.push({ row, weight, most });
       all += weight;
     }
@@ -273,6 +291,32 @@ function fill(table: CandidateTable, shares: Shares, levels: readonly Pool[], fa
     break;
   }
   return room;
+}
+
+/** Returns the fractions of a ranking's spilled clients for which room is reserved, by row. */
+function reserve(
+  { table, verdicts }: DecisionInputs,
+  { lost, strained, levels }: Ranking,
+  { at, homes, spilling }: Shares,
+  failed: number | null,
+): Map<number, number> {
+  const sources = new Map<number, Source>();
+  for (const row of new Set([...lost.keys(), ...strained, ...(failed === null ? [] : [failed])])) {
+    const requests = row === failed || lost.has(row) ? (table.asked[row] as number) : spilledBy(table, row, at);
+    if (requests === 0) continue;
+    const location = table.locationOf[row] as number;
+    const source = sources.get(location) ?? { requests: 0, weight: 0 };
+    const keeps = row === failed ? 0 : (spilling.get(row)?.keeps ?? 1);
+    source.requests += requests;
+    if (keeps < 1) source.weight += (homes.weights[homes.rows.indexOf(row)] as number) * (1 - keeps);
+    sources.set(location, source);
+  }
+  const resortAt = (row: number): number => resortOf(table.candidates[row] as Candidate);
+  const first = resortAt(levels[0]?.[0] as number);
+  // No source can rely on a cluster that ramps up, because that cluster spills the clients near it.
+  const isOpen = (row: number): boolean =>
+    row !== failed && !removedBy(table, verdicts, row) && resortAt(row) === first && rampAt(table, row, at) === 1;
+  return reservedParts(table, sources, [...table.room.keys()].filter(isOpen));
 }
 
 /** Leaves out the clusters that are a later resort than the best one. They get no spilled clients. */

@@ -119,3 +119,57 @@ test("ROUTE-33: spilled clients find room beyond hundreds of full clusters", () 
   const shares = routeShares(routerTo({ ...Object.fromEntries(full), far }), plainQuestion("api", HERE), 0);
   expect(shares.find(({ to }) => to === "far")?.part).toBeCloseTo(0.5);
 });
+
+const TOKYO = { latitude: 35.7, longitude: 139.7 };
+const OSAKA = { latitude: 34.7, longitude: 135.5 };
+const FAILED = { state: "critical" } as const;
+
+/** Two pairs of neighbours on different continents. Tokyo has failed, and by default the client's home too. */
+function twoPairs(tokyo: number, osaka: number, home: ClusterSpec = { record: FAILED }): Router {
+  return routerTo({
+    home: { ...demand(0.6), ...home },
+    next: demand(0.2),
+    tokyo: { at: TOKYO, service: { capacity: tokyo, demand: 0.6 }, record: FAILED },
+    osaka: { at: OSAKA, service: { capacity: osaka, demand: 0.2 } },
+  });
+}
+
+test.each([
+  [100, 100],
+  [5_000, 5_000],
+  [100, 75],
+])("ROUTE-60: a distant failure of capacity %i beside %i leaves the nearby room to nearby clients", (tokyo, osaka) => {
+  expectParts(parts(twoPairs(tokyo, osaka)), { next: 100 });
+});
+
+test("ROUTE-36: a distant failure does not change the first alternative", () => {
+  const router = twoPairs(5_000, 5_000, {});
+  for (let i = 0; i < 20; i++) expect(answer(router, `d-${i}`).alternatives[0]?.cluster_id).toBe("next");
+});
+
+test("ROUTE-33: two failures together overfill no cluster", () => {
+  const router = twoPairs(100, 75);
+  const shares = [HERE, TOKYO].flatMap((from) => routeShares(router, plainQuestion("api", from), 0));
+  const added = (id: string): number => shares.reduce((sum, { to, part }) => sum + (to === id ? 60 * part : 0), 0);
+  expect(added("next")).toBeLessThan(70.01);
+  expect(added("osaka")).toBeLessThan(52.51);
+});
+
+test("ROUTE-60: a load without a capacity refers to the median capacity, also after that has changed", () => {
+  const lost = (capacity: number) =>
+    clusterView("lost", { at: HERE, service: { capacity, load: 0.5 }, record: FAILED });
+  const catalog = new MemoryCatalog()
+    .putCluster(lost(5_000))
+    .putCluster(clusterView("next", { at: { ...HERE, longitude: 20 }, service: { capacity: null, load: 0.5 } }))
+    .putCluster(clusterView("far", { at: TOKYO, service: { capacity: null } }));
+  const router = routerOver(catalog);
+  expectParts(parts(router), { next: 80, far: 20 });
+  catalog.putCluster(lost(50_000));
+  expectParts(parts(router), { next: 80, far: 20 });
+});
+
+test("ROUTE-35: equal clusters get equal parts of the clients of two failures", () => {
+  const lost = { ...demand(0.6), record: FAILED };
+  const twin = { ...demand(0.2), at: { ...HERE, longitude: 30 } };
+  expectParts(parts(routerTo({ home: lost, other: lost, a: twin, b: twin })), { a: 50, b: 50 });
+});

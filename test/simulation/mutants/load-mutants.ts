@@ -20,7 +20,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "sends all clients of a lost cluster to the next best",
     file: "hub-core/catalog/routing/shares.ts",
-    find: "Math.min(room.rest, (table.room[row] as number) / displaced)",
+    find: "Math.min(room.rest, fitting(row))",
     replace: "Math.min(room.rest, Infinity / displaced)",
     scenario: SCENARIO,
     withinSeeds: 2,
