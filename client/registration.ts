@@ -1,9 +1,9 @@
 /** Keeps a cluster registered for as long as this program runs. */
 import type { InferRequestType } from "hono/client";
-import { pause, within } from "../lib/waits.ts";
+import { pause, sleep, within } from "../lib/waits.ts";
 import { notify, reportStoppedTasks, Task, warn } from "./background.ts";
 import { type Closable, closable } from "./closable.ts";
-import { needsProcess, ProblemError, undefinedOn } from "./errors.ts";
+import { isTemporary, needsProcess, ProblemError, undefinedOn } from "./errors.ts";
 import type { SendOptions } from "./failover.ts";
 import { timeoutFor } from "./hedge.ts";
 import { type ClusterView, identityOf, ifMatch, NOTHING_TO_END, next, STANDBY_POLL_MS, STARTING } from "./instance.ts";
@@ -34,6 +34,9 @@ export interface RegisteredCluster extends Closable {
 
 const HEARTBEATS_PER_TTL = 3;
 const RETRIES_PER_TTL = 10;
+/** Supervisors typically allow 30 s for a shutdown. */
+const REMOVE_WITHIN_MS = 25_000;
+const REMOVE_AGAIN_MS = 1_000;
 
 export async function register(
   call: Call,
@@ -108,15 +111,29 @@ export async function register(
   };
   await entering;
   const task = new Task(keep(), () => fail(needsProcess("register")));
+  // An `UnreachableError` describes only the last attempt, so another edge may be up.
+  const hasEdge = (): Promise<boolean> =>
+    caller({ ttlMs: Math.min(ttl_ms, DEFAULT_TTL_MS) })(({ api }) => api.clusters[":id"].$get(input)).then(
+      () => true,
+      (error: unknown) => error instanceof ProblemError,
+    );
   const leave = async (): Promise<void> => {
     stop.abort();
     // A registration that is under way would otherwise bring the cluster back.
     await task.unlessStopped(entering).catch(() => undefined);
     instance = next(instance, { type: "stopped" });
     if (instance.phase === "left") return;
-    await caller({})(({ api }) => api.clusters[":id"].$delete(input, own())).catch((error: unknown) => {
-      if (!(error instanceof ProblemError && NOTHING_TO_END.includes(error.code))) throw error;
-    });
+    // Other hubs may refuse the removal until they have detected the failure of the owner.
+    for (const endsAt = steadyNow() + Math.min(ttl_ms, REMOVE_WITHIN_MS); ; await sleep(REMOVE_AGAIN_MS)) {
+      try {
+        await caller({})(({ api }) => api.clusters[":id"].$delete(input, own()));
+        return;
+      } catch (error) {
+        if (error instanceof ProblemError && NOTHING_TO_END.includes(error.code)) return;
+        if (!isTemporary(error) || steadyNow() >= endsAt) throw error;
+        if (!(error instanceof ProblemError || (await hasEdge()))) throw error;
+      }
+    }
   };
   return {
     cluster_id,

@@ -1,0 +1,53 @@
+import { afterEach, expect, test, vi } from "vitest";
+import { connect } from "./connect.ts";
+import { UnreachableError } from "./errors.ts";
+
+afterEach(() => void vi.useRealTimers().unstubAllGlobals());
+
+/** Closes a registration as its hub and the first edge fail. All times are virtual. */
+async function closeDuringOutage(outageMs: number, { isOtherEdgeUp = true, status = 503 } = {}) {
+  vi.useFakeTimers();
+  const startedAt = Date.now();
+  let isRemoved = false;
+  vi.stubGlobal("fetch", async (url: string, { method, headers }: RequestInit) => {
+    if (method === "POST") return Response.json({ registration: 7 });
+    if (url.startsWith("http://a") || !isOtherEdgeUp) throw new TypeError("fetch failed");
+    if (method === "GET") return Response.json({});
+    if (Date.now() - startedAt < outageMs)
+      return Response.json(
+        { status, code: status === 503 ? "region_unreachable" : "forbidden", detail: "" },
+        { status },
+      );
+    isRemoved = new Headers(headers).get("if-match") === '"7"';
+    return new Response(null, { status: 204 });
+  });
+  const mpreg = connect({ edges: ["http://a", "http://b"], transport: "http" });
+  const cluster = await mpreg.register({ cluster_id: "c", endpoints: [], services: [], ttl_ms: 600_000 });
+  const ended = cluster
+    .close()
+    .catch((error: unknown) => error)
+    .then((error) => ({ error, isRemoved, tookMs: Date.now() - startedAt }));
+  await vi.advanceTimersByTimeAsync(60_000);
+  return ended;
+}
+
+test("close() removes the cluster once another hub accepts that", async () => {
+  expect(await closeDuringOutage(12_000)).toMatchObject({ error: undefined, isRemoved: true });
+});
+
+test("close() gives up after 25 s", async () => {
+  const { error, tookMs } = await closeDuringOutage(Infinity);
+  expect(error).toBeInstanceOf(Error);
+  expect(tookMs).toBeGreaterThanOrEqual(25_000);
+  expect(tookMs).toBeLessThan(35_000);
+});
+
+test("close() does not wait if no edge answers", async () => {
+  const { error, tookMs } = await closeDuringOutage(Infinity, { isOtherEdgeUp: false });
+  expect(error).toBeInstanceOf(UnreachableError);
+  expect(tookMs).toBeLessThan(10_000);
+});
+
+test("close() does not repeat a forbidden removal", async () => {
+  expect(await closeDuringOutage(12_000, { status: 403 })).toMatchObject({ error: { status: 403 }, isRemoved: false });
+});
