@@ -253,6 +253,8 @@ export class Steps {
         const { body } = notice.rumor;
         // An agent without a TTL would notice the removal of its cluster only after a minute.
         if (body.kind === "tombstone" && !hub.registry.catalog.cluster(body.clusterId)) ctx.recallAgent(body.clusterId);
+        // The agent that another hub awaits may still be connected to this one, which has owned the cluster before.
+        if (body.kind === "cluster" && body.cause === "agent" && notice.from !== null) ctx.recallAgent(body.clusterId);
         if (isAboutPeer(hub, notice.rumor)) hub.splitGroups.hubChanged();
         if (notice.from !== null || (body.kind === "hub-state" && body.isRemoved)) {
           this.#catalogStale = true;

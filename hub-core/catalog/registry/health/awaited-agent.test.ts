@@ -147,6 +147,41 @@ test("REG-151: a restarted owner does not take back a cluster that has failed me
   expect(after("answers", 100)?.state).toBe("passing");
 });
 
+/** Only the restarted owner's check passes. Either the address was just reused, or no other hub can reach it. */
+function returnedOwner() {
+  const made = fixture();
+  const { world, after } = made;
+  const passes = world.outcome;
+  world.kill(OWNER);
+  after("refuses", 30_000);
+  world.outcome = (id, url, by) => (by === OWNER ? passes(id, url, by) : { kind: "refused" });
+  world.start(OWNER);
+  world.cut([OWNER]);
+  world.run(2_500);
+  return made;
+}
+
+test("REG-151: a restarted owner awaits the agent of a cluster that still fails its adopter's check", () => {
+  const { world, wanted, view, ask } = returnedOwner();
+  world.heal([OWNER]);
+  world.run(1_000);
+  expect(view()).toMatchObject({ owner: OWNER, record: AWAITED });
+  expect(wanted).toContain("a");
+  world.run(60_000);
+  expect(view()).toMatchObject({ owner: OWNER, record: AWAITED });
+  ask("cluster-heartbeat");
+  world.run(100);
+  expect(view()?.record.state).toBe("passing");
+});
+
+test("REG-151: a cluster that only its restarted owner reaches is in service if its agent has reported there", () => {
+  const { world, view, ask } = returnedOwner();
+  ask("cluster-heartbeat");
+  world.heal([OWNER]);
+  world.run(1_000);
+  expect(view()).toMatchObject({ owner: OWNER, record: { state: "passing" } });
+});
+
 test.each([
   ["drain", "cluster-drain", "cluster-undrain"],
   ["window", "cluster-maintenance", "cluster-maintenance-end"],

@@ -227,7 +227,7 @@ export class OwnedCluster {
   knowsBetter(adopted: ClusterRecord, now: Millis, { deafAt }: LocalHealth): boolean {
     const { ttlMs, healthCheck } = this.record;
     const isRecent = (at: Millis | null, ms: DurationMs): boolean => at !== null && at >= Math.max(now - ms, deafAt);
-    const wasRunning = Math.max(this.#heldSince, deafAt) < adopted.stateSince;
+    const wasRunning = this.#wasRunningAt(adopted.stateSince, deafAt);
     if (isStatic(this.record)) return wasRunning;
     // The adopter's checks pass too, but only the adopter has seen them fail. Another service may have the address now.
     const lacksOnlyAgent = adopted.agent === "awaited" && !adopted.checkFailure;
@@ -235,6 +235,10 @@ export class OwnedCluster {
     if (ttlMs !== null && !isRecent(this.#heardAt, ttlMs)) return false;
     if (!healthCheck) return true;
     return this.checkers.some(({ passedAt }) => isRecent(passedAt, 2 * healthCheck.intervalMs + healthCheck.timeoutMs));
+  }
+
+  #wasRunningAt(at: Millis, deafAt: Millis): boolean {
+    return Math.max(this.#heldSince, deafAt) < at;
   }
 
   decide(decisions: Decisions): void {
@@ -249,10 +253,17 @@ export class OwnedCluster {
     return JSON.stringify(before) !== JSON.stringify(this.#failing.ejected);
   }
 
-  reclaim(incarnation: number, isDoubted: boolean, now: Millis): void {
+  /** `adopted` is the record of a blind adoption, if there is one. */
+  reclaim(incarnation: number, adopted: ClusterRecord | undefined, now: Millis, { deafAt }: LocalHealth): void {
     this.record = { ...this.record, incarnation };
+    if (!adopted) return;
     // Nothing else would test what the other hub has found.
-    if (isStatic(this.record) && isDoubted) this.suspect(now);
+    if (isStatic(this.record)) this.suspect(now);
+    // Checks cannot show whether the adopter fails to reach the cluster, or another service has just got its address.
+    const { agent, stateSince } = adopted;
+    if (agent !== "awaited" || this.#wasRunningAt(stateSince, deafAt) || (this.#heardAt ?? 0) >= stateSince) return;
+    this.#awaitsAgent = true;
+    this.#hasFailedSinceHeartbeat = true;
   }
 
   /** Records a check result. Returns false if the check is obsolete. */

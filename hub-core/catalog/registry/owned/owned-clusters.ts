@@ -203,13 +203,13 @@ export class OwnedClusters {
   /** Publishes the cluster with all decisions, and with an incarnation above all others (REG-17, REG-151). */
   reclaim(id: ClusterId, ctx: Context): void {
     const { claims } = this.#o.catalog;
-    const isDoubted = claims.blindAdoption(id) !== undefined;
+    const adopted = claims.blindAdoption(id);
     const rivals = claims.of(id).filter(({ origin }) => origin !== this.#o.config.hub.hubId);
     const lowest = Math.max(...rivals.map(({ body }) => body.incarnation)) + 1;
     this.#change(id, ctx, (cluster) => {
       cluster.record = this.#withAllDecisions(cluster.record);
       cluster.decide(decisionsOf(cluster.record));
-      cluster.reclaim(Math.max(lowest, cluster.record.incarnation), isDoubted, ctx.now);
+      cluster.reclaim(Math.max(lowest, cluster.record.incarnation), adopted, ctx.now, ctx.health);
     });
   }
 
