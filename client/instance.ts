@@ -28,6 +28,10 @@ interface Successor {
   readonly unansweredSince: number | null;
   /** After an outage of the hubs, the successor has until then to reconnect. */
   readonly excusedUntil: number;
+  /** The number of standbys that may take over before this one. */
+  readonly newerStandbys: number;
+  /** Since when the cluster has been free for a takeover. */
+  readonly vacantSince: number | null;
 }
 
 /** The fields of `GET /api/clusters/ID` that matter here. Hubs of 0.3.0 lack the last four. */
@@ -52,6 +56,8 @@ export interface Observation {
   readonly hasAgent?: boolean | undefined;
   /** True if that agent waits for a takeover, before it drains. */
   readonly isLeaving?: boolean | undefined;
+  /** The number of agents on standby that have had the cluster after this one. Only a socket reports it. */
+  readonly newerStandbys?: number | undefined;
 }
 
 export type InstanceEvent =
@@ -71,8 +77,18 @@ export const NOTHING_TO_END: readonly string[] = ["cluster_unknown", "version_mi
 const OUTAGE_MS = 8_000;
 /** An agent whose socket was closed by a working hub has registered again within this time. */
 const RECONNECT_MS = 1_500;
+/** The time that each newer standby gets to take over. The next one still has time before a leaving agent drains. */
+const TURN_MS = 1_500;
+const MAX_TURNS = 2;
 
-const UNSEEN = { registration: undefined, absentSince: null, unansweredSince: null, excusedUntil: 0 };
+const UNSEEN = {
+  registration: undefined,
+  absentSince: null,
+  unansweredSince: null,
+  excusedUntil: 0,
+  newerStandbys: 0,
+  vacantSince: null,
+};
 
 export function next(instance: Instance, event: InstanceEvent): Instance {
   const { phase, registration, successor } = instance;
@@ -111,17 +127,26 @@ function observed(instance: Instance, before: Successor, seen: Observation): Ins
   const successor = updated(before, seen);
   const { absentSince, excusedUntil } = successor;
   const isGone = absentSince !== null && at >= Math.max(excusedUntil, absentSince + graceOf(successor, cluster));
-  const inPhase = (phase: Instance["phase"]): Instance => ({ ...instance, phase, successor });
+  const inPhase = (phase: Instance["phase"]): Instance => ({
+    ...instance,
+    phase,
+    successor: { ...successor, vacantSince: null },
+  });
+  const inTurn = (phase: Instance["phase"]): Instance => {
+    const vacantSince = successor.vacantSince ?? at;
+    const isDue = at >= vacantSince + Math.min(successor.newerStandbys, MAX_TURNS) * TURN_MS;
+    return { ...instance, phase: isDue ? phase : "standing_by", successor: { ...successor, vacantSince } };
+  };
   // In these two cases the old identity is enough, and the cluster's owner refuses it if the answer was out of date.
-  if (!cluster) return inPhase(isGone ? "registered" : "standing_by");
+  if (!cluster) return isGone ? inTurn("registered") : inPhase("standing_by");
   if ((cluster.registration ?? Infinity) <= (instance.registration ?? 0)) return inPhase("registered");
   // A successor that runs keeps the cluster even while it fails, or a short fault would bring the old release back.
   const { isLeaving, isSilent } = cluster.cause === undefined ? signsOfOldHub(cluster) : signsOf(cluster);
   const isVacant = isLeaving || seen.isLeaving || isGone || (isSilent && at >= excusedUntil);
-  return inPhase(isVacant ? "starting" : "standing_by");
+  return isVacant ? inTurn("starting") : inPhase("standing_by");
 }
 
-function updated(before: Successor, { askedAt, at, cluster, hasAgent }: Observation): Successor {
+function updated(before: Successor, { askedAt, at, cluster, hasAgent, newerStandbys }: Observation): Successor {
   const unansweredSince = before.unansweredSince ?? askedAt;
   if (cluster === undefined) return { ...before, unansweredSince, wasConnected: false, absentSince: null };
   const registration = cluster?.registration ?? before.registration;
@@ -138,6 +163,9 @@ function updated(before: Successor, { askedAt, at, cluster, hasAgent }: Observat
     absentSince: isAbsent ? (before.absentSince ?? at) : null,
     unansweredSince: null,
     excusedUntil: hasAgent && cluster?.cause !== "heartbeat" ? 0 : excusedUntil,
+    // Without the hub's count, each successor that was itself replaced is assumed to be on standby.
+    newerStandbys: newerStandbys ?? before.newerStandbys + (isSame ? 0 : 1),
+    vacantSince: isSame ? before.vacantSince : null,
   };
 }
 

@@ -4,6 +4,7 @@ import { UnreachableError } from "../../client/errors.ts";
 import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { Agent } from "./agent.ts";
 import { HubSocket, SocketClosed } from "./hub-socket.ts";
+import { Standby } from "./standby.ts";
 
 const FILE = `
 cluster: { id: c, coordinates: { latitude: 0, longitude: 0 }, endpoints: ["http://127.0.0.1:1"] }
@@ -26,6 +27,33 @@ test("an agent moves to the next edge if a hub closes the socket before it accep
   const context = { edges, token: async () => null, coordinates: null, namespace: null, log: () => undefined };
   await new Agent({ ...context, file: parsed.value, stop: stop.signal }).run();
   expect(dialled).toEqual(["first", "second", "first"]);
+});
+
+test.each([
+  ["takes over if the cluster is still free", 3, true],
+  ["does not replace a newer one that has just taken over", 4, false],
+])("an older standby %s", async (_, present, takesOver) => {
+  const parsed = parseClusterFile(FILE, {});
+  if (!parsed.ok) throw new Error("the cluster file is invalid");
+  vi.useFakeTimers();
+  let registrations = 0;
+  const ask = async (type: string): Promise<object> => {
+    if (type === "register") return { status: 201, body: { registration: ++registrations } };
+    if (type === "standby") return { status: 200, body: { registration: present } };
+    throw new SocketClosed({ code: 4409, reason: "" });
+  };
+  vi.spyOn(HubSocket, "open").mockResolvedValue({ ask, close: () => null } as unknown as HubSocket);
+  vi.spyOn(Standby.prototype, "observe").mockImplementation(async () => {
+    const cluster = { hub_id: "h", state: "passing", registration: 3 };
+    return { type: "observed", askedAt: Date.now(), at: Date.now(), cluster, isLeaving: true, newerStandbys: 1 };
+  });
+  const stop = new AbortController();
+  const context = { edges: ["http://a"], token: async () => null, coordinates: null, namespace: null, log: () => null };
+  const ended = new Agent({ ...context, file: parsed.value, stop: stop.signal }).run();
+  await vi.advanceTimersByTimeAsync(2_900);
+  stop.abort();
+  await ended;
+  expect(registrations).toBe(takesOver ? 2 : 1);
 });
 
 /** Stops an agent as its hub fails. Returns the writes that an edge has accepted, with their virtual times. */

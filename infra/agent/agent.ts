@@ -176,7 +176,7 @@ export class Agent implements AgentPart {
       log("replaced", `another agent has registered ${file.clusterId}, so this one is on standby`);
     this.#isReplacementLogged = true;
     await this.#tunnel?.close(file.drainTimeoutMs);
-    const standby = new Standby({ ...this.#o, edges: this.edges }, file.clusterId);
+    const standby = new Standby({ ...this.#o, edges: this.edges }, file.clusterId, this.#identity);
     while (this.#instance.phase === "standing_by" && (await pause(STANDBY_POLL_MS, stop))) {
       const seen = await within(Infinity, standby.observe(), stop);
       if (seen) this.#on(seen);
@@ -225,6 +225,7 @@ export class Agent implements AgentPart {
     this.#socket = socket;
     try {
       const report = this.#reportOf(await this.#probe());
+      if (await this.#isOvertaken(socket)) return null;
       const isRegistered = await this.#register(socket, report).catch((error: unknown) => {
         // A hub that has left accepts each socket and closes it at once, so its edge counts as failed.
         if (error instanceof SocketClosed) this.#failed();
@@ -236,6 +237,16 @@ export class Agent implements AgentPart {
       // On shutdown the socket is still needed to drain and deregister.
       if (!this.#o.stop.aborted) socket.close();
     }
+  }
+
+  /** A newer standby may only have been slow, and may have taken over while this agent was connecting. */
+  async #isOvertaken(socket: HubSocket): Promise<boolean> {
+    const { successor } = this.#instance;
+    if (!successor?.newerStandbys) return false;
+    const { body } = await socket.ask("standby", { cluster_id: this.#o.file.clusterId });
+    const isOvertaken = Number(body?.registration) > (successor.registration ?? Infinity);
+    if (isOvertaken) this.#sent = null;
+    return isOvertaken;
   }
 
   /** `first` is the report that the hub has already received. */

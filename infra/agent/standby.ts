@@ -7,16 +7,24 @@ import type { ClusterId } from "../../hub-core/base/types.ts";
 import { HubSocket } from "./hub-socket.ts";
 import type { AgentContext } from "./part.ts";
 
+interface OwnerView extends ClusterView {
+  readonly has_agent: boolean;
+  readonly is_leaving?: boolean;
+  readonly newer_standbys?: number;
+}
+
 export class Standby {
   readonly #context: AgentContext;
   readonly #id: ClusterId;
+  readonly #registration: number | null;
   readonly #edges: Edges;
   #owner: { readonly hub: string; readonly socket: HubSocket } | null = null;
   #edge = 0;
 
-  constructor(context: AgentContext, id: ClusterId) {
+  constructor(context: AgentContext, id: ClusterId, registration: number | null) {
     this.#context = context;
     this.#id = id;
+    this.#registration = registration;
     this.#edges = new Edges(context);
   }
 
@@ -31,17 +39,23 @@ export class Standby {
     this.#owner = null;
   }
 
-  async #ask(): Promise<Pick<Observation, "cluster" | "hasAgent" | "isLeaving">> {
+  async #ask(): Promise<Pick<Observation, "cluster" | "hasAgent" | "isLeaving" | "newerStandbys">> {
     if (!this.#owner) {
       const cluster = await this.#read().catch(() => undefined);
       if (!cluster) return { cluster };
       if (cluster.registration === undefined) return { cluster, hasAgent: await this.#askOldHub(cluster) };
       await this.#connect(cluster.hub_id);
     }
-    const answer = await this.#owner?.socket.ask("standby", { cluster_id: this.#id }).catch(() => null);
-    const cluster = answer?.body as (ClusterView & { has_agent: boolean; is_leaving?: boolean }) | null | undefined;
+    const message = { cluster_id: this.#id, registration: this.#registration };
+    const answer = await this.#owner?.socket.ask("standby", message).catch(() => null);
+    const cluster = answer?.body as OwnerView | null | undefined;
     if (answer?.status === 200 && cluster && cluster.hub_id === this.#owner?.hub)
-      return { cluster, hasAgent: cluster.has_agent, isLeaving: cluster.is_leaving };
+      return {
+        cluster,
+        hasAgent: cluster.has_agent,
+        isLeaving: cluster.is_leaving,
+        newerStandbys: cluster.newer_standbys,
+      };
     // The edge may belong to a node that is stopping, which would wait for a socket that it relays.
     if (this.#owner?.socket.closing) this.#edge += 1;
     this.close();

@@ -39,8 +39,8 @@ class Release extends Process {
     return this.state === "running" && !this.stop.signal.aborted;
   }
 
-  async asAgent(edges: readonly string[]): Promise<void> {
-    const cluster = { id: "c", coordinates: { latitude: 0, longitude: 0 }, endpoints: [this.url] };
+  async asAgent(edges: readonly string[], more: object = {}): Promise<void> {
+    const cluster = { id: "c", coordinates: { latitude: 0, longitude: 0 }, endpoints: [this.url], ...more };
     const file = parseClusterFile(JSON.stringify({ cluster, services: [{ name: "s" }] }), {});
     if (!file.ok) throw new Error("the cluster file is invalid");
     const log = (event: string): void => {
@@ -205,6 +205,68 @@ test.each(["SIGTERM", "SIGKILL"])("a standby takes over without a gap if only th
     else next.kill();
     for (let i = 0; i < 400; i++, await sleep(50)) expect(await read()).toMatchObject({ state: "passing" });
     expect(await read()).toMatchObject({ endpoints: [{ url: old.url }] });
+  });
+});
+
+test.each([
+  ["asAgent", "SIGTERM"],
+  ["asAgent", "SIGKILL"],
+  ["asClient", "SIGTERM"],
+  ["asClient", "SIGKILL"],
+] as const)("a rollback returns to the newer standby, or to the older if that one hangs (%s, %s)", (kind, signal) => {
+  const world = new World({ seed: 1, topology: federation(4, "responsive", 3), kind: realHubs });
+  world.answerCheck = () => ({ after: 5, outcome: { kind: "answered", status: 200, latencyMs: 5 } });
+  return onVirtualTime(world, "responsive", 300_000, async (internet, _, loop) => {
+    new Machines(world, loop, internet);
+    const edge = internet.edges[0] as string;
+    const read = async (): Promise<unknown> => (await internet.run("client", edge, () => fetch(edge + PATH))).json();
+    let count = 0;
+    const start = async (): Promise<Release> => {
+      const release = new Release(count++);
+      void internet.run(release.url, edge, () => release.run(() => release[kind]([edge])));
+      // The varying pause changes which standby reads the cluster first.
+      await sleep(7_000 + 170 * count);
+      return release;
+    };
+    const [older, newer] = [await start(), await start()];
+    for (const expected of [newer, newer, newer, older]) {
+      // Flap damping delays the recovery of a client that crashes more than once a minute.
+      if (kind === "asClient" && signal === "SIGKILL") await sleep(30_000);
+      const faulty = await start();
+      if (expected === older) newer.state = "paused";
+      if (signal === "SIGTERM") faulty.stop.abort();
+      else faulty.kill();
+      if (kind === "asAgent" && signal === "SIGTERM")
+        for (let i = 0; i < 40; i++, await sleep(100)) expect(await read()).toMatchObject({ state: "passing" });
+      await sleep(signal === "SIGTERM" ? 5_000 : SETTLE_MS);
+      expect(await read()).toMatchObject({ state: "passing", endpoints: [{ url: expected.url }] });
+    }
+  });
+});
+
+test("AGENT-2: a cluster that only its own region reaches returns with that region, before its next heartbeat", () => {
+  const world = new World({ seed: 1, topology: federation(4, "responsive", 3), kind: realHubs });
+  let home: string | undefined;
+  world.answerCheck = ({ identity: { region } }) => ({
+    after: 5,
+    outcome: region === (home ?? region) ? { kind: "answered", status: 200, latencyMs: 5 } : { kind: "refused" },
+  });
+  return onVirtualTime(world, "responsive", 120_000, async (internet, _, loop) => {
+    const machines = new Machines(world, loop, internet);
+    const [edge, release] = [internet.edges[0] as string, new Release(0)];
+    const read = async (): Promise<unknown> => (await internet.run("client", edge, () => fetch(edge + PATH))).json();
+    void internet.run(release.url, edge, () =>
+      release.run(() => release.asAgent(internet.edges, { check: release.url })),
+    );
+    await sleep(5_000);
+    home = ((await read()) as { region: string }).region;
+    const hubs = world.hubs.filter(({ identity }) => identity.region === home);
+    for (const hub of world.hubs) hub.trouble();
+    for (const hub of hubs) machines.lose(hub);
+    await sleep(25_000);
+    for (const hub of hubs) world.start(hub);
+    await sleep(25_000);
+    expect(await read()).toMatchObject({ state: "passing" });
   });
 });
 

@@ -219,6 +219,23 @@ test("AGENT-3: an agent that is about to leave and the agent on standby learn of
   expect(ask(2, standby, 4_000, { registration: 9 })).toEqual({ registration: 9, has_agent: false });
 });
 
+test("AGENT-3: an agent on standby learns how many newer ones have asked about its cluster within 3 s", () => {
+  const { sessions, says } = sessionsOf();
+  const ask = (agent: number, registration: number, now: number, cluster_id = "a") => {
+    const [asking] = says(agent, { type: "standby", cluster_id, registration }, now);
+    return answer(sessions.answered(asking as unknown as Asking, answered({})))[0]?.body;
+  };
+  for (const agent of [1, 2, 3, 4]) sessions.opened(agent, fresh);
+  ask(1, 10, 0);
+  ask(4, 30, 0, "b");
+  expect(ask(2, 20, 0)).toMatchObject({ newer_standbys: 0 });
+  sessions.closed(2);
+  expect(ask(1, 10, 500)).toMatchObject({ newer_standbys: 1 });
+  ask(3, 20, 500);
+  expect(ask(1, 10, 1_000)).toMatchObject({ newer_standbys: 1 });
+  expect(ask(1, 10, 3_500)).toMatchObject({ newer_standbys: 0 });
+});
+
 test("AGENT-2: a recalled agent is disconnected without a check, unless it is leaving", () => {
   const { sessions, says, register } = sessionsOf();
   sessions.opened(1, fresh);

@@ -67,6 +67,10 @@ export class AgentSessions {
   readonly #receivedAt = new Map<AgentId, Millis>();
   /** By the socket of a cluster's agent, the time at which another agent was last on standby for that cluster. */
   readonly #standbyAt = new Map<AgentId, Millis>();
+  /** The identity that each socket has named in its last `standby` message. */
+  readonly #identities = new Map<AgentId, number | undefined>();
+  /** An entry outlasts its socket, because an agent opens another socket to take over. */
+  readonly #standbys = new Map<AgentId, { clusterId: ClusterId; registration: number; at: Millis }>();
   readonly #leaving = new Set<AgentId>();
   readonly #maxAgents: number;
   readonly #rate = new RateLimit({ perSecond: () => MESSAGES_PER_SECOND, burstMs: BURST_MS });
@@ -114,6 +118,7 @@ export class AgentSessions {
       const detail = `This connection has registered ${clusterId}. Open another connection for ${about}.`;
       return [send(agent, number, refused(409, "socket_taken", detail))];
     }
+    if (message.type === "standby") this.#identities.set(agent, message.registration);
     if (["handover", "drain", "leave"].includes(message.type)) this.#leaving.add(agent);
     else if (message.type === "undrain" || message.type === "register") this.#leaving.delete(agent);
     return [{ kind: "ask", agent, seq: number, request: requestIn(message, about) }];
@@ -135,10 +140,10 @@ export class AgentSessions {
     if (request.kind === "cluster-check")
       return [send(agent, seq, answered({ has_agent: this.#hasAgent(request.clusterId, agent) }))];
     const value = reply.value as { readonly registration?: number };
-    if (request.kind === "cluster-get")
-      return [
-        send(agent, seq, answered({ ...value, ...this.#agentsOf(request.clusterId, value.registration, agent) })),
-      ];
+    if (request.kind === "cluster-get") {
+      const agents = this.#agentsOf(request.clusterId, value.registration, agent);
+      return [send(agent, seq, answered({ ...value, ...agents, ...this.#rankStandby(request.clusterId, agent) }))];
+    }
     if (request.kind !== "cluster-register") return [answer];
     const { clusterId } = request.cluster;
     return [...this.#replaced(agent, clusterId), this.#keep(agent, clusterId, value.registration), answer];
@@ -158,7 +163,7 @@ export class AgentSessions {
   closed(agent: AgentId): ClusterWrite | null {
     const clusterId = this.#sessions.get(agent)?.clusterId ?? null;
     this.#sessions.delete(agent);
-    for (const byAgent of [this.#receivedAt, this.#standbyAt, this.#leaving]) byAgent.delete(agent);
+    for (const byAgent of [this.#receivedAt, this.#standbyAt, this.#identities, this.#leaving]) byAgent.delete(agent);
     return clusterId === null ? null : { kind: "cluster-check", clusterId };
   }
 
@@ -180,6 +185,20 @@ export class AgentSessions {
     if (agent === asker) return { has_standby: now - (this.#standbyAt.get(agent) ?? -Infinity) < STANDBY_MS };
     this.#standbyAt.set(agent, now);
     return { has_agent: this.#hasAgent(clusterId, asker), is_leaving: this.#leaving.has(agent) };
+  }
+
+  /** Notes an agent on standby, and counts the others that have had the cluster after it. */
+  #rankStandby(clusterId: ClusterId, asker: AgentId): { readonly newer_standbys: number } | null {
+    const registration = this.#identities.get(asker);
+    if (registration === undefined) return null;
+    const at = this.#receivedAt.get(asker) ?? 0;
+    this.#standbys.set(asker, { clusterId, registration, at });
+    const newer = new Set<number>();
+    for (const [agent, other] of this.#standbys) {
+      if (Math.abs(at - other.at) >= STANDBY_MS) this.#standbys.delete(agent);
+      else if (other.clusterId === clusterId && other.registration > registration) newer.add(other.registration);
+    }
+    return { newer_standbys: newer.size };
   }
 
   #hasAgent(clusterId: ClusterId, inquirer: AgentId): boolean {
