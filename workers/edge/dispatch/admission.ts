@@ -11,7 +11,7 @@ import { countShed } from "../../base/shed.ts";
 import { clientRefusal, type HeaderReader, type RequestHead } from "../filters/http/index.ts";
 import type { RequestScope } from "../filters/request-scope.ts";
 import { isPeer } from "../handlers/peers/is-peer.ts";
-import { FROM_CLIENT, type Handover } from "../hub-client/index.ts";
+import { type Handover, isForwarded } from "../hub-client/index.ts";
 import type { EdgeFeature } from "./feature.ts";
 
 /** Returns a 429 problem, or null if the request may proceed. `path` excludes the `/hubs/{id}` prefix. */
@@ -22,7 +22,7 @@ export function tooManyRequests(
   handover: Handover,
   feature: EdgeFeature | null,
 ): Awaitable<Problem | null> {
-  if (handover !== FROM_CLIENT) return null;
+  if (isForwarded(handover)) return null;
   const refusal = clientRefusal(head, isolate.deployment.federation.settings.limits, env.CLIENT_RATE);
   if (refusal === null) return null;
   return andThen(

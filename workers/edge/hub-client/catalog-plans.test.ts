@@ -21,7 +21,8 @@ const elsewhere =
   (reply: Reply | "silent" | "dead"): Says =>
   (hub) =>
     EU.includes(hub) ? reply : starting;
-const askedIn = (region: readonly string[]) => world.asked.filter(({ hub }) => region.includes(hub)).length;
+const askedIn = (region: readonly string[]) =>
+  world.asked.filter(({ hub, question }) => region.includes(hub) && question.kind !== "health").length;
 
 async function answerOf(path: string, init: Parameters<typeof world.send>[1] = {}) {
   const response = await world.sendAndWait(path, init);
@@ -200,3 +201,9 @@ test.each(["local-eu", "regional-us"])(
     expect(await answerOf("/api/clusters/c", { method: "DELETE" })).toMatchObject({ status: 204, by: "regional-eu" });
   },
 );
+
+test("ROUTE-70: the starting hubs here decide a drain if no other region answers", async () => {
+  world.cut.add("eu-west");
+  world.says = (_, question) => ("onlyIfSynced" in question && question.onlyIfSynced ? starting : answered({}));
+  expect(await answerOf("/api/clusters/c/drain", { method: "POST" })).toMatchObject({ status: 200, by: "local-us" });
+});

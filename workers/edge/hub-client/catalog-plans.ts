@@ -2,6 +2,7 @@
 import { isShed } from "../../../hub-core/base/load/priorities.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { isForwarded } from "./handover.ts";
 import { broadestFirst } from "./members.ts";
 import { hasCode, isIncomplete } from "./outcome.ts";
 import type { Attempt, Plan, Round } from "./round.ts";
@@ -30,7 +31,7 @@ export const SYNCED: Plan = {
     const isStartingHere = isIncomplete((await first.asked).reply);
     const isStartingElsewhere = yield* c.env.otherRegions.attempts(round, { isStartingHere });
     // Accept an unsynced hub if no other region will know more. Registrations and heartbeats never wait for one.
-    const mayDecide = c.env.handover.passed.length === 0 && (!isStartingElsewhere || effect === "write");
+    const mayDecide = !isForwarded(c.env.handover) && (!isStartingElsewhere || effect === "write");
     if (isStartingHere && mayDecide && "onlyIfSynced" in question && question.onlyIfSynced)
       yield { asked: sendHere(c, { ...question, onlyIfSynced: false }, options), isFinal: always };
   },

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { PeerTokens } from "../../../durable-objects/links/index.ts";
-import { FROM_CLIENT, HANDOVER_HEADER, type Handover, Handovers } from "./handover.ts";
+import { FROM_CLIENT, HANDOVER_HEADER, type Handover, Handovers, isForwarded } from "./handover.ts";
 
 const KEY = "a key that only the edges of one federation know";
 const NOW = Date.UTC(2026, 0, 1);
@@ -19,6 +19,14 @@ test("a handover is valid for its target hub for one minute", async () => {
   expect(await ours.read(headers, "hub-paris", NOW + 71_000)).toEqual(FROM_CLIENT);
   expect(await ours.read(headers, "hub-tokyo", NOW)).toEqual(FROM_CLIENT);
   expect(await ours.read(headers, null, NOW)).toEqual(FROM_CLIENT);
+});
+
+test("REG-29: an expired handover keeps its deadline, and gives no trust", async () => {
+  const headers = new Headers();
+  await ours.write(headers, "hub-paris", { ...SAID, until: NOW + 3_000 }, NOW);
+  const late = await ours.read(headers, "hub-paris", NOW + 80_000);
+  expect(late).toEqual({ ...FROM_CLIENT, until: NOW + 3_000 });
+  expect([late, SAID].map(isForwarded)).toEqual([false, true]);
 });
 
 test("forwarded request details with a wrong key, federation, type or format are ignored", async () => {

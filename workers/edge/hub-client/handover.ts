@@ -33,6 +33,10 @@ export interface Handover {
 /** The value for a request that was not forwarded. */
 export const FROM_CLIENT: Handover = { passed: [], redirects: 0, client: null };
 
+export function isForwarded({ passed }: Handover): boolean {
+  return passed.length > 0;
+}
+
 export class Handovers {
   readonly #federation: string;
   readonly #keys: FederationKeys;
@@ -83,6 +87,8 @@ export class Handovers {
       });
       return handoverOf(payload);
     } catch (error) {
+      // A request may have waited at a frozen edge. Without its deadline, it could undo a later decision (REG-29).
+      if (error instanceof errors.JWTExpired) return { ...FROM_CLIENT, until: handoverOf(error.payload).until };
       if (error instanceof errors.JOSEError) return FROM_CLIENT;
       throw error;
     }

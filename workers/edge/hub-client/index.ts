@@ -7,7 +7,7 @@ export type { ApiRequest, ContextWith, HubAccess, HubContext, SessionAccess } fr
 export { delegate } from "./delegate.ts";
 export { forward, handOn, type Instead, reading, regionUnreachable, relay } from "./forward.ts";
 export { among, GLOBAL_HERE, GROUP, inGroup, membersHere } from "./group-plans.ts";
-export { FROM_CLIENT, type Handover, Handovers } from "./handover.ts";
+export { FROM_CLIENT, type Handover, Handovers, isForwarded } from "./handover.ts";
 export { HubLoad } from "./hub-load.ts";
 export { namespaceStubs, onBehalfOf, type StubOf } from "./hub-stub.ts";
 export { type Asked, Hubs } from "./hubs.ts";

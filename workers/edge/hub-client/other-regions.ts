@@ -1,9 +1,10 @@
 import { BoundedMap } from "../../../hub-core/base/bounded-map.ts";
 import { isShed } from "../../../hub-core/base/load/priorities.ts";
-import type { Reply } from "../../../hub-core/base/problem.ts";
+import { type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import type { HubContext } from "./context.ts";
 import { Detour } from "./detour.ts";
+import { reading, relay } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
 import { membersElsewhere } from "./members.ts";
 import { hasCode, isIncomplete, outcomeOf } from "./outcome.ts";
@@ -65,8 +66,9 @@ export class OtherRegions {
     return counted;
   }
 
-  async #send(hub: HubId, { c, question, options }: Round): Promise<Asked> {
-    const asked = await sendTo(c, hub, question, { withinMs: WITHIN_MS, ...options });
+  async #send(hub: HubId, { c, question, effect, options }: Round): Promise<Asked> {
+    const absent = effect === "write-once" ? await absenceOf(c, hub) : null;
+    const asked = absent ?? (await sendTo(c, hub, question, { withinMs: WITHIN_MS, ...options }));
     const failure = failureIn(asked.reply);
     if (failure) this.#resting.renew(hub, { until: Date.now() + AGAIN_AFTER_MS[failure], failure });
     return asked;
@@ -87,6 +89,14 @@ export class OtherRegions {
     const resting = this.#resting.get(hub);
     return resting && Date.now() < resting.until ? resting.failure : null;
   }
+}
+
+/** Tries the hub's edge with a read, because silence after a `write-once` itself would forbid every further attempt. */
+async function absenceOf(c: HubContext, hubId: HubId): Promise<Asked | null> {
+  const reply = await relay(c, hubId, 0, { withinMs: WITHIN_MS, instead: reading(c, "/health") });
+  if (reply.ok || reply.problem.code !== "region_unreachable") return null;
+  const { status, code, detail, extra } = reply.problem;
+  return { hubId, reply: refused(status, code, detail, { ...extra, reached: false }) };
 }
 
 function failureIn(reply: Reply): Failure | null {

@@ -5,7 +5,7 @@ import { TOKEN_HEADER } from "../../../../lib/http/bearer-token.ts";
 import { ADDRESS_HEADER, ORIGIN_HEADER, type Visitor } from "../../../../lib/proxy/upstream-request.ts";
 import type { EdgeBindings } from "../../filters/edge-env.ts";
 import { type HeaderReader, invalid } from "../../filters/http/index.ts";
-import { FROM_CLIENT } from "../../hub-client/index.ts";
+import { isForwarded } from "../../hub-client/index.ts";
 
 type Identity = Pick<EdgeBindings, "binding" | "caller" | "handover">;
 
@@ -30,6 +30,6 @@ export function isGateway(headers: HeaderReader, { binding }: Pick<Identity, "bi
 /** A binding passes the visitor's `cf-connecting-ip` on. Over HTTP, Cloudflare replaces it by the sender's address. */
 export function visitorAddress(headers: HeaderReader, { binding, handover }: Identity): string | null {
   const connecting = headers.get("cf-connecting-ip");
-  if (binding) return handover === FROM_CLIENT ? connecting : headers.get(ADDRESS_HEADER);
+  if (binding) return isForwarded(handover) ? headers.get(ADDRESS_HEADER) : connecting;
   return headers.get(ADDRESS_HEADER) ?? connecting;
 }

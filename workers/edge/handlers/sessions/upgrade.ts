@@ -12,7 +12,7 @@ import {
 import { refuseRemoteWhenAuthIsOff } from "../../filters/auth/index.ts";
 import type { Call, EdgeEnv } from "../../filters/edge-env.ts";
 import { REQUEST_ID_HEADER, sendProblem } from "../../filters/http/index.ts";
-import { broadestFirst, FROM_CLIENT, HUB_HEADER } from "../../hub-client/index.ts";
+import { broadestFirst, HUB_HEADER, isForwarded } from "../../hub-client/index.ts";
 
 /** Handshake headers that the session keeps, because the rate limit needs them for each request. */
 const KEPT_HEADERS = ["cf-connecting-ip", "cf-worker"];
@@ -24,7 +24,7 @@ const UNCOMPRESSED = { "sec-websocket-extensions": "none" };
 
 /** Clients try an upgrade only after seeing this header, so older edges never receive one. */
 export function offerSession({ env, req }: Call, headers: Record<string, string>): void {
-  if (env.handover !== FROM_CLIENT || !SESSION_ROUTES.test(req.path)) return;
+  if (isForwarded(env.handover) || !SESSION_ROUTES.test(req.path)) return;
   headers[SESSION_HEADER] = SESSION_VERSION;
   if (env.deployment.avoidsOpenCalls) headers[WATCH_HEADER] = "http";
 }
@@ -37,7 +37,7 @@ export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   const foreign = refuseRemoteWhenAuthIsOff(c.env, c.req.url, c.req.header("origin"), true);
   if (foreign) return sendProblem(c, foreign);
   // Refuse an upgrade that another edge forwarded. It lacks the client's address, which the rate limit needs.
-  if (handover !== FROM_CLIENT) {
+  if (isForwarded(handover)) {
     const detail = `Open the session at the edge of region ${deployment.region.id}, which hosts this hub.`;
     return sendProblem(c, { status: USE_HTTP, code: "use_http", detail });
   }
