@@ -13,7 +13,7 @@ const VERSION = /^v?(\d+)(?:\.(\d+))?(?:\.(\d+))?(?=[-+]|$)/;
 const LEADING_ZEROS = /(?<![0-9A-Za-z])(v?)0+(?=\d)/g;
 /** A pure wildcard range also matches services whose version is missing or is a name. */
 const ANY = /^[\s*xX]*$/;
-/** Semver ignores the part after `+`, but a canary may differ from the stable version in nothing else. */
+/** Semver ignores the part after `+`, but two releases may differ in nothing else. */
 const BUILD = /^[\s=]*[\w.-]+(\+[\w.-]+)\s*$/;
 
 /** Returns a matcher for the range, or null if the range is invalid. */
