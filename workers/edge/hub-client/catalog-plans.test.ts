@@ -89,7 +89,8 @@ test("ROUTE-70: a cluster is registered here when no hub anywhere has caught up"
 });
 
 test("ROUTE-70: where no other region is there the hubs here decide, and where one starts as well they wait for it", async () => {
-  world.says = (_, question) => ("onlyIfSynced" in question && question.onlyIfSynced ? starting : answered(null, 204));
+  world.says = (_, question) =>
+    question.kind === "cluster-remove" && !question.onlyIfSynced ? answered(null, 204) : starting;
   const remove = () => answerOf("/api/clusters/c", { method: "DELETE" });
   world.down.add("ap-south");
   expect(await remove()).toMatchObject({ status: 503, code: "hub_starting", again: "1" });
