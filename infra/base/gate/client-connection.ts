@@ -121,6 +121,13 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     if (this.#stage === "waiting") this.#client.destroySoon();
   }
 
+  /** A hub that leaves closes only its own agents' sockets and watches. Its runtime would wait for those that it relays. */
+  closeIfResumable(): void {
+    if (this.isFrontDoor || !this.#exchange?.isResumable) return;
+    this.#endExchange();
+    this.#end();
+  }
+
   #enter(stage: Stage, leftMs: number): void {
     this.#stage = stage;
     this.#leftMs = leftMs;

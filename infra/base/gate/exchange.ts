@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import type { Ticket } from "../../../hub-core/base/load/admission.ts";
 import { type Priority, SHED_CODES } from "../../../hub-core/base/load/priorities.ts";
 import { mayThrottle, priorityOfCall } from "../../../lib/http/priority.ts";
+import { ADDRESSED } from "../../../lib/http/urgent-calls.ts";
 import { breakOff } from "../http/break-off.ts";
 import type { Head, MessageReceiver } from "../http/message-reader.ts";
 import type { Connection, ConnectionUser } from "../http/pool.ts";
@@ -13,6 +14,7 @@ import type { Upstream, Waiting } from "./upstream.ts";
 
 /** Safe methods (RFC 9110 §9.2.1), which can be retried. */
 const SAFE: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
+const RESUMABLE = /^\/api\/(?:agent|watch)(?:\?|$)/;
 const SWITCHING_PROTOCOLS = 101;
 /** A burst may wait this long. It is below the timeouts of our clients, so they learn that nothing was applied. */
 export const WAITS_AT_MOST_MS = 5_000;
@@ -87,6 +89,11 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   /** True while the request is in the gate's queue. */
   get isWaiting(): boolean {
     return this.#connection === null && !this.#isOver;
+  }
+
+  /** True for an agent's socket and for a watch, whose clients continue at another edge. */
+  get isResumable(): boolean {
+    return this.isEndless && RESUMABLE.test(this.#call.request.target.replace(ADDRESSED, ""));
   }
 
   /** Call after the client's bytes were parsed, so that a short body shares the head's packet. Later calls do nothing. */

@@ -276,6 +276,35 @@ describe("region choice", () => {
   });
 });
 
+describe("when a runtime stops", () => {
+  const SOCKET = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n";
+  const STREAM = "HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\n\r\n";
+
+  async function stoppedDuring(target: string, answer: string): Promise<{ client: End; runtime: End }> {
+    const edge = await upstream("here", answering(answer));
+    door = await lab([edge], undefined, null);
+    const client = await door.client(`GET ${target} HTTP/1.1\r\nHost: a\r\n\r\n`);
+    await client.until(has(answer));
+    expect(await door.proxy.finish(10_000)).toBe(0);
+    return { client, runtime: edge.ends[0] as End };
+  }
+
+  test.each([
+    ["/api/agent", SOCKET],
+    ["/hubs/other/api/agent", SOCKET],
+    ["/api/watch?kinds=state&scope=other", STREAM],
+  ])("%s is closed on both sides, because the runtime would wait for it", async (target, answer) => {
+    const { client, runtime } = await stoppedDuring(target, answer);
+    await expect.poll(() => [client, runtime].every(isOver)).toBe(true);
+  });
+
+  test("an application's stream continues", async () => {
+    const { client, runtime } = await stoppedDuring("/proxy/chat/api/watch", STREAM);
+    runtime.send("more");
+    expect((await client.until((end) => has("more")(end) || isOver(end))).ending).toBe("open");
+  });
+});
+
 describe("limits", () => {
   const MINUTE = 60_000;
 

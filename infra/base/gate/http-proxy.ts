@@ -50,7 +50,9 @@ export class HttpProxy {
     const deadline = performance.now() + withinMs;
     const left = (): number => [...this.#connections.values()].filter(({ isAnswering }) => isAnswering).length;
     while (left() > 0 && performance.now() < deadline) await sleep(POLL_MS);
-    return left();
+    const unfinished = left();
+    forEachConnection(this.#connections, (connection) => connection.closeIfResumable());
+    return unfinished;
   }
 
   /** TLS begins here, so that the limit and the deadlines also cover a handshake. */
