@@ -1,5 +1,6 @@
 /** The agent's part in each phase of a proxied request, which goes directly to the best cluster. */
 
+import { isUtf8 } from "node:buffer";
 import type { Socket } from "node:net";
 import { unescape as decode } from "node:querystring";
 import { needsConnect, proxyFor } from "../../../client/forward-proxy.ts";
@@ -54,7 +55,7 @@ export class LocalProxy {
   async forward(segment: string, url: URL, incoming: Incoming): Promise<void> {
     const service = decode(segment);
     const { method, headers: given } = incoming;
-    const call = readCall(url, service, given);
+    const call = readCall(url, service, { get: (name) => textOf(given, name) });
     if ("code" in call) throw errorOf(call);
     const { path, position } = call;
     const located = position && { lat: String(position.latitude), lon: String(position.longitude) };
@@ -70,7 +71,7 @@ export class LocalProxy {
     const others = async (tried: readonly string[]): Promise<Target[]> => {
       const further = this.#router.routeFromCopy({ ...query, exclude: [query.exclude ?? "", ...tried].join() }, own);
       decision = further ?? decision;
-      return further ? targetsOf(further, settings, this.#router) : [];
+      return further ? targetsOf(further, settings, this.#router, query) : [];
     };
     // An error can follow an attempt whose outcome it does not know, for example after a lease has ended.
     let ended = 0;
@@ -95,7 +96,7 @@ export class LocalProxy {
         if (!active || decision.chosen.cluster_id !== active) decision = await this.#router.route(query, own);
         if (!active && decision.active) return this.#leasesOf(namespace, service, query);
         return {
-          named: targetsOf(decision, settings, this.#router),
+          named: targetsOf(decision, settings, this.#router, query),
           stats: statsOf(namespace, service),
           others,
           judged: ({ cluster_id: clusterId }, { ending, answer, tookMs }) => {
@@ -153,12 +154,20 @@ export class LocalProxy {
   }
 }
 
+/** Reads a header as UTF-8, as an edge does. Other bytes count as Latin-1, which Node's `fetch` sends. */
+function textOf(headers: HeaderList, name: string): string | null {
+  const value = headers.get(name);
+  if (value === null) return null;
+  const bytes = Buffer.from(value, "latin1");
+  return isUtf8(bytes) ? bytes.toString() : value;
+}
+
 function queryOf(service: string, headers: HeaderList): RouteQuery {
   const given = Object.entries(CONSTRAINT_HEADERS).filter(([, header]) => headers.has(header));
   return {
     service,
     limit: CANDIDATES,
-    ...Object.fromEntries(given.map(([name, header]) => [name, headers.get(header)])),
+    ...Object.fromEntries(given.map(([name, header]) => [name, textOf(headers, header)])),
   };
 }
 
@@ -167,8 +176,9 @@ function targetsOf(
   { service, chosen, alternatives }: Decision,
   { private_endpoints }: Settings,
   router: LocalRouter,
+  { sticky }: RouteQuery,
 ): Target[] {
-  return withSiblings([chosen, ...alternatives], (id) => router.endpointsOf(id, service)).filter(
+  return withSiblings([chosen, ...alternatives], (id) => router.endpointsOf(id, service), sticky ?? null).filter(
     ({ url }) => isHttp(url) && (private_endpoints !== false || endpointOf(url).isPublic),
   );
 }

@@ -268,3 +268,29 @@ test("the proxy routes by x-mpreg-position, and passes on authorization but not 
   expect(JSON.parse(String(body)).authorization).toBe("Bearer theirs");
   expect(String(body)).not.toContain(token);
 });
+
+test("a sticky key whose endpoint refuses connections stays with one other endpoint", async () => {
+  const port: RequestListener = ({ socket }, response) => response.end(String(socket.localPort));
+  const { edge, ids, send } = await start([null, port, port, port]);
+  const records = ids.map((id) => (edge.catalog.cluster(id) as ClusterView).record);
+  const endpoints = records.flatMap((record, i) => record.endpoints.map(({ url }) => ({ url, weight: i ? 0 : 1 })));
+  edge.catalog.putCluster(clusterView(ids[0] as string, { record: { ...records[0], endpoints } }));
+  const ports = new Set<string>();
+  for (let i = 0; i < 12; i++) {
+    const { status, body } = await send("/proxy/api", { headers: { "x-mpreg-sticky": "customer-42" } });
+    expect(status).toBe(200);
+    ports.add(String(body));
+  }
+  expect(ports.size).toBe(1);
+});
+
+test.each(["utf8", "latin1"] as const)("a sticky header in %s means the same as a parameter", async (encoding) => {
+  const { ids, send } = await start([echo, echo, echo, echo]);
+  const exclude = ids[0] as string;
+  for (let i = 0; i < 12; i++) {
+    const sticky = `józef-${i}`;
+    const { json } = await send(`/api/route?${new URLSearchParams({ service: "api", exclude, sticky })}`);
+    const headers = { "x-mpreg-exclude": exclude, "x-mpreg-sticky": Buffer.from(sticky, encoding).toString("latin1") };
+    expect((await send("/proxy/api", { headers })).headers["x-mpreg-cluster"]).toBe(json.chosen.cluster_id);
+  }
+});

@@ -118,3 +118,14 @@ test("the other endpoints of a cluster follow the mirror's changes", async () =>
   });
   expect(siblings).toEqual([["a"], ["a", "b"], ["a", "c"]]);
 });
+
+test("a sticky key always tries the other endpoints of a cluster in the same order", async () => {
+  await destinations({ a: "1" }, { question: { sticky: "customer-42" } }, async (to, _, env) => {
+    const endpoints = [..."abcde"].map((host) => ({ url: `https://${host}.example`, weight: 1 }));
+    const mirror = new MemoryCatalog().putCluster(clusterView("a", { record: { endpoints } }));
+    Object.assign(env, { sync: { held: { mirror } } });
+    const first = to.withSiblings(to.named);
+    expect(first).toHaveLength(5);
+    for (let i = 0; i < 10; i++) expect(to.withSiblings(to.named)).toEqual(first);
+  });
+});

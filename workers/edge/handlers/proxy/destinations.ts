@@ -10,7 +10,7 @@ import type { ClusterRecord } from "../../../../hub-core/base/wire/catalog.ts";
 import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
 import { partOf, type RouteAnswer, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../../../lib/http/random-ids.ts";
-import { type Target, withSiblings } from "../../../../lib/proxy/candidates.ts";
+import { type Target, type Weighted, withSiblings } from "../../../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../../../lib/proxy/endpoint.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
 import { decisionOf } from "../routing/route/index.ts";
@@ -67,13 +67,14 @@ export class Destinations {
 
   withSiblings(targets: readonly Target[]): Target[] {
     const mirror = this.#c.env.sync.held?.mirror;
-    return withSiblings(targets, (id) => {
+    const endpointsOf = (id: ClusterId): Weighted[] | undefined => {
       const record = mirror && recordWithSiblings(mirror, id);
       if (!record) return undefined;
       const isAllowed = (url: string): boolean =>
         mayFetch(url, this.#reach) && (this.#question.tunnels === true || !isTunnel(url));
       return usableEndpoints(record, this.#question.service).filter(({ url }) => isAllowed(url));
-    });
+    };
+    return withSiblings(targets, endpointsOf, this.#question.sticky);
   }
 
   async others(than: readonly ClusterId[]): Promise<Target[]> {
