@@ -82,3 +82,16 @@ test("ROUTE-63: weights of several versions divide the clients between them", ()
   expect(on("old").length / CLIENTS.length).toBeCloseTo(0.7, 1);
   expect(on("new").length / CLIENTS.length).toBeCloseTo(0.3, 1);
 });
+
+test("ROUTE-64: a version with a share of 0 gets the clients of a failed side only as a last resort", () => {
+  const arms = [
+    { version: "2.x", tags: [], share: 0 },
+    { version: "3.x", tags: [], share: 0.5 },
+  ];
+  const { ask, put } = world({ api: arms });
+  const chosen = () => new Set(CLIENTS.slice(0, 100).map((sticky) => ask(sticky, { sticky }).chosen.cluster_id));
+  put("newest", "3.0.0", { state: "critical" });
+  expect(chosen()).toEqual(new Set(["old"]));
+  put("old", "1.9.0", { state: "critical" });
+  expect(chosen()).toEqual(new Set(["new"]));
+});

@@ -90,8 +90,13 @@ export function isReplaced({ canary, share }: Arm): boolean {
   return canary === "promoted" && share === 0;
 }
 
-/** The sides to try if a client's own has no eligible cluster. A hotfix comes before the version that was replaced. */
+/**
+ * The sides to try if a client's own has no eligible cluster. A hotfix comes before the version that was replaced. In a
+ * configured split, the arms with a share of 0 come last.
+ */
 export function fallbacksOf(arms: readonly Arm[]): Side[] {
+  const unused = arms.filter(({ canary, share }) => !canary && share === 0);
+  if (unused.length > 0) return [{ arms: unused, arm: null }];
   const others = notStopped(arms);
   return [...(arms.some(isReplaced) ? [{ arms, arm: null }] : []), ...(others ? [others] : [])];
 }
