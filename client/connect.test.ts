@@ -273,10 +273,11 @@ test.each([Infinity, 2 ** 31])("a request with the timeout %d keeps waiting", as
 
 test("heartbeats continue after a report that never ends, which counts as a failure", async () => {
   const asked = edgeOnFakeClock(() => Response.json({}));
-  const report = vi.fn(async () => ({})).mockReturnValueOnce(new Promise(() => undefined));
+  const report = vi.fn(async () => ({}));
   const failed = vi.fn();
   const registration = { cluster_id: "c", endpoints: [], services: [], ttl_ms: 3_000 };
   const cluster = await connect({ edges: ["http://a"] }).register(registration, { report, failed });
+  report.mockReturnValueOnce(new Promise(() => undefined));
   await vi.advanceTimersByTimeAsync(4_500);
   expect(failed.mock.calls).toMatchObject([[{ message: "the report function gave no result within 3000 ms" }]]);
   expect(asked).toHaveLength(2);

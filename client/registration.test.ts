@@ -1,6 +1,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { connect } from "./connect.ts";
 import { UnreachableError } from "./errors.ts";
+import type { Heartbeat } from "./registration.ts";
 
 afterEach(() => void vi.useRealTimers().unstubAllGlobals());
 
@@ -50,4 +51,43 @@ test("close() does not wait if no edge answers", async () => {
 
 test("close() does not repeat a forbidden removal", async () => {
   expect(await closeDuringOutage(12_000, { status: 403 })).toMatchObject({ error: { status: 403 }, isRemoved: false });
+});
+
+/** Registers the service `s`, and returns the bodies of all requests. The hub has lost the cluster if `isLost`. */
+async function bodiesWith(report: () => Heartbeat | Promise<Heartbeat>, isLost = false): Promise<unknown[]> {
+  vi.useFakeTimers();
+  const bodies: unknown[] = [];
+  vi.stubGlobal("fetch", async (_: string, { method, body }: RequestInit) => {
+    bodies.push(await new Response(body).json());
+    return isLost && method === "PUT"
+      ? Response.json({ status: 404, code: "cluster_unknown", detail: "" }, { status: 404 })
+      : Response.json({ registration: 7 });
+  });
+  const cluster = { cluster_id: "c", endpoints: [], services: [{ name: "s" }] };
+  const registered = connect({ edges: ["http://a"], transport: "http" }).register(cluster, { report });
+  await vi.advanceTimersByTimeAsync(1_500);
+  await registered;
+  return bodies;
+}
+
+const UNREADY = { services: { s: { healthy: false } } };
+const REGISTERED_UNREADY = { services: [{ name: "s", healthy: false }] };
+
+test("a service that is still starting is registered as unhealthy, until the report no longer marks it", async () => {
+  let report: Heartbeat = UNREADY;
+  const bodies = await bodiesWith(() => report);
+  report = {};
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(bodies).toMatchObject([REGISTERED_UNREADY, UNREADY, { services: { s: { healthy: true } } }]);
+});
+
+test("an unhealthy service is registered again as unhealthy", async () => {
+  expect(await bodiesWith(() => UNREADY, true)).toMatchObject([REGISTERED_UNREADY, UNREADY, REGISTERED_UNREADY]);
+});
+
+test.each([
+  ["fails", () => Promise.reject(new Error("not yet"))],
+  ["hangs", () => new Promise<never>(() => undefined)],
+])("a report that %s does not prevent the registration", async (_, report) => {
+  expect(await bodiesWith(report)).toEqual([expect.objectContaining({ services: [{ name: "s" }] })]);
 });

@@ -17,7 +17,10 @@ export type Registration = InferRequestType<Clusters["$post"]>["json"];
 export type Heartbeat = NonNullable<InferRequestType<Clusters[":id"]["heartbeat"]["$put"]>["json"]>;
 
 export interface RegisterOptions {
-  /** Returns the load and health to send with each heartbeat. If it throws or hangs for a TTL, that one is left out. */
+  /**
+   * Returns the load and health to send with each heartbeat. If it throws or hangs for a TTL, that one is left out.
+   * It is also called before the registration, so that a service that is still starting gets no traffic.
+   */
   readonly report?: () => Heartbeat | Promise<Heartbeat>;
   /**
    * Called when a heartbeat has failed, or when another instance has replaced this one. The client keeps trying. By
@@ -37,12 +40,14 @@ const RETRIES_PER_TTL = 10;
 /** Supervisors typically allow 30 s for a shutdown. */
 const REMOVE_WITHIN_MS = 25_000;
 const REMOVE_AGAIN_MS = 1_000;
+/** The time that the first report may take, and the time between the first heartbeats of a service that is starting. */
+const STARTING_MS = 1_000;
 
 export async function register(
   call: Call,
   caller: (sending: SendOptions) => Call,
   registration: Registration,
-  { report = () => ({}), failed }: RegisterOptions = {},
+  { report, failed }: RegisterOptions = {},
 ): Promise<RegisteredCluster> {
   const { cluster_id, ttl_ms = DEFAULT_TTL_MS } = registration;
   const input = { param: { id: encodeURIComponent(cluster_id) }, header: {} };
@@ -58,14 +63,26 @@ export async function register(
     notify(failed, error);
   };
   const own = (): { headers: Record<string, string> } => ({ headers: ifMatch(identityOf(instance)) });
+  const reportWithin = async (ms: number): Promise<Heartbeat | null> => {
+    const reported = Promise.resolve(report?.()).then((result) => result ?? {});
+    return within(ms, reported, stop.signal);
+  };
+  const unhealthyIn = (health: Heartbeat | null): string[] =>
+    registration.services.map(({ name }) => name).filter((name) => health?.services?.[name]?.healthy === false);
+  /** The services that were registered as unhealthy because of a report, and have not been healthy since. */
+  let unready: string[] = [];
   // It goes to one edge at a time, because two hubs would both take the cluster.
-  const enter = async (through: Call): Promise<void> => {
+  const enter = async (through: Call, health: Heartbeat | null): Promise<void> => {
+    unready = health ? unhealthyIn(health) : [];
     const json = { ...registration, ttl_ms };
+    if (unready.length > 0)
+      json.services = json.services.map((each) => (unready.includes(each.name) ? { ...each, healthy: false } : each));
     const entered = await through(({ api }) => api.clusters.$post({ header: {}, json }, own()));
     instance = next(instance, { type: "accepted", registration: entered.registration });
     acceptedAt = steadyNow();
   };
-  let entering = enter(call);
+  // A report may depend on something that the program only sets up after this call.
+  let entering = enter(call, report ? await reportWithin(STARTING_MS).catch(() => null) : null);
   let failedEntries = 0;
   const observe = async (): Promise<void> => {
     const askedAt = steadyNow();
@@ -79,25 +96,32 @@ export async function register(
   const beat = async (): Promise<void> => {
     if (instance.phase === "standing_by") await observe();
     if (instance.phase === "standing_by") return;
-    const reported = Promise.resolve(report()).then((result) => result ?? {});
-    const json = await within(ttl_ms, reported, stop.signal);
-    if (json === null) throw new Error(`the report function gave no result within ${ttl_ms} ms`);
+    const health = await reportWithin(ttl_ms);
+    if (health === null) throw new Error(`the report function gave no result within ${ttl_ms} ms`);
+    const json = { ...health };
+    // A hub keeps a service's health until a heartbeat changes it.
+    const ready = unready.filter((name) => !unhealthyIn(health).includes(name));
+    for (const name of ready) json.services = { ...json.services, [name]: { ...json.services?.[name], healthy: true } };
     if (instance.successor === null) {
       const options = { ...initOf(stop), ...own() };
       const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options));
       if (await undefinedOn("cluster_unknown", sent)) {
+        unready = unready.filter((name) => !ready.includes(name));
         acceptedAt = steadyNow();
         return;
       }
-    } else if (registration.services.every(({ name }) => json.services?.[name]?.healthy === false)) return;
+    } else if (unhealthyIn(health).length === registration.services.length) return;
     if (stop.signal.aborted) return;
-    entering = enter(caller({ withinMs: timeoutFor(ttl_ms, failedEntries++) }));
+    entering = enter(caller({ withinMs: timeoutFor(ttl_ms, failedEntries++) }), health);
     await entering;
     failedEntries = 0;
   };
   let dueAt = steadyNow() + ttl_ms / HEARTBEATS_PER_TTL;
+  const startingUntil = dueAt;
+  const untilDue = (): number =>
+    Math.min(dueAt - steadyNow(), unready.length > 0 && steadyNow() < startingUntil ? STARTING_MS : Infinity);
   const keep = async (): Promise<void> => {
-    while (await pause(instance.successor ? STANDBY_POLL_MS : dueAt - steadyNow(), stop.signal)) {
+    while (await pause(instance.successor ? STANDBY_POLL_MS : untilDue(), stop.signal)) {
       dueAt = steadyNow() + ttl_ms / HEARTBEATS_PER_TTL;
       await beat().catch((error: unknown) => {
         dueAt = Math.min(dueAt, steadyNow() + ttl_ms / RETRIES_PER_TTL);
