@@ -49,3 +49,13 @@ test.each([
 ])("maintenance %j is refused", (flags, reason) => {
   expect(() => windowOf(flags, NOON)).toThrow(reason);
 });
+
+test("a later window does not end the current one, which can be extended", async () => {
+  const maintenance = windowOf({ for: "1h" }, Date.now() - 60_000);
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance", maintenance }];
+  const maintain = (...flags: string[]) => edge.run("clusters", "maintenance", "a", "--for", "2h", ...flags);
+  expect((await maintain("--from", "24h")).error?.message).toContain("would end it now");
+  expect(edge.asked.map(({ method }) => method)).not.toContain("POST");
+  await maintain();
+  expect(edge.asked.at(-1)).toMatchObject({ method: "POST" });
+});

@@ -168,7 +168,15 @@ async function maintain(id: string, options: TargetOptions & WindowOptions): Pro
   const end: Write = (cluster, input) => cluster.maintenance.$delete(input);
   if (options.end) return (await endsWhileAbsent(id, options, end)) ? undefined : change(id, options, end);
   const json = windowOf(options, Date.now());
-  return change(id, options, (cluster, input) => cluster.maintenance.$post({ ...input, json }));
+  const { target, cluster, input } = await find(id, options);
+  const current = cluster.maintenance;
+  const isAhead = (time: string): boolean => Date.parse(time) > Date.now();
+  if (current && !isAhead(current.starts_at) && isAhead(current.ends_at) && isAhead(json.starts_at))
+    throw usageError(
+      `${cluster.cluster_id} is in a maintenance window until ${current.ends_at}, and a later window would end it now. Leave out --from to extend it, or end it first with --end`,
+    );
+  const changed = await callOk(target, ({ api }) => api.clusters[":id"].maintenance.$post({ ...input, json }));
+  print(options.json, changed, () => clusterSummary(changed));
 }
 
 export function windowOf({ from = "now", for: length, until }: WindowOptions, now: number): Window {

@@ -39,18 +39,25 @@ export function shortfalls(
     const offering = clustersServing(catalog, leaving.record.namespace, name).filter(
       ({ record }) => held.has(clusterId) || !held.has(record.clusterId),
     );
-    const others = offering.filter((other) => other !== leaving && stands(other, name, window));
+    const serving = offering.filter((other) => other !== leaving && serves(other, name));
+    const others = serving.filter(({ record }) => !overlaps(record.maintenance, window));
     if (others.some((other) => offered(other, name)?.capacity === null)) return [];
     const capacity = others.reduce((sum, other) => sum + (offered(other, name)?.capacity ?? 0), 0);
-    const demand = [leaving, ...others].reduce((sum, cluster) => sum + (demandOn(cluster, name) ?? inFlight), 0);
+    // A cluster with an overlapping window still serves now, so the others will get its load too.
+    const demand = serving.reduce(
+      (sum, other) => sum + (demandOn(other, name) ?? other.record.inFlight),
+      demandOn(leaving, name) ?? inFlight,
+    );
     return others.length === 0 || demand > capacity ? [{ service: name, demand: Math.ceil(demand), capacity }] : [];
   });
 }
 
-function stands({ record, vouched }: ClusterView, service: string, window: Window): boolean {
-  const planned = record.maintenance;
-  const away = planned !== null && planned.startsAt < window.endsAt && window.startsAt < planned.endsAt;
-  return vouched && carries(record.state) && !away && record.services.some((s) => s.name === service && s.healthy);
+function overlaps(planned: Window | null, window: Window): boolean {
+  return planned !== null && planned.startsAt < window.endsAt && window.startsAt < planned.endsAt;
+}
+
+function serves({ record, vouched }: ClusterView, service: string): boolean {
+  return vouched && carries(record.state) && record.services.some((s) => s.name === service && s.healthy);
 }
 
 function offered({ record }: ClusterView, service: string): OfferedService | undefined {

@@ -324,3 +324,18 @@ test("a time beyond the date range is clamped", () => {
   expect(isoTime(Number.MAX_SAFE_INTEGER)).toBe("+275760-09-13T00:00:00.000Z");
   expect(isoTime(0)).toBe("1970-01-01T00:00:00.000Z");
 });
+
+test("REG-39: the load of a cluster with an overlapping window must be carried too", () => {
+  const { world, ask, register } = federation();
+  for (const clusterId of ["a", "b", "c"]) {
+    register("r1-l1", clusterId, { services: [{ name: "web", capacity: 100 }] });
+    ask("r1-l1", { kind: "cluster-heartbeat", clusterId, load: 0.45 });
+  }
+  world.run(100);
+  const maintain = (clusterId: string, startsAt: number) =>
+    ask("r1-l1", { kind: "cluster-maintenance", clusterId, startsAt, endsAt: startsAt + 60_000 });
+  expect(maintain("a", world.now + 60_000)).toMatchObject({ ok: true });
+  world.run(100);
+  expect(maintain("b", world.now + 60_000)).toMatchObject({ problem: { code: "capacity_unsafe" } });
+  expect(maintain("b", world.now + 120_000)).toMatchObject({ ok: true });
+});
