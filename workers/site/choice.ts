@@ -102,6 +102,7 @@ export function choiceFor(
   const first = best([], !pinned || stateOf(pinned) === "ejected");
   const kept = pinned && mayKeep(pinned, first) ? pinned : null;
   const open = orLastResorts(first);
+  let mayBeReplaced = first.length > 0 && !active;
   const isRefusing = (): boolean => kept !== null && outliers.isRefusing(keyOf(kept));
   const own = kept ?? first[0];
   const doubt = own && cautionOf(own);
@@ -134,8 +135,18 @@ export function choiceFor(
       const others = orLastResorts(best(than));
       if (others.length > 0 || hasAnswer) return others;
       // An old catalog may lack the one cluster that works, because it was added or undrained since.
-      await follower.awaitRecent(visit, scope);
-      return orLastResorts(best(than));
+      if (!mayBeReplaced || tried.length === 0) {
+        await follower.awaitRecent(visit, scope);
+        return orLastResorts(best(than));
+      }
+      // Clusters that seemed healthy have failed, so even a recent catalog may have missed a deployment.
+      mayBeReplaced = false;
+      await follower.awaitNext(visit, scope);
+      const hasMoved = (target: Target): boolean =>
+        open.some(({ cluster_id }) => cluster_id === target.cluster_id) &&
+        !open.some((each) => isSameEndpoint(each, target));
+      const added = best(than);
+      return orLastResorts(added.length > 0 ? added : best([]).filter(hasMoved));
     },
     mayHedge(slow, waitedMs) {
       if (waitedMs < 2 * RECONSIDER_MS && !outliers.respondedRecently(keyOf(slow), Date.now()))

@@ -442,3 +442,15 @@ describe("where calls are billed", () => {
     expect(counted(world)).toBe(2 + REQUESTS_PER_REPORT);
   });
 });
+
+test.each(["a", "c"])("SITE-16: a request reaches %s, which has just replaced the only cluster", async (id) => {
+  const world = new World();
+  world.region.pace = { wait_ms: 5_000 };
+  world.region.catalog.removeCluster("b");
+  await world.visit();
+  await world.pass(1_000);
+  world.region.catalog.removeCluster("a");
+  world.region.put(id, "https://new.example", ["web"]);
+  world.does.a = refuses;
+  expect(await world.read()).toBe("new");
+});

@@ -178,6 +178,12 @@ export class Follower {
     return this.#waitUntil(isRecent, position, scope);
   }
 
+  /** Waits for an update that starts after this call. */
+  awaitNext({ position }: Visit, scope: Scope): Promise<void> {
+    const before = this.#started;
+    return this.#waitUntil(() => this.#finished > before, position, scope);
+  }
+
   /**
    * By default, gives up at once while no region answers. Waiting does not shorten the time between updates.
    * It polls, because a promise of a cancelled request would never settle.
