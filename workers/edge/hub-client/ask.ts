@@ -41,12 +41,15 @@ export function ask(c: HubContext, question: RequestOf<AskedKind>, options: AskO
 const WAIT_MS = {
   /** Longer than a typical startup, and shorter than the timeouts of clients. */
   starting: 8_000,
+  /** A restarted node knows no other region at first, and a client cannot see that its empty listing is partial. */
+  partial: 2_000,
   /** Hubs redirect to a dead owner until they detect its failure and adopt its clusters. */
   "dead-owner": 5_000,
   /** The hub has not received the record of the cluster's new owner yet (REG-98). */
   "new-owner": 5_000,
 } satisfies Record<string, DurationMs>;
 type Cause = keyof typeof WAIT_MS;
+const LISTINGS: readonly HubRequest["kind"][] = ["cluster-list", "service-list", "service-get"];
 const ALL_WAITS_MS: DurationMs = 10_000;
 
 /** All heartbeats for a dead region pause, just when the hubs are busy with adopting its clusters. */
@@ -68,7 +71,7 @@ async function inRounds(
     const startedAt = Date.now();
     const reply = await (plan.isPaced ? hubs.paced(question, run) : run());
     // The sender of an addressed request, such as another edge, decides how to retry.
-    const cause = plan.waits && addressed === null ? causeToWait(reply, effect) : null;
+    const cause = plan.waits && addressed === null ? causeToWait(reply, question, effect) : null;
     if (cause === null) return reply;
     // A slow round must not use up the wait for a new owner, because the client would get a wrong 404.
     deadlines[cause] ??= (cause === "new-owner" ? Date.now() : startedAt) + WAIT_MS[cause];
@@ -78,8 +81,8 @@ async function inRounds(
   }
 }
 
-function causeToWait(reply: Reply, effect: Effect): Cause | null {
-  if (reply.ok) return null;
+function causeToWait(reply: Reply, { kind }: HubRequest, effect: Effect): Cause | null {
+  if (reply.ok) return reply.synced === false && LISTINGS.includes(kind) ? "partial" : null;
   if (isIncomplete(reply)) return "starting";
   if (reply.problem.extra?.changing_owner === true) return "new-owner";
   const mayRepeat = effect !== "write-once" || outcomeOf(reply) === "absent";

@@ -151,6 +151,13 @@ test("ROUTE-70: a partial answer from here is better than none", async () => {
   expect(await answerOf("/api/clusters")).toMatchObject({ status: 200, by: "local-us" });
 });
 
+test("ROUTE-70: a listing waits for a hub that is about to be synced, if no other region answers", async () => {
+  const page = (clusters: readonly object[]) => answered({ clusters, next_cursor: null });
+  world.down.add("eu-west");
+  world.says = () => (askedIn(["local-us"]) < 3 ? { ...page([]), synced: false } : page([cluster]));
+  expect(await (await world.sendAndWait("/api/clusters")).json()).toMatchObject({ clusters: [cluster] });
+});
+
 test("ROUTE-70: a change that another region may have made is sent to no further hub", async () => {
   world.says = elsewhere("dead");
   expect(await answerOf("/api/clusters/c", { method: "DELETE" })).toMatchObject({
