@@ -90,6 +90,27 @@ test("however many watch, a hub is asked once", async () => {
   expect(region.asked).toEqual(["a"]);
 });
 
+test("a watcher that joins a poll keeps its request alive until it leaves, and the others still get the answer", async () => {
+  const change = Promise.withResolvers<void>();
+  const ask: Hubs["ask"] = (first, request) => change.promise.then(() => region.ask(first, request));
+  const staying = [feed.hear({ ask, keep: () => undefined }, 0), feed.hear(region, 0)];
+  const kept: Promise<unknown>[] = [];
+  const client = new AbortController();
+  const leaving = feed.hear({ ask, keep: (work) => void kept.push(work) }, 0, client.signal);
+  expect(kept).toHaveLength(1);
+  client.abort();
+  await Promise.all([leaving, ...kept]);
+  change.resolve();
+  expect(await Promise.all(staying)).toEqual([answered(null), answered(null)]);
+});
+
+test("an exception in a shared poll reaches each watcher", async () => {
+  const broken: Hubs = { ask: () => Promise.reject(new Error("broken")), keep: () => undefined };
+  const outcomes = await Promise.allSettled([feed.hear(broken, 0), feed.hear(region, 0)]);
+  expect(outcomes.map(({ status }) => status)).toEqual(["rejected", "rejected"]);
+  expect(await feed.hear(region, 0)).toEqual(answered(null));
+});
+
 test("a revoked token fails only its own watch, even if it started the shared poll", async () => {
   const revoked: Hubs = { ask: async () => refused(401, "token_revoked", ""), keep: () => undefined };
   const heard = await Promise.all([revoked, region, region].map((hubs) => feed.hear(hubs, 0)));

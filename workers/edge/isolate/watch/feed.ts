@@ -36,6 +36,9 @@ const BEHIND_PAUSE_MS: DurationMs = 1_000;
 /** How long an unused feed keeps its history, so that a reconnecting client can resume from memory. */
 const IDLE_MS: DurationMs = 60_000;
 
+/** The callers that wait for one poll. */
+type Waiters = Set<PromiseWithResolvers<Reply<null>>>;
+
 export class CatalogFeed implements CatalogObserver {
   readonly #catalog: FollowedCatalog;
   /** The hub that the feed was made for. Null if any hub will do. */
@@ -43,7 +46,7 @@ export class CatalogFeed implements CatalogObserver {
   /** The mirror that `#changes` leads up to. It lags behind the catalog's while that one is of an unsynced hub. */
   #mirror: Mirror | null = null;
   #changes: Changes | null = null;
-  #asking: Promise<Reply<null>> | null = null;
+  #asking: Waiters | null = null;
   #askedAt: Millis = Number.NEGATIVE_INFINITY;
   #usedAt: Millis = Number.NEGATIVE_INFINITY;
   #isBehind = false;
@@ -121,20 +124,20 @@ export class CatalogFeed implements CatalogObserver {
     const now = Date.now();
     this.#usedAt = now;
     const overdue = now - this.#askedAt > WAIT_MS + 3 * MARGIN_MS;
-    const isOwn = !this.#asking || overdue;
-    if (isOwn) {
-      const asking = this.#ask(hubs, waitMs).finally(() => {
-        if (this.#asking === asking) this.#asking = null;
-      });
-      this.#asking = asking;
-      hubs.keep(asking);
-    }
+    const joined = overdue ? null : this.#asking;
+    const waiters = joined ?? this.#start(hubs, waitMs);
     this.#watchers += 1;
+    // The runtime logs a warning if a promise of an ended request is resolved. A caller therefore waits for a promise
+    // that it can withdraw, and stays alive after a disconnect until its signal has made it do so.
+    const waiter = Promise.withResolvers<Reply<null>>();
+    waiters.add(waiter);
     // Use a timeout, because the request that owns the poll may be cancelled silently.
-    const heard = await within(WAIT_MS + 2 * MARGIN_MS, this.#asking as Promise<Reply<null>>, signal);
+    const waiting = within(WAIT_MS + 2 * MARGIN_MS, waiter.promise, signal).finally(() => waiters.delete(waiter));
+    if (joined && signal) hubs.keep(waiting);
+    const heard = await waiting;
     if (!heard) return refused(503, "hub_unreachable", "no hub of this region answered in time");
     const isOfAsker = !heard.ok && heard.problem.code === "token_revoked";
-    return isOfAsker && !isOwn ? this.hear(hubs, waitMs, signal) : heard;
+    return isOfAsker && joined ? this.hear(hubs, waitMs, signal) : heard;
   }
 
   beforeChanges(mirror: Mirror, answer: MirrorAnswer): void {
@@ -155,6 +158,25 @@ export class CatalogFeed implements CatalogObserver {
     if (this.#mirror) this.#changes?.add(differencesBetween(this.#mirror, mirror), mirror.standing);
     else this.#changes = new Changes(mirror.standing);
     this.#mirror = mirror;
+  }
+
+  #start(hubs: Hubs, waitMs: DurationMs): Waiters {
+    const waiters: Waiters = new Set();
+    this.#asking = waiters;
+    const asking = this.#ask(hubs, waitMs).finally(() => {
+      if (this.#asking === waiters) this.#asking = null;
+    });
+    hubs.keep(
+      asking.then(
+        (reply) => {
+          for (const { resolve } of waiters) resolve(reply);
+        },
+        (error: unknown) => {
+          for (const { reject } of waiters) reject(error);
+        },
+      ),
+    );
+    return waiters;
   }
 
   async #ask(hubs: Hubs, waitMs: DurationMs): Promise<Reply<null>> {
