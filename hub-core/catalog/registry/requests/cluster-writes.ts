@@ -14,7 +14,7 @@ import { CATCH_UP_MS } from "../owned/decision-publisher.ts";
 import { shortfalls } from "../owned/maintenance-safety.ts";
 import type { Uses } from "../owned/parts.ts";
 import { clusterAnswer } from "./answers.ts";
-import { contested, isOfInstance, replacedIn, unknown } from "./identity.ts";
+import { contested, isOfInstance, MAX_CLOCK_ERROR_MS, replacedIn, unknown } from "./identity.ts";
 import { RecentRedirects, redirect, redirectedTo } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
@@ -38,6 +38,7 @@ export class ClusterWrites {
       const { cluster, restored } = write;
       const refusal = declared.refusal(cluster.clusterId);
       if (refusal) return restored ? this.#restoreDeclared(cluster.clusterId, restored, ctx) : refusal;
+      if (this.#isAbandoned(write, ctx)) return tooLate();
       const reply = register(write, this.#o, ctx);
       const to = redirectedTo(reply);
       if (to !== null) this.#redirects.note(cluster.clusterId, to, ctx.now, this.#o.metrics);
@@ -154,9 +155,17 @@ export class ClusterWrites {
 
   #late({ kind, clusterId, notAfter }: Change, now: Millis): Refusal | null {
     if (notAfter === undefined || !this.#mayDecide(kind)) return null;
-    if (stampAfter(this.#o.catalog.claims.entry(clusterId), now) < notAfter) return null;
-    const detail = "The request has arrived too late. Nothing was changed.";
-    return refused(503, "region_unreachable", detail, { reached: false });
+    return stampAfter(this.#o.catalog.claims.entry(clusterId), now) < notAfter ? null : tooLate();
+  }
+
+  /**
+   * True if the registration could undo a write that followed its deadline (REG-29). No other hub registers in place of a
+   * live owner, so a clock that is a little ahead must not be enough for a refusal.
+   */
+  #isAbandoned({ cluster, notAfter }: Register, { now, health }: Context): boolean {
+    if (notAfter === undefined || now < notAfter) return false;
+    const entry = this.#o.catalog.claims.entry(cluster.clusterId);
+    return health.deafAt >= notAfter || stampAfter(entry, now - MAX_CLOCK_ERROR_MS) >= notAfter;
   }
 
   /** True if a hub other than the owner can publish the write. */
@@ -200,6 +209,11 @@ export function keptFor({ claims }: Catalog, id: ClusterId, now: Millis): string
   if (last?.kind !== "tombstone" || !last.removal) return undefined;
   const removal = { ...last.removal, ...claims.unabsorbed(id) };
   return heldUntil({ ...last, removal }) > now ? removal.namespace : undefined;
+}
+
+function tooLate(): Refusal {
+  const detail = "The request has arrived too late. Nothing was changed.";
+  return refused(503, "region_unreachable", detail, { reached: false });
 }
 
 function decisionOf(write: Change, at: Stamp, present: Stamp): Partial<Decisions> {

@@ -75,3 +75,27 @@ test("REG-98: a retry with the same key finds the cluster once its new owner's r
   world.run(1_000);
   expect(ask("r2", DRAIN)).toMatchObject({ problem: { code: "redirect", extra: { hub_id: "r1-l1" } } });
 });
+
+test.each([
+  ["is refused after the hub's pause", { lateMs: 5_000, pausedMs: 15_000, isRemoved: false }, false],
+  ["is refused after a later removal", { lateMs: 5_000, pausedMs: 0, isRemoved: true }, false],
+  ["is refused if no clock error explains the delay", { lateMs: 70_000, pausedMs: 0, isRemoved: false }, false],
+  ["is accepted if the hub's clock may just be ahead", { lateMs: 5_000, pausedMs: 0, isRemoved: false }, true],
+  ["is accepted in time, even after a pause", { lateMs: -5_000, pausedMs: 5_000, isRemoved: true }, true],
+])("REG-29: a registration with a deadline %s", (_, { lateMs, pausedMs, isRemoved }, isAccepted) => {
+  const { world, ask, register } = federation();
+  const [node, health] = [world.node("r2"), new LocalHealth()];
+  world.run(80_000);
+  if (isRemoved) {
+    register("r2", "a", {}, { assigned: true });
+    ask("r2", REMOVE);
+  }
+  health.delayed(pausedMs, world.now);
+  const cluster = { clusterId: "a", endpoints: [{ url: "http://old" }], services: [{ name: "web" }] };
+  const reply = node.registry.request(
+    { kind: "cluster-register", cluster, assigned: true, notAfter: world.now - lateMs },
+    contextAt(world.now, { ...world.outbox(node), health }),
+  );
+  expect(reply).toMatchObject(isAccepted ? { status: 201 } : { problem: { code: "region_unreachable" } });
+  expect(node.registry.catalog.cluster("a") !== undefined).toBe(isAccepted);
+});
