@@ -215,3 +215,9 @@ test("ROUTE-70: the starting hubs here decide a drain if no other region answers
   world.says = (_, question) => ("onlyIfSynced" in question && question.onlyIfSynced ? starting : answered({}));
   expect(await answerOf("/api/clusters/c/drain", { method: "POST" })).toMatchObject({ status: 200, by: "local-us" });
 });
+
+test("REG-29: a registration for another region has a deadline, because a hub here may take it afterwards", async () => {
+  world.says = elsewhere(unknown);
+  await answerOf("/api/clusters", { method: "POST", json: cluster });
+  expect(world.asked.at(-1)).toMatchObject({ hub: "regional-eu", question: { notAfter: expect.any(Number) } });
+});

@@ -34,6 +34,8 @@ export interface ForwardOptions {
   readonly withinMs?: DurationMs;
   /** Idempotency-Key to add when the request is forwarded to another edge. */
   readonly idempotencyKey?: string | undefined;
+  /** Tells the hub when the edge stops waiting, as after a redirect. The edge may then give the write to another hub. */
+  readonly expires?: boolean;
   /** The HTTP request to forward instead of the client's own. */
   readonly instead?: Instead;
 }
@@ -78,7 +80,7 @@ export async function handOn(
   if (options.instead) describeBody(headers, body);
   if (options.idempotencyKey !== undefined) headers.set("idempotency-key", options.idempotencyKey);
   const withinMs = options.withinMs ?? forwardedWithin(new URL(url).pathname, deployment.federation.settings);
-  const until = redirects > 0 ? (handover.until ?? Date.now() + withinMs) : undefined;
+  const until = redirects > 0 || options.expires ? (handover.until ?? Date.now() + withinMs) : undefined;
   return forward(new Request(url, { method, headers, body }), to, c.env, { passed: [], redirects, until }, withinMs);
 }
 

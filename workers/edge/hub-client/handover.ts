@@ -24,7 +24,7 @@ export interface Handover {
   readonly client: Coordinates | null;
   /** The client's address, as determined by the first edge. Older edges omit it. */
   readonly address?: string | null;
-  /** When the first edge stops waiting for a redirected request. Older edges omit it. */
+  /** When the first edge stops waiting for a write that it may give to another hub. Older edges omit it. */
   readonly until?: Millis | undefined;
   /** The caller, if it has reached the first edge through the entrypoint `Api`. */
   readonly binding?: Binding | undefined;

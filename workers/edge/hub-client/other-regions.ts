@@ -68,7 +68,8 @@ export class OtherRegions {
 
   async #send(hub: HubId, { c, question, effect, options }: Round): Promise<Asked> {
     const absent = effect === "write-once" ? await absenceOf(c, hub) : null;
-    const asked = absent ?? (await sendTo(c, hub, question, { withinMs: WITHIN_MS, ...options }));
+    const sending = { withinMs: WITHIN_MS, expires: effect === "write", ...options };
+    const asked = absent ?? (await sendTo(c, hub, question, sending));
     const failure = failureIn(asked.reply);
     if (failure) this.#resting.renew(hub, { until: Date.now() + AGAIN_AFTER_MS[failure], failure });
     return asked;
