@@ -115,9 +115,9 @@ export class LocalRouter {
   }
 
   /** Never asks an edge. Returns null if the copy has no cluster for the query. */
-  routeFromCopy(query: RouteQuery, paths?: OwnPaths): Decision | null {
+  routeFromCopy(query: RouteQuery, paths?: OwnPaths, isFailover = false): Decision | null {
     const question = readQuestion(query, paths);
-    const own = question && this.#catalog?.decide(question, steadyNow());
+    const own = question && this.#catalog?.decide(question, steadyNow(), isFailover);
     return !own || own instanceof ProblemError ? null : own;
   }
 

@@ -70,12 +70,19 @@ export class Candidates {
     return this.#next < this.#order.length;
   }
 
-  /** True if the first candidate is known to be down, so a new routing decision is cheaper than trying it. */
+  /**
+   * True if the first candidate is known to be down, so a new routing decision is cheaper than trying it. Also true if
+   * it is an alternative and several clusters are down, because a decision plans room for only one failure.
+   */
   get beginsDown(): boolean {
-    const { outliers } = this.#ranking.stats;
+    const { stats, named, keepsFirst } = this.#ranking;
     const first = this.#order[0];
-    if (!first || this.#ranking.keepsFirst) return false;
-    return outliers.isDown(keyOf(first)) && outliers.down(this.#mayTry, this.#now()).includes(first.cluster_id);
+    if (!first || keepsFirst) return false;
+    const isDown = stats.outliers.isDown(keyOf(first));
+    if (!isDown && first === named[0]) return false;
+    const down = stats.outliers.down(this.#mayTry, this.#now());
+    // A cluster that counts as down may have an endpoint that has never been tried.
+    return down.includes(first.cluster_id) ? isDown : down.length > 1;
   }
 
   /** The next endpoint is not of the cluster `avoided`, if there is such a one. */

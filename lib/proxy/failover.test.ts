@@ -383,3 +383,11 @@ test("an idle long poll counts against a cluster only if that cluster answers no
     )[0],
   ).toEqual({ cluster_id: "b", url: "http://x" });
 });
+
+test.each([3, 4])("after two of %i named clusters have refused, a new decision finds the room", async (named) => {
+  const others = vi.fn(async () => [{ cluster_id: "roomy", hub_id: "h", url: "http://x" }]);
+  const { ask } = fixture({ a: "refuses", b: "refuses", c: 10, d: 10, roomy: 10 }, { others }, named);
+  expect(await ask()).toMatchObject({ answered: true, attempts: 3 });
+  expect(await ask()).toMatchObject({ by: "roomy", attempts: 1 });
+  expect(others).toHaveBeenLastCalledWith(["a", "b"]);
+});

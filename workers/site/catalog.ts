@@ -125,6 +125,7 @@ export class SiteCatalog {
       position,
       sticky,
       exclude,
+      isFailover: exclude.length > 0,
       part: armsOf(splits, service.namespace, name) ? partOf(name, address ?? String(seed())) : null,
       tags: NONE,
       version: null,

@@ -12,6 +12,7 @@ import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
 import { type LatencyModel, predict } from "./latency-model.ts";
 import type { Position } from "./question.ts";
 import { type Basis, RoutingTables } from "./routing-tables.ts";
+import { removedBy } from "./rules.ts";
 
 /** Bounds of the cached explanations. Each keeps its table alive, and an edge keeps its JSON text. */
 const MAX_EXPLANATIONS = 256;
@@ -22,6 +23,11 @@ export class AnswerTables extends RoutingTables {
   #graph: HubGraph | null = null;
   #graphOf: LatencyModel | null = null;
   #graphInputs: readonly object[] = [];
+
+  get cached(): { readonly entries: number; readonly hits: number; readonly misses: number } {
+    const { size, hits, misses } = this.cache;
+    return { entries: size, hits, misses };
+  }
 
   graph(): HubGraph {
     const model = this.model();
@@ -39,14 +45,15 @@ export class AnswerTables extends RoutingTables {
   }
 
   /** Returns the explanation that all decisions with this ranking and these tied rows share. */
-  explanation(basis: Basis, equal: readonly number[]): Explanation {
+  explanation(basis: Basis, equal: readonly number[], named: readonly number[] = []): Explanation {
+    const borrowed = basis.verdicts.side ? named.filter((row) => removedBy(basis.table, basis.verdicts, row)) : [];
     // Tied rows are those below a cutoff score, so their number identifies them.
-    const key = `${basis.id}/${equal.length}`;
+    const key = `${basis.id}/${equal.length}/${borrowed}`;
     const cached = this.#explanations.get(key);
     if (cached) return cached;
     // The explanation reads the table lazily, so later updates must go to a copy.
     this.table(basis.table.service).lend();
-    const explanation = explain(basis, equal);
+    const explanation = explain(basis, equal, borrowed);
     this.#explanations.set(key, explanation, basis.table.size);
     return explanation;
   }

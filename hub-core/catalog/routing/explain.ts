@@ -51,14 +51,19 @@ export interface DecisionInputs {
 
 /**
  * Builds the candidate list lazily, so that explaining does not slow down the decision. Each read returns a new list,
- * because many decisions share one explanation and a reader may change what it receives.
+ * because many decisions share one explanation and a reader may change what it receives. `borrowed` are the rows
+ * that the decision names although they are on another side of a split.
  */
-export function explain(inputs: DecisionInputs, equal: readonly number[]): Explanation {
+export function explain(
+  inputs: DecisionInputs,
+  equal: readonly number[],
+  borrowed: readonly number[] = [],
+): Explanation {
   return {
     get candidates() {
       const among = new Set(equal);
       return inputs.table.candidates.map((_, row) => ({
-        ...explained(inputs, row),
+        ...explained(inputs, row, borrowed.includes(row)),
         ...(among.has(row) && { equal: true as const }),
       }));
     },
@@ -66,11 +71,15 @@ export function explain(inputs: DecisionInputs, equal: readonly number[]): Expla
   };
 }
 
-function explained({ table, verdicts, latency, strategy }: DecisionInputs, row: number): ExplainedCandidate {
+function explained(
+  { table, verdicts, latency, strategy }: DecisionInputs,
+  row: number,
+  isBorrowed: boolean,
+): ExplainedCandidate {
   const { cluster, offered } = table.candidates[row] as CandidateTable["candidates"][number];
   const cluster_id = cluster.record.clusterId;
   const rule = removedBy(table, verdicts, row);
-  if (rule !== null) return { cluster_id, eligible: false, filtered_by: rule };
+  if (rule !== null && !isBorrowed) return { cluster_id, eligible: false, filtered_by: rule };
   const slot = slotAt(table, latency, row);
   const latencyTerm = latency.terms[slot] as number;
   const evidence = latency.evidence.get(slot);

@@ -29,6 +29,7 @@ import { type Overview, overviewOf } from "./overview.ts";
 import { answerPaths, answerTopology, type PathsAnswer } from "./paths.ts";
 import { askedOf, type Position, type PositionSource, type RouteQuestion, type RoutingRequest } from "./question.ts";
 import type { Basis } from "./routing-tables.ts";
+import { removedBy } from "./rules.ts";
 import { idAt, type Selection, selectionOf } from "./selection.ts";
 import { SharedOutcomes } from "./shared-outcomes.ts";
 import { fractionsOf, furtherLevels, partsOf, type SpillReason, sharesOf } from "./shares.ts";
@@ -227,8 +228,12 @@ export class Router {
       selection,
     };
     if (spilled) answer.spilled = spilled;
-    if (question.side) answer.split = splitOf(question.side, basis === asked);
-    if (question.explain) answer.explain = this.#tables.explanation(basis, decision.equal);
+    if (question.side)
+      answer.split = splitOf(
+        question.side,
+        basis === asked && !removedBy(basis.table, basis.verdicts, decision.ranked[0] as number),
+      );
+    if (question.explain) answer.explain = this.#tables.explanation(basis, decision.equal, decision.ranked);
     return answered(answer);
   }
 

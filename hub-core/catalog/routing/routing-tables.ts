@@ -75,11 +75,6 @@ export class RoutingTables {
     this.cache = new BoundedCache(maxEntries, MAX_CELLS);
   }
 
-  get cached(): { readonly entries: number; readonly hits: number; readonly misses: number } {
-    const { size, hits, misses } = this.cache;
-    return { entries: size, hits, misses };
-  }
-
   clear(): void {
     this.cache.clear();
     this.#latest = null;

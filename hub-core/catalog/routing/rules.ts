@@ -9,11 +9,20 @@ import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../base/types.ts";
 import { type Candidate, type CandidateTable, rowOf } from "./candidate-table.ts";
 import type { RouteQuestion } from "./question.ts";
 import { effectiveLoad } from "./score.ts";
-import { isOn } from "./splits.ts";
+import { isOn, type Side, sidesOf } from "./splits.ts";
 
 export type Constraints = Pick<
   RouteQuestion,
-  "version" | "tags" | "namespace" | "jurisdiction" | "region" | "exclude" | "side" | "tunnels" | "active"
+  | "version"
+  | "tags"
+  | "namespace"
+  | "jurisdiction"
+  | "region"
+  | "exclude"
+  | "isFailover"
+  | "side"
+  | "tunnels"
+  | "active"
 >;
 
 /** The `service` rule is implicit, because a table contains only clusters that offer the service. */
@@ -40,6 +49,7 @@ const ELIGIBLE: Verdict = 0;
 const MAINTENANCE = verdict("maintenance");
 const EXCLUDED = verdict("excluded");
 const HEALTH = verdict("health");
+const SPLIT = verdict("split");
 const STANDBY = verdict("standby");
 
 /** The rule results for one set of constraints, and the period in which they are valid. */
@@ -48,6 +58,9 @@ export interface Verdicts {
   readonly byTraits: Uint8Array;
   /** Indexed by row. */
   readonly byState: Uint8Array;
+  readonly side: Side | null | undefined;
+  /** The rows that a failover excludes, or null for another request. */
+  readonly failed: readonly number[] | null;
   readonly validFrom: Millis;
   readonly validUntil: Millis;
 }
@@ -67,9 +80,21 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
   return {
     byTraits,
     byState: needsEjected ? statesWith(withEjected(table), table, constraints, now) : byState,
+    side: constraints.side,
+    failed: constraints.isFailover ? constraints.exclude.flatMap((id) => rowOf(table, id) ?? []) : null,
     validFrom: boundaries[last] ?? -Infinity,
     validUntil: next < 0 ? Infinity : (boundaries[next] as Millis),
   };
+}
+
+/** Admits only the other sides of a split that may take excess clients. A canary's share limits the harm it can do. */
+export function ofOtherSides({ traits }: CandidateTable, verdicts: Verdicts, { arms }: Side): Verdicts {
+  const open = sidesOf(arms).filter(({ side }) => arms[side.arm ?? -1]?.canary !== "running");
+  // The split is the last rule on traits, so a cluster that it removes has passed the others.
+  const byTraits = verdicts.byTraits.map((rule, i) =>
+    rule === SPLIT && open.some(({ side }) => isOn(side, (traits[i] as Candidate).offered)) ? ELIGIBLE : SPLIT,
+  );
+  return { ...verdicts, byTraits };
 }
 
 export function removedBy(table: CandidateTable, { byTraits, byState }: Verdicts, row: number): RuleName | null {
@@ -93,6 +118,7 @@ export function constraintsKey(constraints: Constraints): string {
     jurisdiction,
     region ?? null,
     [...exclude].sort(),
+    constraints.isFailover,
     side ?? null,
     tunnels,
     active === undefined ? [] : [active],
@@ -140,7 +166,7 @@ function traitsRule(
     if (elsewhere) return verdict("jurisdiction");
     if (constraints.region && record.region.toLowerCase() !== constraints.region) return EXCLUDED;
     if (tunnelled[index] && !constraints.tunnels) return verdict("tunnel");
-    return constraints.side && !isOn(constraints.side, offered) ? verdict("split") : ELIGIBLE;
+    return constraints.side && !isOn(constraints.side, offered) ? SPLIT : ELIGIBLE;
   };
 }
 

@@ -7,7 +7,8 @@
  * 3. Spilled clients fill the room of the nearest levels, by the same weights. A cluster takes the fraction of the
  *    displaced traffic that fits, so independent edges fill it without overloading it. During a failure, each
  *    spilling location has its own part of that room (`reservations.ts`).
- * 4. Clients that find no room overflow to all clusters.
+ * 4. In a split, the remaining clients fill the room that the other sides can spare.
+ * 5. Clients that find no room overflow to all clusters of their side.
  *
  * The calculation uses demand, which spilled traffic hardly changes. Using load would make the traffic oscillate
  * (Mitzenmacher 2000, on stale load information).
@@ -18,7 +19,7 @@ import type { DecisionInputs } from "./explain.ts";
 import { slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
 import { MAX_PAIRS, reservedParts, type Source } from "./reservations.ts";
-import { type RuleName, removedBy } from "./rules.ts";
+import { ofOtherSides, type RuleName, removedBy } from "./rules.ts";
 import { resortOf, tieCutoff, UNVOUCHED_MS } from "./score.ts";
 import { type Level, levelsOf, type Scored, scoreAt, shortlistOf } from "./shortlist.ts";
 
@@ -38,6 +39,8 @@ export interface Ranking {
   readonly marginMs: DurationMs;
   /** The unavailable clusters whose traffic the others must carry. */
   readonly lost: ReadonlyMap<number, SpillReason>;
+  /** The sum of their `demandAt`. */
+  readonly lostDemand: number;
   /** The eligible clusters that are nearly full or have a ramp-up. */
   readonly strained: readonly number[];
   /** The end of their last ramp-up. */
@@ -112,11 +115,13 @@ export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean)
   const spills = isChecked && SPILLING.has(strategy);
   const lost = new Map<number, SpillReason>();
   const strained: number[] = [];
-  for (const row of table.strained) {
+  const { failed } = verdicts;
+  for (const row of failed ? new Set([...table.strained, ...failed]) : table.strained) {
     if (verdicts.byTraits[table.traitsOf[row] as number] !== 0) continue;
     const loss = removedBy(table, verdicts, row) ?? (isChecked && !isVouched(table, row) ? "owner_away" : null);
+    const isOmitted = loss === "standby" || (loss === "excluded" && !failed);
     if (loss === null) strained.push(row);
-    else if (spills && loss !== "excluded" && loss !== "standby" && table.asked[row] !== 0) lost.set(row, loss);
+    else if (spills && !isOmitted && table.asked[row] !== 0) lost.set(row, loss);
   }
   const absent = isSticky ? absentScores(inputs, fixed, isChecked) : [];
   const levels = levelsOf(near, absent, strategy, breadth);
@@ -139,6 +144,7 @@ export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean)
     // The scores that an answer shows include the load, also for a sticky client.
     marginMs: Math.max(cutoff, highest) - best.score,
     lost,
+    lostDemand: former.reduce((sum, { row }) => sum + demandAt(table, row), 0),
     strained,
     rampsUntil: strained.reduce(
       (last, row) => Math.max(last, (table.candidates[row] as Candidate).cluster.record.rampUntil ?? 0),
@@ -152,7 +158,7 @@ export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean)
 export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis): Shares {
   const at = now >= ranking.rampsUntil ? Infinity : Math.ceil(now / RAMP_STEP_MS) * RAMP_STEP_MS;
   if (ranking.shares?.at === at) return ranking.shares;
-  const { table, strategy } = inputs;
+  const { table, verdicts, strategy } = inputs;
   const { isSticky, lost, strained } = ranking;
   const weights = isSticky ? table.share : table.freeShare;
   const levels = ranking.levels.map((rows) => poolOf(table, weights, rows, at));
@@ -166,16 +172,13 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
   }
   // A home that spills during its ramp-up must not also lose weight.
   const homes = spilling.size === 0 ? (levels[0] as Pool) : poolOf(table, weights, ranking.homes, Infinity);
-  let displaced = 0;
-  for (const row of lost.keys()) displaced += table.asked[row] as number;
-  for (const row of strained) displaced += spilledBy(table, row, at);
   const mayLackRoom = (): boolean => strained.length > 0 || homes.rows.some((row) => table.asked[row] !== 0);
   const heedsRoom = spills && ranking.equal.length <= FEW_EQUALS && mayLackRoom();
   const shares: Shares = {
     at,
     homes,
     spilling,
-    displaced,
+    displaced: displacedIn(table, ranking, at),
     room: NO_ROOM,
     overflow: NO_ROOM,
     levels,
@@ -185,15 +188,24 @@ export function sharesOf(inputs: DecisionInputs, ranking: Ranking, now: Millis):
   ranking.shares = shares;
   if (spilling.size > 0) shares.room = fill(inputs, ranking, shares, peersOf(table, levels), null);
   if (spilling.size === 0 || shares.room.rest === 0) return shares;
-  const far = peersOf(table, furtherLevels(inputs, isSticky, NEARBY, at));
+  let far = peersOf(table, furtherLevels(inputs, isSticky, NEARBY, at));
   const all = far.flatMap(({ rows }) => rows);
   shares.room = fill(inputs, ranking, shares, far, null);
-  if (shares.room.rest > 0 && all.length >= NEARBY && all.length < table.size)
-    shares.room = fill(inputs, ranking, shares, peersOf(table, furtherLevels(inputs, isSticky, table.size, at)), null);
+  if (shares.room.rest > 0 && all.length >= NEARBY && all.length < table.size) {
+    far = peersOf(table, furtherLevels(inputs, isSticky, table.size, at));
+    shares.room = fill(inputs, ranking, shares, far, null);
+  }
   shares.overflow = poolOf(table, table.share, all, at);
   // If all clusters are ramping up, sending their clients around the world would spare none of them.
   const isAllRamping = all.every((row) => rampAt(table, row, at) < 1);
   for (const home of spilling.values()) home.takesRest ||= isAllRamping && home.because === "returning";
+  // A home that can serve the rest is no reason to move clients to another version.
+  if (!verdicts.side || shares.room.rest === 0 || [...spilling.values()].every((home) => home.takesRest)) return shares;
+  const others = rank({ ...inputs, verdicts: ofOtherSides(table, verdicts, verdicts.side) }, NEARBY, isSticky);
+  const theirRoom = others.levels.flat().reduce((sum, row) => sum + (table.room[row] as number), 0);
+  const spare = 1 - displacedIn(table, others, at) / theirRoom;
+  far.push(...others.levels.map((rows) => poolOf(table, weights, rows, at)));
+  if (spare > 0) shares.room = fill(inputs, ranking, shares, peersOf(table, far), null, spare);
   return shares;
 }
 
@@ -242,13 +254,17 @@ export function furtherLevels(inputs: DecisionInputs, isSticky: boolean, breadth
   );
 }
 
-/** Pours the displaced requests into the levels, best first. The requests of `failed` count as displaced too. */
+/**
+ * Pours the displaced requests into the levels, best first. The requests of `failed` count as displaced too. Clusters
+ * on other sides of a split offer the fraction `spare` of their room.
+ */
 function fill(
   inputs: DecisionInputs,
   ranking: Ranking,
   shares: Shares,
   levels: readonly Pool[],
   failed: number | null,
+  spare = 0,
 ): Room {
   const { table } = inputs;
   const { at, homes, spilling } = shares;
@@ -257,6 +273,7 @@ function fill(
   let reserved: ReadonlyMap<number, number> | undefined;
   const fitting = (row: number): number => {
     const ofAll = (table.room[row] as number) / displaced;
+    if (spare > 0 && removedBy(table, inputs.verdicts, row)) return spare * ofAll;
     // Room that suffices for all displaced requests need not be divided. Only a failure justifies that work.
     if (ofAll >= 1 || ranking.lost.size === 0 || 2 * table.size > MAX_PAIRS) return ofAll;
     reserved ??= reserve(inputs, ranking, shares, failed);
@@ -296,13 +313,13 @@ function fill(
 /** Returns the fractions of a ranking's spilled clients for which room is reserved, by row. */
 function reserve(
   { table, verdicts }: DecisionInputs,
-  { lost, strained, levels }: Ranking,
+  { lost, lostDemand, strained, levels }: Ranking,
   { at, homes, spilling }: Shares,
   failed: number | null,
 ): Map<number, number> {
   const sources = new Map<number, Source>();
   for (const row of new Set([...lost.keys(), ...strained, ...(failed === null ? [] : [failed])])) {
-    const requests = row === failed || lost.has(row) ? (table.asked[row] as number) : spilledBy(table, row, at);
+    const requests = row === failed || lost.has(row) ? lostAt(table, row, lostDemand) : spilledBy(table, row, at);
     if (requests === 0) continue;
     const location = table.locationOf[row] as number;
     const source = sources.get(location) ?? { requests: 0, weight: 0 };
@@ -324,6 +341,25 @@ function peersOf(table: CandidateTable, levels: readonly Pool[]): Pool[] {
   const resortAt = ({ rows }: Pool): number => resortOf(table.candidates[rows[0] as number] as Candidate);
   const first = resortAt(levels[0] as Pool);
   return levels.filter((level) => resortAt(level) === first);
+}
+
+function displacedIn(table: CandidateTable, { lost, lostDemand, strained }: Ranking, at: Millis): number {
+  let displaced = 0;
+  for (const row of lost.keys()) displaced += lostAt(table, row, lostDemand);
+  for (const row of strained) displaced += spilledBy(table, row, at);
+  return displaced;
+}
+
+/** A lost cluster's last load may include the clients of the other lost clusters, which must not count twice. */
+function lostAt(table: CandidateTable, row: number, lostDemand: number): number {
+  const own = demandAt(table, row);
+  return Math.max(own, (table.asked[row] as number) - Math.max(0, lostDemand - own));
+}
+
+/** Returns the concurrent requests of a cluster's own clients. */
+function demandAt(table: CandidateTable, row: number): number {
+  const { capacity, demand } = (table.candidates[row] as Candidate).offered;
+  return inFlight((capacity ?? table.assumedCapacity) * demand) || (table.asked[row] as number);
 }
 
 function spilledBy(table: CandidateTable, row: number, at: Millis): number {

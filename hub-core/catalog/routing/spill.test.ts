@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import type { RouteAnswer } from "./index.ts";
+import type { Arm } from "../../base/config/hub-config.ts";
+import type { RouteAnswer, RouteQuestion } from "./index.ts";
 import type { Router } from "./router.ts";
 import { routeShares } from "./router.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
@@ -19,20 +20,23 @@ function routerTo(specs: Readonly<Record<string, ClusterSpec>>): Router {
   return routerOver(catalog);
 }
 
-function answer(router: Router, decisionId: string, now = 0): RouteAnswer {
-  const reply = router.route({ ...plainQuestion("api", HERE), decisionId }, now);
+function answer(router: Router, decisionId: string, now = 0, more: Partial<RouteQuestion> = {}): RouteAnswer {
+  const reply = router.route({ ...plainQuestion("api", HERE), decisionId, ...more }, now);
   if (!reply.ok) throw new Error(reply.problem.code);
   return reply.value;
 }
 
 /** Returns each cluster's percentage of individually routed clients, which must match the predicted shares. */
-function parts(router: Router, now = 0): Readonly<Record<string, number>> {
+function parts(router: Router, now = 0, more: Partial<RouteQuestion> = {}): Readonly<Record<string, number>> {
   const counts: Record<string, number> = {};
   for (let i = 0; i < DRAWS; i++) {
-    const { cluster_id } = answer(router, `d-${i}`, now).chosen;
+    const { cluster_id } = answer(router, `d-${i}`, now, more).chosen;
     counts[cluster_id] = (counts[cluster_id] ?? 0) + 100 / DRAWS;
   }
-  const foretold = routeShares(router, plainQuestion("api", HERE), now).map(({ to, part }) => [to, 100 * part]);
+  const foretold = routeShares(router, { ...plainQuestion("api", HERE), ...more }, now).map(({ to, part }) => [
+    to,
+    100 * part,
+  ]);
   expectParts(counts, Object.fromEntries(foretold));
   return counts;
 }
@@ -172,4 +176,55 @@ test("ROUTE-35: equal clusters get equal parts of the clients of two failures", 
   const lost = { ...demand(0.6), record: FAILED };
   const twin = { ...demand(0.2), at: { ...HERE, longitude: 30 } };
   expectParts(parts(routerTo({ home: lost, other: lost, a: twin, b: twin })), { a: 50, b: 50 });
+});
+
+const v2 = (value: number): ClusterSpec => ({ service: { ...demand(value).service, version: "2.0.0" } });
+/** The client is outside the split's only arm, unless `arm` is 0. */
+const split = (entry: Partial<Arm> = {}, arm: number | null = null): Partial<RouteQuestion> => ({
+  side: { arms: [{ version: "^2", tags: [], share: 0.5, ...entry }], arm },
+});
+const SHORT = { lost: { ...demand(0.8), record: FAILED }, other: v2(0.1), own: demand(0.7) };
+
+test("ROUTE-64: a side of a split fills its own room, and passes only the excess to another side", () => {
+  expectParts(parts(routerTo({ ...SHORT, own: demand(0.1) }), 0, split()), { own: 100 });
+  const router = routerTo(SHORT);
+  expectParts(parts(router, 0, split()), { own: 25, other: 75 });
+  for (let i = 0; i < 20; i++) {
+    const { chosen, split: side, explain } = answer(router, `d-${i}`, 0, { ...split(), explain: true });
+    expect(side?.kept).toBe(chosen.cluster_id === "own");
+    expect(explain?.candidates.find(({ cluster_id }) => cluster_id === chosen.cluster_id)?.eligible).toBe(true);
+  }
+});
+
+test.each<Partial<Arm>>([{ share: 0 }, { share: 0, canary: "stopped" }, { share: 0.05, canary: "running" }])(
+  "ROUTE-64: the arm %j takes no excess",
+  (entry) => expectParts(parts(routerTo(SHORT), 0, split(entry)), { own: 100 }),
+);
+
+test("ROUTE-64: a canary passes its excess to the stable version while that has a share, but not to ramp up", () => {
+  const router = routerTo({ canary: v2(1.84), stable: { service: { capacity: 1_000 } } });
+  expectParts(parts(router, 0, split({ canary: "running" }, 0)), { canary: 50, stable: 50 });
+  expectParts(parts(router, 0, split({ canary: "running", share: 1 }, 0)), { canary: 100 });
+  const canary = { ...v2(0.5), record: { stateSince: 0, rampUntil: 10_000 } };
+  expectParts(parts(routerTo({ canary, stable: demand(0.1) }), 100, split({}, 0)), { canary: 100 });
+});
+
+test("ROUTE-64: a side keeps the room that its own spilled clients need", () => {
+  expectParts(parts(routerTo({ ...SHORT, gone: { ...v2(0.6), record: FAILED } }), 0, split()), { own: 75, other: 25 });
+  expectParts(parts(routerTo({ ...SHORT, gone: { ...v2(0.9), record: FAILED } }), 0, split()), { own: 100 });
+});
+
+test("ROUTE-36: excluded clusters count as failed only in a proxy's failover", () => {
+  const router = routerTo({ a: demand(0.5), b: { ...demand(0.3), at: HERE }, busy: demand(0.82), far: demand(0.1) });
+  expectParts(parts(router, 0, { exclude: ["a", "b"] }), { busy: 100 });
+  expectParts(parts(router, 0, { exclude: ["a", "b"], isFailover: true }), { busy: 10, far: 90 });
+});
+
+test("ROUTE-60: traffic that one lost cluster had taken from another counts once", () => {
+  const second = { service: { demand: 0.4, load: 0.8 }, record: FAILED };
+  const after = (first: number): Router =>
+    routerTo({ first: { ...demand(first), record: FAILED }, second, next: demand(0.1), far: demand(0.1) });
+  expectParts(parts(after(0.4)), { next: 100 });
+  // Without another failure to explain it, the load is the better estimate.
+  expectParts(parts(routerTo({ second, next: demand(0.5), far: demand(0.1) })), { next: 50, far: 50 });
 });

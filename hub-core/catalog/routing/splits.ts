@@ -120,7 +120,7 @@ export interface SplitAnswer {
   readonly tags?: readonly string[];
   /** Fraction of the clients that the split sends to this version or these tags. */
   readonly share: number;
-  /** False if no eligible cluster has this version or these tags, so that the split was ignored for this client. */
+  /** False if the client left its side, because no cluster there was eligible or had room for it. */
   readonly kept: boolean;
 }
 

@@ -98,7 +98,17 @@ test("WHATIF-2: a split moves its share, also a small one, and one that matches 
     before: { "web-tokyo": 0.01 },
     after: { "web-tokyo": 0.02 },
   });
-  expect(preview(present, { splits: split("^2", 0.5) }).said).toEqual(["web: web-tokyo would be at 250 %"]);
+  expect(preview(present, { splits: split("^2", 0.5) }).warnings).toEqual([
+    {
+      code: "overloaded",
+      message: "web: the split's side with web-tokyo would be too small for its 50 % of the clients",
+    },
+  ]);
+  const silent = presentOf(
+    clusters.with(1, at("tokyo", { capacity: 10, version: "2.0.0" }, DECLARED)),
+    split("^2", 0.01),
+  );
+  expect(preview(silent, { splits: split("^2", 0.5) }).said).toEqual(["web: web-tokyo would be at 250 %"]);
   expect(preview(present, { splits: split("^3", 0.05) }).warnings).toMatchObject([{ code: "split_unmatched" }]);
   expect(london(preview(present, { splits: {} }))?.after).toEqual({ "web-london": 1 });
 });

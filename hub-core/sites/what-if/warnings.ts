@@ -1,10 +1,10 @@
 /** Finds what makes a simulated change unsafe. A fault that exists before the change causes no warning. */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { isGone } from "../../base/wire/catalog.ts";
-import { armsOf, isOn } from "../../catalog/routing/index.ts";
+import { armsOf, isOn, sidesOf } from "../../catalog/routing/index.ts";
 import { serviceKey } from "../active/lease.ts";
 import type { CatalogCopy } from "./copy.ts";
-import type { Flow } from "./flow.ts";
+import { type Flow, offerKey } from "./flow.ts";
 import { type Policy, serversIn } from "./policy.ts";
 import type { ClientGroup } from "./traffic.ts";
 import type { Change, Load } from "./what-if.ts";
@@ -53,7 +53,9 @@ function faultsOf(groups: readonly ClientGroup[], side: Side): Warning[] {
   const ofServices = [...services.values()].flatMap(([group, i]): Warning[] => {
     if (side.flow.distributions[i]?.shares.length === 0)
       return [{ code: "no_cluster_left", message: `${serviceName(group)}: no healthy cluster would be left` }];
-    return side.policy.actives.has(serviceKey(group)) ? stillActive(group, side) : splitFaults(group, side);
+    return side.policy.actives.has(serviceKey(group))
+      ? stillActive(group, side)
+      : [...splitFaults(group, side), ...smallSides(group, side)];
   });
   return [...ofServices, ...withoutHub(side.view)];
 }
@@ -81,6 +83,25 @@ function splitFaults(group: ClientGroup, { view, policy }: Side): Warning[] {
     const wanted = [...(version === null ? [] : [version]), ...tags].join(" and ");
     const message = `${serviceName(group)}: no healthy cluster would match ${wanted}, so the split would be ignored for ${percent(share)} of the clients`;
     return [{ code: "split_unmatched", message }];
+  });
+}
+
+/** A side that is too small for its share passes clients to the other sides, so its load does not show the fault. */
+function smallSides(group: ClientGroup, { view, policy, flow }: Side): Warning[] {
+  const arms = armsOf(policy.splits, group.namespace, group.service);
+  if (!arms) return [];
+  const offers = serversIn(view, policy, group).flatMap(({ id, cluster, isHealthy }) => {
+    const offer = cluster.record.services.find(({ name }) => name === group.service);
+    return offer && isHealthy ? [{ id, offer, carried: flow.carried.get(offerKey(id, group.service)) ?? 0 }] : [];
+  });
+  const all = offers.reduce((sum, { carried }) => sum + carried, 0);
+  return sidesOf(arms).flatMap(({ side, share }): Warning[] => {
+    const own = offers.filter(({ offer }) => isOn(side, offer));
+    const capacity = own.reduce((sum, { offer }) => sum + (offer.capacity ?? Infinity), 0);
+    const isOverloaded = own.reduce((sum, { carried }) => sum + carried, 0) > capacity;
+    if (!own[0] || isOverloaded || share * all <= capacity) return [];
+    const message = `${serviceName(group)}: the split's side with ${own[0].id} would be too small for its ${percent(share)} of the clients`;
+    return [{ code: "overloaded", message }];
   });
 }
 

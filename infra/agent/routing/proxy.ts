@@ -69,7 +69,8 @@ export class LocalProxy {
     const own = this.#learner.own(query);
     let decision: Decision;
     const others = async (tried: readonly string[]): Promise<Target[]> => {
-      const further = this.#router.routeFromCopy({ ...query, exclude: [query.exclude ?? "", ...tried].join() }, own);
+      const exclude = [query.exclude ?? "", ...tried].join();
+      const further = this.#router.routeFromCopy({ ...query, exclude }, own, true);
       decision = further ?? decision;
       return further ? targetsOf(further, settings, this.#router, query) : [];
     };

@@ -62,7 +62,10 @@ export class Destinations {
    */
   beyondNamed(): Promise<Target[]> {
     const { chosen, alternatives } = this.#decision;
-    return this.others([chosen, ...alternatives].map(({ cluster_id }) => cluster_id));
+    return this.others(
+      [chosen, ...alternatives].map(({ cluster_id }) => cluster_id),
+      false,
+    );
   }
 
   withSiblings(targets: readonly Target[]): Target[] {
@@ -77,12 +80,13 @@ export class Destinations {
     return withSiblings(targets, endpointsOf, this.#question.sticky);
   }
 
-  async others(than: readonly ClusterId[]): Promise<Target[]> {
+  async others(than: readonly ClusterId[], isFailover = true): Promise<Target[]> {
     if (this.#isLast) return [];
     const { service, exclude, part, decisionId } = this.#question;
     const question = {
       ...this.#question,
       exclude: [...exclude, ...than],
+      isFailover,
       limit: FURTHER_CANDIDATES,
       // Keep the client on the same side of a traffic split as in the first decision.
       part: part ?? partOf(service, decisionId),

@@ -155,7 +155,7 @@ export const decisionSchema = z
       .optional()
       .openapi({
         description:
-          "The traffic split that the client was assigned to. `kept` is false if none of the split's clusters is eligible",
+          "The traffic split that the client was assigned to. `kept` is false if none of the split's clusters is eligible, or if only another side has room",
       }),
     explain: explanationSchema.optional(),
     ignored_parameters: z
