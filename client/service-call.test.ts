@@ -150,3 +150,13 @@ test("a missing binding, and Cloudflare's error 1042, name their remedies", asyn
   const { mpreg } = edgesThat(new Response("error code: 1042", { status: 404 }));
   await expect(mpreg.state.get("k")).rejects.toThrow("connect({ binding })");
 });
+
+test.each(["józef", "田中", "100%"])("the sticky key %s is sent as UTF-8, and is not encoded twice", async (key) => {
+  const { sent, mpreg } = edgesThat();
+  const encoded = Buffer.from(key).toString("latin1");
+  for (const target of ["/", new Request("https://shop.example/")]) {
+    await mpreg.fetch("shop", target, { headers: { "X-Mpreg-Sticky": key, other: "ó" } });
+    await mpreg.fetch("shop", target, { headers: new Headers({ "x-mpreg-sticky": encoded, other: "ó" }) });
+  }
+  expect(sent).toMatchObject(Array(4).fill({ headers: { "x-mpreg-sticky": encoded, other: "ó" } }));
+});

@@ -54,7 +54,7 @@ async function forward(
   if (address) headers.set("x-mpreg-client-address", address);
   else headers.delete("cf-connecting-ip");
   if (redirect === "manual") headers.set("x-mpreg-origin", new URL(request.url).origin);
-  for (const [name, value] of new Headers(added.headers)) headers.set(name, value);
+  for (const [name, value] of inUtf8(added.headers)) headers.set(name, value);
   const { body, again, signal } = await keepBody(request, added.signal ?? request.signal);
   const init = { method: request.method, headers, body, redirect, signal };
   // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
@@ -68,6 +68,7 @@ async function callService(
   init: RequestInit,
   sending: Pick<SendOptions, "isForwarded" | "bodyAgain"> = {},
 ): Promise<Response> {
+  init = { ...init, headers: inUtf8(init.headers) };
   // Throws for invalid options, such as a GET with a body. The same error from `fetch` would count as an outage.
   new Request("http://edge", { ...init, headers: {}, signal: null, body: (init.body ?? null) === null ? null : "" });
   // In a browser, each service would have to allow the header in its CORS preflight.
@@ -95,6 +96,25 @@ async function callService(
     path = `/proxy/${href.slice(prefix.length)}`;
   }
   throw new TypeError(`${path} has redirected more than ${MAX_REDIRECTS} times`);
+}
+
+/** An edge can read headers only as UTF-8, but outside a Worker `fetch` sends one byte for each character. */
+function inUtf8(headers: RequestInit["headers"] = {}): Headers {
+  const pairs = (Symbol.iterator in headers ? [...(headers as Headers)] : Object.entries(headers)) as [
+    string,
+    string,
+  ][];
+  return new Headers(
+    pairs.map(([name, value]): [string, string] => {
+      try {
+        // Throws unless the value is ASCII, or the caller has encoded it.
+        if (!IS_WORKER && /^x-mpreg-/i.test(name)) decodeURIComponent(escape(value));
+        return [name, value];
+      } catch {
+        return [name, unescape(encodeURIComponent(value))];
+      }
+    }),
+  );
 }
 
 /** Follows "HTTP-redirect fetch" of the Fetch standard. */
