@@ -43,6 +43,8 @@ export class LocalRouter {
   #catalog: LocalCatalog | null = null;
   #proxy: Slice["proxy"] | null = null;
   #failure: Error | null = null;
+  /** True if the latest update began after an idle time, in which the last failure may have ended unnoticed. */
+  #isFailureOld = false;
   #isCutOff = false;
   #reported: Error | null = null;
   #updating: Task<void> | null = null;
@@ -95,7 +97,7 @@ export class LocalRouter {
     const question = readQuestion(given, paths);
     if (question === null) return this.#routeAtEdge(query);
     // A Worker's timer and update may have ended with their request. This request then takes over.
-    if (IS_WORKER && (this.#updating?.hasStopped ?? steadyNow() > this.#dueAt + LATE_MS)) await this.update();
+    if (IS_WORKER && this.#isOverdue) await this.update();
     // An update that is already running may not include this question, so it can take a second one.
     for (let round = 0; round < 2 && this.#needsUpdate(question); round++) await this.update();
     const now = steadyNow();
@@ -130,12 +132,18 @@ export class LocalRouter {
     const running = this.#updating;
     if (running && (await running.result()) !== null) return;
     if (this.#updating !== running) return this.update();
+    this.#isFailureOld = this.#failure !== null && steadyNow() > this.#dueAt + GRACE_MS;
     const update = this.#fetchSlice().then(
       () => this.#finishUpdate(null),
       (error: unknown) => this.#finishUpdate(error instanceof Error ? error : new Error(String(error))),
     );
     this.#updating = new Task(update);
     return update;
+  }
+
+  /** An outage permits a copy of any age, so all requests wait for the update that checks an old failure. */
+  get #isOverdue(): boolean {
+    return this.#updating ? this.#updating.hasStopped || this.#isFailureOld : steadyNow() > this.#dueAt + LATE_MS;
   }
 
   /** During an outage each edge still gets one short attempt, because it may have recovered since the last update. */
