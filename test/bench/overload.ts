@@ -9,6 +9,7 @@ import { parseArgs } from "node:util";
 import { Bystanders, type Harm } from "./overload/bystanders.ts";
 import { CORES_NOTE, onOwnCore } from "./overload/cores.ts";
 import { Generator } from "./overload/generator.ts";
+import { BROKEN } from "./overload/sender.ts";
 import { etcdTarget, KINDS, type Kind, nodesTarget, planetTarget, type Target } from "./overload/targets.ts";
 import { processUse } from "./process-use.ts";
 import { median, printReport, quantile, span, thisMachine } from "./table.ts";
@@ -153,6 +154,8 @@ async function overload(
   clearInterval(sampling);
   const later = await generator.run("sample", kind);
   await generator.run("close");
+  for (const [status, { length }] of Map.groupBy(failed, (each) => each))
+    console.error(`${kind}: ${length} errors with ${status === BROKEN ? "a closed connection" : `status ${status}`}`);
   const served = latencies.length / SECONDS;
   const perCpuSecond = (1_000 * latencies.length) / (after.cpuMs - before.cpuMs);
   return {
@@ -160,7 +163,7 @@ async function overload(
       ...[capacity.perSecond, served].map(Math.round),
       `${Math.round((100 * served) / capacity.perSecond)} %`,
       `${Math.round(capacity.perCpuSecond)} → ${Math.round(perCpuSecond)}`,
-      ...[span(quantile(latencies, 0.99)), refused, timedOut, failed, unsent],
+      ...[span(quantile(latencies, 0.99)), refused, timedOut, failed.length, unsent],
       `${(peakMiB / capacity.residentMiB).toFixed(2)}×`,
       span(median(later)),
     ],

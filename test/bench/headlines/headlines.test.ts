@@ -16,7 +16,7 @@ const network = (name: string, cells: string): Report =>
     `agent|agent: real requests|${cells}`,
   );
 const overload = (name: string, ...rows: string[]): Report =>
-  report(`Overload: ${name}`, "|share|p99|time-outs|errors|lost|restarts", ...rows.map((row) => `writes|${row}`));
+  report(`Overload: ${name}`, "|capacity|served|p99|time-outs|errors|lost|restarts", ...rows.map((row) => `writes|${row}`));
 
 const RUN: Run = {
   comparison: [
@@ -39,8 +39,8 @@ const RUN: Run = {
     ),
   ],
   overload: [
-    overload("three nodes", "70 %|90.0 ms|0|0|1|0", "50 %|1.50 s|0|0|0|0", "60 %|0.60 s|0|0|1|0"),
-    overload("etcd 3", "80 %|4.00 s|7|0||0"),
+    overload("three nodes", "100|70|90.0 ms|0|0|1|0", "100|50|1.50 s|0|0|0|0", "100|60|0.60 s|0|0|1|0"),
+    overload("etcd 3", "90|80|4.00 s|7|0||0"),
   ],
   routes: [network("east", "10.0 %|6.7 %|0.0 %"), network("west", "9.0 %|12.1 %|0.0 %")],
   size: [
@@ -55,8 +55,8 @@ test("each figure stands beside its peer, with its spread and any harm", () => {
     ["look-ups 700 (300–1,200) ms<br>proxy 140 (98–240) ms", "Consul 600 (200–800) ms<br>HAProxy 18 (4–42) ms"],
     ["86–102 MiB", "Cloudflare allows 128 MiB"],
     [
-      "60 (50–70) %<br>p99 0.60 (0.09–1.50) s<br>false deaths: 2",
-      "etcd 80 (80–80) %<br>p99 4.00 (4.00–4.00) s<br>time-outs: 7",
+      "100 → 60 (50–70)<br>p99 0.60 (0.09–1.50) s<br>false deaths: 2",
+      "etcd 90 → 80 (80–80)<br>p99 4.00 (4.00–4.00) s<br>time-outs: 7",
     ],
     ["2 (1–3) over WebSocket<br>1 (1–2) over HTTP", "etcd 4 (3–5) over gRPC<br>Consul 3 (2–4) over HTTP"],
     ["5 (4–6)", "nginx 9 (8–9)<br>Traefik 7 (6–8)"],

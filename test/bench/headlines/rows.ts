@@ -75,11 +75,12 @@ function overload(run: Run): Row {
       const count = cells(report, "writes", column).reduce((sum, cell) => sum + Number(cell), 0);
       return count === 0 ? [] : `${harm}: ${count.toLocaleString("en")}`;
     });
-    const share = medianAndRange(numbers(report, "writes", "share"), 0);
-    return [`${name}${share} %`, `p99 ${medianAndRange(seconds, 2)} s`, ...harms];
+    const [capacity = 0] = numbers(report, "writes", "capacity");
+    const served = medianAndRange(numbers(report, "writes", "served"), 0);
+    return [`${name}${capacity.toLocaleString("en")} → ${served}`, `p99 ${medianAndRange(seconds, 2)} s`, ...harms];
   };
   return [
-    "**Overload:** share of its own capacity for writes that it serves at twice that load",
+    "**Overload:** writes a second for up to 768 clients → when twice that rate is offered",
     lines("three nodes", ""),
     lines("etcd", "etcd "),
   ];

@@ -11,7 +11,8 @@ export interface Offered {
   /** Attempts that got 429 or 503. */
   readonly refused: number;
   readonly timedOut: number;
-  readonly failed: number;
+  /** The status of every other failure. */
+  readonly failed: readonly number[];
   /** Arrivals for which the generator had no time or no free connection. */
   readonly unsent: number;
 }
@@ -40,7 +41,7 @@ export async function capacityOf(attempt: Attempt, seconds: number, clients = 64
  * `Retry-After`. It has no budget, so the offered load triples.
  */
 export async function offer(attempt: Attempt, perSecond: number, seconds: number, retries: boolean): Promise<Offered> {
-  const result = { latencies: [] as number[], refused: 0, timedOut: 0, failed: 0, unsent: 0 };
+  const result = { latencies: [] as number[], refused: 0, timedOut: 0, failed: [] as number[], unsent: 0 };
   const start = performance.now();
   const isOver = (): boolean => performance.now() - start >= 1_000 * seconds;
   let open = 0;
@@ -58,7 +59,8 @@ export async function offer(attempt: Attempt, perSecond: number, seconds: number
       if (isServed(outcome) && isOver()) return;
       if (isServed(outcome)) return void result.latencies.push(performance.now() - sentAt);
       if (outcome.status === 429 || outcome.status === 503) result.refused += 1;
-      else result[outcome.status === TIMED_OUT ? "timedOut" : "failed"] += 1;
+      else if (outcome.status === TIMED_OUT) result.timedOut += 1;
+      else result.failed.push(outcome.status);
       if (left > 1) await sleep(outcome.retryAfterMs);
     }
   };
