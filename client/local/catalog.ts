@@ -65,7 +65,7 @@ export class LocalCatalog {
   }
 
   /** Returns null if the slice lacks what the question needs, such as the lease of a `single_active` service. */
-  decide(question: Question, now: Millis, isFailover = false): Decision | ProblemError | null {
+  decide(question: Question, now: Millis, failed?: readonly string[]): Decision | ProblemError | null {
     const { constraints, from, ignored, measured } = question;
     const { caller, splits, single_active, catalog_version, data_age_ms } = this.#slice;
     const place = from === null ? undefined : this.#places.get(from);
@@ -85,11 +85,7 @@ export class LocalCatalog {
     );
     // Maintenance windows and ramp-ups are in the federation's time, and the caller's clock may be wrong.
     const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
-    const reply = this.#router.route(
-      isFailover ? { ...asked, isFailover } : asked,
-      edgeNow,
-      this.#answeredAt - data_age_ms,
-    );
+    const reply = this.#router.route(failed ? { ...asked, failed } : asked, edgeNow, this.#answeredAt - data_age_ms);
     const named = ignored.length > 0 && { ignored_parameters: [...ignored] };
     if (!reply.ok) return errorOf({ ...reply.problem, extra: { ...reply.problem.extra, ...named } }, catalog_version);
     const decision = Object.assign(

@@ -117,9 +117,9 @@ export class LocalRouter {
   }
 
   /** Never asks an edge. Returns null if the copy has no cluster for the query. */
-  routeFromCopy(query: RouteQuery, paths?: OwnPaths, isFailover = false): Decision | null {
+  routeFromCopy(query: RouteQuery, paths?: OwnPaths, failed?: readonly string[]): Decision | null {
     const question = readQuestion(query, paths);
-    const own = question && this.#catalog?.decide(question, steadyNow(), isFailover);
+    const own = question && this.#catalog?.decide(question, steadyNow(), failed);
     return !own || own instanceof ProblemError ? null : own;
   }
 

@@ -79,7 +79,7 @@ export class Candidates {
     const first = this.#order[0];
     if (!first || keepsFirst) return false;
     const isDown = stats.outliers.isDown(keyOf(first));
-    if (!isDown && first === named[0]) return false;
+    if (!isDown && first.cluster_id === named[0]?.cluster_id) return false;
     const down = stats.outliers.down(this.#mayTry, this.#now());
     // A cluster that counts as down may have an endpoint that has never been tried.
     return down.includes(first.cluster_id) ? isDown : down.length > 1;

@@ -1,7 +1,6 @@
 /** The sites, services and clusters of one snapshot, and the order in which a visitor's request tries clusters. */
 import { checkFaults, standingOf, usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
-import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { Counters } from "../../hub-core/base/telemetry/metrics.ts";
 import { type ClusterId, invariant, type Millis } from "../../hub-core/base/types.ts";
@@ -17,6 +16,7 @@ import {
   RoutingTables,
   tierOf,
 } from "../../hub-core/catalog/routing/index.ts";
+import { arcKm, unitVector } from "../../hub-core/catalog/view/great-circle.ts";
 import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
 import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { HostTable } from "../../hub-core/sites/declaration/hosts.ts";
@@ -125,7 +125,7 @@ export class SiteCatalog {
       position,
       sticky,
       exclude,
-      isFailover: exclude.length > 0,
+      failed: exclude,
       part: armsOf(splits, service.namespace, name) ? partOf(name, address ?? String(seed())) : null,
       tags: NONE,
       version: null,
@@ -150,7 +150,7 @@ export class SiteCatalog {
    */
   lastResorts(service: Service, { position, active }: Asker, exclude: readonly ClusterId[], now: Millis): Target[] {
     if (active !== undefined) return exclude.includes(active) ? [] : this.#activeTargets(service, active);
-    const km = ({ record }: ClusterView): number => greatCircleKm(position, record.coordinates);
+    const km = ({ record }: ClusterView): number => arcKm(unitVector(position), unitVector(record.coordinates));
     return this.#clustersOf(service)
       .filter(({ record }) => !exclude.includes(record.clusterId) && !record.draining && record.state !== "draining")
       .filter(({ record }) => this.standing(service, record.clusterId, now) !== "closed")

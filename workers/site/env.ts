@@ -1,7 +1,7 @@
 /** Bindings, variables and secrets of a site Worker. */
 import type { Env } from "../../durable-objects/deployment/env.ts";
-import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
+import { arcKm, unitVector } from "../../hub-core/catalog/view/great-circle.ts";
 import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import type { TextFetch } from "../../lib/http/text-fetch.ts";
 
@@ -42,7 +42,7 @@ export function regionsOf({ MPREG_SITE_REGIONS: text }: SiteEnv): Regions {
 }
 
 export function nearestRegions(env: SiteEnv, from: Coordinates): SiteRegion[] {
-  const km = ({ coordinates }: SiteRegion): number => greatCircleKm(from, coordinates);
+  const km = ({ coordinates }: SiteRegion): number => arcKm(unitVector(from), unitVector(coordinates));
   return regionsOf(env).toSorted((a, b) => km(a) - km(b));
 }
 

@@ -1,6 +1,7 @@
 /** The kinds of evidence about a round trip, and the rules that they share. SPEC/latency.md states the model. */
-import { fibreRttMs } from "../../base/network/great-circle.ts";
+
 import type { ClusterId, Coordinates, DurationMs, Millis } from "../../base/types.ts";
+import { arcKm, fibreMs, unitVector } from "../view/great-circle.ts";
 
 /**
  * The kinds, the strongest first.
@@ -69,7 +70,7 @@ export const CLEARLY_MS: DurationMs = 20;
  * as a CDN, or one of the two positions is wrong.
  */
 export function isImpossible(one: Coordinates, other: Coordinates, ms: DurationMs): boolean {
-  return ms < fibreRttMs(one, other);
+  return ms < fibreMs(arcKm(unitVector(one), unitVector(other)));
 }
 
 /** An upper bound says something only if it is well below the estimate. Otherwise it would favour fast services. */

@@ -41,8 +41,8 @@ export interface RouteQuestion {
   /** Accept only the clusters of this region, given in lower case. */
   readonly region?: string | null;
   readonly exclude: readonly ClusterId[];
-  /** True if a proxy excludes the clusters because they have failed, so that their traffic needs room elsewhere. */
-  readonly isFailover?: boolean;
+  /** The excluded clusters that a proxy has seen fail. Their traffic needs room elsewhere. */
+  readonly failed?: readonly ClusterId[];
   /** True if the asker forwards the request itself, and may use tunnels. A client cannot reach a tunnelled cluster. */
   readonly tunnels?: boolean;
   /** The only cluster that a `single_active` service may use now, or null if there is none. Absent for other services. */

@@ -13,16 +13,7 @@ import { isOn, type Side, sidesOf } from "./splits.ts";
 
 export type Constraints = Pick<
   RouteQuestion,
-  | "version"
-  | "tags"
-  | "namespace"
-  | "jurisdiction"
-  | "region"
-  | "exclude"
-  | "isFailover"
-  | "side"
-  | "tunnels"
-  | "active"
+  "version" | "tags" | "namespace" | "jurisdiction" | "region" | "exclude" | "failed" | "side" | "tunnels" | "active"
 >;
 
 /** The `service` rule is implicit, because a table contains only clusters that offer the service. */
@@ -59,8 +50,8 @@ export interface Verdicts {
   /** Indexed by row. */
   readonly byState: Uint8Array;
   readonly side: Side | null | undefined;
-  /** The rows that a failover excludes, or null for another request. */
-  readonly failed: readonly number[] | null;
+  /** The rows that a proxy excludes because they have failed. */
+  readonly failed: readonly number[];
   readonly validFrom: Millis;
   readonly validUntil: Millis;
 }
@@ -81,7 +72,7 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
     byTraits,
     byState: needsEjected ? statesWith(withEjected(table), table, constraints, now) : byState,
     side: constraints.side,
-    failed: constraints.isFailover ? constraints.exclude.flatMap((id) => rowOf(table, id) ?? []) : null,
+    failed: constraints.failed?.flatMap((id) => rowOf(table, id) ?? []) ?? [],
     validFrom: boundaries[last] ?? -Infinity,
     validUntil: next < 0 ? Infinity : (boundaries[next] as Millis),
   };
@@ -118,7 +109,7 @@ export function constraintsKey(constraints: Constraints): string {
     jurisdiction,
     region ?? null,
     [...exclude].sort(),
-    constraints.isFailover,
+    [...(constraints.failed ?? [])].sort(),
     side ?? null,
     tunnels,
     active === undefined ? [] : [active],

@@ -116,10 +116,10 @@ export function rank(inputs: DecisionInputs, breadth: number, isSticky: boolean)
   const lost = new Map<number, SpillReason>();
   const strained: number[] = [];
   const { failed } = verdicts;
-  for (const row of failed ? new Set([...table.strained, ...failed]) : table.strained) {
+  for (const row of failed.length > 0 ? new Set([...table.strained, ...failed]) : table.strained) {
     if (verdicts.byTraits[table.traitsOf[row] as number] !== 0) continue;
     const loss = removedBy(table, verdicts, row) ?? (isChecked && !isVouched(table, row) ? "owner_away" : null);
-    const isOmitted = loss === "standby" || (loss === "excluded" && !failed);
+    const isOmitted = loss === "standby" || (loss === "excluded" && !failed.includes(row));
     if (loss === null) strained.push(row);
     else if (spills && !isOmitted && table.asked[row] !== 0) lost.set(row, loss);
   }

@@ -217,7 +217,8 @@ test("ROUTE-64: a side keeps the room that its own spilled clients need", () => 
 test("ROUTE-36: excluded clusters count as failed only in a proxy's failover", () => {
   const router = routerTo({ a: demand(0.5), b: { ...demand(0.3), at: HERE }, busy: demand(0.82), far: demand(0.1) });
   expectParts(parts(router, 0, { exclude: ["a", "b"] }), { busy: 100 });
-  expectParts(parts(router, 0, { exclude: ["a", "b"], isFailover: true }), { busy: 10, far: 90 });
+  expectParts(parts(router, 0, { exclude: ["a", "b"], failed: ["a", "b"] }), { busy: 10, far: 90 });
+  expectParts(parts(router, 0, { exclude: ["a", "b"], failed: ["b"] }), { busy: 27, far: 73 });
 });
 
 test("ROUTE-60: traffic that one lost cluster had taken from another counts once", () => {

@@ -95,3 +95,15 @@ test("ROUTE-64: a version with a share of 0 gets the clients of a failed side on
   put("old", "1.9.0", { state: "critical" });
   expect(chosen()).toEqual(new Set(["new"]));
 });
+
+test("ROUTE-64: a version with a share comes before the rest of a range that has none", () => {
+  const arms = [
+    { version: "2.9.0", tags: [], share: 0.5 },
+    { version: "2.x", tags: [], share: 0 },
+  ];
+  const { ask, put } = world({ api: arms });
+  put("newest", "2.9.0");
+  put("old", "1.9.0", { state: "critical" });
+  const chosen = CLIENTS.slice(0, 100).map((sticky) => ask(sticky, { sticky }).chosen.cluster_id);
+  expect(new Set(chosen)).toEqual(new Set(["newest"]));
+});

@@ -96,7 +96,7 @@ export function isReplaced({ canary, share }: Arm): boolean {
  */
 export function fallbacksOf(arms: readonly Arm[]): Side[] {
   const unused = arms.filter(({ canary, share }) => !canary && share === 0);
-  if (unused.length > 0) return [{ arms: unused, arm: null }];
+  if (unused.length > 0) return [{ arms: unused, arm: null }, ...sidesOf(arms).map(({ side }) => side)];
   const others = notStopped(arms);
   return [...(arms.some(isReplaced) ? [{ arms, arm: null }] : []), ...(others ? [others] : [])];
 }

@@ -70,7 +70,7 @@ export class LocalProxy {
     let decision: Decision;
     const others = async (tried: readonly string[]): Promise<Target[]> => {
       const exclude = [query.exclude ?? "", ...tried].join();
-      const further = this.#router.routeFromCopy({ ...query, exclude }, own, true);
+      const further = this.#router.routeFromCopy({ ...query, exclude }, own, tried);
       decision = further ?? decision;
       return further ? targetsOf(further, settings, this.#router, query) : [];
     };

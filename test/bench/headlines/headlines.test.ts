@@ -16,7 +16,11 @@ const network = (name: string, cells: string): Report =>
     `agent|agent: real requests|${cells}`,
   );
 const overload = (name: string, ...rows: string[]): Report =>
-  report(`Overload: ${name}`, "|capacity|served|p99|time-outs|errors|lost|restarts", ...rows.map((row) => `writes|${row}`));
+  report(
+    `Overload: ${name}`,
+    "|capacity|served|p99|time-outs|errors|lost|restarts",
+    ...rows.map((row) => `writes|${row}`),
+  );
 
 const RUN: Run = {
   comparison: [

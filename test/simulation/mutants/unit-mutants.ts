@@ -23,7 +23,7 @@ export const UNIT_MUTANTS: readonly UnitMutant[] = [
   {
     name: "believes a time that is faster than light",
     file: `${ROUTING}/evidence.ts`,
-    find: "return ms < fibreRttMs(one, other);",
+    find: "return ms < fibreMs(arcKm(unitVector(one), unitVector(other)));",
     replace: "return false;",
     tests: LATENCY,
     rule: "LAT-2",

@@ -64,7 +64,7 @@ export class Destinations {
     const { chosen, alternatives } = this.#decision;
     return this.others(
       [chosen, ...alternatives].map(({ cluster_id }) => cluster_id),
-      false,
+      [],
     );
   }
 
@@ -80,13 +80,13 @@ export class Destinations {
     return withSiblings(targets, endpointsOf, this.#question.sticky);
   }
 
-  async others(than: readonly ClusterId[], isFailover = true): Promise<Target[]> {
+  async others(than: readonly ClusterId[], failed = than): Promise<Target[]> {
     if (this.#isLast) return [];
     const { service, exclude, part, decisionId } = this.#question;
     const question = {
       ...this.#question,
       exclude: [...exclude, ...than],
-      isFailover,
+      failed,
       limit: FURTHER_CANDIDATES,
       // Keep the client on the same side of a traffic split as in the first decision.
       part: part ?? partOf(service, decisionId),
