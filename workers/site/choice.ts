@@ -24,6 +24,11 @@ export interface SiteChoice extends Choice {
   moves(target: Target, ending: Ending): boolean;
 }
 
+/** A service that is really down must neither delay every visitor nor use up the early calls of other sites. */
+const WAIT_AGAIN_MS = 30_000;
+/** Set when an update shows no replacement. The key is a service's outliers, because they outlast the catalog. */
+const waitsAgainAt = new WeakMap<Service["outliers"], number>();
+
 /** `pinned` is the endpoint that the visitor's cookie names. */
 export function choiceFor(
   visit: Visit,
@@ -135,18 +140,22 @@ export function choiceFor(
       const others = orLastResorts(best(than));
       if (others.length > 0 || hasAnswer) return others;
       // An old catalog may lack the one cluster that works, because it was added or undrained since.
-      if (!mayBeReplaced || tried.length === 0) {
-        await follower.awaitRecent(visit, scope);
-        return orLastResorts(best(than));
+      // If clusters that seemed healthy have failed, even a recent catalog may have missed a deployment.
+      const now = Date.now();
+      const needsNext = mayBeReplaced && tried.length > 0 && now >= (waitsAgainAt.get(outliers) ?? 0);
+      await follower.awaitRecent(visit, scope, needsNext);
+      let found = best(than);
+      if (needsNext && !found[0]) {
+        mayBeReplaced = false;
+        // These clusters have moved to another address.
+        found = best([]).filter(
+          (target) =>
+            open.some((each) => each.cluster_id === target.cluster_id) &&
+            !open.some((each) => isSameEndpoint(each, target)),
+        );
+        if (!found[0]) waitsAgainAt.set(outliers, now + WAIT_AGAIN_MS);
       }
-      // Clusters that seemed healthy have failed, so even a recent catalog may have missed a deployment.
-      mayBeReplaced = false;
-      await follower.awaitNext(visit, scope);
-      const hasMoved = (target: Target): boolean =>
-        open.some(({ cluster_id }) => cluster_id === target.cluster_id) &&
-        !open.some((each) => isSameEndpoint(each, target));
-      const added = best(than);
-      return orLastResorts(added.length > 0 ? added : best([]).filter(hasMoved));
+      return orLastResorts(found);
     },
     mayHedge(slow, waitedMs) {
       if (waitedMs < 2 * RECONSIDER_MS && !outliers.respondedRecently(keyOf(slow), Date.now()))

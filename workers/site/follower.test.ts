@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { REQUESTS_PER_REPORT } from "../../hub-core/sites/edges/feed-pace.ts";
 import { errorsOf, requestsOf, sumOf } from "../../hub-core/sites/traffic/figures.ts";
+import { Follower } from "./follower.ts";
 import { TestRegion } from "./region.test-helper.ts";
 import { type SiteWorker, siteWorker } from "./worker.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
@@ -453,4 +454,17 @@ test.each(["a", "c"])("SITE-16: a request reaches %s, which has just replaced th
   world.region.put(id, "https://new.example", ["web"]);
   world.does.a = refuses;
   expect(await world.read()).toBe("new");
+});
+
+test("SITE-16: requests stop waiting for updates once an update has shown no replacement", async () => {
+  const world = new World();
+  world.region.pace = { wait_ms: 5_000 };
+  world.region.catalog.removeCluster("b");
+  await world.visit();
+  await world.pass(1_000);
+  world.does.a = refuses;
+  const waits = vi.spyOn(Follower.prototype, "awaitRecent");
+  for (let i = 0; i < 10; i++) await world.visit();
+  expect(waits.mock.calls.filter(([, , needsNext]) => needsNext)).toHaveLength(1);
+  waits.mockRestore();
 });

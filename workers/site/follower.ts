@@ -172,16 +172,17 @@ export class Follower {
     if (this.#mustWait()) this.#unansweredAt = Date.now();
   }
 
-  /** Waits for an update if the catalog is old, as it is in an isolate that has had no visitors for a while. */
-  awaitRecent({ position }: Visit, scope: Scope): Promise<void> {
-    const isRecent = (): boolean => Date.now() < this.#pace.recentUntil + UPDATE_MS;
-    return this.#waitUntil(isRecent, position, scope);
-  }
-
-  /** Waits for an update that starts after this call. */
-  awaitNext({ position }: Visit, scope: Scope): Promise<void> {
+  /**
+   * Waits for an update if the catalog is old, as it is in an isolate that has had no visitors for a while. With
+   * `needsNext`, only an update that starts after this call is recent enough.
+   */
+  awaitRecent(visit: Visit, scope: Scope, needsNext?: boolean): Promise<void> {
     const before = this.#started;
-    return this.#waitUntil(() => this.#finished > before, position, scope);
+    return this.#waitUntil(
+      () => (needsNext ? this.#finished > before : Date.now() < this.#pace.recentUntil + UPDATE_MS),
+      visit.position,
+      scope,
+    );
   }
 
   /**
