@@ -54,7 +54,7 @@ export interface Observation {
   readonly cluster: ClusterView | null | undefined;
   /** Whether an agent's socket represents the cluster. Undefined if that is unknown. */
   readonly hasAgent?: boolean | undefined;
-  /** True if that agent waits for a takeover, before it drains. */
+  /** True if the successor waits for a takeover, before it drains or removes the cluster. */
   readonly isLeaving?: boolean | undefined;
   /** The number of agents on standby that have had the cluster after this one. Only a socket reports it. */
   readonly newerStandbys?: number | undefined;

@@ -42,6 +42,10 @@ const REMOVE_WITHIN_MS = 25_000;
 const REMOVE_AGAIN_MS = 1_000;
 /** The time that the first report may take, and the time between the first heartbeats of a service that is starting. */
 const STARTING_MS = 1_000;
+/** A standby may need 5 s to learn of its replacement, and may then wait 3 s for newer standbys. */
+const HANDOVER_MS = 10_000;
+/** A failed owner must not hold up a takeover or a removal for long. */
+const ASK_OWNER_MS = 2_000;
 
 export async function register(
   call: Call,
@@ -55,6 +59,8 @@ export async function register(
   const stop = new AbortController();
   let instance = STARTING;
   let acceptedAt = -Infinity;
+  let hasStandby = false;
+  let lastReport: Heartbeat = {};
   let warnedAt: number | undefined;
   const fail = (error: unknown): void => {
     if (stop.signal.aborted) return;
@@ -79,11 +85,23 @@ export async function register(
       json.services = json.services.map((each) => (unready.includes(each.name) ? { ...each, healthy: false } : each));
     const entered = await through(({ api }) => api.clusters.$post({ header: {}, json }, own()));
     instance = next(instance, { type: "accepted", registration: entered.registration });
+    hasStandby = entered.has_standby === true;
     acceptedAt = steadyNow();
   };
   // A report may depend on something that the program only sets up after this call.
   let entering = enter(call, report ? await reportWithin(STARTING_MS).catch(() => null) : null);
   let failedEntries = 0;
+  /** Sends a heartbeat, and returns true if the answer or the refusal has this flag. */
+  const askOwner = async (flag: "has_standby" | "is_leaving", json: Heartbeat): Promise<boolean> => {
+    const asking = new AbortController();
+    const options = { ...initOf(asking), ...own() };
+    const answer = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options)).catch(
+      (error: unknown) => (error instanceof ProblemError ? error.problem : {}),
+    );
+    const body = await within(ASK_OWNER_MS, answer);
+    if (!body) asking.abort();
+    return Reflect.get(body ?? {}, flag) === true;
+  };
   const observe = async (): Promise<void> => {
     const askedAt = steadyNow();
     const read = call(({ api }) => api.clusters[":id"].$get(input, initOf(stop))) as Promise<ClusterView>;
@@ -91,7 +109,11 @@ export async function register(
       (found) => found ?? null,
       () => undefined,
     );
-    instance = next(instance, { type: "observed", askedAt, at: steadyNow(), cluster });
+    const at = steadyNow();
+    // The owner refuses this heartbeat, and learns from it that there is a standby.
+    const isReplaced = (cluster?.registration ?? 0) > (instance.registration ?? Infinity);
+    const isLeaving = isReplaced && (await askOwner("is_leaving", {}));
+    instance = next(instance, { type: "observed", askedAt, at, cluster, isLeaving });
   };
   const beat = async (): Promise<void> => {
     if (instance.phase === "standing_by") await observe();
@@ -105,7 +127,10 @@ export async function register(
     if (instance.successor === null) {
       const options = { ...initOf(stop), ...own() };
       const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options));
-      if (await undefinedOn("cluster_unknown", sent)) {
+      lastReport = json;
+      const accepted = await undefinedOn("cluster_unknown", sent);
+      if (accepted) {
+        hasStandby = accepted.has_standby === true;
         unready = unready.filter((name) => !ready.includes(name));
         acceptedAt = steadyNow();
         return;
@@ -147,8 +172,14 @@ export async function register(
     await task.unlessStopped(entering).catch(() => undefined);
     instance = next(instance, { type: "stopped" });
     if (instance.phase === "left") return;
+    const startedAt = steadyNow();
+    // A removal would take the cluster out of service until the standby has noticed it.
+    while (hasStandby && steadyNow() < startedAt + HANDOVER_MS) {
+      hasStandby = await askOwner("has_standby", { ...lastReport, is_leaving: true });
+      if (hasStandby) await sleep(STANDBY_POLL_MS);
+    }
     // Other hubs may refuse the removal until they have detected the failure of the owner.
-    for (const endsAt = steadyNow() + Math.min(ttl_ms, REMOVE_WITHIN_MS); ; await sleep(REMOVE_AGAIN_MS)) {
+    for (const endsAt = Math.min(steadyNow() + ttl_ms, startedAt + REMOVE_WITHIN_MS); ; await sleep(REMOVE_AGAIN_MS)) {
       try {
         await caller({})(({ api }) => api.clusters[":id"].$delete(input, own()));
         return;

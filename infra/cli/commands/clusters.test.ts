@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { windowOf } from "./clusters.ts";
 import { testEdge } from "./edge.test-helper.ts";
 
@@ -50,12 +50,20 @@ test.each([
   expect(() => windowOf(flags, NOON)).toThrow(reason);
 });
 
-test("a later window does not end the current one, which can be extended", async () => {
+test("a later window replaces the current one with a warning", async () => {
   const maintenance = windowOf({ for: "1h" }, Date.now() - 60_000);
   edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance", maintenance }];
   const maintain = (...flags: string[]) => edge.run("clusters", "maintenance", "a", "--for", "2h", ...flags);
-  expect((await maintain("--from", "24h")).error?.message).toContain("would end it now");
-  expect(edge.asked.map(({ method }) => method)).not.toContain("POST");
+  const warned = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   await maintain();
+  expect(warned).not.toHaveBeenCalled();
+  expect((await maintain("--from", "24h")).error).toBeNull();
   expect(edge.asked.at(-1)).toMatchObject({ method: "POST" });
+  expect(warned).toHaveBeenCalledWith(expect.stringContaining(`maintenance a --until ${maintenance.ends_at}`));
+});
+
+test("maintenance extends the window of a cluster whose instance has left", async () => {
+  edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [204, {}]);
+  expect((await edge.run("clusters", "maintenance", "a", "--for", "2h")).out).toContain("Its only window is now");
+  expect(edge.asked.at(-1)).toMatchObject({ method: "POST", url: "/api/clusters/a/maintenance" });
 });

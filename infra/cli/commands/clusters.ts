@@ -6,7 +6,7 @@ import type { EdgeApi } from "../../../client/typed.ts";
 import { call, callOk, type InputOf, segment, type Target } from "../../base/api.ts";
 import { EXIT, usageError } from "../../base/errors.ts";
 import { allClusters, nameOf, recordOf } from "../catalog.ts";
-import { print } from "../output.ts";
+import { print, progress } from "../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../parse-time.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
@@ -107,13 +107,14 @@ async function find(id: string, options: TargetOptions): Promise<{ target: Targe
 }
 
 /** A cluster whose instance has left is not in the catalog, but its drain and window wait for the next instance. */
-async function endsWhileAbsent(
+async function changesWhileAbsent(
   id: string,
   options: TargetOptions,
   write: (
     cluster: ClusterApi,
     input: Input,
   ) => ReturnType<ClusterApi["drain"]["$post"]> | ReturnType<ClusterApi["$delete"]>,
+  outcome = "What you have ended will not apply to the next one.",
 ): Promise<boolean> {
   if (/^\.{0,2}$/.test(id)) return false;
   const target = await resolveTarget(options, "operator");
@@ -121,12 +122,7 @@ async function endsWhileAbsent(
   const found = await call(target, ({ api }) => api.clusters[":id"].$get(input));
   if (found.ok || (found.body as { decisions_kept?: unknown } | null)?.decisions_kept !== true) return false;
   const { ok } = await call<unknown>(target, ({ api }) => write(api.clusters[":id"], input));
-  if (ok)
-    print(
-      options.json,
-      { cluster_id: id, registered: false },
-      () => `${id} has no instance now. What you have ended will not apply to the next one.`,
-    );
+  if (ok) print(options.json, { cluster_id: id, registered: false }, () => `${id} has no instance now. ${outcome}`);
   return ok;
 }
 
@@ -141,7 +137,7 @@ const timeoutOf = ({ timeout }: WaitOptions): number =>
 
 async function undrain(id: string, options: WaitOptions): Promise<void> {
   const write: Write = (cluster, input) => cluster.undrain.$post(input);
-  if (await endsWhileAbsent(id, options, write)) return;
+  if (await changesWhileAbsent(id, options, write)) return;
   if (!options.wait) return change(id, options, write);
   const { target, cluster } = await find(id, options);
   const undrained = await undrainAndWait(target, cluster, timeoutOf(options));
@@ -166,16 +162,19 @@ async function drain(id: string, options: WaitOptions): Promise<void> {
 
 async function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
   const end: Write = (cluster, input) => cluster.maintenance.$delete(input);
-  if (options.end) return (await endsWhileAbsent(id, options, end)) ? undefined : change(id, options, end);
+  if (options.end) return (await changesWhileAbsent(id, options, end)) ? undefined : change(id, options, end);
   const json = windowOf(options, Date.now());
+  const plan: Write = (cluster, input) => cluster.maintenance.$post({ ...input, json });
+  const outcome = `Its only window is now from ${json.starts_at} to ${json.ends_at}.`;
+  if (await changesWhileAbsent(id, options, plan, outcome)) return;
   const { target, cluster, input } = await find(id, options);
-  const current = cluster.maintenance;
+  const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
+  const former = cluster.maintenance;
   const isAhead = (time: string): boolean => Date.parse(time) > Date.now();
-  if (current && !isAhead(current.starts_at) && isAhead(current.ends_at) && isAhead(json.starts_at))
-    throw usageError(
-      `${cluster.cluster_id} is in a maintenance window until ${current.ends_at}, and a later window would end it now. Leave out --from to extend it, or end it first with --end`,
+  if (former && !isAhead(former.starts_at) && isAhead(former.ends_at) && isAhead(json.starts_at))
+    progress(
+      `warning: this has ended the current window, so ${cluster.cluster_id} can get traffic now. To undo that, run: mpreg clusters maintenance ${cluster.cluster_id} --until ${former.ends_at}`,
     );
-  const changed = await callOk(target, ({ api }) => api.clusters[":id"].maintenance.$post({ ...input, json }));
   print(options.json, changed, () => clusterSummary(changed));
 }
 
@@ -207,7 +206,7 @@ async function check(id: string, options: TargetOptions): Promise<void> {
 }
 
 async function remove(id: string, options: TargetOptions): Promise<void> {
-  if (await endsWhileAbsent(id, options, (cluster, input) => cluster.$delete(input))) return;
+  if (await changesWhileAbsent(id, options, (cluster, input) => cluster.$delete(input))) return;
   const { target, cluster, input } = await find(id, options);
   await callOk(target, ({ api }) => api.clusters[":id"].$delete(input));
   const { cluster_id } = cluster;

@@ -244,6 +244,27 @@ test.each([
   });
 });
 
+test.each([1_000, 8_000])("close() hands over without a gap after %i ms, and is quick without a standby", (ms) => {
+  const world = new World({ seed: 1, topology: federation(4, "responsive", 3), kind: realHubs });
+  return onVirtualTime(world, "responsive", 120_000, async (internet, _, loop) => {
+    new Machines(world, loop, internet);
+    const [edge, old, next] = [internet.edges[0] as string, new Release(0), new Release(1)];
+    const read = async (): Promise<unknown> => (await internet.run("client", edge, () => fetch(edge + PATH))).json();
+    for (const release of [old, next]) {
+      const own = release === old ? edge : (internet.edges.at(-1) as string);
+      void internet.run(release.url, own, () => release.run(() => release.asClient([own])));
+      await sleep(ms);
+    }
+    expect(await read()).toMatchObject({ endpoints: [{ url: next.url }] });
+    next.stop.abort();
+    for (let i = 0; i < 120; i++, await sleep(50)) expect(await read()).toMatchObject({ state: "passing" });
+    expect(await read()).toMatchObject({ endpoints: [{ url: old.url }] });
+    old.stop.abort();
+    await sleep(400);
+    expect(await read()).toMatchObject({ code: "cluster_unknown" });
+  });
+});
+
 test("AGENT-2: a cluster that only its own region reaches returns with that region, before its next heartbeat", () => {
   const world = new World({ seed: 1, topology: federation(4, "responsive", 3), kind: realHubs });
   let home: string | undefined;

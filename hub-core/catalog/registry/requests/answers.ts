@@ -174,8 +174,9 @@ export interface RegistryAnswers {
   "cluster-register": Pick<ClusterAnswer, "cluster_id" | "hub_id" | "ttl_ms"> & {
     readonly catalog_version: number;
     readonly registration?: number;
+    readonly has_standby?: boolean;
   };
-  "cluster-heartbeat": Pick<ClusterAnswer, "ttl_ms"> & { readonly cut_off?: boolean };
+  "cluster-heartbeat": Pick<ClusterAnswer, "ttl_ms"> & { readonly cut_off?: boolean; readonly has_standby?: boolean };
   "hub-remove": { readonly hub_id: HubId; readonly state: "left" };
   "cluster-remove": null;
   "cluster-check": null;

@@ -18,6 +18,7 @@ import { contested, isOfInstance, MAX_CLOCK_ERROR_MS, replacedIn, unknown } from
 import { RecentRedirects, redirect, redirectedTo } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
+import { Standbys } from "./standbys.ts";
 
 type Options = Registrar & Uses<"declared" | "decisions" | "withheld">;
 
@@ -27,12 +28,20 @@ type Change = Exclude<ClusterWrite, Register>;
 export class ClusterWrites {
   readonly #o: Options;
   readonly #redirects = new RecentRedirects();
+  readonly #standbys = new Standbys();
 
   constructor(options: Options) {
     this.#o = options;
   }
 
   answer(write: ClusterWrite, ctx: Context): Reply {
+    const { clusterId } = write.kind === "cluster-register" ? write.cluster : write;
+    const before = this.#o.catalog.cluster(clusterId)?.record;
+    const reply = this.#apply(write, ctx);
+    return before ? this.#standbys.annotate(write, before, reply, ctx.now) : reply;
+  }
+
+  #apply(write: ClusterWrite, ctx: Context): Reply {
     const { declared } = this.#o;
     if (write.kind === "cluster-register") {
       const { cluster, restored } = write;
@@ -112,15 +121,19 @@ export class ClusterWrites {
     }
   }
 
-  /** An operator can end the drain and the window that a cluster has left behind. */
+  /** An operator can end the drain and the window that a cluster has left behind, or set another window. */
   #changeAbsent(write: Change, ctx: Context): Reply {
     const { catalog, tombstones } = this.#o;
     const { kind, clusterId } = write;
     const refusal = this.whereSent(clusterId, ctx.now) ?? this.#late(write, ctx.now) ?? this.#behind(write, ctx);
     if (refusal) return refusal;
     const namespace = isOfInstance(write) ? undefined : keptFor(catalog, clusterId, ctx.now);
-    if (namespace !== undefined && (kind === "cluster-undrain" || kind === "cluster-maintenance-end"))
+    const isOfWindow = kind === "cluster-maintenance" || kind === "cluster-maintenance-end";
+    if (namespace !== undefined && (kind === "cluster-undrain" || isOfWindow)) {
+      const mistake = write.kind === "cluster-maintenance" ? this.#unsafe(write, ctx.now) : null;
+      if (mistake) return mistake;
       return this.#decide(clusterId, namespace, (at) => decisionOf(write, at, 0), ctx) ?? answered(null, 204);
+    }
     if (kind !== "cluster-remove") return unknown(write);
     if (namespace !== undefined) {
       tombstones.remove(clusterId, namespace, ctx);

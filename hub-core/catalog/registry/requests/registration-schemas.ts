@@ -121,6 +121,7 @@ export const heartbeatSchema = z
       .max(MAX_ENDPOINTS)
       .optional()
       .meta({ description: "The endpoints that should get no clients until the next heartbeat" }),
+    is_leaving: z.boolean().optional().meta({ description: "With If-Match, asks a standby to take over" }),
   })
   .meta({ id: "Heartbeat" });
 

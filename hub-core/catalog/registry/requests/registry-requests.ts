@@ -68,7 +68,10 @@ export type ClusterWrite =
       readonly restored?: Pick<ClusterRecord, "draining" | "maintenance">;
     } & OfInstance &
       WriteOptions)
-  | ({ readonly kind: "cluster-heartbeat" } & OfCluster & OfInstance & HeartbeatReport & WriteOptions)
+  | ({ readonly kind: "cluster-heartbeat"; readonly isLeaving?: boolean } & OfCluster &
+      OfInstance &
+      HeartbeatReport &
+      WriteOptions)
   | ({ readonly kind: "cluster-remove"; readonly isRestored?: true } & OfCluster & OfInstance & WriteOptions)
   /** Reports the cluster as unreachable. Its owner checks it immediately, and only the check can change its state. */
   | ({ readonly kind: "cluster-check" } & OfCluster & WriteOptions)

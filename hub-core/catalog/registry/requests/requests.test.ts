@@ -339,3 +339,46 @@ test("REG-39: the load of a cluster with an overlapping window must be carried t
   expect(maintain("b", world.now + 60_000)).toMatchObject({ problem: { code: "capacity_unsafe" } });
   expect(maintain("b", world.now + 120_000)).toMatchObject({ ok: true });
 });
+
+test.each(["r1-l1", "r2-l1"])("REG-60: %s extends the window that an instance has left behind", (hub) => {
+  const { world, ask, register } = federation();
+  for (const id of ["a", "b"]) register("r1-l1", id);
+  const maintain = (at: string, ms: number, clusterId = "a") =>
+    ask(at, { kind: "cluster-maintenance", clusterId, startsAt: world.now, endsAt: world.now + ms });
+  maintain("r1-l1", 10_000);
+  ask("r1-l1", { kind: "cluster-remove", clusterId: "a", byAgent: true });
+  world.run(1_000);
+  expect(maintain(hub, 600_000)).toMatchObject({ status: 204 });
+  expect(maintain(hub, 0)).toMatchObject({ problem: { code: "maintenance_over" } });
+  expect(maintain(hub, 600_000, "c")).toMatchObject({ problem: { code: "cluster_unknown" } });
+  world.run(300_000);
+  register("r1-l1", "a");
+  expect(ask("r1-l1", { kind: "cluster-get", clusterId: "a" })).toMatchObject({ value: { state: "maintenance" } });
+});
+
+test("REG-80: a new address at another region's hub does not move a cluster, but naming the region does", () => {
+  const { world, ask, register } = federation();
+  const read = () => ask("r1-l1", { kind: "cluster-get", clusterId: "a" });
+  const endpoints = [{ url: "http://new" }];
+  register("r1-l1", "a");
+  world.run(1_000);
+  expect(register("r2-l1", "a", { endpoints })).toMatchObject({ problem: { extra: { hub_id: "r1-l1" } } });
+  register("r1-l1", "a", { endpoints });
+  expect(read()).toMatchObject({ value: { region: "r1" } });
+  register("r1-l1", "a", { endpoints, region: "r2" });
+  expect(read()).toMatchObject({ value: { region: "r2" } });
+});
+
+test.each(["closes", "is silent"])("REG-60: a replaced instance that %s is no standby", (end) => {
+  const { world, ask, register } = federation();
+  const start = () => register("r1-l1", "a", { ttlMs: 15_000 });
+  const beat = () => ask("r1-l1", { kind: "cluster-heartbeat", clusterId: "a" });
+  const first = start();
+  const ifRegistration = first.ok ? (first.value as { registration: number }).registration : 0;
+  expect(first).not.toHaveProperty("value.has_standby");
+  start();
+  expect(beat()).toHaveProperty("value.has_standby");
+  if (end === "closes") ask("r1-l1", { kind: "cluster-remove", clusterId: "a", ifRegistration });
+  else world.run(6_000);
+  expect(beat()).not.toHaveProperty("value.has_standby");
+});

@@ -143,6 +143,7 @@ export const postMaintenance = createRoute({
   method: "post",
   path: "/api/clusters/{id}/maintenance",
   summary: "Schedule a maintenance window, if the other clusters can carry the load",
+  description: "If the cluster's instance has left a drain or a window behind, the answer is 204.",
   request: { params, headers: idempotencyHeader, body: body(maintenanceSchema) },
   responses: {
     200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster, with its maintenance window"),

@@ -43,6 +43,7 @@ export const sendHeartbeat = operation(described.putHeartbeat, (c, { params, jso
     clusterId: params.id,
     ...instanceOf(c),
     ...reportOf(json),
+    ...(json.is_leaving && { isLeaving: true }),
     ...writeOptions(c),
   }),
 );

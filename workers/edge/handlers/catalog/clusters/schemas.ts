@@ -4,6 +4,8 @@ import { CLUSTER_STATES, MEMBER_STATES } from "../../../../../hub-core/base/wire
 import { CAUSES } from "../../../../../hub-core/base/wire/causes.ts";
 import { choice, coordinatesSchema, idSchema, tagSchema } from "../../../filters/http/index.ts";
 
+const hasStandby = z.boolean().optional().openapi({ description: "A replaced instance may be ready to take over" });
+
 export const registeredSchema = z
   .looseObject({
     cluster_id: z.string(),
@@ -14,6 +16,7 @@ export const registeredSchema = z
       .int()
       .optional()
       .openapi({ description: "Identifies this registration in the If-Match of a removal" }),
+    has_standby: hasStandby,
   })
   .openapi("ClusterRegistered");
 
@@ -24,6 +27,7 @@ export const heartbeatAnswerSchema = z
       .boolean()
       .optional()
       .openapi({ description: "The hub is cut off from most regions. Also send heartbeats to another edge" }),
+    has_standby: hasStandby,
   })
   .openapi("HeartbeatAnswer");
 
