@@ -9,7 +9,7 @@ import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../base/types.ts";
 import { type Candidate, type CandidateTable, rowOf } from "./candidate-table.ts";
 import type { RouteQuestion } from "./question.ts";
 import { effectiveLoad } from "./score.ts";
-import { isOn, type Side, sidesOf } from "./splits.ts";
+import { isOn, isOnTrial, type Side, sidesOf } from "./splits.ts";
 
 export type Constraints = Pick<
   RouteQuestion,
@@ -78,9 +78,9 @@ export function evaluateRules(table: CandidateTable, constraints: Constraints, n
   };
 }
 
-/** Admits only the other sides of a split that may take excess clients. A canary's share limits the harm it can do. */
+/** Admits only the other sides of a split that may take excess clients. */
 export function ofOtherSides({ traits }: CandidateTable, verdicts: Verdicts, { arms }: Side): Verdicts {
-  const open = sidesOf(arms).filter(({ side }) => arms[side.arm ?? -1]?.canary !== "running");
+  const open = sidesOf(arms).filter(({ side }) => !isOnTrial(side));
   // The split is the last rule on traits, so a cluster that it removes has passed the others.
   const byTraits = verdicts.byTraits.map((rule, i) =>
     rule === SPLIT && open.some(({ side }) => isOn(side, (traits[i] as Candidate).offered)) ? ELIGIBLE : SPLIT,

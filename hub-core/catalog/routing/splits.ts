@@ -85,6 +85,11 @@ export function sidesOf(arms: readonly Arm[]): { readonly side: Side; readonly s
   return [...sides, rest].filter(({ share }) => share >= LEAST_SHARE);
 }
 
+/** True for the side of a running rollout. Its share limits the harm that it can do, so it takes no excess. */
+export function isOnTrial({ arms, arm }: Side): boolean {
+  return arms[arm ?? -1]?.canary === "running";
+}
+
 /** True for the arm of a version that a finished rollout has left without clients. */
 export function isReplaced({ canary, share }: Arm): boolean {
   return canary === "promoted" && share === 0;
@@ -95,7 +100,7 @@ export function isReplaced({ canary, share }: Arm): boolean {
  * configured split, the arms with a share of 0 come last.
  */
 export function fallbacksOf(arms: readonly Arm[]): Side[] {
-  const unused = arms.filter(({ canary, share }) => !canary && share === 0);
+  const unused = arms.filter(({ canary, share }) => canary === undefined && share === 0);
   if (unused.length > 0) return [{ arms: unused, arm: null }, ...sidesOf(arms).map(({ side }) => side)];
   const others = notStopped(arms);
   return [...(arms.some(isReplaced) ? [{ arms, arm: null }] : []), ...(others ? [others] : [])];
