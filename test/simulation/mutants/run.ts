@@ -23,8 +23,9 @@ const mutant = MUTANTS.find(({ name }) => name === wanted);
 
 if (mutant) {
   const verdict = await hunt(mutant);
-  console.log(format === "json" ? JSON.stringify(verdict) : describe(verdict));
-  if (!verdict.caught) process.exitCode = 1;
+  const text = format === "json" ? JSON.stringify(verdict) : describe(verdict);
+  // The simulated programs can leave real timers behind.
+  process.stdout.write(`${text}\n`, () => process.exit(verdict.caught ? 0 : 1));
 } else {
   console.error(`name one of:\n${MUTANTS.map(({ name }) => `  ${name}`).join("\n")}`);
   process.exitCode = 2;
