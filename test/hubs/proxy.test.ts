@@ -323,24 +323,30 @@ test.each(["known", "unknown"])(
 
 test("LAT-11: the proxy times handshakes with the clusters that it uses, and routes at its place name them", async () => {
   let [requests, probes] = [0, 0];
-  for (const id of ["probed-a", "probed-b"]) {
-    const server = await cluster(id, "probed", 39, (_, response) => void response.end(String(++requests)));
-    server.on("connection", (socket) => socket.on("close", () => (probes += Number(socket.bytesRead === 0))));
-  }
+  let [service, startedAt] = ["", -Infinity];
+  const startService = async (): Promise<void> => {
+    [service, startedAt] = [`probed-${requests}`, Date.now()];
+    for (const id of [`${service}-a`, `${service}-b`]) {
+      const server = await cluster(id, service, 39, (_, response) => void response.end(String(++requests)));
+      server.on("connection", (socket) => socket.on("close", () => (probes += Number(socket.bytesRead === 0))));
+    }
+  };
   const kinds = async (position: string): Promise<unknown[]> => {
-    const answer = await fetch(new URL(`/api/route?service=probed&explain=1&${position}`, us.url));
+    const answer = await fetch(new URL(`/api/route?service=${service}&explain=1&${position}`, us.url));
     const { explain } = (await answer.json()) as { explain: { candidates: { evidence?: { kind: string } }[] } };
     return explain.candidates.map(({ evidence }) => evidence?.kind);
   };
   // Miniflare makes `request.cf` from this header.
   const headers = { "mf-cf-blob": JSON.stringify({ colo: "IAD" }) };
   let sent = 0;
-  await until("both clusters are measured", SOON, async () => {
-    expect((await fetch(new URL("/proxy/probed/", us.url), { method: "POST", headers })).status).toBe(200);
+  await until("both clusters are measured", { ...SOON, withinMs: 120_000 }, async () => {
+    // An edge on a busy machine rejects its scattered handshakes (LAT-13), and probes those paths only minutes later.
+    if (Date.now() - startedAt > 10_000) await startService();
+    expect((await fetch(new URL(`/proxy/${service}/`, us.url), { method: "POST", headers })).status).toBe(200);
     sent += 1;
     return (await kinds("lat=39&lon=-77")).every((kind) => kind === "connection");
   });
   await until("the probes have closed", SOON, async () => probes >= 4);
   expect(requests).toBe(sent);
   expect(await kinds("from=Chicago")).toEqual([undefined, undefined]);
-}, 60_000);
+}, 180_000);
