@@ -24,6 +24,12 @@ export async function onOwnCore<T>(startServers: () => Promise<T>): Promise<T> {
   }
 }
 
-function moveTo(core = 0): void {
-  execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", String(core), String(process.pid)]);
+function moveTo(core = 0, tries = 3): void {
+  try {
+    execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", String(core), String(process.pid)]);
+  } catch (error) {
+    // taskset gives up if a thread ends while it goes through them.
+    if (tries === 1) throw error;
+    moveTo(core, tries - 1);
+  }
 }
