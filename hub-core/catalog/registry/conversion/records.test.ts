@@ -3,7 +3,7 @@ import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { ClusterIndex } from "../merged/cluster-index.ts";
 import { decisionsIn, holderOf, stampAfter } from "../model/merge.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
-import { mergeRecords, tombstoneOf, withDecisions } from "./records.ts";
+import { afterUnstamped, mergeRecords, tombstoneOf, withDecisions } from "./records.ts";
 
 test.each([
   [15, "lab"],
@@ -63,11 +63,15 @@ test.each([
   },
 );
 
-test("a hub whose clock is behind removes a cluster that it knows only through the first release's protocol", () => {
+test.each([
+  [4, {}],
+  [1, { directedAt: 0, updatedAt: 1_000 }],
+])("a hub whose clock is behind removes a cluster that it knows only through protocol %i", (_, times) => {
   const original = withDecisions(clusterRecord({ registeredAt: 1_000, incarnation: 1 }), NO_DECISIONS);
-  const adopted = { ...original, incarnation: 2, registeredAt: 0, decisions: null };
+  const adopted = { ...original, ...times, incarnation: 2, registeredAt: 0, decisions: null };
   const { clusterId, namespace } = original;
-  const registration = stampAfter(mergeRecords([{ origin: "b", body: adopted }]), 5);
+  const known = [{ origin: "b", body: adopted }];
+  const registration = stampAfter(mergeRecords(known), Math.max(5, afterUnstamped(known)));
   const removal = { namespace, registration, at: 5, keptUntil: 0, decisions: NO_DECISIONS };
   const index = new ClusterIndex("c", () => false);
   index.set("b", clusterId, { ...tombstoneOf(clusterId, 2, removal, ""), removal: null });

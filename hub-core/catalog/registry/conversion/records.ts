@@ -42,6 +42,14 @@ export function mergeRecords(all: readonly Published[]): Entry {
     .reduce<Entry>((below, one) => merge(below, read(one, below, namespaces)), new Map());
 }
 
+/** Returns a time after the registration of each record without stamps, as far as its other times show that. */
+export function afterUnstamped(all: readonly Published[]): Millis {
+  const times = all.flatMap(({ body }) =>
+    body.kind === "cluster" && body.directedAt === 0 ? [body.stateSince, body.updatedAt] : [],
+  );
+  return Math.max(0, ...times) + 1;
+}
+
 export function namespaceOf(body: Published["body"]): string | undefined {
   if (body.kind === "withdrawn") return undefined;
   return body.kind === "tombstone" ? body.removal?.namespace : body.namespace;
