@@ -36,6 +36,7 @@ import { acceptAssignment } from "./handover/assignment-receiver.ts";
 import { HandBack } from "./handover/hand-back.ts";
 import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
 import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
+import { asRestored } from "./health/stored-load.ts";
 import { MAX_IDEMPOTENCY_KEYS, MAX_ORIGINS } from "./limits.ts";
 import { Catalog, type Contest } from "./merged/catalog.ts";
 import { EarlyWithdrawals } from "./merged/early-withdrawals.ts";
@@ -54,7 +55,7 @@ import { expiringTokenOf, type UsedToken } from "./owned/expiring-token.ts";
 import { LogRecovery } from "./owned/log-recovery.ts";
 import { Occupancy } from "./owned/occupancy.ts";
 import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
-import { type Readiness, withoutLoad } from "./owned/owned-cluster.ts";
+import type { Readiness } from "./owned/owned-cluster.ts";
 import { OwnedClusters } from "./owned/owned-clusters.ts";
 import type { RegistryOptions, Uses } from "./owned/parts.ts";
 import type { ClusterRegistration } from "./owned/registration.ts";
@@ -294,10 +295,10 @@ export class Registry {
     this.#log.begin(now);
     const [stored, unreadable] = readStoredLog(this.#o.storedRecords, self.hubId, this.#store.kinds);
     this.#o.storedRecords.clear();
-    const withoutLoads = stored.map((rumor) =>
-      rumor.body.kind === "cluster" ? { ...rumor, body: withoutLoad(rumor.body) } : rumor,
+    const restored = stored.map((rumor) =>
+      rumor.body.kind === "cluster" ? { ...rumor, body: asRestored(rumor.body) } : rumor,
     );
-    this.#log.restore(withoutLoads, unreadable, ctx);
+    this.#log.restore(restored, unreadable, ctx);
     this.selfRecords.start(ctx);
     for (const { body } of stored) if (body.kind === "cluster") this.#owned.restore(body, ctx);
     this.#tombstones.start(ctx);

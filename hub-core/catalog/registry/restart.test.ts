@@ -487,3 +487,19 @@ test("REG-6: the hub's own log has a limit for each kind: latencies are refused,
   world.run(70_000);
   expect(node.registry.status().limits.records.used).toBe(1);
 });
+
+test("REG-104: a spare's drain applies before the sync when the cluster registers at a hub without spares", () => {
+  const world = new World({ hubs: planet(1, 2), onCloudflare: true });
+  world.run(100);
+  world.register("r1-l1", "a");
+  const node = world.node("r1-l1");
+  node.registry.request({ kind: "cluster-drain", clusterId: "a" }, contextAt(world.now, world.outbox(node)));
+  world.run(60_000);
+  for (const id of world.nodes.keys()) world.kill(id);
+  for (const id of ["g", "r1", "r1-l2"]) world.start(id);
+  world.run(1_000);
+  expect(world.registry("r1").catalog.cluster("a")).toBeUndefined();
+  world.register("r1-l2", "a");
+  world.run(1_000);
+  expect(world.registry("r1").catalog.cluster("a")).toMatchObject({ owner: "r1-l2", record: { state: "draining" } });
+});

@@ -30,7 +30,7 @@ const MINOR_PART = 0.1;
 export class ClusterLoad {
   #load: number;
   #inFlight: number;
-  readonly #full = new SaturationDelay();
+  readonly #full: SaturationDelay;
   readonly #services: readonly {
     readonly name: string;
     load: number;
@@ -41,12 +41,20 @@ export class ClusterLoad {
   constructor({ load, inFlight, services }: Loads, now: Millis) {
     this.#load = load;
     this.#inFlight = inFlight;
+    this.#full = new SaturationDelay(load, now);
     this.#services = services.map((service) => ({
       name: service.name,
       load: service.load,
-      full: new SaturationDelay(),
+      full: new SaturationDelay(service.load, now),
       demand: new Demand(service.demand, now),
     }));
+  }
+
+  /** Notes which services were busy before a restart. */
+  recall(stored: Loads, now: Millis): void {
+    const note = (full: SaturationDelay, load = 0): number => full.filter(load < 1 ? load : 0, now);
+    note(this.#full, stored.load);
+    for (const [i, { full }] of this.#services.entries()) note(full, stored.services[i]?.load);
   }
 
   report(report: HeartbeatReport, now: Millis): void {
@@ -135,8 +143,13 @@ export const NEARLY_FULL = 0.99;
  * excess.
  */
 class SaturationDelay {
-  #busyAt: Millis = Number.NEGATIVE_INFINITY;
+  #busyAt: Millis;
   #fullSince: Millis | null = null;
+
+  /** A delay that may already be running does not start again, or repeated registrations would make it endless. */
+  constructor(published: number, now: Millis) {
+    this.#busyAt = published >= BUSY && published < NEARLY_FULL ? now : Number.NEGATIVE_INFINITY;
+  }
 
   filter(load: number, now: Millis): number {
     if (load < 1) {

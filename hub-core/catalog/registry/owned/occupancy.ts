@@ -15,9 +15,9 @@ import {
 } from "../../../base/wire/catalog.ts";
 import { OCCUPANCY_SINCE } from "../../../base/wire/versions.ts";
 import { heldUntil } from "../conversion/records.ts";
+import { withoutLoad } from "../health/stored-load.ts";
 import { CATALOG_BYTES, LEAST_CLUSTER_BYTES, MAX_UNCONFIRMED } from "../limits.ts";
 import { recordSize } from "../records/own-log.ts";
-import { withoutLoad } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
 
 type Options = Uses<"store" | "log" | "seqCeiling">;

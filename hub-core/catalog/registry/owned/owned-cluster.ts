@@ -35,6 +35,7 @@ import { FlapDamper } from "../health/flap-damper.ts";
 import { HeartbeatWait } from "../health/heartbeat-wait.ts";
 import { LOAD_REFRESH_MS, type LoadPacer } from "../health/load-pacer.ts";
 import { hasSameEnds, shouldPublishRtt } from "../health/round-trip.ts";
+import { isLoaded, type LoadLevels, levelsOf, needsWrite, withoutLoad } from "../health/stored-load.ts";
 import { DRAINED, IN_MAINTENANCE } from "../merged/cluster-index.ts";
 import { drainedBy, isInstanceDraining } from "../model/merge.ts";
 
@@ -90,8 +91,7 @@ export class OwnedCluster {
   #heldUntil: Millis = Number.POSITIVE_INFINITY;
   #publishedAt: Millis;
   #rttPublishedAt: Millis = Number.NEGATIVE_INFINITY;
-  /** True if the stored record has a load. A restart reads nothing else from it, so one such write is enough. */
-  #isLoadStored = false;
+  #storedLevels: LoadLevels = null;
   /**
    * True from a restart of the hub until the next heartbeat. The stored load may be outdated and is ignored. Other hubs
    * keep the last published load.
@@ -142,11 +142,12 @@ export class OwnedCluster {
       if (checker.verdict || isSilent) checker.checkBy(now + Math.floor(random.float() * checkWithinMs));
   }
 
-  /** Call for a cluster that was read from storage. `hadLoad` means that other hubs may hold a non-zero load for it. */
-  restored(hadLoad: boolean, now: Millis): void {
-    this.#isLoadUnknown = hadLoad;
-    this.#isLoadStored = hadLoad;
-    if (hadLoad) this.#loadRefreshAt = now + LOAD_REFRESH_MS;
+  /** Call for a cluster that was read from storage. If `stored` has a load, other hubs may hold one too. */
+  restored(stored: ClusterRecord, now: Millis): void {
+    this.#isLoadUnknown = isLoaded(stored);
+    this.#storedLevels = levelsOf(stored);
+    this.#load.recall(stored, now);
+    if (this.#isLoadUnknown) this.#loadRefreshAt = now + LOAD_REFRESH_MS;
     // The cluster may have recovered while its hub was down, so it first gets time to show that.
     this.#downtime.postpone(now + Math.min(RETURN_MS, this.#deregisterAfterMs));
   }
@@ -257,6 +258,7 @@ export class OwnedCluster {
   reclaim(incarnation: number, adopted: ClusterRecord | undefined, now: Millis, { deafAt }: LocalHealth): void {
     this.record = { ...this.record, incarnation };
     if (!adopted) return;
+    if (!carries(adopted.state)) this.#rampUpAfter(adopted.stateSince, now);
     // Nothing else would test what the other hub has found.
     if (isStatic(this.record)) this.suspect(now);
     // Checks cannot show whether the adopter fails to reach the cluster, or another service has just got its address.
@@ -264,6 +266,14 @@ export class OwnedCluster {
     if (agent !== "awaited" || this.#wasRunningAt(stateSince, deafAt) || (this.#heardAt ?? 0) >= stateSince) return;
     this.#awaitsAgent = true;
     this.#hasFailedSinceHeartbeat = true;
+  }
+
+  /** A stored record does not show that the cluster went out of use at `outAt`, while this hub was down. */
+  #rampUpAfter(outAt: Millis, now: Millis): void {
+    const stateSince = this.#heldSince;
+    const rampUntil = stateSince + this.#config.rampUpMs;
+    if (Math.max(outAt, this.record.stateSince) < stateSince && now < rampUntil)
+      this.record = { ...this.record, stateSince, rampUntil };
   }
 
   /** Records a check result. Returns false if the check is obsolete. */
@@ -298,6 +308,8 @@ export class OwnedCluster {
   /** Updates the state and returns the record to publish, if any. */
   settle(now: Millis, { health, pacer, hasOverflow, mayDeregister }: Surroundings): Announcement | null {
     const { state, rampUntil } = this.record;
+    // No heartbeat has confirmed the stored demand.
+    if (this.#isLoadUnknown && now >= this.#loadRefreshAt) this.#load = new ClusterLoad(withoutLoad(this.record), now);
     this.#load.passTime(!this.#isLoadUnknown && carries(state) && now >= (rampUntil ?? 0), hasOverflow, now);
     this.#passTime(now, health);
     // An adopted cluster that fails its check is verified only when its failure is decided. It would otherwise get
@@ -471,8 +483,9 @@ export class OwnedCluster {
     const checkRttMs = this.#rttToPublish(now);
     const rttMoved = checkRttMs !== this.record.checkRttMs;
     if (rttMoved) this.#rttPublishedAt = now;
+    const storesLoad = needsWrite(this.#storedLevels, loaded) || (this.#isLoadUnknown && !isLoaded(loaded));
     // Store a changed round-trip time too, because the first measurements after a restart are too high.
-    const durable = priority !== "bulk" || rttMoved || (isLoaded(loaded) ? !this.#isLoadStored : this.#isLoadUnknown);
+    const durable = priority !== "bulk" || rttMoved || storesLoad;
     this.record = packedCluster.pack(withDecisions(loaded, this.#decisions), {
       checkRttMs,
       verified: this.#verified,
@@ -488,7 +501,7 @@ export class OwnedCluster {
     this.#isFirstLoad = false;
     this.#loadDueAt = null;
     this.#loadRefreshAt = Number.POSITIVE_INFINITY;
-    if (durable) this.#isLoadStored = isLoaded(loaded);
+    if (durable) this.#storedLevels = levelsOf(loaded);
     return { record: this.record, priority, durable };
   }
 
@@ -551,16 +564,6 @@ export function carries(state: ClusterState): boolean {
 
 function isHealthState(state: ClusterState): state is HealthState {
   return state !== "draining" && state !== "maintenance";
-}
-
-export function isLoaded({ load, inFlight, services }: ClusterRecord): boolean {
-  return load > 0 || inFlight > 0 || services.some((service) => service.load > 0);
-}
-
-/** Clears the outdated loads of a record read from storage. */
-export function withoutLoad(record: ClusterRecord): ClusterRecord {
-  const services = record.services.map((service) => ({ ...service, load: 0, demand: 0 }));
-  return packedCluster.pack(record, { load: 0, inFlight: 0, services });
 }
 
 /** The health that the state of a drained cluster hides. */

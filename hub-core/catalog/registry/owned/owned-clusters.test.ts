@@ -257,7 +257,7 @@ test("REG-97: after a pause, a changed load is published at once again", () => {
   expect(record()?.load).toBe(0.4);
 });
 
-test("REG-13: only the first load is stored, and states at once", () => {
+test("REG-13: the first load and every state are stored, but fluctuations of the load are not", () => {
   const { world, node, heartbeat } = single();
   world.register("h", "a");
   let writes = 0;

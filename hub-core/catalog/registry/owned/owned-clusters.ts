@@ -10,13 +10,14 @@ import type { HeartbeatReport } from "../health/cluster-load.ts";
 import { LoadPacer } from "../health/load-pacer.ts";
 import { Overflow } from "../health/overflow.ts";
 import { hasSameEnds, type Trip } from "../health/round-trip.ts";
+import { asRestored } from "../health/stored-load.ts";
 import { MAX_OPINIONS_ASKED } from "../limits.ts";
 import { decisionsIn } from "../model/merge.ts";
 import { type Applicant, adopterOf, mostOwned, type Slot, spareSlot } from "./capacity.ts";
 import { Guests } from "./guests.ts";
 import { spaceOf } from "./occupancy.ts";
 import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
-import { type Announcement, carries, isLoaded, OwnedCluster, type Surroundings, withoutLoad } from "./owned-cluster.ts";
+import { type Announcement, carries, OwnedCluster, type Surroundings } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
 import { Schedule } from "./schedule.ts";
 
@@ -128,9 +129,9 @@ export class OwnedClusters {
 
   /** Restores a stored cluster at startup, even above a lowered limit. */
   restore(stored: ClusterRecord, ctx: Context): void {
-    const record = withoutLoad(stored);
+    const record = asRestored(stored);
     const cluster = this.#hold(record, ctx.now, FIRST_CHECKS_MS);
-    cluster.restored(isLoaded(stored), ctx.now);
+    cluster.restored(stored, ctx.now);
     if (cluster.record !== record) this.republish(record.clusterId, ctx);
   }
 

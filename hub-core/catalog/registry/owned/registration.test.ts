@@ -14,3 +14,23 @@ test.each([OLDEST_VERSION, NEWEST_VERSION])("a registration keeps a drain that a
   const context = { ...former, ...decided, self: "h", known: undefined, former, config: {} as RegistryConfig, now: 0 };
   expect(recordOf({ clusterId: former.clusterId, endpoints: [], services: [] }, context).draining).toBe(true);
 });
+
+test.each([
+  [{ state: "critical" }, { stateSince: 100, rampUntil: 130 }],
+  [
+    { stateSince: 90, rampUntil: 120 },
+    { stateSince: 90, rampUntil: 120 },
+  ],
+  [
+    { stateSince: 50, rampUntil: 80 },
+    { stateSince: 100, rampUntil: null },
+  ],
+] as const)("ROUTE-32: a cluster with %j that registers at another hub keeps its demand, and gets %j", (was, is) => {
+  const services = clusterRecord().services.map((service) => ({ ...service, demand: 0.7 }));
+  const former = clusterRecord({ ...was, services });
+  const decided = { registration: 5, decisions: decisionsOf(former) };
+  const config = { rampUpMs: 30 } as RegistryConfig;
+  const context = { ...former, ...decided, self: "h", known: undefined, former, config, now: 100 };
+  const cluster = { clusterId: former.clusterId, endpoints: [], services: services.map(({ name }) => ({ name })) };
+  expect(recordOf(cluster, context)).toMatchObject({ ...is, state: "passing", services: [{ demand: 0.7 }] });
+});

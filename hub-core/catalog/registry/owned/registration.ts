@@ -65,7 +65,7 @@ export interface RegistrationContext {
   readonly incarnation: number;
   /** The current record if this hub already owns the cluster. Its state and load are kept. */
   readonly known: ClusterRecord | undefined;
-  /** The previous record from any owner. Its failures survive a new registration. */
+  /** The previous record from any owner. Its failures and its demand survive a new registration. */
   readonly former: ClusterRecord | undefined;
   readonly registration: Stamp;
   readonly decisions: Decisions;
@@ -109,7 +109,8 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     endpoints: cluster.endpoints.map(({ url, weight }) => ({ url, weight: weight ?? DEFAULT_WEIGHT })),
     services: cluster.services.map((service) => {
       const before = known?.services.find(({ name }) => name === service.name);
-      const wasHealthy = former?.services.find(({ name }) => name === service.name)?.healthy ?? true;
+      const { healthy: wasHealthy = true, demand = 0 } =
+        former?.services.find(({ name }) => name === service.name) ?? {};
       return {
         name: service.name,
         version: service.version ?? null,
@@ -118,7 +119,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
         capacity: service.capacity ?? null,
         load: before?.load ?? 0,
         healthy: wasHealthy && (service.healthy !== false || (isInUse && before !== undefined)),
-        demand: before?.demand ?? 0,
+        demand,
       };
     }),
     healthCheck: cluster.healthCheck
@@ -141,9 +142,17 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     failingEndpoints: former ? inheritedFaults(former, urls, cluster.ttlMs !== undefined) : [],
   };
   const record = withDecisions(defined, context.decisions);
-  if (known || !former || !stillFails(former, record)) return record;
+  if (known || !former) return record;
+  return { ...record, ...stateAfter(former, record, now + config.rampUpMs) };
+}
+
+/** Continues a failure or a ramp-up from another hub. A cluster that was out of use there ramps up until `rampUntil`. */
+function stateAfter(former: ClusterRecord, record: ClusterRecord, rampUntil: Millis): Partial<ClusterRecord> {
   const { state, reason, checkFailure, stateSince } = former;
-  return { ...record, state, reason, cause: record.healthCheck ? "check" : "probe", checkFailure, stateSince };
+  if (stillFails(former, record))
+    return { state, reason, cause: record.healthCheck ? "check" : "probe", checkFailure, stateSince };
+  if (!carries(state)) return { rampUntil };
+  return (former.rampUntil ?? 0) > record.stateSince ? { stateSince, rampUntil: former.rampUntil } : {};
 }
 
 function measuredIn(known: ClusterRecord): Partial<ClusterRecord> {

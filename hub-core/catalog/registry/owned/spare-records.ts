@@ -15,11 +15,11 @@ import {
 } from "../../../base/wire/catalog.ts";
 import { DecodeError } from "../../../base/wire/codec.ts";
 import { decisionsOf, heldUntil, namespaceOf } from "../conversion/records.ts";
+import { withoutLoad } from "../health/stored-load.ts";
 import { MAX_RECORDS, MAX_STATE_RECORDS } from "../limits.ts";
 import { formAt } from "../merged/store-view.ts";
 import { decisionsIn, isSame } from "../model/merge.ts";
 import { readStored, SPARE_PREFIX, spareForm } from "../records/own-log.ts";
-import { withoutLoad } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
 
 type Options = Uses<
@@ -46,6 +46,8 @@ type Place = Pick<Rumor, "origin" | "key">;
 const MAX_SPARES = MAX_RECORDS + MAX_STATE_RECORDS;
 /** A compaction that is due at a start ends within this time. */
 const OVERDUE_COMPACTION_MS: DurationMs = 60_000;
+/** As long as a starting hub waits for an absent one (ROUTE-50). */
+const JUST_REGISTERED_MS: DurationMs = 30_000;
 const CLUSTER_PREFIX = recordKeys.cluster("");
 
 export class SpareRecords {
@@ -106,10 +108,20 @@ export class SpareRecords {
     this.#changed.clear();
     // An origin with a new disk is about to register its declared clusters without their drains.
     for (const rumor of this.#held) {
-      if (!this.#o.hasLogOf(rumor.origin)) continue;
+      if (!this.#o.hasLogOf(rumor.origin) && !this.#hasReturned(rumor, ctx.now)) continue;
       this.#held.delete(rumor);
       if (this.#o.store.newest(rumor.origin, rumor.key)?.body.kind !== "withdrawn") this.decide(rumor.key, ctx);
     }
+  }
+
+  /** True if an agent has brought the cluster to another hub, which may know nothing of its drain or window. */
+  #hasReturned({ origin, body }: Rumor, now: Millis): boolean {
+    if (body.kind !== "cluster") return false;
+    const present = this.#o.catalog.cluster(body.clusterId);
+    if (!present || present.owner === origin) return false;
+    // Any other registration may have followed a removal that only an earlier copy of this disk has missed.
+    const { registeredAt } = present.record;
+    return registeredAt === body.registeredAt || registeredAt > now - JUST_REGISTERED_MS;
   }
 
   /** Publishes the earlier spares of this name if the catalog has lost their content, and deletes them. */
