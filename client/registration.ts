@@ -13,6 +13,7 @@ import {
   ifMatch,
   NOTHING_TO_END,
   next,
+  RECORD_MISSING,
   STANDBY_POLL_MS,
   STARTING,
 } from "./instance.ts";
@@ -45,7 +46,7 @@ export interface RegisteredCluster extends Closable {
 }
 
 interface OwnerAnswer {
-  readonly has_standby?: boolean;
+  readonly has_standby?: boolean | undefined;
   readonly is_leaving?: boolean;
   readonly newer_standbys?: number;
 }
@@ -105,13 +106,14 @@ export async function register(
   // A report may depend on something that the program only sets up after this call.
   let entering = enter(call, report ? await reportWithin(STARTING_MS).catch(() => null) : null);
   let failedEntries = 0;
+  const send = (json: Heartbeat, control = stop): Promise<OwnerAnswer> => {
+    const options = { ...initOf(control), ...own() };
+    return callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options));
+  };
   /** Sends a heartbeat, and returns the body of the answer or the refusal. */
   const askOwner = async (json: Heartbeat): Promise<OwnerAnswer> => {
     const asking = new AbortController();
-    const options = { ...initOf(asking), ...own() };
-    const answer = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options)).catch(
-      (error: unknown) => (error instanceof ProblemError ? error.problem : {}),
-    );
+    const answer = send(json, asking).catch((error: unknown) => (error instanceof ProblemError ? error.problem : {}));
     const body = await within(ASK_OWNER_MS, answer);
     if (!body) asking.abort();
     return (body ?? {}) as OwnerAnswer;
@@ -139,10 +141,8 @@ export async function register(
     const ready = unready.filter((name) => !unhealthyIn(health).includes(name));
     for (const name of ready) json.services = { ...json.services, [name]: { ...json.services?.[name], healthy: true } };
     if (instance.successor === null) {
-      const options = { ...initOf(stop), ...own() };
-      const sent = callInTime(({ api }) => api.clusters[":id"].heartbeat.$put({ ...input, json }, options));
       lastReport = json;
-      const accepted = await undefinedOn("cluster_unknown", sent);
+      const accepted = await undefinedOn(RECORD_MISSING, send(json));
       if (accepted) {
         hasStandby ||= accepted.has_standby === true;
         unready = unready.filter((name) => !ready.includes(name));
@@ -154,6 +154,8 @@ export async function register(
     entering = enter(caller({ withinMs: timeoutFor(ttl_ms, failedEntries++) }), health);
     await entering;
     failedEntries = 0;
+    // A registration has no load, so a busy cluster would look idle until its next heartbeat.
+    if ([health, ...Object.values(health.services ?? {})].some(({ load }) => load)) await send(json);
   };
   let dueAt = steadyNow() + ttl_ms / HEARTBEATS_PER_TTL;
   const startingUntil = dueAt;

@@ -38,9 +38,6 @@ export class Edge {
     return this.#held !== null && this.#hub() !== undefined;
   }
 
-  probe() {
-    return this.#held;
-  }
   knows(clusterId: string): boolean {
     return this.#held?.mirror.cluster(clusterId) !== undefined;
   }

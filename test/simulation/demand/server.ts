@@ -19,7 +19,7 @@ export class Server {
   /** Part of the capacity, by moment: the newest last. */
   readonly loads: number[] = [];
   #carried = 0;
-  #unsaid: number[] = [];
+  readonly #unsaid: number[] = [];
   #hub: HubId | null = null;
   #isTalking = false;
 
@@ -55,28 +55,32 @@ export class Server {
   live(world: World): void {
     const random = world.random(`server ${this.id}`);
     const beat = (): void => {
-      this.#speak(world);
+      if (this.isUp && !this.#isTalking) this.#speak(world, Math.min(1, mean(this.#unsaid.splice(0))));
       world.clock.after(random.jitter(BEAT_MS, 0.1), beat);
     };
     world.clock.after(random.float() * BEAT_MS, beat);
   }
 
-  #speak(world: World): void {
-    if (!this.isUp || this.#isTalking) return;
+  /** Like an agent, it follows a refused heartbeat with a registration, and a registration with a heartbeat. */
+  #speak(world: World, load: number, callsLeft = 2): void {
     const living = world.hubs.filter(({ alive }) => alive);
     const contact =
       living.find(({ id }) => id === this.#hub) ??
       living.find(({ identity }) => identity.region === this.region && identity.tier === "local") ??
-      living.find(({ identity }) => identity.region === this.region);
+      living.find(({ identity }) => identity.region === this.region) ??
+      // The next edge takes the heartbeats of a region without hubs.
+      living[0];
     if (!contact) return;
     this.#isTalking = true;
     converse(
       world,
       contact,
-      (redirects) => (this.#hub === null ? this.#registration(redirects) : this.#heartbeat(redirects)),
+      (redirects) => (this.#hub === null ? this.#registration(redirects) : this.#heartbeat(load, redirects)),
       ({ hub, reply }) => {
         this.#isTalking = false;
+        const wasRegistered = this.#hub !== null;
         if (reply) this.#hub = reply.ok ? hub : null;
+        if (callsLeft > 0 && wasRegistered !== (this.#hub !== null)) this.#speak(world, load, callsLeft - 1);
       },
     );
   }
@@ -94,9 +98,7 @@ export class Server {
     return { kind: "cluster-register", cluster, assigned: redirects > 0, redirects };
   }
 
-  #heartbeat(redirects: number): Request {
-    const load = Math.min(1, mean(this.#unsaid));
-    this.#unsaid = [];
+  #heartbeat(load: number, redirects: number): Request {
     return { kind: "cluster-heartbeat", clusterId: this.id, load, assigned: redirects > 0, redirects };
   }
 }

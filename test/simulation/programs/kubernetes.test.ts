@@ -23,6 +23,7 @@ function wanted(version = "1", drain = false): Wanted {
 interface Scene {
   /** An operator's call. */
   readonly call: EdgeCall;
+  readonly world: World;
   start(state: Wanted | null): Promise<{ readonly cluster: ServiceCluster; stop(): void }>;
   /** The cluster, or the error, after the replicas have had time to act. */
   settled(): Promise<unknown>;
@@ -44,7 +45,7 @@ function scenario(title: string, script: (scene: Scene) => Promise<void>): void 
         return { cluster, stop: () => stop.abort() };
       };
       const settled = (): Promise<unknown> => sleep(SETTLE_MS).then(() => call("GET", PATH).catch((error) => error));
-      return internet.run("main", edges[0] as string, () => script({ call, start, settled }));
+      return internet.run("main", edges[0] as string, () => script({ call, world, start, settled }));
     });
   });
 }
@@ -98,3 +99,18 @@ scenario("a drain that an agent of 0.3.0 has left ends when the Service serves",
   cluster.want(wanted());
   expect(await settled()).toMatchObject({ state: "passing" });
 });
+
+for (const by of ["nobody", "operator", "annotation"])
+  scenario(`hubs that restart without the owner soon have a cluster that is drained by ${by}`, async (scene) => {
+    const { call, world, start, settled } = scene;
+    const { cluster } = await start(wanted());
+    await settled();
+    if (by === "operator") await call("POST", `${PATH}/drain`);
+    cluster.want(wanted("1", by === "annotation"));
+    const { hub_id: owner } = (await settled()) as { hub_id: string };
+    const others = world.hubs.filter(({ id }) => id !== owner);
+    expect(others).toHaveLength(world.hubs.length - 1);
+    for (const hub of world.hubs) world.kill(hub, "process");
+    for (const hub of others) world.start(hub);
+    expect(await settled()).toMatchObject({ state: by === "nobody" ? "passing" : "draining" });
+  });
