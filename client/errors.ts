@@ -91,10 +91,10 @@ export class LockError extends Error {
   }
 }
 
-/** Undefined if an edge refuses the call with one of these codes. */
-export function undefinedOn<T>(codes: string | readonly string[], answer: Promise<T>): Promise<T | undefined> {
+/** Undefined if an edge refuses the call with this code. */
+export function undefinedOn<T>(code: string, answer: Promise<T>): Promise<T | undefined> {
   return answer.catch((error: unknown) => {
-    if (error instanceof ProblemError && [codes].flat().includes(error.code)) return undefined;
+    if (error instanceof ProblemError && error.code === code) return undefined;
     throw error;
   });
 }

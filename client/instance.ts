@@ -75,8 +75,6 @@ export const STANDBY_POLL_MS = 500;
 export const HANDOVER_MS = 23_000;
 /** The codes with which a hub answers that an instance has no cluster to drain or remove. */
 export const NOTHING_TO_END: readonly string[] = ["cluster_unknown", "version_mismatch", "id_taken"];
-/** The refusals of a heartbeat after which to register again. A starting hub may wait 30 s for the record in vain. */
-export const RECORD_MISSING: readonly string[] = ["cluster_unknown", "hub_starting"];
 /** If the hubs have not answered for this long, the successor has probably lost its connection too. */
 const OUTAGE_MS = 8_000;
 /** An agent whose socket was closed by a working hub has registered again within this time. */

@@ -53,16 +53,14 @@ test("close() does not repeat a forbidden removal", async () => {
   expect(await closeDuringOutage(12_000, { status: 403 })).toMatchObject({ error: { status: 403 }, isRemoved: false });
 });
 
-const UNKNOWN = { status: 404, code: "cluster_unknown" };
-
-/** Registers the service `s`, and returns the bodies of all requests. Heartbeats get the `refusal`. */
-async function bodiesWith(report: () => Heartbeat | Promise<Heartbeat>, refusal?: typeof UNKNOWN): Promise<unknown[]> {
+/** Registers the service `s`, and returns the bodies of all requests. The hub has lost the cluster if `isLost`. */
+async function bodiesWith(report: () => Heartbeat | Promise<Heartbeat>, isLost = false): Promise<unknown[]> {
   vi.useFakeTimers();
   const bodies: unknown[] = [];
   vi.stubGlobal("fetch", async (_: string, { method, body }: RequestInit) => {
     bodies.push(await new Response(body).json());
-    return refusal && method === "PUT"
-      ? Response.json({ ...refusal, detail: "" }, { status: refusal.status })
+    return isLost && method === "PUT"
+      ? Response.json({ status: 404, code: "cluster_unknown", detail: "" }, { status: 404 })
       : Response.json({ registration: 7 });
   });
   const cluster = { cluster_id: "c", endpoints: [], services: [{ name: "s" }] };
@@ -83,20 +81,8 @@ test("a service that is still starting is registered as unhealthy, until the rep
   expect(bodies).toMatchObject([REGISTERED_UNREADY, UNREADY, { services: { s: { healthy: true } } }]);
 });
 
-test.each([UNKNOWN, { status: 503, code: "hub_starting" }])(
-  "after $code, the cluster is registered again, and its load follows at once",
-  async (refusal) => {
-    const bodies = await bodiesWith(() => ({ load: 0.7 }), refusal);
-    const again = () => bodies.findLastIndex((body) => Object.hasOwn(body as object, "cluster_id"));
-    for (let ms = 0; ms < 10_000 && again() === 0; ms += 100) await vi.advanceTimersByTimeAsync(100);
-    await vi.advanceTimersByTimeAsync(100);
-    expect(again()).toBeGreaterThan(0);
-    expect(bodies[again() + 1]).toEqual({ load: 0.7 });
-  },
-);
-
 test("an unhealthy service is registered again as unhealthy", async () => {
-  expect(await bodiesWith(() => UNREADY, UNKNOWN)).toMatchObject([REGISTERED_UNREADY, UNREADY, REGISTERED_UNREADY]);
+  expect(await bodiesWith(() => UNREADY, true)).toMatchObject([REGISTERED_UNREADY, UNREADY, REGISTERED_UNREADY]);
 });
 
 test.each([

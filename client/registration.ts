@@ -13,7 +13,6 @@ import {
   ifMatch,
   NOTHING_TO_END,
   next,
-  RECORD_MISSING,
   STANDBY_POLL_MS,
   STARTING,
 } from "./instance.ts";
@@ -142,7 +141,7 @@ export async function register(
     for (const name of ready) json.services = { ...json.services, [name]: { ...json.services?.[name], healthy: true } };
     if (instance.successor === null) {
       lastReport = json;
-      const accepted = await undefinedOn(RECORD_MISSING, send(json));
+      const accepted = await undefinedOn("cluster_unknown", send(json));
       if (accepted) {
         hasStandby ||= accepted.has_standby === true;
         unready = unready.filter((name) => !ready.includes(name));

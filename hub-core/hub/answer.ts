@@ -118,6 +118,8 @@ function accept(hub: Hub, rules: KnownRules, asked: Asked, ctx: StepContext): Re
   if (referral && hub.lean.fullHubs().length === 0) return referral;
   // If no other region has taken a heartbeat, its sender must register again instead of waiting for late logs.
   const isLastResort = request.kind === "cluster-heartbeat" && !request.onlyIfSynced;
+  // An instance need not wait for absent hubs either, because it registers again under its former identity.
+  if (isLastResort && !reply.ok && request.ifRegistration && hub.catchUp.isQuiet(ctx.now)) return reply;
   const isSynced = isLastResort ? hub.catchUp.done(ctx.now) : hub.catchUp.isSynced(ctx.now);
   if (isSynced || rules.reads === "this-hub") return reply;
   return reply.ok && rules.reads === "all-hubs" ? { ...reply, synced: false } : asFarAsKnown(hub.self.hubId, reply);

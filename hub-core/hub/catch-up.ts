@@ -22,6 +22,8 @@ export const FIRST_RUN_PATIENCE_MS: DurationMs = 3_000;
 const PAUSE: Backoff = { firstMs: 250, longestMs: 2_000 };
 /** Missed logs that arrive within this time interrupt nothing. */
 const BRIEF_REFILL_MS: DurationMs = 2_000;
+/** Logs that have not advanced for this long are probably those of absent hubs. */
+const QUIET_MS: DurationMs = 2_000;
 
 export class CatchUp {
   readonly #hub: CatchUpParts;
@@ -37,6 +39,7 @@ export class CatchUp {
   /** How far each log has arrived, or Infinity once it has been complete. */
   readonly #arrived = new Map<HubId, number>();
   readonly #patience: Patience;
+  #progressAt: Millis;
   /** The hubs whose logs have never been complete, even if they count as failed. */
   #missed: HubId[] = [];
   /** Since when those logs have been arriving, and when they last did. */
@@ -51,6 +54,7 @@ export class CatchUp {
     this.#hub = hub;
     this.#isFirstRun = isFirstRun;
     this.#patience = new Patience(hub.startedAt);
+    this.#progressAt = hub.startedAt;
   }
 
   done(now: Millis): boolean {
@@ -66,6 +70,13 @@ export class CatchUp {
   /** The `synced` flag of answers. It can become false again, so writes and failovers use `done` instead. */
   isSynced(now: Millis): boolean {
     return this.done(now) && !this.#isRefilling(now);
+  }
+
+  /** True if the hub is done, or the records that it still waits for have stopped arriving. */
+  isQuiet(now: Millis): boolean {
+    if (this.done(now)) return true;
+    if (now >= this.#progressAt + QUIET_MS) this.#noteProgress(now);
+    return now >= this.#progressAt + QUIET_MS;
   }
 
   /** A hub that has started during a partition may need a minute for the other regions' logs once that ends. */
@@ -107,7 +118,9 @@ export class CatchUp {
   }
 
   #noteProgress(now: Millis): void {
-    if (this.#hasProgressed(this.#expected(now))) this.#patience.extend(now);
+    if (!this.#hasProgressed(this.#expected(now))) return;
+    this.#patience.extend(now);
+    this.#progressAt = now;
   }
 
   #hasProgressed(others: Iterable<HubId>): boolean {

@@ -8,14 +8,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { ProblemError, undefinedOn } from "../../../client/errors.ts";
-import {
-  type ClusterView,
-  type InstanceEvent,
-  identityOf,
-  next,
-  RECORD_MISSING,
-  STARTING,
-} from "../../../client/instance.ts";
+import { type ClusterView, type InstanceEvent, identityOf, next, STARTING } from "../../../client/instance.ts";
 import { steadyNow } from "../../../client/steady-clock.ts";
 import type { Registration } from "../../../hub-core/sites/declaration/registrations.ts";
 import { pause } from "../../../lib/waits.ts";
@@ -114,7 +107,6 @@ export class ServiceCluster {
       } catch (error) {
         failures += 1;
         const code = error instanceof ProblemError ? error.code : null;
-        if (code && RECORD_MISSING.includes(code)) this.#doubtRecord();
         if (code === "cluster_unknown" || (code === "id_taken" && this.#wanted === null)) this.#forget();
         else if (code === "version_mismatch") {
           this.#on({ type: "replaced", registration: identityOf(this.#instance) });
@@ -284,12 +276,9 @@ export class ServiceCluster {
 
   #forget(): void {
     this.#mayExist = false;
-    this.#doubtRecord();
-  }
-
-  /** The hub that lacks the record may only be lagging, so the cluster may or may not still be drained. */
-  #doubtRecord(): void {
     this.#registration = null;
+    // The 404 may have come from a lagging hub, so the cluster may still exist and be drained. Mark that as unknown, so
+    // that it is undrained later.
     if (this.#isDrained) this.#isDrained = null;
   }
 

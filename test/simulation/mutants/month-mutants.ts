@@ -21,9 +21,9 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   {
     name: "discards its eventual keys after a stop of more than a day",
     file: `${REGISTRY}/registry.ts`,
-    find: "const withoutLoads = stored.map((rumor) =>",
+    find: "const restored = stored.map((rumor) =>",
     replace: `const wasAway = stored.some(({ body }) => body.kind === "hub" && now - body.startedAt > 86_400_000);
-    const withoutLoads = stored.filter(({ key }) => !wasAway || !isStateKey(key)).map((rumor) =>`,
+    const restored = stored.filter(({ key }) => !wasAway || !isStateKey(key)).map((rumor) =>`,
     scenario: lasting("long-stop"),
     withinSeeds: 8,
   },

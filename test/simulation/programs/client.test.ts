@@ -374,3 +374,17 @@ test("programs keep their guarantees under faults, and the same seed gives the s
   expect(first.failure?.detail, first.failure?.invariant).toBeUndefined();
   expect((await simulatePrograms(options, "responsive")).traceHash).toBe(first.traceHash);
 });
+
+scenario("ROUTE-69: hubs that restart without the owner soon have its cluster and load", async ({ mpreg, world }) => {
+  await using _ = await mpreg.register(CLUSTER, { report: () => ({ load: 0.7 }) });
+  const read = () => mpreg.call(({ api }) => api.clusters[":id"].$get({ param: { id: "c" } }));
+  await sleep(20_000);
+  const { hub_id: owner, registration } = await read();
+  for (const hub of world.hubs) world.kill(hub, "process");
+  for (const hub of world.hubs) if (hub.id !== owner) world.start(hub);
+  const restartedAt = world.clock.now;
+  await read();
+  await sleep(2_000);
+  expect(await read()).toMatchObject({ registration, state: "passing", load: 0.7 });
+  expect(world.clock.now - restartedAt).toBeLessThan(12_000);
+});

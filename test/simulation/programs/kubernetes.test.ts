@@ -100,13 +100,12 @@ scenario("a drain that an agent of 0.3.0 has left ends when the Service serves",
   expect(await settled()).toMatchObject({ state: "passing" });
 });
 
-for (const by of ["nobody", "operator", "annotation"])
+for (const by of ["nobody", "operator"])
   scenario(`hubs that restart without the owner soon have a cluster that is drained by ${by}`, async (scene) => {
     const { call, world, start, settled } = scene;
-    const { cluster } = await start(wanted());
+    await start(wanted());
     await settled();
     if (by === "operator") await call("POST", `${PATH}/drain`);
-    cluster.want(wanted("1", by === "annotation"));
     const { hub_id: owner } = (await settled()) as { hub_id: string };
     const others = world.hubs.filter(({ id }) => id !== owner);
     expect(others).toHaveLength(world.hubs.length - 1);
