@@ -686,6 +686,8 @@ export const recordBody: Codec<RecordBody> = {
     const incarnation = body.kind === "decision" ? startOfLifetime(body.incarnation) : 0;
     if (w.version < firstVersion) coreBody.write(w, { kind: "withdrawn", incarnation });
     else if (body.kind === "carried") body.of.codec.write(w, body.record);
+    else if (body.kind === "cluster" && w.version === 1 && body.directedAt > body.updatedAt)
+      coreBody.write(w, { ...body, updatedAt: body.directedAt });
     else coreBody.write(w, body);
   },
   read: (r) => {

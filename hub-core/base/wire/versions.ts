@@ -1,7 +1,7 @@
 /**
  * Protocol versions. A link uses the newest version that both ends support, and every build supports the previous one.
  *
- * 1: The initial version. Its clusters have no stamp, so a removal is dated after their other times.
+ * 1: The initial version. Its clusters have no stamp, so their `updatedAt` is sent as at least their last stamp.
  *    No two releases agree on it, because the first release has version 4.
  * 2: Adds compression, split messages, consensus, acting coordinators and eventual state. Records gain link
  *    utilisation, a cluster's `directedAt`, a withdrawal's `incarnation` and a hub's `leads`.

@@ -1,9 +1,11 @@
 import { expect, test } from "vitest";
+import { type ClusterRecord, recordBody } from "../../../base/wire/catalog.ts";
+import { decode, encode } from "../../../base/wire/codec.ts";
 import { NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { ClusterIndex } from "../merged/cluster-index.ts";
 import { decisionsIn, holderOf, stampAfter } from "../model/merge.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
-import { afterUnstamped, mergeRecords, tombstoneOf, withDecisions } from "./records.ts";
+import { decisionsOf, mergeRecords, tombstoneOf, withDecisions } from "./records.ts";
 
 test.each([
   [15, "lab"],
@@ -63,15 +65,12 @@ test.each([
   },
 );
 
-test.each([
-  [4, {}],
-  [1, { directedAt: 0, updatedAt: 1_000 }],
-])("a hub whose clock is behind removes a cluster that it knows only through protocol %i", (_, times) => {
-  const original = withDecisions(clusterRecord({ registeredAt: 1_000, incarnation: 1 }), NO_DECISIONS);
-  const adopted = { ...original, ...times, incarnation: 2, registeredAt: 0, decisions: null };
+test.each([1, 4])("a hub whose clock is behind removes a cluster that it knows through protocol %i", (version) => {
+  const original = withDecisions(clusterRecord({ registeredAt: 1_000, updatedAt: 3, incarnation: 1 }), NO_DECISIONS);
+  const received = decode(recordBody, encode(recordBody, original, version), version) as ClusterRecord;
+  const adopted = withDecisions({ ...received, incarnation: 2, updatedAt: 4 }, decisionsOf(received));
   const { clusterId, namespace } = original;
-  const known = [{ origin: "b", body: adopted }];
-  const registration = stampAfter(mergeRecords(known), Math.max(5, afterUnstamped(known)));
+  const registration = stampAfter(mergeRecords([{ origin: "b", body: adopted }]), 5);
   const removal = { namespace, registration, at: 5, keptUntil: 0, decisions: NO_DECISIONS };
   const index = new ClusterIndex("c", () => false);
   index.set("b", clusterId, { ...tombstoneOf(clusterId, 2, removal, ""), removal: null });

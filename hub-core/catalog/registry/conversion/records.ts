@@ -9,7 +9,17 @@ import type { ClusterDecision, ClusterRecord, ClusterTombstone, Withdrawal } fro
 import { type Decisions, isUndecided, NO_DECISIONS } from "../../../base/wire/decisions.ts";
 import { endOfLifetime, isEndOfLifetime, startOfLifetime } from "../../../base/wire/lifetime.ts";
 import { DECISIONS_SINCE } from "../../../base/wire/versions.ts";
-import { type Claim, drainedBy, EMPTY, type Entry, entryOf, isSame, merge, stampAfter } from "../model/merge.ts";
+import {
+  type Claim,
+  drainedBy,
+  EMPTY,
+  type Entry,
+  entryOf,
+  isSame,
+  merge,
+  type Stamp,
+  stampAfter,
+} from "../model/merge.ts";
 
 /** One hub's record about a cluster. */
 export interface Published {
@@ -42,14 +52,6 @@ export function mergeRecords(all: readonly Published[]): Entry {
     .reduce<Entry>((below, one) => merge(below, read(one, below, namespaces)), new Map());
 }
 
-/** Returns a time after the registration of each record without stamps, as far as its other times show that. */
-export function afterUnstamped(all: readonly Published[]): Millis {
-  const times = all.flatMap(({ body }) =>
-    body.kind === "cluster" && body.directedAt === 0 ? [body.stateSince, body.updatedAt] : [],
-  );
-  return Math.max(0, ...times) + 1;
-}
-
 export function namespaceOf(body: Published["body"]): string | undefined {
   if (body.kind === "withdrawn") return undefined;
   return body.kind === "tombstone" ? body.removal?.namespace : body.namespace;
@@ -68,7 +70,7 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
     const registration = body.registeredAt || earlier(namespace);
     const claim: Claim = { registration, kind: "owned", declaredIn, incarnation, hub, keptUntil: 0 };
     if (body.decisions) return entryOf(namespace, body.decisions, { claim, heldSince: body.heldSince });
-    const decisions = decisionsOf({ ...body, directedAt: body.directedAt || stampAfter(below, 0) });
+    const decisions = decisionsOf(body, stampAfter(below, 0));
     // An older hub gives the id to the latest request, whatever its namespace. Two hubs would otherwise reclaim it in turn.
     const upTo = Math.max(registration, body.directedAt);
     const end: Claim = { registration: upTo, kind: "replaced", declaredIn: 0, incarnation: 0, hub: "", keptUntil: 0 };
@@ -96,15 +98,17 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
   );
 }
 
-export function decisionsOf(record: ClusterRecord): Decisions {
+export function decisionsOf(record: ClusterRecord, assumed: Stamp = 1): Decisions {
   if (record.decisions) return record.decisions;
-  const at = record.directedAt || 1;
+  const at = record.directedAt || assumed;
+  // Later stamps must exceed the missing ones, even if the clock is behind. This register outranks no operator's decision.
+  const latest = record.directedAt || Math.max(at, record.updatedAt);
   // Protocol version 1 shows a drain only in the state, and no older record has a field for who has asked for it.
   const isDrained = record.draining || record.state === "draining";
   const byInstance = isDrained && record.reason === AGENT_LEAVES;
   return {
     drain: { at, isOn: isDrained && !byInstance },
-    instanceDrain: { registration: record.registeredAt, at, isOn: byInstance },
+    instanceDrain: { registration: record.registeredAt, at: latest, isOn: byInstance },
     window: { at, period: record.maintenance },
     others: [],
   };

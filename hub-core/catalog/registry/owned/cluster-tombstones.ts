@@ -10,7 +10,7 @@ import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import { type ClusterRecord, type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { isEndOfLifetime } from "../../../base/wire/lifetime.ts";
-import { afterUnstamped, decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
+import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
 import { BRIEFLY_MS, MANY_UNCONFIRMED, MAX_CONFIRMED, MAX_UNCONFIRMED, maxTombstones } from "../limits.ts";
 import { ends } from "../merged/cluster-index.ts";
 import { decisionsIn, lapsed, type Stamp, stampAfter } from "../model/merge.ts";
@@ -61,7 +61,7 @@ export class ClusterTombstones implements TombstoneHolder {
   /** An operator's removal ends every registration so far, with the drain and the window. */
   remove(id: ClusterId, namespace: string, ctx: Context): void {
     const entry = this.#o.catalog.claims.entry(id);
-    const at = this.#stampOfRemoval(id, ctx.now);
+    const at = stampAfter(entry, ctx.now);
     const decisions = { ...decisionsIn(entry, namespace), drain: { at, isOn: false }, window: { at, period: null } };
     this.end(id, { namespace, registration: at, keptUntil: 0, decisions }, ctx);
   }
@@ -74,14 +74,8 @@ export class ClusterTombstones implements TombstoneHolder {
     const entry = this.#o.catalog.claims.entry(clusterId);
     const known = decisionsIn(entry, namespace);
     const decisions = declaredIn > 0 ? lapsed(known) : known;
-    const upTo = registration || this.#stampOfRemoval(clusterId, ctx.now);
+    const upTo = registration || stampAfter(entry, ctx.now);
     this.end(clusterId, { namespace, registration: upTo, keptUntil, decisions }, ctx);
-  }
-
-  /** Other hubs may know the stamp that an old protocol has left out, and this hub's clock may be behind it. */
-  #stampOfRemoval(id: ClusterId, now: Millis): Stamp {
-    const { claims } = this.#o.catalog;
-    return stampAfter(claims.entry(id), Math.max(now, afterUnstamped(claims.of(id))));
   }
 
   /** Ends only this hub's claim, so that the removal yields to a concurrent adoption (REG-38). */
