@@ -67,6 +67,8 @@ export class ServiceCluster {
   #wanted: Wanted | null;
   #changed = new AbortController();
   #mayExist: boolean;
+  /** True after a 404, because a hub that is away may still have the cluster. */
+  #mayReturn = false;
   #instance = STARTING;
   /** The definition that this replica last wanted. */
   #own: Registration | null = null;
@@ -107,6 +109,7 @@ export class ServiceCluster {
       } catch (error) {
         failures += 1;
         const code = error instanceof ProblemError ? error.code : null;
+        this.#mayReturn ||= code === "cluster_unknown" && this.#wanted !== null;
         if (code === "cluster_unknown" || (code === "id_taken" && this.#wanted === null)) this.#forget();
         else if (code === "version_mismatch") {
           this.#on({ type: "replaced", registration: identityOf(this.#instance) });
@@ -262,6 +265,7 @@ export class ServiceCluster {
   }
 
   async #remove(): Promise<void> {
+    this.#mayExist ||= this.#mayReturn;
     if (!this.#mayExist) return;
     this.#registration = null;
     if (this.#instance.phase !== "registered") {

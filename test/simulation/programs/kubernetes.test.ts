@@ -113,3 +113,18 @@ for (const by of ["nobody", "operator"])
     for (const hub of others) world.start(hub);
     expect(await settled()).toMatchObject({ state: by === "nobody" ? "passing" : "draining" });
   });
+
+scenario("a cluster that a late hub has brought back is removed with its Service", async (scene) => {
+  const { world, start, settled } = scene;
+  const { cluster } = await start(wanted());
+  await settled();
+  cluster.want(wanted("1", true));
+  const { hub_id: owner } = (await settled()) as { hub_id: string };
+  for (const hub of world.hubs) world.kill(hub, "process");
+  for (const hub of world.hubs) if (hub.id !== owner) world.start(hub);
+  await sleep(SETTLE_MS);
+  for (const hub of world.hubs) if (hub.id === owner) world.start(hub);
+  expect(await settled()).toMatchObject({ cluster_id: "c" });
+  cluster.want(null);
+  expect(await settled()).toMatchObject({ code: "cluster_unknown" });
+});
