@@ -101,14 +101,14 @@ function read({ origin: hub, body }: Published, below: Entry, namespaces: readon
 export function decisionsOf(record: ClusterRecord, assumed: Stamp = 1): Decisions {
   if (record.decisions) return record.decisions;
   const at = record.directedAt || assumed;
-  // Later stamps must exceed the missing ones, even if the clock is behind. This register outranks no operator's decision.
+  // Later stamps must exceed the missing ones, even if the clock is behind. The unused register can carry their bound.
   const latest = record.directedAt || Math.max(at, record.updatedAt);
   // Protocol version 1 shows a drain only in the state, and no older record has a field for who has asked for it.
   const isDrained = record.draining || record.state === "draining";
   const byInstance = isDrained && record.reason === AGENT_LEAVES;
   return {
     drain: { at, isOn: isDrained && !byInstance },
-    instanceDrain: { registration: record.registeredAt, at: latest, isOn: byInstance },
+    instanceDrain: { registration: record.registeredAt, at: byInstance ? at : latest, isOn: byInstance },
     window: { at, period: record.maintenance },
     others: [],
   };
