@@ -345,6 +345,7 @@ export const clusterRecord = coreKind({
   reach: { abroad: (body) => withRankingMetadata(body as Cluster) },
   // The hub registers the cluster again instead, if it has room.
   recovery: "withdraw",
+  isVoidIfLost: true,
   older: { below: DECISIONS_SINCE, complete: (record): unknown => packedCluster.pack(withCausesInText(record)) },
   fields: clusterFields,
   layout: packedCluster,

@@ -60,6 +60,8 @@ export interface RecordRules<B = object> {
   readonly reach: "everywhere" | { abroad(body: B): B };
   /** The action when a peer returns the record to a hub that has lost its storage. `amend` republishes it changed. */
   readonly recovery: "ignore" | "withdraw" | "republish" | Recovery<B>;
+  /** True if peers drop a record that the recovery has missed. Only some of them have it, and nobody would ever update it. */
+  readonly isVoidIfLost?: true;
 }
 
 /** Declares a kind that the federation itself reads. */

@@ -134,6 +134,7 @@ export const incidentRecord = recordKind({
   since: INCIDENTS_SINCE,
   key: { prefix: "incident/", slots: INCIDENT_SLOTS },
   lifetime: "history",
+  isVoidIfLost: true,
   quota: { name: "incidents", records: 30_000, bytes: 12_582_912 },
   priority: "normal",
   fields: {
@@ -173,6 +174,7 @@ export const alarmsRecord = recordKind({
   tag: 15,
   since: INCIDENTS_SINCE,
   key: "alarms",
+  isVoidIfLost: true,
   priority: "normal",
   fields: {
     errors: list(errorAlarm, MAX_ERROR_ALARMS),

@@ -57,8 +57,8 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   {
     name: "keeps a record whose removal it has missed",
     file: `${REGISTRY}/records/record-store.ts`,
-    find: "seq >= from && seq <= compaction.upTo",
-    replace: "seq < from && seq <= compaction.upTo",
+    find: "isVoid && seq <= compaction.upTo",
+    replace: "isVoid && seq < compaction.from && seq <= compaction.upTo",
     scenario: lasting("long-freeze,long-partition,drain"),
     withinSeeds: 8,
   },

@@ -10,6 +10,7 @@ import {
   type Rumor,
   type RumorStore,
   recordKeys,
+  rulesOf,
   rumor as rumorCodec,
   type VersionVector,
 } from "../../../base/wire/catalog.ts";
@@ -352,9 +353,8 @@ export class RecordStore implements RumorStore {
       if (!compaction) continue;
       this.#compacted.delete(origin);
       for (const { key, seq, body } of this.rumorsOf(origin)) {
-        // Nobody would ever check or remove a cluster that its owner did not get back after losing its storage.
-        const from = body.kind === "cluster" ? 0 : compaction.from;
-        if (this.kinds.at(key).isCompacted && seq >= from && seq <= compaction.upTo) this.drop(origin, key, now);
+        const isVoid = seq < compaction.from ? rulesOf(body).isVoidIfLost : this.kinds.at(key).isCompacted;
+        if (isVoid && seq <= compaction.upTo) this.drop(origin, key, now);
       }
     }
   }
