@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
-import type { ClusterRecord } from "../../base/wire/catalog.ts";
+import type { ClusterRecord, RecordBody } from "../../base/wire/catalog.ts";
+import { NO_DECISIONS } from "../../base/wire/decisions.ts";
+import { tombstoneOf } from "./conversion/records.ts";
 import { World } from "./federation.test-helper.ts";
 import { planet } from "./planet.test-helper.ts";
+import { clusterRecord } from "./records/records.test-helper.ts";
 import type { RegistryRequest } from "./requests/registry-requests.ts";
 
 const ISLAND = ["r2", "r2-l1"] as const;
@@ -287,4 +290,24 @@ test("REG-151: a cluster that its owner has taken back is adopted again only aft
   world.run(9_000);
   // Each of the four adoptions and each answer raises it by one.
   expect(recordAt(world, "r1-l1").incarnation).toBe(9);
+});
+
+test("REG-16: a cluster without a stamp does not outlive its removal by taking over a later decision", () => {
+  const world = new World({ hubs: planet(2, 1) });
+  world.run(1_000);
+  assignLate(world, "r1-l1", clusterRecord({ clusterId: "a", homeHub: "r1-l1", region: "r1", registeredAt: 0 }));
+  world.run(1_000);
+  const { catalog } = world.registry("r1-l1");
+  const receive = (origin: string, body: RecordBody): void => {
+    const rumor = { origin, seq: 2 * world.now, key: "cluster/a", priority: "urgent", expiresAt: null, body } as const;
+    world.registry("r1-l1").storeFor(null).apply(rumor, "r1", world.now);
+    world.run(3_000);
+  };
+  const removal = { namespace: "default", registration: world.now, at: 0, keptUntil: 0, decisions: NO_DECISIONS };
+  const tombstone = tombstoneOf("a", 1, removal, "");
+  const decisions = { ...NO_DECISIONS, drain: { at: world.now + 1, isOn: true } };
+  receive("r2", { ...removal, kind: "decision", clusterId: "a", incarnation: tombstone.incarnation, decisions });
+  expect(catalog.cluster("a")?.record.incarnation).toBeGreaterThan(tombstone.incarnation);
+  receive("r2-l1", tombstone);
+  expect(catalog.cluster("a")).toBeUndefined();
 });

@@ -5,6 +5,7 @@ import { type CheckOutcome, type Context, MAX_CHECKS_AT_ONCE, MAX_HUNG_CHECKS } 
 import { type ClusterId, invariant, type Millis } from "../../../base/types.ts";
 import { type ClusterRecord, isGone, recordKeys } from "../../../base/wire/catalog.ts";
 import { type Decisions, MAX_OTHER_NAMESPACES } from "../../../base/wire/decisions.ts";
+import { endOfLifetime } from "../../../base/wire/lifetime.ts";
 import { decisionsOf, withDecisions } from "../conversion/records.ts";
 import type { HeartbeatReport } from "../health/cluster-load.ts";
 import { LoadPacer } from "../health/load-pacer.ts";
@@ -167,7 +168,10 @@ export class OwnedClusters {
     const orphan = isVouched !== true;
     const askable = record.healthCheck !== null || record.ttlMs !== null;
     const verified = !(orphan && askable);
-    const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), ctx.now);
+    const cluster = this.#hold(
+      this.#seenFromHere({ ...this.#stamped(record, incarnation), incarnation, verified }),
+      ctx.now,
+    );
     this.#publish({ ...cluster.current(ctx.now), priority: "urgent" }, ctx);
     // A silent cluster has no deadline that would start the count of its downtime.
     if (!carries(record.state) || record.draining || record.maintenance) this.#settle(cluster, ctx);
@@ -209,9 +213,17 @@ export class OwnedClusters {
     const lowest = Math.max(...rivals.map(({ body }) => body.incarnation)) + 1;
     this.#change(id, ctx, (cluster) => {
       cluster.record = this.#withAllDecisions(cluster.record);
+      cluster.record = this.#stamped(cluster.record, lowest);
       cluster.decide(decisionsOf(cluster.record));
       cluster.reclaim(Math.max(lowest, cluster.record.incarnation), adopted, ctx.now, ctx.health);
     });
+  }
+
+  /** Without a stamp, a record whose next incarnation passes that of a removal would count as a new registration. */
+  #stamped(record: ClusterRecord, next: number): ClusterRecord {
+    if (record.registeredAt > 0 || next <= endOfLifetime(record.incarnation)) return record;
+    const claim = this.#o.catalog.claims.entry(record.clusterId).get(record.namespace)?.claim;
+    return { ...record, registeredAt: (claim?.kind === "owned" && claim.registration) || 1 };
   }
 
   checked(id: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
