@@ -305,9 +305,10 @@ test("REG-16: a cluster without a stamp does not outlive its removal by taking o
   };
   const removal = { namespace: "default", registration: world.now, at: 0, keptUntil: 0, decisions: NO_DECISIONS };
   const tombstone = tombstoneOf("a", 1, removal, "");
-  const decisions = { ...NO_DECISIONS, drain: { at: world.now + 1, isOn: true } };
+  const decisions = { ...NO_DECISIONS, instanceDrain: { registration: 0, at: world.now + 1, isOn: true } };
   receive("r2", { ...removal, kind: "decision", clusterId: "a", incarnation: tombstone.incarnation, decisions });
   expect(catalog.cluster("a")?.record.incarnation).toBeGreaterThan(tombstone.incarnation);
+  expect(catalog.cluster("a")?.record.state).toBe("draining");
   receive("r2-l1", tombstone);
   expect(catalog.cluster("a")).toBeUndefined();
 });

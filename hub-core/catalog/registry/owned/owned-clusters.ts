@@ -223,7 +223,10 @@ export class OwnedClusters {
   #stamped(record: ClusterRecord, next: number): ClusterRecord {
     if (record.registeredAt > 0 || next <= endOfLifetime(record.incarnation)) return record;
     const claim = this.#o.catalog.claims.entry(record.clusterId).get(record.namespace)?.claim;
-    return { ...record, registeredAt: (claim?.kind === "owned" && claim.registration) || 1 };
+    const registeredAt = (claim?.kind === "owned" && claim.registration) || 1;
+    const { instanceDrain: own, ...decisions } = decisionsOf(record);
+    const instanceDrain = { ...own, registration: own.registration || registeredAt };
+    return withDecisions({ ...record, registeredAt }, { ...decisions, instanceDrain });
   }
 
   checked(id: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
