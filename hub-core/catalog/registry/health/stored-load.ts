@@ -1,6 +1,7 @@
 /**
- * What a hub stores about a cluster's load (REG-13, REG-82). Writes cost money, so the stored load is usually outdated.
- * But the demand must be roughly right, or a busy cluster would look idle after each restart and attract more clients.
+ * Decides when a hub stores a cluster's load (REG-13, REG-82). Writes cost money, so the stored load is usually
+ * outdated. But the stored demand must be roughly right. Otherwise a busy cluster would look idle after each restart,
+ * and attract more clients.
  */
 import { type ClusterRecord, packedCluster } from "../../../base/wire/catalog.ts";
 import { OVERFLOW_UP_TO } from "../../view/fullness.ts";
