@@ -11,6 +11,7 @@ import {
   hubConfigOf,
   isLoopback,
   parseFederationFile,
+  withoutPlaceholders,
 } from "../../hub-core/base/config/index.ts";
 import { leanHubsOf } from "../../hub-core/base/config/lean-hubs.ts";
 import type { HubId, RegionId } from "../../hub-core/base/types.ts";
@@ -83,7 +84,11 @@ let lastRead: { readonly text: string; readonly federation: Federation } | null 
 
 function federationOf(env: Env): Federation {
   const text = env.MPREG_FEDERATION ?? JSON.stringify(bundled);
-  if (lastRead?.text !== text) lastRead = { text, federation: resolvedFederation(text) ?? parsedFile(text, env) };
+  if (lastRead?.text !== text) {
+    const federation = resolvedFederation(text) ?? parsedFile(text, env);
+    // `wrangler dev --env REGION` runs the bundled federation without the checks of an upload.
+    lastRead = { text, federation: env.MPREG_FEDERATION ? federation : withoutPlaceholders(federation) };
+  }
   return lastRead.federation;
 }
 

@@ -2,7 +2,7 @@
 federation:
   name: first
   profile: economy
-  # The name before .workers.dev in your account. An upload is refused until you have replaced this placeholder.
+  # The name before .workers.dev in your account. Uploads and calls are refused until you replace this placeholder.
   workers_subdomain: example
 
 regions:

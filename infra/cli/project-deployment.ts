@@ -1,6 +1,8 @@
 /** Finds the edges that were deployed from a project, and signs tokens for them. */
+import { isPlaceholder } from "../../hub-core/base/config/index.ts";
 import { signingKey } from "../../hub-core/base/input/shared-key.ts";
 import type { Target } from "../base/api.ts";
+import { usageError } from "../base/errors.ts";
 import { buildsOf } from "../base/rollout/region-health.ts";
 import { issueToken, type Role } from "../base/runtime/tokens.ts";
 import type { Deployable } from "../deploy/deployable.ts";
@@ -25,12 +27,14 @@ export async function projectTarget(options: TargetOptions, role: Role): Promise
   const { federation } = deployable;
   const token = options.token ?? (await deploymentToken(deployable, role));
   const regions = federation.regions.flatMap(({ id, url }) => (url === null ? [] : { id, url }));
-  if (options.url !== undefined)
-    return regions.some(({ url }) => url === options.url) ? { url: options.url, token } : null;
+  if (options.url !== undefined) {
+    const [own] = usable(regions.filter(({ url }) => url === options.url));
+    return own ? { url: own.url, token } : null;
+  }
   if (regions.length === 0) return null;
   const ids = regions.map(({ id }) => id);
   const named = options.region && regionNamed(options.region, ids);
-  const chosen = regions.filter(({ id }) => !named || id === named);
+  const chosen = usable(regions.filter(({ id }) => !named || id === named));
   const answering = chosen.map(async ({ id, url }) => {
     const hubs = await buildsOf({ id, url, hubs: hubsOf(federation, id), ...(token && { token: () => token }) });
     return [...hubs.values()].some((hub) => hub !== null) ? url : Promise.reject();
@@ -40,4 +44,19 @@ export async function projectTarget(options: TargetOptions, role: Role): Promise
   // The same command addresses the local planet while one runs.
   progress(`using the deployment at ${url}`);
   return { url, token, edges: chosen.map((region) => region.url) };
+}
+
+/** Leaves out the regions whose address is a placeholder. Throws if that removes all of them. */
+function usable(regions: readonly { readonly id: string; readonly url: string }[]): typeof regions {
+  const [first] = regions;
+  const real = regions.filter(({ url }) => !isPlaceholder(url));
+  if (first === undefined || real.length > 0) return real;
+  throw usageError(
+    [
+      `${FEDERATION_FILE}: the address of ${first.id}, ${first.url}, is a placeholder, so nothing was sent.`,
+      "For your deployment, write your own workers_subdomain or the region's url into that file.",
+      "For the federation of wrangler dev, give --url wrangler.",
+      "For a local planet, first run npx --no-install mpreg start.",
+    ].join("\n"),
+  );
 }

@@ -6,7 +6,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { ListedHub, RegistryStatus } from "../../client/answers.ts";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import type { Federation } from "../../hub-core/base/config/index.ts";
+import { type Federation, withoutPlaceholders } from "../../hub-core/base/config/index.ts";
 import { counted } from "../base/plural.ts";
 import type { RegionAddress } from "../base/rollout/region-health.ts";
 import { UnusablePath, writeJson } from "../base/runtime/files.ts";
@@ -80,7 +80,8 @@ export async function deployedNow(
     async ({ id, url }) => [id, url && !undeployed.includes(id) ? await jurisdictionAt(url, token) : null] as const,
   );
   // A region that was taken out of the file is asked last, because it may not know that it was removed.
-  const listed = (await ask(federation.regions)) ?? (await ask(recorded?.regions));
+  // The record can have placeholders, because dry runs of earlier versions wrote it too.
+  const listed = (await ask(federation.regions)) ?? (recorded && (await ask(withoutPlaceholders(recorded).regions)));
   const hubs = recorded?.hubs.filter(({ region }) => !undeployed.includes(region)) ?? [];
   const jurisdictions = new Map(await Promise.all(reported));
   return { previous: recorded && hubs.length > 0 ? { ...recorded, hubs } : null, listed, jurisdictions };

@@ -1,5 +1,5 @@
 /** Reads sites files for a deployment: their hosts, and what would not work on Cloudflare. */
-import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
+import { type Federation, PLACEHOLDER, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
 import { overlap } from "../../hub-core/base/network/network-addresses.ts";
 import { type Declaration, singleActiveIn } from "../../hub-core/sites/declaration/declaration.ts";
@@ -13,7 +13,6 @@ import { hasProxiedPort } from "../../lib/proxy/overrides.ts";
 import { readText } from "../base/runtime/files.ts";
 import { pagesBeside } from "../base/runtime/sites-file.ts";
 import { InvalidTopology } from "../local/topology.ts";
-import { PLACEHOLDER } from "./deployable.ts";
 
 export interface DeployableSites {
   readonly script: string;

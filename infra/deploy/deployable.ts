@@ -3,6 +3,7 @@ import {
   type ConfigError,
   type Federation,
   type FederationRegion,
+  isPlaceholder,
   namedVariables,
   parseFederationFile,
   scriptOf,
@@ -53,8 +54,6 @@ const USER_KEY = "JWT_SECRET_KEY";
 const ONLY_VARIABLE = /^\s*\$\{\w+(:?\?.*)?\}\s*$/s;
 /** Placeholder for secrets during validation, long enough to pass every length check. */
 const STAND_IN = "x".repeat(64);
-/** Host names from documentation: those that RFC 2606 reserves for it, and the workers.dev subdomain `example`. */
-export const PLACEHOLDER = /(^|\.)(example(\.(com|net|org|workers\.dev))?|invalid)\.?$/;
 
 export async function readDeployable(file: string): Promise<Deployable> {
   return deployable(await readText(file), file, process.env);
@@ -142,7 +141,7 @@ function addressObstacles(url: string, names: Record<"id" | "script" | "subject"
     return [`${subject}: ${needing} needs its own host name, such as https://${id}.example.com, not ${url}`];
   if (hostname.endsWith(".workers.dev") && !hostname.startsWith(`${script}.`))
     return [`${subject}: Cloudflare serves it at https://${script}.….workers.dev, not ${url}`];
-  if (PLACEHOLDER.test(hostname))
+  if (isPlaceholder(url))
     return [`the address of ${id}: ${url} is a placeholder, so use your own workers_subdomain or url`];
   return [];
 }

@@ -1,6 +1,7 @@
 /** Carries the user's edits of wrangler.toml into a newly generated one, with a three-way merge. */
 import { isDeepStrictEqual } from "node:util";
 import { parse, stringify, type TomlTable, type TomlValue } from "smol-toml";
+import { isPlaceholder } from "../../hub-core/base/config/index.ts";
 
 /** The user's wrangler.toml, and the generated version that it was based on. */
 export interface EditedConfig {
@@ -93,6 +94,8 @@ function union(own: Value, needed: Value): TomlValue[] {
 
 function merged(base: Value, edited: Value, fresh: Value, path: readonly string[]): Value {
   if (edited === undefined || isDeepStrictEqual(base, edited) || MANAGED.test(path.join("."))) return fresh;
+  // 0.4.0 generated this value, so it is not a setting of the user's.
+  if (path.at(-1) === "MPREG_TUNNEL_URL" && typeof edited === "string" && isPlaceholder(edited)) return fresh;
   if (base === undefined && fresh === undefined) return edited;
   if (Array.isArray(edited)) return mergedList(listOf(base), edited, listOf(fresh));
   if (isTable(edited) && isTable(fresh)) {

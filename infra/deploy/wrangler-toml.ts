@@ -2,6 +2,7 @@
 
 import { relative } from "node:path";
 import {
+  isPlaceholder,
   type Observability,
   type PrivateNetwork,
   resolveObservability,
@@ -64,7 +65,7 @@ function environment(
     MPREG_REGION: id,
     MPREG_LOG_LEVEL: settings.monitoring.logLevel,
     ...(build === undefined ? {} : { MPREG_BUILD: build }),
-    ...(gateway?.url && { MPREG_TUNNEL_URL: gateway.url }),
+    ...(gateway?.url && !isPlaceholder(gateway.url) && { MPREG_TUNNEL_URL: gateway.url }),
     ...networkVariables(privateNetworks),
   };
   const written = Object.entries(vars).map(([name, value]) => `${name} = ${text(value)}`);

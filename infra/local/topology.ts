@@ -6,6 +6,7 @@ import {
   type FederationCluster,
   formatError,
   parseFederationFile,
+  withoutPlaceholders,
 } from "../../hub-core/base/config/index.ts";
 import { roundTripMs } from "../../hub-core/base/config/round-trips.ts";
 import { idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
@@ -39,13 +40,13 @@ export async function loadTopology(file: string, env: NodeJS.ProcessEnv = proces
 
 /** The configuration for the Worker. It omits keys, and also clusters, which register themselves. */
 export function forWorker(federation: Federation): Federation {
-  return {
+  return withoutPlaceholders({
     ...federation,
     // The local runtime does not support jurisdictions.
     regions: federation.regions.map((region) => ({ ...region, jurisdiction: null })),
     clusters: [],
     settings: withoutKeys(federation.settings),
-  };
+  });
 }
 
 /** Every pair of regions, in both directions. */

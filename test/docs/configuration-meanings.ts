@@ -3,7 +3,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "federation.name": "The name of the federation. Hubs link only to hubs of the same federation.",
   "federation.profile": "The [profile](#profiles) of all hubs.",
   "federation.workers_subdomain":
-    "Your Cloudflare account's subdomain. Regions without a `url` are served at `mpreg-REGION.SUBDOMAIN.workers.dev`.",
+    "Your Cloudflare account's subdomain. Regions without a `url` are served at `mpreg-REGION.SUBDOMAIN.workers.dev`. `example` is a [placeholder](COMMANDS.md#placeholder-addresses).",
   profile: "The [profile](#profiles). In a federation file, this is an alias of `federation.profile`.",
   "federation.tunnels":
     "Whether `mpreg deploy` adds the gateway, in which agents' [tunnels](../guides/PRIVATE-NETWORKS.md#on-cloudflare) end. A local planet always has one.",

@@ -28,6 +28,7 @@ export {
 } from "./monthly-bill.ts";
 export { hostAndPort, isWildcard, type NodeFile, parseNodeFile, schemeOf, type TlsFiles } from "./node-file.ts";
 export { type Observability, resolveObservability, type Signal } from "./observability.ts";
+export { isPlaceholder, PLACEHOLDER, withoutPlaceholders } from "./placeholder-address.ts";
 export { areasNear, failureDomains, missingHintWarnings, placementWarnings, substituteFor } from "./placement.ts";
 export { largestCitiesOf } from "./places/gazetteer.ts";
 export { findAirport, findPlace, type Place, suggestPlace } from "./places.ts";
