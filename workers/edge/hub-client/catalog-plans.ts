@@ -91,7 +91,7 @@ export const HOLDER: Plan = {
     const first = here(round, (reply) => reply.ok || (reply.problem.status !== 404 && !hasCode(reply, "hub_starting")));
     yield first;
     const all = round.c.env.hubs.askEach(round.question);
-    yield { asked: all.then((each) => each.find(({ reply }) => reply.ok) ?? first.asked), isFinal: ({ ok }) => ok };
+    yield { asked: all.then((each) => each.find(({ reply }) => isHeld(reply)) ?? first.asked), isFinal: isHeld };
   },
   failure,
 };
@@ -107,6 +107,11 @@ export const HOLDER_ANYWHERE: Plan = {
 
 function here({ c, question, options }: Round, isFinal: Attempt["isFinal"] = always): Attempt {
   return { asked: sendHere(c, question, options), isFinal, isFallback: true };
+}
+
+/** The holder of a routing decision repeats its refusal, or reports that it can no longer replay it. */
+function isHeld(reply: Reply): boolean {
+  return reply.ok || hasCode(reply, "no_eligible_cluster") || hasCode(reply, "compacted");
 }
 
 function always(): boolean {
