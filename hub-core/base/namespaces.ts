@@ -9,6 +9,12 @@ export function covers(limit: Namespaces, namespace: string): boolean {
   return limit.some((name) => (name.endsWith("*") ? namespace.startsWith(name.slice(0, -1)) : namespace === name));
 }
 
+/** `what` may contain a name of another namespace only if the caller has sent that name. */
+export function beyondToken(what: string, namespaces: Namespaces): Refusal {
+  const detail = `${what}; the token is limited to ${namespaces?.join(", ") || "none"}`;
+  return refused(403, "forbidden", detail, { namespaces });
+}
+
 /** The namespace that a caller means without naming one, if `limit` excludes the default namespace. */
 export function impliedNamespace(limit: Namespaces = null): string | undefined {
   return covers(limit, DEFAULT_NAMESPACE) ? undefined : limit?.find((name) => !name.endsWith("*"));

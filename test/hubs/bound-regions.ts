@@ -50,11 +50,11 @@ export interface BoundRegions extends Pick<MiniflareFederation, "tokens" | "regi
   stop(): Promise<void>;
 }
 
-export async function startBoundRegions(edges: Edges, bindings: Bindings): Promise<BoundRegions> {
+export async function startBoundRegions(edges: Edges, bindings: Bindings, variables = {}): Promise<BoundRegions> {
   const directory = await mkdtemp(join(tmpdir(), "mpreg-bound-"));
   const topology = join(directory, "bound.yaml");
   await writeFile(topology, TOPOLOGY);
-  const { workers, tokens, regions, ready } = await miniflareFederation({ topology });
+  const { workers, tokens, regions, ready } = await miniflareFederation({ topology, variables });
   await rm(directory, { recursive: true });
   const eu = workers.find(({ config }) => config.name === "mpreg-eu")?.config;
   if (eu?.env.MPREG_FEDERATION?.type !== "text") throw new Error("the region eu has no federation");

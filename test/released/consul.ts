@@ -23,7 +23,7 @@ const PUBLICATION = {
 };
 
 /** The calls with their bodies. Each finds what the earlier ones have created. */
-const CALLS: readonly (readonly [string, unknown?])[] = [
+export const CALLS: readonly (readonly [string, unknown?])[] = [
   ["GET /v1/agent/self"],
   ["GET /v1/agent/members"],
   ["GET /v1/status/leader"],

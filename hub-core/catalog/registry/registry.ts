@@ -464,7 +464,7 @@ export class Registry {
       case "service-list":
         return listServices(catalog, request);
       case "service-get":
-        return getService(catalog, request.name);
+        return getService(catalog, request.name, request.within);
       default: {
         const reply =
           (request.kind === "cluster-register" && this.#recall(request.cluster, ctx)) ||

@@ -52,7 +52,7 @@ export class AnswerTables extends RoutingTables {
     const cached = this.#explanations.get(key);
     if (cached) return cached;
     // The explanation reads the table lazily, so later updates must go to a copy.
-    this.table(basis.table.service).lend();
+    this.table(basis.table.name).lend();
     const explanation = explain(basis, equal, borrowed);
     this.#explanations.set(key, explanation, basis.table.size);
     return explanation;

@@ -1,6 +1,7 @@
 /**
- * All clusters that offer one service, as parallel typed arrays sorted by cluster id. Load, state, ramp-up and weight
- * are updated in place. A change of the set of clusters, their locations or their traits requires a rebuild.
+ * The clusters that offer one service in one namespace, as parallel typed arrays sorted by cluster id. Load, state,
+ * ramp-up and weight are updated in place. A change of the set of clusters, their locations or their traits requires a
+ * rebuild.
  */
 
 import { healthyPart } from "../../base/checks/endpoints.ts";
@@ -20,8 +21,14 @@ export interface Candidate {
   readonly offered: OfferedService;
 }
 
-export interface CandidateTable {
+/** Namespaces never share a table, so that no route can name or depend on the clusters of another one. */
+export interface TableName {
+  readonly namespace: string;
   readonly service: string;
+}
+
+export interface CandidateTable {
+  readonly name: TableName;
   readonly size: number;
   readonly candidates: Candidate[];
   readonly idHash: Uint32Array;
@@ -78,19 +85,15 @@ const UNLIMITED = 2 ** 30;
 /** Floor for the free fraction. Without it, traffic would oscillate between nearly full clusters. */
 const LEAST_FREE = 0.25;
 
-/** Builds the table of the clusters that offer `service`. Returns null if there are none. */
-export function buildCandidateTable(view: ClusterSource, service: string): CandidateTable | null {
-  const candidates: Candidate[] = [];
-  for (const cluster of view.clustersOffering(service)) {
-    const candidate = candidateOf(cluster, service);
-    if (candidate) candidates.push(candidate);
-  }
-  if (candidates.length === 0) return null;
-  candidates.sort(byId);
+/** Returns null if no cluster offers the service, and an empty table if only those of other namespaces do. */
+export function buildCandidateTable(view: ClusterSource, name: TableName): CandidateTable | null {
+  const offering = [...view.clustersOffering(name.service)];
+  if (offering.length === 0) return null;
+  const candidates = offering.flatMap((cluster) => candidateOf(cluster, name) ?? []).sort(byId);
   const size = candidates.length;
   const windows = candidates.map(({ cluster }) => cluster.record.maintenance);
   const table: CandidateTable = {
-    service,
+    name,
     size,
     candidates,
     idHash: Uint32Array.from(candidates, ({ cluster }) => hash32(cluster.record.clusterId)),
@@ -115,11 +118,9 @@ export function buildCandidateTable(view: ClusterSource, service: string): Candi
   return table;
 }
 
-/**
- * Returns the cluster as a candidate for `service`, or null if it does not offer it. Service names are unique within a
- * cluster.
- */
-export function candidateOf(cluster: ClusterView, service: string): Candidate | null {
+/** Returns null if the cluster does not belong in the table. Service names are unique within a cluster. */
+export function candidateOf(cluster: ClusterView, { namespace, service }: TableName): Candidate | null {
+  if (cluster.record.namespace !== namespace) return null;
   const offered = cluster.record.services.find(({ name }) => name === service);
   return offered ? { cluster, offered } : null;
 }
@@ -257,14 +258,7 @@ function groupByTraits(candidates: readonly Candidate[]): Pick<CandidateTable, "
 }
 
 function traitsKey({ cluster: { record }, offered }: Candidate): string {
-  return JSON.stringify([
-    offered.version,
-    record.namespace,
-    record.jurisdiction,
-    record.region,
-    isTunnelled(record),
-    ...offered.tags,
-  ]);
+  return JSON.stringify([offered.version, record.jurisdiction, record.region, isTunnelled(record), ...offered.tags]);
 }
 
 function interned(indexOf: Map<string, number>, key: string, add: () => number): number {

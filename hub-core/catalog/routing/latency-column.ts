@@ -120,17 +120,11 @@ interface Time {
   readonly evidence: Evidence;
 }
 
-/** Returns the excesses of one kind of handshakes. Each namespace is judged by itself. */
-function excessesOf(table: CandidateTable, measured: ReadonlyMap<number, Reported>, of: EvidenceKind): Excess[][] {
-  const byNamespace = new Map<string, Excess[]>();
-  for (const [row, { kind, from, rttMs }] of measured) {
-    if (kind !== of || !from) continue;
-    const { namespace } = recordAt(table, row);
-    const excesses = byNamespace.get(namespace) ?? [];
-    byNamespace.set(namespace, excesses);
-    excesses.push(excessOf(table, row, from, rttMs));
-  }
-  return [...byNamespace.values()];
+/** Returns the excesses of one kind of handshakes. */
+function excessesOf(table: CandidateTable, measured: ReadonlyMap<number, Reported>, of: EvidenceKind): Excess[] {
+  return [...measured].flatMap(([row, { kind, from, rttMs }]) =>
+    kind === of && from ? excessOf(table, row, from, rttMs) : [],
+  );
 }
 
 /**
@@ -138,7 +132,7 @@ function excessesOf(table: CandidateTable, measured: ReadonlyMap<number, Reporte
  * Such a delay varies by its own size, so smaller differences say less than the map. Detours of cables are rarely so long.
  */
 function dropBlurred(table: CandidateTable, measured: Map<number, Reported>, { reported }: ClientVantage): void {
-  for (const excesses of [...excessesOf(table, measured, "connection"), ...excessesOf(table, measured, "callers")]) {
+  for (const excesses of [excessesOf(table, measured, "connection"), excessesOf(table, measured, "callers")]) {
     const leastMs = Math.min(...excesses.map(({ ms }) => ms));
     const areDoubled = excesses.every(({ row, ms }) => 2 * ms > (measured.get(row) as Reported).rttMs);
     if (!areDoubled || leastMs <= CLEARLY_MS || accessDelayMs(table, excesses) === 0) continue;
@@ -153,29 +147,26 @@ function dropBlurred(table: CandidateTable, measured: Map<number, Reported>, { r
 /** Other clients do not have the access delay of the callers that have voted. */
 function withoutAccessDelays(table: CandidateTable, measured: ReadonlyMap<number, Reported>): Map<number, Time> {
   const times = new Map(Array.from(measured, ([row, evidence]) => [row, { ms: evidence.rttMs, evidence }]));
-  for (const excesses of excessesOf(table, measured, "callers")) {
-    const delayMs = accessDelayMs(table, excesses);
-    for (const { row, ms } of excesses) (times.get(row) as { ms: DurationMs }).ms -= Math.max(0, Math.min(ms, delayMs));
-  }
+  const excesses = excessesOf(table, measured, "callers");
+  const delayMs = accessDelayMs(table, excesses);
+  for (const { row, ms } of excesses) (times.get(row) as { ms: DurationMs }).ms -= Math.max(0, Math.min(ms, delayMs));
   return times;
 }
 
 /**
- * Gives the clusters of one namespace at one location the same time, unless one is clearly slower or was reported to
- * differ. Otherwise noise, or the mere lack of a measurement, would override their weights.
+ * Gives the clusters at one location the same time, unless one is clearly slower or was reported to differ.
+ * Otherwise noise, or the mere lack of a measurement, would override their weights.
  */
 function withNeighbours(table: CandidateTable, times: ReadonlyMap<number, Time>): Map<number, Prediction> {
-  const groupOf = (row: number): string => `${table.locationOf[row]}/${recordAt(table, row).namespace}`;
-  const fastest = new Map<string, Time>();
+  const fastest = new Map<number | undefined, Time>();
   for (const [row, time] of times) {
-    const known = fastest.get(groupOf(row));
+    const known = fastest.get(table.locationOf[row]);
     if (!known || (time.ms - known.ms || (time.evidence.to < known.evidence.to ? -1 : 1)) < 0)
-      fastest.set(groupOf(row), time);
+      fastest.set(table.locationOf[row], time);
   }
-  const locations = new Set(Array.from(times.keys(), (row) => table.locationOf[row]));
   const predictions = new Map<number, Prediction>();
   table.locationOf.forEach((location, row) => {
-    const shared = locations.has(location) && fastest.get(groupOf(row));
+    const shared = fastest.get(location);
     if (!shared) return;
     const its = times.get(row);
     const time = its && (its.evidence.kind === "report" || its.ms > shared.ms + CLEARLY_MS) ? its : shared;

@@ -44,7 +44,7 @@ export function latencyRecords(
   for (const [i, one] of observations.entries()) {
     const record: LatencyRecord = {
       kind: "latency",
-      from: one.from,
+      from: sourceName(one, view),
       coordinates: one.coordinates ?? positionOf(one.from, view),
       to: one.to,
       rttMs: Math.round(one.rttMs * 10) / 10,
@@ -52,7 +52,7 @@ export function latencyRecords(
       callers: 0,
     };
     const least = leastMs(record, view);
-    if (record.rttMs >= least) publications.push({ key: recordKeys.latency(one.from, one.to), record });
+    if (record.rttMs >= least) publications.push({ key: recordKeys.latency(record.from, one.to), record });
     else {
       const needed = Math.ceil(least * 10) / 10;
       ignored.push({
@@ -62,6 +62,13 @@ export function latencyRecords(
     }
   }
   return answered({ publications, ignored });
+}
+
+/** Routes show the source of their evidence. A cluster is therefore named by its position outside its own namespace. */
+function sourceName({ from, coordinates, to }: LatencyObservation, view: CatalogView): string {
+  const source = coordinates ? undefined : view.cluster(from)?.record;
+  if (!source || source.namespace === view.cluster(to)?.record.namespace) return from;
+  return `${source.coordinates.latitude},${source.coordinates.longitude}`;
 }
 
 function faults(one: LatencyObservation, view: CatalogView): { field: string; message: string }[] {

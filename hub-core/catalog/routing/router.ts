@@ -199,17 +199,12 @@ export class Router {
       });
     }
     if (!decision) {
-      return this.#refuse(
-        503,
-        "no_eligible_cluster",
-        `${basis.table.size === 1 ? "1 cluster offers" : `${basis.table.size} clusters offer`} ${question.service}, but none is eligible`,
-        {
-          decision_id: decisionId,
-          catalog_version: catalog.version,
-          data_age_ms: age,
-          explain: this.#tables.explanation(basis, []),
-        },
-      );
+      return this.#refuse(503, "no_eligible_cluster", noneEligible(basis.table), {
+        decision_id: decisionId,
+        catalog_version: catalog.version,
+        data_age_ms: age,
+        explain: this.#tables.explanation(basis, []),
+      });
     }
     const outcome = this.#outcome(basis, decision, question.position, sticky ?? decisionId);
     const { chosen, alternatives, path, path_latency_ms, selection, spilled } = outcome;
@@ -306,6 +301,11 @@ export class Router {
     this.#options.metrics.count("routing_decisions_total", 1, { outcome: code, source: "none" });
     return refused(status, code, detail, extra);
   }
+}
+
+function noneEligible({ size, name: { namespace, service } }: CandidateTable): string {
+  if (size === 0) return `no cluster offers ${service} in the namespace ${namespace}`;
+  return `${size === 1 ? "1 cluster offers" : `${size} clusters offer`} ${service}, but none is eligible`;
 }
 
 function hex(value: number): string {

@@ -5,10 +5,10 @@
  */
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { Counters } from "../../base/telemetry/metrics.ts";
-import type { Coordinates, Millis } from "../../base/types.ts";
+import { type Coordinates, DEFAULT_NAMESPACE, type Millis } from "../../base/types.ts";
 import { cellKey } from "../view/great-circle.ts";
 import { BoundedCache } from "./cache.ts";
-import type { CandidateTable } from "./candidate-table.ts";
+import type { CandidateTable, TableName } from "./candidate-table.ts";
 import { breadthOf } from "./decide.ts";
 import type { PathTree } from "./dijkstra.ts";
 import type { DecisionInputs } from "./explain.ts";
@@ -19,6 +19,7 @@ import type { Position, RouteQuestion } from "./question.ts";
 import { constraintsKey, evaluateRules, type Verdicts } from "./rules.ts";
 import { ServiceTable } from "./service-table.ts";
 import { type Ranking, rank } from "./shares.ts";
+import { splitKey } from "./splits.ts";
 
 /** Maximum array elements in all cached tables, columns and rankings, at about 10 bytes each. */
 const MAX_CELLS = 4_000_000;
@@ -104,11 +105,11 @@ export class RoutingTables {
    * Returns the cached candidate table of a service. The table's rows are updated in place when the catalog changes,
    * unless `lend` was called.
    */
-  table(service: string): ServiceTable {
-    const key = `table/${service}`;
+  table(name: TableName): ServiceTable {
+    const key = `table/${splitKey(name)}`;
     const cached = this.cache.get(key);
     if (cached?.kind === "table") return cached.table;
-    const table = new ServiceTable(this.view, service, this.metrics, () => ++this.#revisions);
+    const table = new ServiceTable(this.view, name, this.metrics, () => ++this.#revisions);
     this.cache.set(key, { kind: "table", table }, CELLS_PER_ROW * (table.current()?.size ?? 0) + 1);
     return table;
   }
@@ -128,7 +129,7 @@ export class RoutingTables {
 
   #cachedBasis(question: RouteQuestion, model: LatencyModel, now: Millis): Basis | null {
     const { service, strategy, limit } = question;
-    const source = this.table(service);
+    const source = this.table({ namespace: question.namespace ?? DEFAULT_NAMESPACE, service });
     const table = source.current();
     if (table === null) return null;
     const breadth = breadthOf(limit);
@@ -156,7 +157,7 @@ export class RoutingTables {
   #column(source: ServiceTable, table: CandidateTable, viewpoint: Viewpoint): LatencyColumn {
     const { position, strategy, own, isStale } = viewpoint;
     const model = this.model();
-    const key = `column/${table.service}/${columnKey(viewpoint)}`;
+    const key = `column/${splitKey(table.name)}/${columnKey(viewpoint)}`;
     const cached = this.cache.get(key);
     if (cached?.kind === "column" && cached.shape === source.shape && cached.model === model) return cached.column;
     const locations = source.locations((cell) => this.location(cell));

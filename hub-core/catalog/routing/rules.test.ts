@@ -8,7 +8,10 @@ import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-c
 const ANY: Constraints = { version: null, tags: [], namespace: null, jurisdiction: null, exclude: [] };
 
 function tableOf(spec: ClusterSpec): CandidateTable {
-  const table = buildCandidateTable(new MemoryCatalog().putCluster(clusterView("c", spec)), "api");
+  const table = buildCandidateTable(new MemoryCatalog().putCluster(clusterView("c", spec)), {
+    namespace: "default",
+    service: "api",
+  });
   if (!table) throw new Error("the cluster offers the service");
   return table;
 }
@@ -22,14 +25,14 @@ describe("rules remove", () => {
   test("ROUTE-1: rules apply in a fixed order and the first that removes is the one reason", () => {
     const everythingWrong: ClusterSpec = {
       service: { healthy: false, capacity: 0 },
-      record: { state: "critical", jurisdiction: "us", namespace: "other" },
+      record: { state: "critical", jurisdiction: "us" },
     };
     const asked = { version: "2.0.0", tags: ["gpu"], jurisdiction: "eu", exclude: ["c"] };
     expect(reason(everythingWrong, asked)).toBe("version");
     expect(reason(everythingWrong, { ...asked, version: null })).toBe("tags");
-    expect(reason(everythingWrong, { ...asked, version: null, tags: [] })).toBe("namespace");
-    expect(reason(everythingWrong, { jurisdiction: "eu", namespace: "other", exclude: ["c"] })).toBe("jurisdiction");
-    expect(reason(everythingWrong, { namespace: "other", exclude: ["c"] })).toBe("health");
+    expect(reason(everythingWrong, { ...asked, version: null, tags: [] })).toBe("jurisdiction");
+    expect(reason(everythingWrong, { jurisdiction: "eu", exclude: ["c"] })).toBe("jurisdiction");
+    expect(reason(everythingWrong, { exclude: ["c"] })).toBe("health");
     expect(reason({ service: { capacity: 0 } }, { exclude: ["c"] })).toBe("capacity");
     expect(reason({}, { exclude: ["c"] })).toBe("excluded");
     expect(RULES).toEqual([

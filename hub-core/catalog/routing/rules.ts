@@ -5,7 +5,7 @@
  */
 import { standingOf } from "../../base/checks/endpoints.ts";
 import { versionMatcher } from "../../base/input/version-range.ts";
-import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../base/types.ts";
+import { invariant, type Millis } from "../../base/types.ts";
 import { type Candidate, type CandidateTable, rowOf } from "./candidate-table.ts";
 import type { RouteQuestion } from "./question.ts";
 import { effectiveLoad } from "./score.ts";
@@ -16,7 +16,7 @@ export type Constraints = Pick<
   "version" | "tags" | "namespace" | "jurisdiction" | "region" | "exclude" | "failed" | "side" | "tunnels" | "active"
 >;
 
-/** The `service` rule is implicit, because a table contains only clusters that offer the service. */
+/** The rules `service` and `namespace` are implicit, because a table contains only clusters that pass them. */
 export const RULES = [
   "service",
   "version",
@@ -147,11 +147,9 @@ function traitsRule(
 ): (traits: Candidate, index: number) => Verdict {
   const { version } = constraints;
   const matches = version === null ? () => true : (versionMatcher(version) ?? (() => false));
-  const namespace = constraints.namespace ?? DEFAULT_NAMESPACE;
   return ({ cluster: { record }, offered }, index) => {
     if (!matches(offered.version)) return verdict("version");
     if (constraints.tags.some((tag) => !offered.tags.includes(tag))) return verdict("tags");
-    if (record.namespace !== namespace) return verdict("namespace");
     // Fail closed: a cluster that declares no jurisdiction matches none.
     const elsewhere = constraints.jurisdiction !== null && record.jurisdiction !== constraints.jurisdiction;
     if (elsewhere) return verdict("jurisdiction");

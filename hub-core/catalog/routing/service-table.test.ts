@@ -169,12 +169,45 @@ test("a table that is not used during many changes releases its clusters, and a 
   const tables = new RoutingTables(catalog, 100, new Metrics());
   // Without a journal that reaches back, both would be built again anyway.
   catalog.changedSince = () => [];
-  const [used, idle] = ["api", "other"].map((service) => tables.table(service).current());
+  const tableOf = (service: string) => tables.table({ namespace: "default", service });
+  const [used, idle] = ["api", "other"].map((service) => tableOf(service).current());
   for (let i = 0; i < 2_100; i++) {
     catalog.putCluster(clusterView("third", { service: { name: "third" } }));
     tables.review();
-    expect(tables.table("api").current()).toBe(used);
+    expect(tableOf("api").current()).toBe(used);
   }
-  expect(tables.table("other").current() === idle).toBe(false);
-  expect(tables.table("other").current()?.size).toBe(CLUSTERS);
+  expect(tableOf("other").current() === idle).toBe(false);
+  expect(tableOf("other").current()?.size).toBe(CLUSTERS);
+});
+
+describe("ROUTE-1: a service of the same name in another namespace", () => {
+  const record = { namespace: "payroll" };
+  const answerOf = ({ router }: Followed, question: Partial<RouteQuestion> = {}): string =>
+    JSON.stringify(router.route({ ...QUESTION, explain: true, ...question }, 0)).replace(/"catalog_version":\d+/, "");
+
+  test("changes no route, no error and no table", () => {
+    const catalog = catalogOf();
+    const followed = routerOver(catalog);
+    const answers = (of: Followed): string[] => [answerOf(of), answerOf(of, { version: "9" })];
+    const alone = answers(followed);
+    const add = () => catalog.putCluster(clusterView("theirs", { at: HERE, record, service: { capacity: 1 } }));
+    expect(workAfter(followed, add)).toMatchObject({ rows: 0, tables: 0 });
+    expect(answerOf(followed, record)).toContain('"chosen":{"cluster_id":"theirs"');
+    expect(answers(followed)).toEqual(alone);
+    expect(answers(routerOver(catalog))).toEqual(alone);
+  });
+
+  test("takes a cluster that moves there out of the explanation", () => {
+    const catalog = new MemoryCatalog()
+      .putHub(hubView({ hubId: "hub", at: HERE }))
+      .putCluster(clusterView("moved", {}));
+    const followed = routerOver(catalog);
+    expect(answerOf(followed)).toContain("moved");
+    expect(answerOf(followed, record)).toMatch(/no_eligible_cluster.*no cluster offers api in the namespace payroll/);
+    catalog.putCluster(clusterView("moved", { record }));
+    expect(answerOf(followed)).not.toContain("moved");
+    expect(answerOf(followed, record)).toContain("moved");
+    catalog.removeCluster("moved");
+    expect(answerOf(followed)).toContain("service_unknown");
+  });
 });

@@ -10,6 +10,7 @@ import {
   reviseAssumedCapacity,
   rowOf,
   sameShape,
+  type TableName,
   writeRow,
 } from "./candidate-table.ts";
 import type { Location } from "./latency-model.ts";
@@ -17,7 +18,7 @@ import type { Location } from "./latency-model.ts";
 export class ServiceTable {
   readonly #view: CatalogView;
   readonly #clusters: ClusterSource;
-  readonly #service: string;
+  readonly #name: TableName;
   readonly #metrics: Counters;
   readonly #nextRevision: () => number;
   #table: CandidateTable | null = null;
@@ -27,11 +28,11 @@ export class ServiceTable {
   #lent = false;
   #locations: readonly Location[] | null = null;
 
-  constructor(view: CatalogView, service: string, metrics: Counters, nextRevision: () => number) {
+  constructor(view: CatalogView, name: TableName, metrics: Counters, nextRevision: () => number) {
     this.#nextRevision = nextRevision;
     this.#view = view;
     this.#clusters = view.forRouting ?? view;
-    this.#service = service;
+    this.#name = name;
     this.#metrics = metrics;
   }
 
@@ -39,7 +40,7 @@ export class ServiceTable {
   current(): CandidateTable | null {
     const { version } = this.#view;
     if (version === this.#version) return this.#table;
-    const changed = this.#table === null ? null : this.#changedRows();
+    const changed = this.#table?.size ? this.#changedRows() : null;
     if (changed === null) this.#rebuild();
     else if (changed.size > 0) this.#write(changed);
     this.#version = version;
@@ -84,7 +85,7 @@ export class ServiceTable {
     for (const id of ids) {
       const row = rowOf(table, id);
       const cluster = this.#clusters.cluster(id);
-      const candidate = cluster ? candidateOf(cluster, this.#service) : null;
+      const candidate = cluster ? candidateOf(cluster, this.#name) : null;
       if (row === undefined && candidate === null) continue;
       if (row === undefined || candidate === null) return null;
       const held = table.candidates[row] as Candidate;
@@ -112,7 +113,7 @@ export class ServiceTable {
   }
 
   #rebuild(): void {
-    this.#table = buildCandidateTable(this.#clusters, this.#service);
+    this.#table = buildCandidateTable(this.#clusters, this.#name);
     this.#locations = null;
     this.#lent = false;
     this.#metrics.count("routing_rebuilds_total", 1, { of: "table" });

@@ -2,7 +2,7 @@
 
 import type { Caller } from "../../base/caller.ts";
 import type { Context } from "../../base/machine/outbox.ts";
-import { covers, foreignName, type Namespaces } from "../../base/namespaces.ts";
+import { beyondToken, covers, foreignName, type Namespaces } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
 import { type Reply, refused } from "../../base/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE } from "../../base/types.ts";
@@ -10,7 +10,6 @@ import type { RegistryRequest } from "../../catalog/registry/index.ts";
 import type { Hub } from "../hub.ts";
 import type { Subject } from "../lean/claims.ts";
 import {
-  beyondToken,
   CATALOG_LISTING,
   forCaller,
   inClustersNamespace,
@@ -107,9 +106,9 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
   },
   "service-get": {
     ...CATALOG_LISTING,
-    access: "shared",
+    access: "filtered",
     answerBytes: (hub, { name }) => countClusters(hub, name) * LINE_BYTES,
-    answer,
+    answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
   },
   "service-list": { ...CATALOG_LISTING, access: "shared", answerBytes: pageOfLines, answer },
   "registry-status": { ...CATALOG_LISTING, access: "shared", agents: true, answer },

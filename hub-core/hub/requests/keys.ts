@@ -2,7 +2,7 @@
 
 import type { Change } from "../../admin/audit/trail.ts";
 import type { Caller } from "../../base/caller.ts";
-import { coversKey } from "../../base/namespaces.ts";
+import { beyondToken, coversKey } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { GroupId } from "../../base/types.ts";
@@ -16,7 +16,6 @@ import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 import type { RequestOf } from "./requests.ts";
 import {
-  beyondToken,
   forCaller,
   LISTING,
   onePage,
@@ -218,5 +217,5 @@ function votedOutside(
       `a vote on ${key} requires the role admin, because it changes the federation itself`,
     );
   const limit = caller.namespaces ?? null;
-  return coversKey(limit, key) ? null : beyondToken(`the proposal is about ${key}`, limit);
+  return coversKey(limit, key) ? null : beyondToken("the proposal has a key of another namespace", limit);
 }

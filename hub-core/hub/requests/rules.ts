@@ -4,9 +4,9 @@ import type { Change } from "../../admin/audit/trail.ts";
 import type { Caller } from "../../base/caller.ts";
 import type { Priority } from "../../base/load/priorities.ts";
 import type { ReplyContext } from "../../base/machine/outbox.ts";
-import { covers, type Namespaces } from "../../base/namespaces.ts";
+import { beyondToken, covers, type Namespaces } from "../../base/namespaces.ts";
 import { MAX_PAGE } from "../../base/page-size.ts";
-import { answered, type Reply, refused } from "../../base/problem.ts";
+import { answered, type Reply } from "../../base/problem.ts";
 import type { ClusterId } from "../../base/types.ts";
 import { hasLostTo, idTaken, type Registry } from "../../catalog/registry/index.ts";
 import { MAX_PAGE_BYTES } from "../../protocols/state/strong/index.ts";
@@ -133,9 +133,4 @@ export function inClustersNamespace(
   if (!record || covers(limit, record.namespace)) return null;
   if (hasLostTo(record, (namespace) => covers(limit, namespace))) return idTaken(clusterId);
   return beyondToken(`cluster ${clusterId} belongs to another namespace`, limit);
-}
-
-export function beyondToken(what: string, namespaces: Namespaces): Reply {
-  const detail = `${what}; the token is limited to ${namespaces?.join(", ") || "none"}`;
-  return refused(403, "forbidden", detail, { namespaces });
 }

@@ -4,6 +4,7 @@ import { apiDocument } from "../../../workers/edge/app.test-helper.ts";
 import type { ExampleRequest, Operation } from "../../../workers/edge/handlers/reference/examples.ts";
 
 export interface ApiOperation extends Operation {
+  readonly operationId: string;
   readonly method: string;
   readonly path: string;
   readonly security?: readonly { readonly bearer?: readonly string[]; readonly peer?: readonly string[] }[];

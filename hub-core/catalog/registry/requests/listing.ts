@@ -1,6 +1,6 @@
 /** Filtering and pagination. The cursor is an id, so it stays valid while clusters are added and removed. */
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
-import { covers } from "../../../base/namespaces.ts";
+import { covers, type Namespaces } from "../../../base/namespaces.ts";
 import { MAX_PAGE, pageSize } from "../../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../../base/problem.ts";
 import type { HubIdentity, Millis } from "../../../base/types.ts";
@@ -57,9 +57,11 @@ export function listServices(
   return answered({ services, next_cursor: next, catalog_version: catalog.version });
 }
 
-export function getService(catalog: Catalog, name: string): Reply<ServiceDetail> {
+/** The totals count all namespaces, as in the list of services. */
+export function getService(catalog: Catalog, name: string, within: Namespaces = null): Reply<ServiceDetail> {
   const detail = serviceDetail(catalog, name);
-  if (detail.clusters > 0) return answered(detail);
+  const offered_by = detail.offered_by.filter(({ namespace }) => covers(within, namespace));
+  if (detail.clusters > 0) return answered({ ...detail, offered_by });
   return refused(404, "service_unknown", `No cluster offers a service named "${name}".`);
 }
 

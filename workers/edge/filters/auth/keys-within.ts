@@ -1,4 +1,4 @@
-import { coversKey, coversKeysUnder, type Namespaces } from "../../../../hub-core/base/namespaces.ts";
+import { beyondToken, coversKey, coversKeysUnder } from "../../../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../../../hub-core/base/problem.ts";
 import type { ContextWith, HubAccess } from "../../hub-client/index.ts";
 
@@ -6,7 +6,9 @@ import type { ContextWith, HubAccess } from "../../hub-client/index.ts";
 export function keysOutside(c: ContextWith<Pick<HubAccess, "caller">>, ...keys: readonly string[]): Problem | null {
   const { namespaces = null } = c.env.caller;
   const key = keys.find((each) => !coversKey(namespaces, each));
-  return key === undefined ? null : forbidden(`the key ${key} is in the namespace ${key.split("/", 1)[0]}`, namespaces);
+  return key === undefined
+    ? null
+    : beyondToken(`the key ${key} is in the namespace ${key.split("/", 1)[0]}`, namespaces).problem;
 }
 
 /** Like `keysOutside`, for the keys of a lease or a proposal. The caller has not named them, and must not learn them. */
@@ -17,7 +19,7 @@ export function hiddenKeysOutside(
 ): Problem | null {
   const { namespaces = null } = c.env.caller;
   const isCovered = namespaces === null || keys.every((key) => coversKey(namespaces, key));
-  return isCovered ? null : forbidden(`the ${owner} has a key of another namespace`, namespaces);
+  return isCovered ? null : beyondToken(`the ${owner} has a key of another namespace`, namespaces).problem;
 }
 
 /** Rejects a list or watch whose prefix spans other namespaces, instead of silently filtering the result. */
@@ -26,10 +28,6 @@ export function prefixOutside(c: ContextWith<Pick<HubAccess, "caller">>, prefix:
   if (coversKeysUnder(namespaces, prefix)) return null;
   const [first = "NAMESPACE"] = namespaces ?? [];
   const what = `${prefix === "" ? "without a prefix" : `under ${prefix}`} there are keys of other namespaces`;
-  return forbidden(`${what}: use the prefix ${first.replace(/\*$/, "")}${first.endsWith("*") ? "" : "/"}`, namespaces);
-}
-
-function forbidden(what: string, namespaces: Namespaces): Problem {
-  const detail = `${what}; the token is limited to ${namespaces?.join(", ") || "none"}`;
-  return { status: 403, code: "forbidden", detail, extra: { namespaces } };
+  return beyondToken(`${what}: use the prefix ${first.replace(/\*$/, "")}${first.endsWith("*") ? "" : "/"}`, namespaces)
+    .problem;
 }

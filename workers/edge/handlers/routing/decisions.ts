@@ -1,12 +1,14 @@
 /** Routes that look up and replay past routing decisions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
+import { beyondToken, covers } from "../../../../hub-core/base/namespaces.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import type { AnswerTo, ReplyTo } from "../../../../hub-core/hub/index.ts";
 import { requires } from "../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
 import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../../filters/http/index.ts";
 import { ask, reading } from "../../hub-client/index.ts";
-import { type Decision, decisionSchema, outsideNamespaces } from "./route/index.ts";
+import { type Decision, decisionSchema } from "./route/index.ts";
 
 const madeSchema = z
   .looseObject({
@@ -65,14 +67,15 @@ export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     return c.json(reply.value as Decision, 200);
   });
 
-/** Looks up a decision. If routing requires a token, the decision must be within the caller's namespaces. */
+/** Looks up a decision. It must be within the caller's namespaces, unless the caller may ask for any route. */
 async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<ReplyTo<"decision-get">> {
   await c.env.reporter.flushDecisions();
   const made = await ask(c, { kind: "decision-get", decisionId }, { instead: reading(c, pathOf(decisionId)) });
-  const isOpen = c.env.deployment.federation.settings.security.open.includes("/api/route");
-  if (!made.ok || isOpen) return made;
-  const { question } = made.value;
-  return outsideNamespaces(question, c.env.caller.namespaces ?? null) ?? made;
+  const { binding, caller, deployment } = c.env;
+  const isOpen = !binding && deployment.federation.settings.security.open.includes("/api/route");
+  const { namespaces = null } = caller;
+  if (!made.ok || isOpen || covers(namespaces, made.value.question.namespace ?? DEFAULT_NAMESPACE)) return made;
+  return beyondToken("the decision belongs to another namespace", namespaces);
 }
 
 const pathOf = (decisionId: string): string => `/api/decisions/${encodeURIComponent(decisionId)}`;

@@ -1,6 +1,6 @@
 import { isShed } from "../../../../../hub-core/base/load/priorities.ts";
-import { covers, type Namespaces } from "../../../../../hub-core/base/namespaces.ts";
-import { answered, type Refusal, refused } from "../../../../../hub-core/base/problem.ts";
+import { beyondToken, covers, type Namespaces } from "../../../../../hub-core/base/namespaces.ts";
+import { answered, type Refusal } from "../../../../../hub-core/base/problem.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../../../hub-core/base/types.ts";
 import {
   NO_ACTIVE_CLUSTER,
@@ -93,9 +93,7 @@ export function queryOf(question: RouteQuestion): URLSearchParams {
 /** Returns 403 if the route is outside the token's namespaces. Anonymous callers have no such limit. */
 export function outsideNamespaces({ namespace }: Pick<RouteQuestion, "namespace">, limit: Namespaces): Refusal | null {
   const asked = namespace ?? DEFAULT_NAMESPACE;
-  if (covers(limit, asked)) return null;
-  const detail = `the route is in the namespace ${asked}; the token is limited to ${limit?.join(", ") || "none"}`;
-  return refused(403, "forbidden", detail, { namespaces: limit });
+  return covers(limit, asked) ? null : beyondToken(`the route is in the namespace ${asked}`, limit);
 }
 
 function counted(c: ContextWith<RoutingAccess>, own: Decided): Decided {
