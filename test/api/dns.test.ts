@@ -120,3 +120,22 @@ test("where routes are closed, DNS needs a token for the namespace", async () =>
     expect((await closed.send(`${path}?name=shop.service.team.ns.mpreg`, { headers })).status).toBe(200);
   }
 });
+
+test("the services and spellings of other namespaces do not change what a name means", async () => {
+  edge = await startEdge(undefined, "{ authorization: { open: [] } }");
+  const offers = {
+    team: [{ name: "Orders" }, { name: "api", tags: ["billing", "GPU"] }],
+    other: [{ name: "orders" }, { name: "billing.api" }, { name: "api", tags: ["gpu"] }],
+    Team: [{ name: "rare" }],
+  };
+  for (const [namespace, services] of Object.entries(offers))
+    for (const service of services)
+      await register(`${namespace}-${service.name}`, { namespace }, ["http://127.0.0.1"], service);
+  const headers = { authorization: `Bearer ${await signed({ roles: ["viewer"], sub: "t", namespaces: ["team"] })}` };
+  const expected = { orders: ["team-Orders"], "billing.api": ["team-api"], "gpu.api": ["team-api"], rare: [] };
+  for (const [subject, ids] of Object.entries(expected))
+    for (const rest of ["team.ns.mpreg", "mpreg&namespace=team"]) {
+      const response = await edge.send(`/api/dns?name=${subject}.service.${rest}`, { headers });
+      expect(await response.json(), subject).toMatchObject({ endpoints: ids.map((cluster_id) => ({ cluster_id })) });
+    }
+});

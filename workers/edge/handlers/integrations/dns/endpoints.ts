@@ -3,8 +3,9 @@
 import { usableEndpoints } from "../../../../../hub-core/base/checks/endpoints.ts";
 import type { Splits } from "../../../../../hub-core/base/config/index.ts";
 import type { CatalogView } from "../../../../../hub-core/base/machine/catalog-view.ts";
+import { covers, type Namespaces } from "../../../../../hub-core/base/namespaces.ts";
 import { addressOf } from "../../../../../hub-core/base/network/endpoint-address.ts";
-import type { Millis } from "../../../../../hub-core/base/types.ts";
+import { DEFAULT_NAMESPACE, type Millis } from "../../../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../../../hub-core/base/wire/catalog.ts";
 import {
   askedOf,
@@ -38,27 +39,49 @@ export interface Client {
   readonly address: string | null;
   /** The namespace to search if the DNS name does not specify one. */
   readonly namespace: string | null;
+  /** The namespaces of the client's token. */
+  readonly within?: Namespaces | undefined;
 }
 
-/** Translates the name, which is in lower case, into the catalog's spelling. Null if no such service exists. */
-export function questionFor(name: ServiceName, client: Client, catalog: CatalogView): RouteQuestion | null {
+/** Translates a name, which is in lower case, into its namespace's spelling. Null if that has no such service. */
+function spelledOut(
+  name: ServiceName,
+  client: Client,
+  catalog: CatalogView,
+): Pick<RouteQuestion, "service" | "namespace" | "tags"> | null {
   const { subject } = name;
   // The longest match wins: `billing.api` is a service, or else the tag `billing` of the service `api`.
-  const [service] = [...catalog.services()]
+  const services = [...catalog.services()]
     .filter((each) => `.${subject}`.endsWith(`.${each.toLowerCase()}`))
     .sort((a, b) => b.length - a.length || (a < b ? 1 : -1));
-  if (service === undefined) return null;
-  const spelled = (label: string, namesIn: (record: ClusterRecord) => readonly string[]): string => {
-    const names = [...catalog.clustersOffering(service)].flatMap(({ record }) => namesIn(record));
-    return names.includes(label) ? label : (names.find((each) => each.toLowerCase() === label) ?? label);
-  };
-  const tag = subject.slice(0, -service.length - 1);
+  for (const service of services) {
+    const tag = subject.slice(0, -service.length - 1);
+    // Most names have only one reading, and a service can have thousands of clusters.
+    if (services.length === 1 && tag === "" && name.namespace === null)
+      return { service, namespace: client.namespace, tags: [] };
+    const records = Array.from((catalog.forRouting ?? catalog).clustersOffering(service), ({ record }) => record);
+    const visible = records.map((record) => record.namespace).filter((each) => covers(client.within ?? null, each));
+    const namespace = name.namespace === null ? client.namespace : spelled(name.namespace, visible);
+    const own = records.filter((record) => record.namespace === (namespace ?? DEFAULT_NAMESPACE));
+    if (own.length === 0) continue;
+    if (tag === "") return { service, namespace, tags: [] };
+    const offered = own.flatMap((record) => offerOf(record, service)?.tags ?? []);
+    return { service, namespace, tags: [spelled(tag, offered)] };
+  }
+  return null;
+}
+
+function spelled(label: string, names: readonly string[]): string {
+  return names.includes(label) ? label : (names.find((each) => each.toLowerCase() === label) ?? label);
+}
+
+export function questionFor(name: ServiceName, client: Client, catalog: CatalogView): RouteQuestion | null {
+  const named = spelledOut(name, client, catalog);
+  if (named === null) return null;
   return {
-    service,
+    ...named,
     position: client.position,
-    tags: tag === "" ? [] : [spelled(tag, (record) => offerOf(record, service)?.tags ?? [])],
-    namespace: name.namespace === null ? client.namespace : spelled(name.namespace, ({ namespace }) => [namespace]),
-    part: partOf(service, client.address),
+    part: partOf(named.service, client.address),
     region: name.region,
     limit: 1,
     strategy: "best",

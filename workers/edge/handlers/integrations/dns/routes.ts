@@ -90,7 +90,7 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
   const routing = mirrored.value;
   if (routing === null) return refused(503, "hub_unreachable", "this edge has not received the catalog from a hub yet");
   const namespace = query.namespace ?? impliedNamespace(c.env.binding?.namespaces) ?? null;
-  const client = { position: found.position, address: c.env.clientAddress, namespace };
+  const client = { position: found.position, address: c.env.clientAddress, namespace, within: caller.namespaces };
   const question = questionFor(name, client, routing.mirror);
   const outside = outsideNamespaces(
     question ?? { namespace: name.namespace ?? client.namespace },
