@@ -32,3 +32,11 @@ test.each([
 ])("%j is refused, and the message names the cause", (text, reason) => {
   expect(() => edgeUrl(text, "--url")).toThrow(reason);
 });
+
+test.each([
+  "https://mpreg-us-east.example.workers.dev/console",
+  "MPREG-us-east.Example.workers.dev",
+  "https://a.example.workers.dev.",
+])("the placeholder %s is refused", (text) => {
+  expect(() => edgeUrl(text, "--url")).toThrow(/^--url .* is a placeholder/);
+});

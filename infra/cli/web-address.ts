@@ -1,4 +1,5 @@
 /** Parses URLs leniently. `name` is the flag or variable to mention in error messages. */
+import { isPlaceholder } from "../../hub-core/base/config/placeholder-address.ts";
 import { typedValue } from "../../hub-core/base/input/typed-value.ts";
 import { usageError } from "../base/errors.ts";
 
@@ -37,5 +38,8 @@ export function edgeUrl(text: string, name: string): string {
     throw usageError(
       `${name} contains a user name or a password, which edges do not support: give a token with --token`,
     );
+  // The other placeholders are reserved names, which a private network may use.
+  if (isPlaceholder(origin) && origin.includes(".workers.dev"))
+    throw usageError(`${name} ${origin} is a placeholder: replace "example" with your account's subdomain`);
   return `${origin}${pathname.replace(/\/+$/, "").replace(PAGE, "")}`;
 }
