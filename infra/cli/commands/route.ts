@@ -76,7 +76,7 @@ async function route(options: RouteOptions): Promise<void> {
   }
   const { explain } = (answer.body ?? {}) as Pick<Decision, "explain">;
   const problem = problemError(answer);
-  if (!explain) throw problem;
+  if (!explain?.candidates.length) throw problem;
   throw new CommandError(`${problem.message}\n\n${candidates(explain.candidates)}`, undefined, answer.body);
 }
 
