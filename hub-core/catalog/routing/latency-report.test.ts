@@ -42,13 +42,13 @@ describe("reports from outside", () => {
     });
   });
 
-  test("ROUTE-45: a cluster is named as the source only within its namespace", () => {
-    const teams = new MemoryCatalog().putHub(hubView({ hubId: "lon", at: LONDON }));
-    for (const [id, namespace] of Object.entries({ a: "shop", b: "shop", c: "payroll" }))
-      teams.putCluster(clusterView(id, { at: PARIS, record: { namespace } }));
-    const observations = ["b", "c", "lon"].map((to) => ({ from: "a", coordinates: null, to, rttMs: 9 }));
-    const publications = ["a", "48.85,2.35", "48.85,2.35"].map((from) => ({ record: { from, coordinates: PARIS } }));
-    expect(latencyRecords(observations, teams, 77)).toMatchObject({ value: { publications } });
+  test("ROUTE-45: clusters at one position are separate sources, and no record has their ids", () => {
+    const teams = new MemoryCatalog();
+    for (const id of ["payroll-1", "payroll-2", "c"]) teams.putCluster(clusterView(id, { at: PARIS }));
+    const observations = ["payroll-1", "payroll-2"].map((from) => ({ from, coordinates: null, to: "c", rttMs: 9 }));
+    const report = latencyRecords(observations, teams, 77);
+    expect(new Set(report.ok ? report.value.publications.map(({ key }) => key) : []).size).toBe(2);
+    expect(JSON.stringify(report)).not.toContain("payroll");
   });
 
   test("LAT-2: an observation faster than light is listed as ignored, and the others are accepted", () => {

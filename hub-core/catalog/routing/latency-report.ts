@@ -2,6 +2,7 @@
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { fibreRttMs } from "../../base/network/great-circle.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
+import { hash32 } from "../../base/random.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { ID_BYTES, type LatencyRecord, recordKeys } from "../../base/wire/catalog.ts";
 import { positionOf } from "../view/position-of.ts";
@@ -64,11 +65,13 @@ export function latencyRecords(
   return answered({ publications, ignored });
 }
 
-/** Routes show the source of their evidence. A cluster is therefore named by its position outside its own namespace. */
-function sourceName({ from, coordinates, to }: LatencyObservation, view: CatalogView): string {
+/**
+ * The routes of any namespace may show a report's source, so it must not be a cluster's id. The hash keeps the clusters
+ * of one region apart.
+ */
+function sourceName({ from, coordinates }: LatencyObservation, view: CatalogView): string {
   const source = coordinates ? undefined : view.cluster(from)?.record;
-  if (!source || source.namespace === view.cluster(to)?.record.namespace) return from;
-  return `${source.coordinates.latitude},${source.coordinates.longitude}`;
+  return source ? `cluster #${hash32(from).toString(16)} in ${source.region}`.slice(0, ID_BYTES) : from;
 }
 
 function faults(one: LatencyObservation, view: CatalogView): { field: string; message: string }[] {

@@ -4,6 +4,7 @@ import type { Splits } from "../../base/config/hub-config.ts";
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
+import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { MadeDecision } from "../../catalog/replay/index.ts";
 import { onItsSide } from "../../catalog/routing/index.ts";
@@ -144,7 +145,7 @@ export function changesBefore(beganAt: Millis, services: readonly Service[], sou
     const change = { at: until <= beganAt ? until : at, action, target: target || hubId, by: subject, namespace: null };
     const cluster = clusters.get(target);
     if (Object.hasOwn(OF_CLUSTER, action) && (cluster || !catalog.cluster(target)))
-      add({ ...change, namespace: cluster?.namespace ?? "", summary: `Cluster ${target} ${OF_CLUSTER[action]}.` });
+      add({ ...change, namespace: namespaceAt(at, cluster), summary: `Cluster ${target} ${OF_CLUSTER[action]}.` });
     else if (Object.hasOwn(OF_HUB, action)) add({ ...change, summary: `Hub ${change.target} ${OF_HUB[action]}.` });
     else if (Object.hasOwn(OF_SITES, action) && services.some(({ namespace }) => namespace === target))
       add({ ...change, namespace: target, summary: `${OF_SITES[action]} in the namespace ${target}.` });
@@ -158,6 +159,12 @@ export function changesBefore(beganAt: Millis, services: readonly Service[], sou
     add({ at: registeredAt, action: "cluster.register", target: clusterId, by: "", namespace, summary });
   }
   return changes.sort((a, b) => b.at - a.at || (a.summary < b.summary ? -1 : 1));
+}
+
+/** The audit log names only a cluster's id. Returns "" if another namespace may have had the id at that time. */
+function namespaceAt(at: Millis, cluster: ClusterRecord | undefined): string {
+  if (!cluster || at < cluster.usedSince) return "";
+  return cluster.decisions?.others.length && at <= cluster.registeredAt ? "" : cluster.namespace;
 }
 
 /** The audit log has no values, so this describes the splits that the change has left. */

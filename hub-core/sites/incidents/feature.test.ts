@@ -451,6 +451,23 @@ test("INC-7: an outage that begins during a partition is one incident afterwards
   expect(lab.texts).toContainEqual(expect.stringMatching(/^Two hubs had opened .* goes on in another incident\.$/));
 });
 
+test("INC-8: a namespace is not shown what another one did with an id that it has now", () => {
+  const lab = new Lab();
+  lab.register("west", "box", { namespace: "payroll" });
+  lab.do("west", { kind: "cluster-remove", clusterId: "box" });
+  lab.world.run(1_000);
+  lab.register("west", "box");
+  lab.world.run(1_000);
+  lab.do("west", { kind: "cluster-drain", clusterId: "box" });
+  lab.dead.add("web-west");
+  lab.world.run(3_000);
+  const seenBy = (namespaces: string[] | null): string =>
+    JSON.stringify(lab.api.ask("east", { kind: "incident-list", limit: 10 }, { ...ADMIN, namespaces }));
+  expect(seenBy(null)).toContain("box was removed");
+  expect(seenBy(["default"])).toContain("box was drained");
+  expect(seenBy(["default"])).not.toContain("box was removed");
+});
+
 test("INC-8, INC-10: the evidence and the decisions outlast restarts, 89 days and the recorder's disk", () => {
   const lab = new Lab();
   const value = { routing: { splits: { web: [{ version: "2.0.0", share: 0.25 }] } } };
