@@ -69,8 +69,8 @@ function forwardProxy(server: Server, ports: { plain: number; secure: number }):
 }
 
 beforeAll(async () => {
-  const authority = new CertificateAuthority(directory);
-  const certificate = authority.issue("edge", { names: "DNS:edge.test,DNS:second.test,IP:127.0.0.1" });
+  const authority = await CertificateAuthority.create(directory);
+  const certificate = await authority.issue("edge", { hosts: ["edge.test", "second.test", "127.0.0.1"] });
   setDefaultCACertificates([readFileSync(authority.file, "utf8")]);
   const ports = {
     plain: await started(origin(createServer())),

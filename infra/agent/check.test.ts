@@ -9,14 +9,14 @@ import { Server as GrpcServer, ServerCredentials } from "@grpc/grpc-js";
 import { HealthImplementation } from "grpc-health-check";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { PLAIN_GET } from "../../lib/consul/index.ts";
-import { CertificateAuthority } from "../../test/hubs/certificates.ts";
+import { CertificateAuthority, selfSigned } from "../../test/hubs/certificates.ts";
 import { listen } from "../base/runtime/listen.ts";
 import { check, checkConnection } from "./check.ts";
 import { runProbe } from "./consul/run-probe.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-check-"));
-const authority = new CertificateAuthority(directory);
-const valid = authority.issue("valid");
+const authority = await CertificateAuthority.create(directory);
+const valid = await authority.issue("valid");
 setDefaultCACertificates([readFileSync(authority.file, "utf8")]);
 afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -46,14 +46,16 @@ test("a TCP check passes while the port accepts connections", async () => {
 test("a TLS check verifies the certificate", async () => {
   const against = async (server: Server) => problemOf(`tls://${await started(server)}`);
   expect(await against(createTlsServer(valid))).toBeNull();
-  expect(await against(createTlsServer(authority.issue("old", { days: -1 })))).toContain("has expired");
-  expect(await against(createTlsServer(authority.issue("other", { names: "DNS:a.test" })))).toContain("another name");
-  expect(await against(createTlsServer(authority.selfSigned()))).toContain("authority");
+  expect(await against(createTlsServer(await authority.issue("old", { days: -1 })))).toContain("has expired");
+  expect(await against(createTlsServer(await authority.issue("other", { hosts: ["a.test"] })))).toContain(
+    "another name",
+  );
+  expect(await against(createTlsServer(await selfSigned()))).toContain("authority");
   expect(await against(createHttpServer())).toContain("should it begin with tcp://?");
 });
 
 test("a check of Consul's API may name the certificate's host, or skip its verification", async () => {
-  const url = `tls://${await started(createTlsServer(authority.issue("named", { names: "DNS:a.test" })))}`;
+  const url = `tls://${await started(createTlsServer(await authority.issue("named", { hosts: ["a.test"] })))}`;
   const probe = { ...PLAIN_GET, url, intervalMs: 30_000, timeoutMs: 30_000 };
   const results = await Promise.all(
     [{}, { serverName: "a.test" }, { verifiesTls: false }].map((more) => runProbe({ ...probe, ...more })),
@@ -92,7 +94,7 @@ test.each(["tls", "grpc"])("a %s check of a silent server times out", async (sch
 });
 
 test("a service's authority is trusted besides the agent's own", async () => {
-  const own = authority.selfSigned();
+  const own = await selfSigned();
   const visitor = { host: null, servername: null, site: "shop.test", ca: own.cert };
   for (const certificate of [own, valid]) {
     const url = `https://${await started(createTlsServer(certificate))}`;

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
-import { CertificateAuthority } from "../../test/hubs/certificates.ts";
+import { CertificateAuthority, selfSigned } from "../../test/hubs/certificates.ts";
 import { awaitedOf, hasChanged, type Probe, probeService, reportOf } from "./probe.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-probe-"));
@@ -32,10 +32,10 @@ async function probe(health: string) {
 }
 
 test("the agent describes failures like the hubs do, with more detail for certificates", async () => {
-  const authority = new CertificateAuthority(directory);
+  const authority = await CertificateAuthority.create(directory);
   const certificates = {
-    "is not issued by a known authority": authority.selfSigned(),
-    "has expired": authority.issue("expired", { days: -1 }),
+    "is not issued by a known authority": await selfSigned(),
+    "has expired": await authority.issue("expired", { days: -1 }),
   };
   for (const [fault, certificate] of Object.entries(certificates)) {
     const url = `https://127.0.0.1:${await portOf(createSecureServer(certificate))}/`;

@@ -1,8 +1,8 @@
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { selfSigned } from "../../test/hubs/certificates.ts";
 import { type Certificates, readCertificates, renewal } from "./certificates.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-certificates-"));
@@ -10,10 +10,11 @@ const text = (file: string): string => readFileSync(join(directory, file), "utf8
 const read = (cert: string, key: string, ca: string | null = null): Promise<Certificates> =>
   readCertificates({ keyPair: { cert, key }, ca }, join(directory, "node.yaml"));
 
-beforeAll(() => {
+beforeAll(async () => {
   for (const name of ["a", "b"]) {
-    const args = `req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=${name} -keyout ${name}.key -out ${name}.pem`;
-    execFileSync("openssl", args.split(" "), { cwd: directory, stdio: "ignore" });
+    const { cert, key } = await selfSigned({ hosts: [name], days: 1 });
+    writeFileSync(join(directory, `${name}.pem`), cert);
+    writeFileSync(join(directory, `${name}.key`), key);
   }
   writeFileSync(join(directory, "half.pem"), text("a.pem") + text("b.pem").slice(0, 200));
 });

@@ -1,16 +1,16 @@
-import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { afterAll, expect, test } from "vitest";
 import { OUTSIDE_HEADER, type OutsideCheck, type OutsideResult } from "../../hub-core/sites/outside/check.ts";
+import { selfSigned } from "../../test/hubs/certificates.ts";
 import { serveOutsideChecks } from "./outside-checks.ts";
 
-const CREATE =
-  "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3 -subj /CN=shop.localhost -keyout -";
-const pem = execFileSync("openssl", CREATE.split(" "), { encoding: "utf8", stdio: "pipe" });
+/** A loopback address at which the site does not listen. macOS lacks 127.0.0.2, and Linux may lack IPv6. */
+const OTHER_ADDRESS = process.platform === "linux" ? "127.0.0.2" : "::1";
+const { key, cert: pem } = await selfSigned({ hosts: ["shop.localhost"], days: 3 });
 const hosts: unknown[] = [];
-const site = createServer({ key: pem, cert: pem }, ({ headers }, response) => {
+const site = createServer({ key, cert: pem }, ({ headers }, response) => {
   hosts.push(headers.host);
   response.writeHead(204, { [OUTSIDE_HEADER]: headers[OUTSIDE_HEADER] }).end();
 });
@@ -22,7 +22,7 @@ async function check(
   more: Partial<OutsideCheck>,
   authorities = [pem],
   mayBePrivate = true,
-  resolve = async (): Promise<string[]> => ["127.0.0.1", "127.0.0.2"],
+  resolve = async (): Promise<string[]> => ["127.0.0.1", OTHER_ADDRESS],
 ): Promise<OutsideResult[]> {
   hosts.length = 0;
   const supervisor = await serveOutsideChecks({

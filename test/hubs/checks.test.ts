@@ -16,7 +16,7 @@ import type { Service } from "../../infra/agent/kubernetes/objects.ts";
 import { PodChecker } from "../../infra/agent/kubernetes/pods.ts";
 import { bundleWorker } from "../../infra/base/runtime/bundle.ts";
 import { loadPlatformSettings } from "../../infra/base/runtime/platform-settings.ts";
-import { type Certificate, CertificateAuthority } from "./certificates.ts";
+import { type Certificate, CertificateAuthority, selfSigned } from "./certificates.ts";
 
 const TIMEOUT_MS = 3_000;
 const SHORT_MS = 300;
@@ -29,7 +29,7 @@ const sockets = new Set<Socket>();
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "mpreg-checks-"));
-  authority = new CertificateAuthority(directory);
+  authority = await CertificateAuthority.create(directory);
   const bundle = await bundleWorker(directory, join(import.meta.dirname, "check-worker.ts"));
   const platform = await loadPlatformSettings();
   // The variable must be set before the runtime's module is loaded.
@@ -95,12 +95,12 @@ test("a closed port is distinguished from an unknown host", async () => {
 });
 
 test("a self-signed, expired or mismatched certificate is reported as a TLS failure", async () => {
-  const good = await https(authority.issue("good"));
+  const good = await https(await authority.issue("good"));
   expect(await check(`https://127.0.0.1:${good}/`)).toEqual(answered(200));
   const bad = [
-    authority.selfSigned(),
-    authority.issue("expired", { days: -1 }),
-    authority.issue("other", { names: "DNS:other.example" }),
+    await selfSigned(),
+    await authority.issue("expired", { days: -1 }),
+    await authority.issue("other", { hosts: ["other.example"] }),
   ];
   for (const certificate of bad) {
     const port = await https(certificate);
@@ -109,7 +109,7 @@ test("a self-signed, expired or mismatched certificate is reported as a TLS fail
 });
 
 test("unexpected TLS and missing TLS are reported differently", async () => {
-  const secure = await https(authority.selfSigned());
+  const secure = await https(await selfSigned());
   expect(await check(`http://127.0.0.1:${secure}/`)).toEqual({ kind: "refused", fault: "tls_expected" });
   const plain = await http((_, answer) => void answer.end("ok"));
   expect(await check(`https://127.0.0.1:${plain}/`)).toEqual({ kind: "refused", fault: "tls_missing" });
@@ -275,11 +275,11 @@ test("REG-146: hubs, agents and Kubernetes send the host, read Brotli, and time 
 
 test("a check with a host uses TLS, and its failures are diagnosed like any other", async () => {
   const withHost = (url: string, timeoutMs = TIMEOUT_MS) => check(url, timeoutMs, { host: "shop.example" });
-  const secure = createHttpsServer(authority.issue("good"), ({ headers }, answer) => {
+  const secure = createHttpsServer(await authority.issue("good"), ({ headers }, answer) => {
     answer.writeHead(headers.host === "shop.example" ? 204 : 404).end();
   });
   expect(await withHost(`https://127.0.0.1:${await portOf(secure)}/`)).toEqual(answered(204));
-  const untrusted = await https(authority.selfSigned());
+  const untrusted = await https(await selfSigned());
   expect(await withHost(`https://127.0.0.1:${untrusted}/`)).toEqual({ kind: "refused", fault: "tls_failed" });
   const greets = await raw((socket) => void socket.write("220 mail.example ESMTP\r\n"));
   expect(await withHost(`http://127.0.0.1:${greets}/`)).toEqual({ kind: "refused", fault: "not_http" });

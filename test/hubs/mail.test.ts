@@ -17,7 +17,7 @@ import { afterAttempt, type PostOutcome } from "../../hub-core/sites/notificatio
 import { bundleWorker } from "../../infra/base/runtime/bundle.ts";
 import { loadPlatformSettings } from "../../infra/base/runtime/platform-settings.ts";
 import { awkward } from "../text/fields.ts";
-import { type Certificate, CertificateAuthority } from "./certificates.ts";
+import { type Certificate, CertificateAuthority, selfSigned } from "./certificates.ts";
 
 const LOGIN = "me@shop.example:p/a#s@s";
 const TO = ["ops@shop.example", "boss@shop.example"];
@@ -40,8 +40,8 @@ let named: Certificate;
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), "mpreg-mail-"));
-  authority = new CertificateAuthority(directory);
-  named = authority.issue("mail", { names: "DNS:localhost" });
+  authority = await CertificateAuthority.create(directory);
+  named = await authority.issue("mail", { hosts: ["localhost"] });
   const bundle = await bundleWorker(directory, join(import.meta.dirname, "mail-worker.ts"));
   const { compatibilityDate, compatibilityFlags } = await loadPlatformSettings();
   // The variable must be set before the runtime's module is loaded.
@@ -121,7 +121,7 @@ test.each(WAYS)("a message arrives over %s, and its text stays text", async (_, 
 });
 
 test.each(WAYS)("over %s, a server with a wrong certificate gets no password", async (_, secure) => {
-  for (const wrong of [authority.issue("other", { names: "DNS:other.example" }), authority.selfSigned()])
+  for (const wrong of [await authority.issue("other", { hosts: ["other.example"] }), await selfSigned()])
     expect(await send({ secure, ...wrong })).toMatchObject({
       state: "pending",
       detail: expect.stringContaining("certificate"),

@@ -27,9 +27,9 @@ export interface KubernetesCluster {
 export async function startKubernetes(sandbox: Sandbox): Promise<KubernetesCluster> {
   const [etcd, peer] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`];
   const [apiPort, relayPort] = [await freePort(), await freePort()];
-  const authority = new CertificateAuthority(sandbox.folder);
-  authority.issue("api");
-  authority.issue("certified-user");
+  const authority = await CertificateAuthority.create(sandbox.folder);
+  await authority.issue("api");
+  await authority.issue("certified-user");
   const token = randomUUID();
   sandbox.start("etcd", [
     `--listen-client-urls=${etcd}`,

@@ -53,8 +53,8 @@ describeInPrivateNetwork(["gitea", "git", "curl", "nft", "nsenter"], "Gitea behi
   let page: Page;
 
   beforeAll(async () => {
-    const authority = new CertificateAuthority(sandbox.folder);
-    authority.issue("node", { names: "IP:10.244.0.1" });
+    const authority = await CertificateAuthority.create(sandbox.folder);
+    await authority.issue("node", { hosts: ["10.244.0.1"] });
     node = sandbox.start("mpreg", ["start-node", "--config", sandbox.write("node.yaml", NODE)], env);
     const gitea = new Gitea(sandbox, SITE);
     [browser] = await Promise.all([startBrowser(), gitea.install()]);

@@ -58,9 +58,9 @@ const incidents = async (): Promise<unknown> => JSON.parse((await mpreg("inciden
 
 beforeAll(async () => {
   processes = await NodeProcesses.open();
-  const authority = new CertificateAuthority(processes.directory);
+  const authority = await CertificateAuthority.create(processes.directory);
   smtp = new SMTPServer({
-    ...authority.issue("mail", { names: "DNS:localhost" }),
+    ...(await authority.issue("mail", { hosts: ["localhost"] })),
     disableReverseLookup: true,
     onAuth: ({ username }, _, done) => done(null, { user: username }),
     async onData(stream, _, done) {

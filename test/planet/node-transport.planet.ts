@@ -19,8 +19,8 @@ import { PATIENCE_MS } from "./questions.ts";
 import { listen, type SiteProcess, startSite } from "./site-lab.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-transport-"));
-const authority = new CertificateAuthority(directory);
-const keyPair = authority.issue("origin", { names: "DNS:secure.test,DNS:untrusted.test,DNS:grpcs.test" });
+const authority = await CertificateAuthority.create(directory);
+const keyPair = await authority.issue("origin", { hosts: ["secure.test", "untrusted.test", "grpcs.test"] });
 const secure = createHttpsServer(keyPair, ({ headers, socket }, response) =>
   response.end(`${headers.host} ${(socket as TLSSocket).servername}`),
 );

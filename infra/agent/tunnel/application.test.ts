@@ -61,8 +61,10 @@ test("no part of a request makes the agent connect to another address than its e
 test("an endpoint's certificate is checked against the service's name and authority, and a failure is logged", async () => {
   const folder = mkdtempSync(join(tmpdir(), "mpreg-tunnel-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const authority = new CertificateAuthority(folder);
-  const server = createTlsServer(authority.issue("shop", { names: "DNS:shop.example" }), (_, answer) => answer.end());
+  const authority = await CertificateAuthority.create(folder);
+  const server = createTlsServer(await authority.issue("shop", { hosts: ["shop.example"] }), (_, answer) =>
+    answer.end(),
+  );
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => server.close().closeAllConnections());
   const logged: string[] = [];

@@ -15,9 +15,11 @@ import { RELAY_KEY_HEADER } from "./workerd-config.ts";
 test("the relay sends Host and SNI, carries WebSockets, names a wrong certificate and demands its key", async () => {
   const directory = mkdtempSync(join(tmpdir(), "mpreg-relay-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const authority = new CertificateAuthority(directory);
-  const server = createServer(authority.issue("origin", { names: "DNS:shop.test" }), ({ headers, socket }, response) =>
-    response.end(`${headers.host} ${(socket as TLSSocket).servername} ${headers[RELAY_KEY_HEADER]}`),
+  const authority = await CertificateAuthority.create(directory);
+  const server = createServer(
+    await authority.issue("origin", { hosts: ["shop.test"] }),
+    ({ headers, socket }, response) =>
+      response.end(`${headers.host} ${(socket as TLSSocket).servername} ${headers[RELAY_KEY_HEADER]}`),
   );
   new WebSocketServer({ server }).on("connection", (socket) =>
     socket.on("message", (data) => socket.close(4000, String(data))),

@@ -1,25 +1,18 @@
-import "reflect-metadata";
-import { KeyObject, webcrypto } from "node:crypto";
 import { mkdtempSync, rmSync, truncateSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { selfSigned } from "../../../test/hubs/certificates.ts";
 import { type CertificatesOptions, HostCertificates } from "./certificates.ts";
 import { fileOf, OWN, pemFor, pemOf } from "./store.ts";
-
-const { X509CertificateGenerator } = await import("@peculiar/x509");
 
 const HOST = "www.shop.example";
 const DIRECTORY = "https://authority.example";
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
-const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
-const key = String(KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" }));
 
 async function issue(host: string, source = DIRECTORY, from = Date.now()): Promise<string> {
-  const fields = { name: `CN=${host}`, notBefore: new Date(from), notAfter: new Date(from + 90 * DAY) };
-  const made = await X509CertificateGenerator.createSelfSigned({ ...fields, keys, signingAlgorithm: ALGORITHM });
-  return pemOf(source, made.toString("pem"), key);
+  const { cert, key } = await selfSigned({ hosts: [host], from, days: 90 });
+  return pemOf(source, cert, key);
 }
 
 class Servers {
@@ -103,6 +96,8 @@ test("seven servers order one certificate, and renew it once while the one that 
 });
 
 test("nothing is ordered until a challenge would arrive, and a damaged or deleted file is copied again", async () => {
+  const issued = await issue(HOST);
+  servers.issue = async () => issued;
   servers.obstacle = "no record";
   await servers.start("ab");
   await servers.pass(HOUR, MINUTE);
@@ -115,7 +110,7 @@ test("nothing is ordered until a challenge would arrive, and a damaged or delete
   rmSync(fileOf(join(servers.folder, "b"), HOST));
   await servers.pass(MINUTE);
   expect(servers.orders).toEqual(["a"]);
-  expect(servers.served()).toEqual([expect.stringContaining(key)]);
+  expect(servers.served()).toEqual([issued]);
 });
 
 test("all servers together fail five orders in the first hour, even if they keep restarting", async () => {

@@ -71,8 +71,8 @@ export class Lab {
 
   async start(): Promise<void> {
     const { workspace } = this;
-    const authority = new CertificateAuthority(workspace.folder);
-    authority.issue("origin", { names: `DNS:*.${DOMAIN}` });
+    const authority = await CertificateAuthority.create(workspace.folder);
+    await authority.issue("origin", { hosts: [`*.${DOMAIN}`] });
     const hosts = this.#served.flatMap(({ id }) => WAYS.map((way) => `${id}-${way}.${DOMAIN}`));
     workspace.write("hosts", ["localhost", ...hosts].map((host) => `127.0.0.1 ${host}\n`).join(""));
     this.startNginx("control", this.#control());
