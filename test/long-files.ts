@@ -1,4 +1,4 @@
-/** Test files that would make `npm test` too slow. CI runs them all. */
+/** Test files that would make `npm test` too slow, or that need more than Node. CI runs them all. */
 
 /** These start the runtime again and again, or wait for its timers. */
 export const LONG_HUB_FILES = [
@@ -11,7 +11,6 @@ export const LONG_HUB_FILES = [
   "edge-routing",
   "eviction",
   "faults",
-  "federation",
   "full-disk",
   "hibernation",
   "joined",
@@ -46,8 +45,16 @@ export const LONG_SIMULATION_FILES = [
   "strong-reads",
 ].map((name) => `test/simulation/${name}.test.ts`);
 
-/** These compute for several seconds each. `npm run test:long` runs them. */
+/** These test how MPREG works with another program. */
+const NEED_PROGRAMS = [
+  "infra/base/gate/ordinary-clients", // curl
+  "infra/base/runtime/preallocated", // fallocate
+  "infra/node/self-watch", // sleep
+];
+
+/** These need another program, or compute for several seconds each. `npm run test:long` runs them. */
 export const LONG_UNIT_FILES = [
+  ...NEED_PROGRAMS,
   "hub-core/admin/audit/removals",
   "hub-core/admin/audit/trail",
   "hub-core/admin/decisions/decisions",
@@ -57,7 +64,6 @@ export const LONG_UNIT_FILES = [
   "hub-core/base/load/admission",
   "hub-core/catalog/mirror/slice",
   "hub-core/catalog/registry/changing-ids",
-  "hub-core/catalog/registry/handover/adoption",
   "hub-core/catalog/registry/owned/capacity",
   "hub-core/catalog/registry/owned/owned-clusters",
   "hub-core/catalog/registry/records/quota",
@@ -73,12 +79,10 @@ export const LONG_UNIT_FILES = [
   "hub-core/hub/reports/health",
   "hub-core/hub/requests/authority",
   "hub-core/hub/restart-orders",
-  "hub-core/protocols/consensus/consensus",
   "hub-core/protocols/consensus/evicted-keys",
   "hub-core/protocols/consensus/replication",
   "hub-core/protocols/consensus/rollback-guard",
   "hub-core/protocols/gossip/group",
-  "hub-core/protocols/membership/detection",
   "hub-core/protocols/state/types/laws",
   "hub-core/sites/active/active",
   "hub-core/sites/apply/large-apply",

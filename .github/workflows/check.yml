@@ -28,7 +28,7 @@ jobs:
       fail-fast: false
       matrix:
         step:
-          - npm test
+          - .ci/only-node npm test
           - npm run check
           - npm run simulate -- --hubs 9 --minutes 2 --faults all --canaries
           - npm run simulate -- --hubs 7 --regions 3 --minutes 2 --faults all --single-active

@@ -6,6 +6,8 @@ import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { failureOf } from "./promotion.ts";
 
 const NEVER = new AbortController().signal;
+const NODE = process.execPath;
+const WAIT = '"$NODE" --eval "setTimeout(() => {}, 600_000)"';
 
 test("the command keeps its variables for the shell, and is not part of the registration", () => {
   const promote = `echo "$MPREG_EPOCH \${MPREG_SERVICE} $(date)"`;
@@ -16,13 +18,13 @@ test("the command keeps its variables for the shell, and is not part of the regi
 });
 
 test("a failure has the status and the end of the output, and names stay text", async () => {
-  const command = 'seq 1000; echo "$MPREG_SERVICE"; exit 3';
+  const command = 'i=0; while [ $i -lt 1000 ]; do i=$((i + 1)); echo $i; done; echo "$MPREG_SERVICE"; exit 3';
   const failure = await failureOf(command, { MPREG_SERVICE: "$(exit 9)" }, Infinity, NEVER);
   expect(failure).toMatch(/^the command ended with status 3: [\d\n]{200,240}\n1000\n\$\(exit 9\)$/);
 });
 
 test("a command that takes too long is stopped", async () => {
-  expect(await failureOf("exec sleep 60", {}, 50, NEVER)).toBe("the command did not end within 0.05 s");
+  expect(await failureOf(`exec ${WAIT}`, { NODE }, 50, NEVER)).toBe("the command did not end within 0.05 s");
 });
 
 test("a command succeeds although a process that it has started keeps its output open", async () => {
@@ -32,7 +34,7 @@ test("a command succeeds although a process that it has started keeps its output
     process.kill(Number.parseInt(await readFile(PID_FILE, "utf8"), 10));
     await rm(folder, { recursive: true });
   });
-  expect(await failureOf('sleep 600 & echo $! > "$PID_FILE"', { PID_FILE }, Infinity, NEVER)).toBeNull();
+  expect(await failureOf(`${WAIT} & echo $! > "$PID_FILE"`, { NODE, PID_FILE }, Infinity, NEVER)).toBeNull();
 });
 
 test("commands that fail at the same time each report their output", async () => {

@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, stat, statfs, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm, stat, statfs } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -68,26 +68,6 @@ test("a planet that starts on a small disk leaves half of it free", async () => 
   expect([await reserveBytes(), lines]).toEqual([5 * MIB, []]);
   await reserve.stop();
 });
-
-test.runIf(process.platform === "linux")(
-  "databases are given room, and neither their length nor what is in them changes",
-  async () => {
-    setFree(1_000);
-    const file = join(stateDir, "x.sqlite-wal");
-    await writeFile(file, "frames");
-    const reserve = new DiskReserve(stateDir, [stateDir], (line) => lines.push(line));
-    await reserve.start();
-    const given = await stat(file);
-    await reserve.stop();
-    const after = await stat(file);
-    expect([given.size, given.blocks * 512 > 4 * MIB, after.size, after.blocks * 512 < MIB]).toEqual([
-      6,
-      true,
-      6,
-      true,
-    ]);
-  },
-);
 
 test.each([
   [0.9, 10, false, true],
