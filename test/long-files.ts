@@ -17,6 +17,7 @@ export const LONG_HUB_FILES = [
   "key-rotation",
   "leave",
   "mail",
+  "namespaces",
   "new-region",
   "observability",
   "peering",
