@@ -1,4 +1,4 @@
-/** What two teams with the same service names have, and all requests that anybody can make about one of them. */
+/** The records of a team, and the requests that concern them. All teams use the same service names. */
 import { encode } from "@dnsquery/dns-packet";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { EXAMPLES, type ExampleRequest } from "../../workers/edge/handlers/reference/examples.ts";
