@@ -388,3 +388,19 @@ scenario("ROUTE-69: hubs that restart without the owner soon have its cluster an
   expect(await read()).toMatchObject({ registration, state: "passing", load: 0.7 });
   expect(world.clock.now - restartedAt).toBeLessThan(12_000);
 });
+
+test("no timer and no answer wakes a program after its run, although the world goes on", async () => {
+  const world = new World({ seed: 1, topology, kind: realHubs });
+  const woken = vi.fn();
+  await onVirtualTime(world, "responsive", 1_000, async (internet) => {
+    const edge = internet.edges[0] as string;
+    setTimeout(woken, 500);
+    AbortSignal.timeout(500).addEventListener("abort", woken);
+    void internet.run("main", edge, () => fetch(`${edge}/health`)).then(woken, woken);
+  });
+  for (let turn = 0; turn < 10; turn++) {
+    world.run(100);
+    await sleep(1);
+  }
+  expect(woken).not.toHaveBeenCalled();
+});

@@ -16,6 +16,7 @@ interface Timer {
 export class EventLoop implements Disposable {
   readonly #world: World;
   readonly #undo: (() => void)[] = [];
+  #isDisposed = false;
 
   constructor(world: World) {
     this.#world = world;
@@ -24,7 +25,7 @@ export class EventLoop implements Disposable {
     this.replace(globalThis, {
       setTimeout: (run: () => void, ms = 0): Timer => {
         const timer: Timer = { run: AsyncLocalStorage.bind(run), unref: () => timer };
-        clock.after(Math.max(1, ms), () => timer.run?.());
+        this.after(Math.max(1, ms), () => timer.run?.());
         return timer;
       },
       clearTimeout: (timer?: Timer) => timer && Object.assign(timer, { run: null }),
@@ -32,7 +33,7 @@ export class EventLoop implements Disposable {
     this.replace(AbortSignal, {
       timeout: (ms: DurationMs): AbortSignal => {
         const late = new AbortController();
-        clock.after(ms, () => late.abort(new DOMException("too late", "TimeoutError")));
+        this.after(ms, () => late.abort(new DOMException("too late", "TimeoutError")));
         return late.signal;
       },
     });
@@ -49,6 +50,15 @@ export class EventLoop implements Disposable {
     });
     // Uses up the bytes that an earlier run has left in the pool.
     randomIds("x".repeat(POOL_BYTES))();
+  }
+
+  /** The world may run on after the loop. A program that woke up then would use the real network and real timers. */
+  wake(run: () => void): void {
+    if (!this.#isDisposed) run();
+  }
+
+  after(ms: DurationMs, run: () => void): void {
+    this.#world.clock.after(ms, () => this.wake(run));
   }
 
   /** The properties return when the loop is disposed. */
@@ -76,6 +86,7 @@ export class EventLoop implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#isDisposed = true;
     for (const undo of this.#undo) undo();
   }
 }

@@ -29,11 +29,13 @@ export class Internet {
   /** Each request so far, as `HOST METHOD URL`. */
   readonly requests: string[] = [];
   readonly #world: World;
+  readonly #loop: EventLoop;
   readonly #hosts: ReadonlyMap<string, Host>;
   readonly #running = new AsyncLocalStorage<Host>();
 
   constructor(world: World, loop: EventLoop, profile: string) {
     this.#world = world;
+    this.#loop = loop;
     const regional = world.hubs.filter(({ identity }) => identity.tier === "regional");
     const MPREG_FEDERATION = JSON.stringify({
       federation: { name: "simulated", profile },
@@ -101,10 +103,10 @@ export class Internet {
 
   /** Never ends on a broken path, as after a firewall has forgotten the connection. */
   #travel(from: Host, to: Host): Promise<void> {
-    const { clock, network } = this.#world;
+    const { network } = this.#world;
     const isSilent = this.silent.has(`${from.name} ${to.name}`) || this.silent.has(`${to.name} ${from.name}`);
     const isLost = from.env && to.env ? network.paths.isCut(from.near, to.near) : isSilent;
-    return new Promise((arrive) => isLost || clock.after(network.paths.oneWayMs(from.near, to.near), arrive));
+    return new Promise((arrive) => isLost || this.#loop.after(network.paths.oneWayMs(from.near, to.near), arrive));
   }
 
   #stub(hub: SimHub): object {
@@ -113,7 +115,7 @@ export class Internet {
       new Promise((resolve, reject) => {
         if (hub.death?.kind === "process") return reject(new Error("the object was reset"));
         const { caller, ...request } = received<Question>(structuredClone(question));
-        const answered = (reply: Reply): void => resolve(structuredClone(sent(reply)));
+        const answered = (reply: Reply): void => this.#loop.wake(() => resolve(structuredClone(sent(reply))));
         // The clock calls the hub, because the edge would catch the violation of an invariant.
         world.clock.after(1, () => world.ask(hub, request, answered, caller && { caller }));
       });
