@@ -33,6 +33,7 @@ import {
   union,
 } from "./codec.ts";
 import { decisions, period } from "./decisions.ts";
+import { extension } from "./extension.ts";
 import { startOfLifetime } from "./lifetime.ts";
 import { packedStruct } from "./packed.ts";
 import { type Carried, coreKind, hubsKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
@@ -239,6 +240,22 @@ export const hubRecord = coreKind({
   },
 });
 
+/** New optional fields of a cluster go at the end of this list. */
+const extensionFields = {
+  /** True if the window in `maintenance` is not absolute. It follows from `decisions`. */
+  allowsLastResort: bool,
+  /** The health that the state `maintenance` hides. Null in other states, and if an older hub owns the cluster. */
+  healthInWindow: nullable(
+    struct({
+      state: oneOf(["passing", "critical"]),
+      reason: text(REASON_BYTES),
+      cause: nullable(oneOf(CAUSES)),
+      failure: nullable(oneOf(CHECK_FAILURES)),
+    }),
+  ),
+};
+const NO_EXTENSION = { allowsLastResort: false, healthInWindow: null, unknown: "" } as const;
+
 const clusterFields = {
   clusterId: id,
   /** Increases when the cluster changes owner or is registered again after a deletion. */
@@ -264,7 +281,7 @@ const clusterFields = {
   inFlight: uint,
   /** Round-trip time from the owner hub to the cluster, measured by health checks. */
   checkRttMs: nullable(rtt),
-  /** This field, `draining` and `directedAt` follow from `decisions`. */
+  /** The current or next window. This field, `draining` and `directedAt` follow from `decisions`. */
   maintenance: nullable(period),
   /** True if draining was requested, even while `state` shows `maintenance`. */
   draining: since(2, bool, false),
@@ -303,6 +320,7 @@ const clusterFields = {
   agent: since(DECISIONS_SINCE, oneOf(["none", "known", "awaited"]), "none"),
   /** The time of the id's earliest known record, even if that was removed or in another namespace. 0 means unknown. */
   usedSince: since(OCCUPANCY_SINCE, uint, 0),
+  extension: extension(extensionFields, NO_EXTENSION),
 };
 
 /** Routing reads the services of every candidate, but the endpoints only of those that it chooses. */
@@ -848,4 +866,5 @@ export const CLUSTER_DEFAULTS = {
   checkFailure: null,
   agent: "none",
   usedSince: 0,
+  extension: NO_EXTENSION,
 } as const satisfies Partial<ClusterRecord>;

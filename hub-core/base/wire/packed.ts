@@ -150,7 +150,7 @@ class SlicingReader extends Reader {
 /** Each character is an argument of one call, and the stack limits their number. */
 const CHUNK_BYTES = 8_192;
 
-function stringOf(bytes: Uint8Array): string {
+export function stringOf(bytes: Uint8Array): string {
   let text = "";
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES)
     text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + CHUNK_BYTES));
