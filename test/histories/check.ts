@@ -84,6 +84,7 @@ function changesIdentity({ instance, registration, end }: Call, own: readonly Ca
   return !own.some((call) => (mayHaveRemoved(call) || call.code === "id_taken") && call.start <= end);
 }
 
-function mayHaveRemoved({ kind, outcome }: Call): boolean {
-  return kind === "remove" && outcome !== "refused";
+/** The loss of a registration with a disk has the effect of a removal. */
+function mayHaveRemoved({ kind, outcome, mayBeLost = false }: Call): boolean {
+  return kind === "register" ? mayBeLost : kind === "remove" && outcome !== "refused";
 }

@@ -26,6 +26,8 @@ export interface Call extends Request, Answer {
   readonly hub: string;
   readonly start: number;
   readonly end: number;
+  /** True if the request was acknowledged, but a lost disk may have taken it. */
+  mayBeLost?: boolean;
 }
 
 export interface Shown {

@@ -23,7 +23,7 @@ const MOST_DECISIONS = 30;
 export function possibilities(all: readonly Call[], clocks: Clocks): Possibility[] {
   const calls = all.filter(isDecision);
   if (calls.length > MOST_DECISIONS) throw new RangeError(`a history may have at most ${MOST_DECISIONS} decisions`);
-  const required = bits(calls, ({ outcome }) => outcome === "acknowledged");
+  const required = bits(calls, isBinding);
   const earlier = calls.map((call) => bits(calls, (other) => other !== call && precedes(other, call, clocks)));
   const reached = new Map<string, readonly [done: number, state: State]>([["", [0, ABSENT]]]);
   const found: Possibility[] = [];
@@ -43,6 +43,10 @@ export function possibilities(all: readonly Call[], clocks: Clocks): Possibility
   return found;
 }
 
+function isBinding({ outcome, mayBeLost }: Call): boolean {
+  return outcome === "acknowledged" && !mayBeLost;
+}
+
 /** A heartbeat decides nothing, and neither does a repeated registration that keeps its number. */
 function isDecision({ kind, outcome, instance, registration }: Call): boolean {
   const isRepeated = kind === "register" && instance !== undefined && registration === instance;
@@ -51,7 +55,7 @@ function isDecision({ kind, outcome, instance, registration }: Call): boolean {
 
 /** A request with an unknown outcome precedes nothing, because it may still take effect. */
 function precedes(a: Call, b: Call, { skewMs, agreedAt }: Clocks): boolean {
-  if (a.outcome !== "acknowledged" || a.end > b.start) return false;
+  if (!isBinding(a) || a.end > b.start) return false;
   const isNamed = b.instance !== undefined && b.instance === a.registration;
   return isNamed || a.end + skewMs < b.start || agreedAt.some((time) => a.end < time && time <= b.start);
 }

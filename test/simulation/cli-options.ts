@@ -1,6 +1,7 @@
 /** The command line of the simulator. */
 import { parseArgs } from "node:util";
 import type { DurationMs } from "../../hub-core/base/types.ts";
+import { RELEASED_PROTOCOLS } from "../released/protocols.ts";
 import { parseFaults } from "./faults/plan.ts";
 import { HISTORY_FAULTS, type HistoryOptions } from "./histories.ts";
 import { PROFILES, type Profile } from "./hub-settings.ts";
@@ -17,6 +18,7 @@ export interface CliOptions {
   readonly faults: ReadonlySet<string>;
   readonly exactly: boolean;
   readonly every: DurationMs | null;
+  readonly oldProtocol: number | null;
   readonly clusters: number | null;
   readonly stateWrites: number | null;
   readonly clients: number | null;
@@ -48,6 +50,7 @@ export const USAGE = `npm run simulate -- [options]
   --faults LIST   all, none, months, or names separated by commas (default all); a seed draws a subset
   --exactly       every named fault, not a subset
   --every N       mean seconds between two faults (default: drawn, 2 to 30)
+  --old-protocol N  the protocol of old hubs, one of ${RELEASED_PROTOCOLS.join(", ")} (default: drawn, mostly the last)
   --profile P     ${PROFILES.join(" or ")} (default responsive)
   --clusters N    clusters in the federation (default: as many as hubs)
   --state-writes N  writes of eventual state per minute (default 60)
@@ -97,6 +100,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       faults: { type: "string", default: "all" },
       exactly: { type: "boolean", default: false },
       every: { type: "string" },
+      "old-protocol": { type: "string" },
       profile: { type: "string", default: "responsive" },
       clusters: { type: "string" },
       "state-writes": { type: "string" },
@@ -137,6 +141,9 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   const actions = values.actions?.split(",").map((name) => name.trim()) ?? ALL_ACTIONS;
   if (actions.some((name) => !ALL_ACTIONS.includes(name)))
     return `--actions ${values.actions}: some of ${ALL_ACTIONS.join(", ")}`;
+  const oldProtocol = values["old-protocol"] === undefined ? null : Number(values["old-protocol"]);
+  if (oldProtocol !== null && !RELEASED_PROTOCOLS.includes(oldProtocol))
+    return `--old-protocol ${values["old-protocol"]}: one of ${RELEASED_PROTOCOLS.join(", ")}`;
   const { turnover } = values;
   const histories = values.histories || turnover;
   const mode = turnover ? "--turnover" : "--histories";
@@ -176,6 +183,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     faults: faults.names,
     exactly,
     every,
+    oldProtocol,
     clusters,
     stateWrites,
     clients,

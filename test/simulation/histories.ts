@@ -6,7 +6,7 @@ import type { Random } from "../../hub-core/base/random.ts";
 import { type DurationMs, unreachable } from "../../hub-core/base/types.ts";
 import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/requests/requests.ts";
-import type { Answer, Request } from "../histories/history.ts";
+import type { Answer, Call, Request } from "../histories/history.ts";
 import {
   answerOf,
   type ClusterBody,
@@ -22,20 +22,22 @@ import {
   type Subject,
   Workload,
 } from "../histories/workload.ts";
+import { Groups } from "./consensus/groups.ts";
 import { membersDiffer } from "./convergence.ts";
 import { Violation } from "./failure.ts";
 import { Theatre } from "./faults/fault.ts";
 import { type FaultPlan, unleash } from "./faults/plan.ts";
 import { Liveness } from "./liveness/liveness.ts";
+import type { Receipt, Register } from "./lost-disks.ts";
 import { CLEAN } from "./network/paths.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
 
-/** The faults that may strike besides the separations. None of them loses a disk or moves a clock. */
+/** The faults that may strike besides the separations. None of them moves a clock. */
 export const HISTORY_FAULTS: readonly string[] = [
   ...["crash", "silent-death", "coordinator-loss", "eviction", "pause", "freeze", "late-timers", "repeated-timers"],
   ...["slow-hub", "slow-disk", "slow-links", "one-way-partition", "bridge-partition", "isolation", "leader-road"],
-  ...["drain", "loss", "duplication", "reordering"],
+  ...["storage-loss", "old-version", "drain", "loss", "duplication", "reordering"],
 ];
 
 export interface HistoryOptions {
@@ -59,12 +61,16 @@ export class Histories {
   readonly #random: Random;
   readonly #boundMs: DurationMs;
   readonly #skewMs: DurationMs;
+  readonly #groups: Groups;
+  readonly #receipts = new Map<Call, readonly Receipt[]>();
 
   /** Call before the hubs start. `boundMs` is the time that hubs may need to agree after a fault. */
   constructor(world: World, options: HistoryOptions, boundMs: DurationMs) {
     this.#world = world;
     this.#random = world.random("histories");
     this.#boundMs = boundMs;
+    this.#groups = new Groups(world);
+    world.watchers.push((hub, _event, _effects, durable) => this.#groups.record(hub, durable));
     this.#skewMs = this.#random.pick(SKEWS_MS) ?? 0;
     // In the other seeds, the hubs that remain during a fault have no room for all clusters.
     const maxClusters = this.#random.below(6) > 0 ? options.ids : Math.ceil((2 * options.ids) / world.hubs.length);
@@ -91,7 +97,7 @@ export class Histories {
     world.run(1_000);
     this.#settle();
 
-    const theatre = new Theatre(world, world.random("faults"), () => false);
+    const theatre = new Theatre(world, world.random("faults"), (hub) => this.#groups.mayLose(hub));
     unleash(theatre, plan, spanMs);
     this.#separate(theatre, world.clock.now + spanMs);
     for (const subject of workload.subjects)
@@ -146,8 +152,13 @@ export class Histories {
     const start = world.clock.now;
     let isOpen = true;
     const finish = (hub: SimHub, answer: Answer): void => {
-      if (isOpen) subject.calls.push({ ...request, ...answer, hub: hub.id, start, end: world.clock.now });
+      if (!isOpen) return;
       isOpen = false;
+      const call = { ...request, ...answer, hub: hub.id, start, end: world.clock.now };
+      subject.calls.push(call);
+      const track = (register: Register): Receipt =>
+        world.lostDisks.track(hub.id, subject.id, register, call.namespace);
+      if (call.outcome === "acknowledged") this.#receipts.set(call, registersOf(call).map(track));
     };
     const asking = { caller: callerIn(request.namespace) };
     const ask = (hub: SimHub, redirects: number, onlyIfSynced: boolean): void => {
@@ -181,7 +192,13 @@ export class Histories {
         return { kind: "cluster-register", cluster, ...condition };
       }
       case "window":
-        return { kind: "cluster-maintenance", clusterId, startsAt: this.workload.startOf(window), endsAt: window };
+        return {
+          kind: "cluster-maintenance",
+          clusterId,
+          startsAt: this.workload.startOf(window),
+          endsAt: window,
+          replaces: true,
+        };
       case "end-window":
         return { kind: "cluster-maintenance-end", clusterId };
       case "heartbeat":
@@ -220,6 +237,8 @@ export class Histories {
     const losers = this.workload.callsOfLosers(readings[0] as Reading);
     for (const [subject, request] of losers) this.#send(subject, request);
     if (losers.length > 0) world.run(1_000);
+    for (const [call, receipts] of this.#receipts)
+      if (receipts.some(({ mayBeLost }) => mayBeLost)) call.mayBeLost = true;
     return this.workload.judge(readings, this.#skewMs + TICKS_MS);
   }
 
@@ -285,6 +304,13 @@ export function strike(
     for (const [from, to] of pairs) paths.heal(from, to);
     if (abrupt) for (const [from, to] of pairs) if (!paths.isCut(from, to)) world.network.reset(from, to);
   };
+}
+
+function registersOf({ kind, instance }: Request): Register[] {
+  if (kind === "heartbeat") return [];
+  if (kind === "window" || kind === "end-window") return ["window"];
+  if (kind === "drain" || kind === "undrain") return [instance === undefined ? "drain" : "instanceDrain"];
+  return kind === "remove" && instance === undefined ? ["claim", "drain", "window"] : ["claim"];
 }
 
 function callerIn(namespace: string): Caller {

@@ -46,7 +46,7 @@ export function replaceDisks(theatre: Theatre, span: DurationMs): void {
     if (!hub) return;
     hub.trouble();
     world.kill(hub, "process");
-    hub.storage.lose();
+    world.lostDisks.erase(hub);
     world.note(hub.id, "gets a new disk");
     world.marks.reach(`disk-replaced:${hub.identity.tier}`);
     theatre.endAfter(1_000 + random.below(15_000), () => {

@@ -38,6 +38,10 @@ export class Storage {
     return this.#identity;
   }
 
+  get records(): ReadonlyMap<string, StoredRecord> {
+    return this.#records;
+  }
+
   get commits(): number {
     return this.#commits;
   }

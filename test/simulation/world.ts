@@ -9,12 +9,14 @@ import { hash32, Random } from "../../hub-core/base/random.ts";
 import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } from "../../hub-core/base/types.ts";
 import type { MemberState } from "../../hub-core/base/wire/catalog.ts";
+import { RELEASED_VERSION } from "../../hub-core/base/wire/versions.ts";
 import type { CheckOutcome, Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import type { Request } from "../../hub-core/hub/requests/requests.ts";
 import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
 import type { Post, PostOutcome } from "../../hub-core/sites/notifications/index.ts";
 import type { OutsideCheck, OutsideResult } from "../../hub-core/sites/outside/check.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";
+import { LostDisks } from "./lost-disks.ts";
 import type { Insight, Machine, MachineKind, ReplicaView, Usage, Versions } from "./machine.ts";
 import { Marks } from "./marks.ts";
 import { planetDelay } from "./network/latency.ts";
@@ -61,6 +63,9 @@ export class World<M extends Machine = Machine> implements Surroundings {
   readonly marks = new Marks();
   readonly runner: Runner;
   readonly processor = new Processor();
+  readonly lostDisks: LostDisks = new LostDisks(this);
+  /** The protocol of a hub that the fault `old-version` rolls back. */
+  oldVersion: number = RELEASED_VERSION;
   recallAgent: (hub: SimHub, clusterId: string) => void = () => undefined;
   /** Answers health checks; the population replaces it. */
   answerCheck: (hub: SimHub, check: Check) => { after: DurationMs; outcome: CheckOutcome } = () => ({
@@ -171,6 +176,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
   /** `kept`: whose sockets an evicted object finds again. */
   start(hub: SimHub, kept: readonly string[] = []): void {
     if (hub.machine) throw new Error(`${hub.id} runs already`);
+    this.lostDisks.noteStart(hub);
     hub.run += 1;
     hub.death = null;
     hub.frozenUntil = 0;

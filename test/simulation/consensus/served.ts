@@ -1,6 +1,5 @@
 /** Decides whether a group was healthy enough during a request that the request had to succeed. */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { timingOf } from "../../../hub-core/hub/agreement.ts";
 import { reunionBound } from "../bounds.ts";
 import type { SimHub } from "../sim-hub.ts";
@@ -16,7 +15,5 @@ export function mustBeServed(world: World, { members }: GroupRecord, { config }:
   const wasInterrupted = members.some(
     (hub) => !hub.alive || hub.calmSince + calm > askedAt || hub.pausedUntil + recovery > askedAt,
   );
-  // The oldest protocol version has no consensus, so a hub that speaks it cannot vote.
-  const canAllVote = members.every(({ protocolVersion }) => protocolVersion !== OLDEST_VERSION);
-  return canAllVote && !wasInterrupted && world.network.paths.frames.loss === 0;
+  return !wasInterrupted && world.network.paths.frames.loss === 0;
 }

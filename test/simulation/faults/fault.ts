@@ -1,7 +1,6 @@
 /** The interface of a fault. Each fault schedules its own recovery. */
 import type { Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
-import { OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 
@@ -18,8 +17,6 @@ export class Theatre {
   /** Whether the loss of a hub's storage is still within what is promised. */
   readonly mayLose: (hub: SimHub) => boolean;
   isInLongFault = false;
-  /** The protocol of a hub that is rolled back. */
-  oldVersion: number = OLDEST_VERSION;
   /** Ends of faults under way, so that all can be called off at once. */
   readonly #endings = new Set<() => void>();
 

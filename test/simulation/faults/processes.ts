@@ -2,6 +2,9 @@
  * Faults of a single process: crashes at any point of a step, evictions, freezes, faulty timers and clocks, and old
  * versions.
  */
+import type { Random } from "../../../hub-core/base/random.ts";
+import { RELEASED_VERSION } from "../../../hub-core/base/wire/versions.ts";
+import { RELEASED_PROTOCOLS } from "../../released/protocols.ts";
 import { failoverBound } from "../bounds.ts";
 import type { CrashPoint, DeathKind, SimHub } from "../sim-hub.ts";
 import type { Fault, Theatre } from "./fault.ts";
@@ -138,12 +141,19 @@ export const clockJump: Fault = {
   },
 };
 
+/** Draws a released protocol from `oldest` on. Most updates begin at the previous release. */
+export function drawOldVersion(random: Random, oldest: number): number {
+  const earlier = RELEASED_PROTOCOLS.filter((version) => version >= oldest && version < RELEASED_VERSION);
+  return (random.below(4) === 0 ? random.pick(earlier) : undefined) ?? RELEASED_VERSION;
+}
+
 export const oldVersion: Fault = {
   name: "old-version",
   strike: (theatre) => {
     const hub = theatre.victim();
     if (!hub || hub.protocolVersion !== null) return false;
-    restartAs(theatre, hub, theatre.oldVersion);
+    restartAs(theatre, hub, theatre.world.oldVersion);
+    theatre.world.marks.reach(`old-protocol:${theatre.world.oldVersion}`);
     theatre.endAfter(theatre.between(10_000, 5 * MINUTE_MS), () => restartAs(theatre, hub, null));
     return true;
   },
@@ -178,7 +188,7 @@ function dieAndReturn(theatre: Theatre, kind: DeathKind, loseStorage: boolean): 
   if (!hub || (loseStorage && !theatre.mayLose(hub))) return false;
   hub.trouble();
   theatre.world.kill(hub, kind);
-  if (loseStorage) hub.storage.lose();
+  if (loseStorage) theatre.world.lostDisks.erase(hub);
   theatre.endAfter(theatre.between(1_000, 2 * MINUTE_MS), () => {
     // Another fault may have brought it back meanwhile.
     if (!hub.alive) theatre.world.start(hub);

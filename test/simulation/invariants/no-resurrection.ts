@@ -1,14 +1,16 @@
 /** Once a hub has seen a cluster's tombstone, only a later registration may replace it. */
 import type { HubId } from "../../../hub-core/base/types.ts";
+import { numberAt } from "../../../hub-core/catalog/registry/records/own-log.ts";
 import { Violation } from "../failure.ts";
 import type { World } from "../world.ts";
 import type { Invariant } from "./invariant.ts";
 
 interface Grave {
   readonly incarnation: number;
-  /** The last registration that was removed. Null in an older protocol, which has only the incarnation. */
-  readonly registration: number | null;
+  /** The last registration that was removed. A tombstone of an older protocol ends those up to its own time. */
+  readonly registration: number;
   readonly origin: HubId;
+  readonly seq: number;
 }
 
 export function noResurrection(): Invariant {
@@ -27,19 +29,20 @@ export function noResurrection(): Invariant {
       const graves = buried.get(key) ?? new Map<string, Grave>();
       buried.set(key, graves);
       for (const origin of changed) {
-        for (const { body } of logOf(origin)) {
+        for (const { body, seq } of logOf(origin)) {
           if (body.kind !== "tombstone" || body.incarnation < (graves.get(body.clusterId)?.incarnation ?? 0)) continue;
           graves.set(body.clusterId, {
             incarnation: body.incarnation,
-            registration: body.removal?.registration ?? null,
+            registration: body.removal?.registration ?? body.deletedAt,
             origin,
+            seq,
           });
         }
       }
-      for (const [clusterId, { incarnation, registration, origin }] of graves) {
+      for (const [clusterId, { incarnation, registration, origin, seq }] of graves) {
         const standing = catalog.cluster(clusterId);
-        if (!standing || standing.record.incarnation > incarnation || lostStorage(world, origin)) continue;
-        if (registration !== null && standing.record.registeredAt > registration) continue;
+        if (!standing || standing.record.incarnation > incarnation || isFromLostDisk(world, origin, seq)) continue;
+        if (standing.record.registeredAt > registration) continue;
         throw new Violation(
           name,
           `${clusterId} stands at ${hub.id} with incarnation ${standing.record.incarnation}, buried up to ${incarnation}`,
@@ -49,7 +52,8 @@ export function noResurrection(): Invariant {
   };
 }
 
-/** A hub that lost all it knew may have lost the tombstone with it. */
-function lostStorage(world: World, origin: HubId): boolean {
-  return (world.hub(origin)?.storage.epoch ?? 0) > 0;
+/** The hub may overwrite such a tombstone before it recovers it. The workloads check that the removal holds in the end. */
+function isFromLostDisk(world: World, origin: HubId, seq: number): boolean {
+  const { epoch = 0, identity } = world.hub(origin)?.storage ?? {};
+  return epoch > 0 && (!identity || seq <= numberAt(identity.firstStartedAt));
 }

@@ -34,9 +34,6 @@ export function regionStaysJoined(): Invariant {
         dead.some(({ identity }) => identity.tier !== "local") &&
         dead.every(({ death }) => death !== null && quiet(death.at)) &&
         living.every((hub) => quiet(hub.calmSince) && quiet(startedAt.get(hub.id) ?? now)) &&
-        // The oldest protocol version carries neither coordinator claims nor eventual state, so logs cannot converge
-        // through such a hub.
-        living.every((hub) => hub.protocolVersion === null) &&
         canElect(world);
       if (!atPeace) return;
       world.marks.reach("failover:judged");

@@ -7,8 +7,9 @@ import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { AnswerTo, Request, RequestOf } from "../../../hub-core/hub/index.ts";
 import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../hub-core/sites/active/decision.ts";
 import type { Plan, PlanRequest, SavedDeclaration } from "../../../hub-core/sites/apply/plan.ts";
+import type { Receipt } from "../lost-disks.ts";
 import type { SimHub } from "../sim-hub.ts";
-import { converse } from "../workload/conversation.ts";
+import { type Answer, converse } from "../workload/conversation.ts";
 import type { World } from "../world.ts";
 import { NAMESPACE, type Server, serverOf } from "./sites-file.ts";
 
@@ -45,14 +46,21 @@ export class Commands {
 
   /** Returns undefined after a refusal or without an answer. The request may then still take effect. */
   *ask<K extends Request["kind"]>(request: RequestOf<K>, hub = this.#pickHub()): Script<AnswerTo<K> | undefined> {
-    if (!hub?.alive) return undefined;
+    const { reply } = yield* this.#send(request, hub);
+    return reply?.ok ? (reply.value as AnswerTo<K>) : undefined;
+  }
+
+  *drain(clusterId: string): Script<Receipt | undefined> {
+    const { hub, reply } = yield* this.#send({ kind: "cluster-drain", clusterId }, this.#pickHub());
+    return hub && reply?.ok ? this.#world.lostDisks.track(hub, clusterId, "drain", NAMESPACE) : undefined;
+  }
+
+  *#send(request: Request, hub: SimHub | undefined): Script<Answer> {
+    if (!hub?.alive) return { hub: null, reply: null };
     const sent = (redirects: number): Request => ({ ...request, ...(redirects > 0 && { assigned: true, redirects }) });
-    const answer = yield (resume) =>
-      converse(this.#world, hub, sent, ({ reply }) => {
-        if (!reply?.ok) this.#world.note("operator", `${request.kind} fails`, reply?.problem.detail);
-        resume(reply?.ok ? reply.value : undefined);
-      });
-    return answer as AnswerTo<K> | undefined;
+    const answer = (yield (resume) => converse(this.#world, hub, sent, resume)) as Answer;
+    if (!answer.reply?.ok) this.#world.note("operator", `${request.kind} fails`, answer.reply?.problem.detail);
+    return answer;
   }
 
   *apply(wanted: PlanRequest["wanted"], force = false, allow: readonly string[] = []): Script<boolean> {

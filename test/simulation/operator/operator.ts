@@ -6,8 +6,8 @@ import {
   type DeclaredCluster,
   emptyDeclaration,
 } from "../../../hub-core/sites/declaration/declaration.ts";
-import { ACTIVE_SINCE, REPLACED_SINCE } from "../../../hub-core/sites/versions.ts";
 import type { Theatre } from "../faults/fault.ts";
+import type { Receipt } from "../lost-disks.ts";
 import type { World } from "../world.ts";
 import { type Backup, Commands, perform, type Script } from "./commands.ts";
 import { Decisions } from "./decisions.ts";
@@ -61,7 +61,7 @@ interface Drain {
   readonly clusterId: string;
   readonly server: Server;
   /** The number of disks that had been lost before the request. */
-  readonly lostDisks: number;
+  readonly receipt: Receipt;
 }
 
 export class Operator {
@@ -93,9 +93,6 @@ export class Operator {
   }
 
   begin(theatre: Theatre): void {
-    // Earlier protocols have neither canaries nor active clusters, and hubs refuse both while one is in use.
-    // A build without replaced versions refuses this build's storage. Runs without hotfixes still cover its protocol.
-    theatre.oldVersion = this.#allowed.includes("hotfix") ? REPLACED_SINCE : ACTIVE_SINCE;
     this.#estate.isDisturbed = () => theatre.active > 0;
     perform(this.#work(theatre));
   }
@@ -256,21 +253,21 @@ export class Operator {
     const chosen = this.#random.pick(this.#clusters) as DeclaredCluster;
     if (this.#estate.drained.size > 1) return false;
     this.#estate.drained.add(serverOf(chosen));
-    const lostDisks = this.#lostDisks;
-    if (!(yield* this.#commands.ask({ kind: "cluster-drain", clusterId: chosen.id }))) return false;
-    const drain = { clusterId: chosen.id, server: serverOf(chosen), lostDisks };
+    const receipt = yield* this.#commands.drain(chosen.id);
+    if (!receipt) return false;
+    const drain = { clusterId: chosen.id, server: serverOf(chosen), receipt };
     this.#spreading.add(drain);
     perform(this.#follow(drain));
     yield* this.#commands.wait(2 * POLL_MS);
     return true;
   }
 
-  /** Every hub must come to show an acknowledged drain, unless a later decision or the loss of a disk ends it. */
+  /** Every hub must come to show an acknowledged drain, unless a later decision ends it, or a lost disk has taken it. */
   *#follow(drain: Drain): Script {
     const { clusterId, server } = drain;
     const stands = (): boolean =>
       this.#spreading.has(drain) &&
-      this.#lostDisks === drain.lostDisks &&
+      !drain.receipt.mayBeLost &&
       this.#clusters.some((each) => each.id === clusterId && serverOf(each) === server);
     for (const hub of this.#world.hubs)
       while (stands()) {
@@ -280,10 +277,6 @@ export class Operator {
       }
     if (stands()) this.#decisions.close(server, "drained", this.#world.clock.now);
     this.#spreading.delete(drain);
-  }
-
-  get #lostDisks(): number {
-    return this.#world.hubs.reduce((sum, { storage }) => sum + storage.epoch, 0);
   }
 
   *#undrain(): Script<boolean> {

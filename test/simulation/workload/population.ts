@@ -3,6 +3,7 @@
 import type { Check } from "../../../hub-core/base/machine/outbox.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
 import { type DurationMs, unreachable } from "../../../hub-core/base/types.ts";
+import { DECISIONS_SINCE } from "../../../hub-core/base/wire/versions.ts";
 import type { CheckOutcome } from "../../../hub-core/hub/contract.ts";
 import type { World } from "../world.ts";
 import { route, testMessage } from "./requests.ts";
@@ -108,12 +109,9 @@ function answerCheck(
 
 /** Describes an acknowledged change that some hub lacks, or returns null. */
 function complaint(world: World, tenants: readonly Tenant[]): string | null {
-  // Promises survive crashes, but not the loss of the storage of the hub that gave them.
-  const storageWasLost = world.hubs.some((hub) => hub.storage.epoch > 0);
-  // The request with the latest timestamp wins, but hubs on the previous protocol version drop these timestamps.
-  const wordsLast = ["clock-jump", "clock-step", "old-version"].every(
-    (name) => world.marks.count(`fault:${name}`) === 0,
-  );
+  // The drain or undrain with the latest stamp wins. Wrong clocks change that order, and early protocols lack the stamps.
+  const disorders = ["clock-jump", "clock-step", ...(world.oldVersion < DECISIONS_SINCE ? ["old-version"] : [])];
+  const isOrdered = disorders.every((name) => world.marks.count(`fault:${name}`) === 0);
   for (const hub of world.hubs) {
     const { catalog, isLean } = world.inspect(hub) ?? {};
     if (!catalog) return `${hub.id} is down`;
@@ -121,13 +119,13 @@ function complaint(world: World, tenants: readonly Tenant[]): string | null {
     if (isLean) continue;
     for (const each of tenants) {
       const here = catalog.cluster(each.clusterId);
-      if (each.removed && here && !each.doubtful && !storageWasLost)
+      if (each.removed && here && !each.doubtful && !each.receipts.removal?.mayBeLost)
         return `${each.clusterId} was removed, and stands at ${hub.id}`;
       if (each.wants === "gone") continue;
       if (each.hub === null) return `${each.clusterId} lives, and could not register`;
       if (!here) return `${each.clusterId} is registered at ${each.hub}, and unknown at ${hub.id}`;
       const recalls = each.draining === null || each.draining === here.record.draining;
-      if (!recalls && wordsLast && !each.doubtful && !storageWasLost)
+      if (!recalls && isOrdered && !each.doubtful && !each.receipts.drain?.mayBeLost)
         return `${each.clusterId} was ${each.draining ? "" : "un"}drained, which ${hub.id} does not know`;
       if (!here.vouched) return `nobody vouches for ${each.clusterId} at ${hub.id}`;
       if (here.record.state === "critical")

@@ -3,13 +3,13 @@
  * shows. A cluster is switched off only during a drain or a maintenance window, and a partition hides it from other regions.
  */
 import type { Check } from "../../../hub-core/base/machine/outbox.ts";
-import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
+import type { Receipt } from "../lost-disks.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
-import { converse } from "./conversation.ts";
+import { type Answer, converse } from "./conversation.ts";
 
 const ACT_MS: DurationMs = 2_000;
 const MOST_REGISTERED = 12;
@@ -20,6 +20,8 @@ interface Registration {
   readonly near: SimHub;
   /** "unknown" while a request is in flight, and for good if it got no reply. */
   state: "registered" | "switched off" | "removed" | "unknown";
+  /** The decisions on which `state` depends. */
+  receipts: readonly Receipt[];
 }
 
 export class Registrations {
@@ -42,13 +44,9 @@ export class Registrations {
 
   /** Describes a cluster that is lost or back, or returns null. */
   complaint(): string | null {
-    // An acknowledgement does not survive the loss of the storage of the hub that gave it.
-    if (this.#world.hubs.some(({ storage }) => storage.epoch > 0)) return null;
-    // A hub on the first protocol version drops the time of a drain, so it may end one and remove the cluster.
-    const drainsLast = this.#world.marks.count("fault:old-version") === 0;
     for (const hub of this.#world.hubs.filter((each) => !this.#world.inspect(each)?.isLean)) {
-      for (const { clusterId, state } of this.#all.values()) {
-        if (state === "switched off" && !drainsLast) continue;
+      for (const { clusterId, state, receipts } of this.#all.values()) {
+        if (receipts.some(({ mayBeLost }) => mayBeLost)) continue;
         const isHere = this.#world.inspect(hub)?.catalog.cluster(clusterId) !== undefined;
         if (state !== "unknown" && isHere === (state === "removed"))
           return `${clusterId} was ${state}, and is ${isHere ? "back" : "missing"} at ${hub.id}`;
@@ -84,7 +82,7 @@ export class Registrations {
     const url = `https://${clusterId}.example`;
     const { region, coordinates } = near.identity;
     const about = { endpoints: [{ url }], services: [{ name: "manual" }], healthCheck: { url, intervalMs: 10_000 } };
-    const one: Registration = { clusterId, near, state: "unknown" };
+    const one: Registration = { clusterId, near, state: "unknown", receipts: [] };
     this.#all.set(clusterId, one);
     this.#ask(
       near,
@@ -97,12 +95,16 @@ export class Registrations {
   #ask(hub: SimHub, one: Registration, request: Request, then: Registration["state"]): void {
     const before = one.state;
     one.state = "unknown";
-    const ended = (reply: Reply | null): void => {
+    const ended = ({ hub: by, reply }: Answer): void => {
       if (reply) one.state = reply.ok ? then : before;
-      if (reply?.ok) this.#world.marks.reach(`workload:manual-${request.kind}`);
+      if (!reply?.ok || !by) return;
+      this.#world.marks.reach(`workload:manual-${request.kind}`);
+      const register = then !== "switched off" ? "claim" : request.kind === "cluster-drain" ? "drain" : "window";
+      const receipt = this.#world.lostDisks.track(by, one.clusterId, register);
+      one.receipts = register === "claim" ? [receipt] : [...one.receipts, receipt];
     };
     const sent = (redirects: number): Request => ({ ...request, ...{ assigned: redirects > 0, redirects } });
-    converse(this.#world, hub, sent, ({ reply }) => ended(reply));
+    converse(this.#world, hub, sent, ended);
   }
 
   #answer(hub: SimHub, { clusterId }: Check): ReturnType<World["answerCheck"]> | undefined {

@@ -75,12 +75,16 @@ function leave(world: World, contact: SimHub, each: Tenant): void {
     contact,
     each,
     (redirects) => remove(each, redirects),
-    ({ reply }) => {
+    ({ hub, reply }) => {
       const unknown = reply && !reply.ok && reply.problem.code === "cluster_unknown";
       if (!reply || (!reply.ok && !unknown)) return;
       world.marks.reach(unknown ? "workload:nothing-to-remove" : "workload:removed");
       each.removed = true;
-      if (reply.ok) each.draining = false;
+      if (reply.ok && hub) {
+        each.draining = false;
+        each.receipts.removal = world.lostDisks.track(hub, each.clusterId, "claim");
+        each.receipts.drain = world.lostDisks.track(hub, each.clusterId, "drain");
+      }
       each.hub = null;
       // A hub that did not know the cluster cannot have deleted it permanently.
       if (unknown) each.doubtful = true;
@@ -105,7 +109,8 @@ function setDraining(world: World, contact: SimHub, each: Tenant, draining: bool
     contact,
     each,
     (redirects) => (draining ? drain : undrain)(each, redirects),
-    ({ reply }) => {
+    ({ hub, reply }) => {
+      if (reply?.ok && hub) each.receipts.drain = world.lostDisks.track(hub, each.clusterId, "drain");
       if (reply) each.draining = reply.ok ? draining : before;
       if (reply?.ok) world.marks.reach(draining ? "workload:drained" : "workload:undrained");
     },

@@ -1,5 +1,6 @@
 /** A simulated cluster operator: its services, its health and the replies that it has received. */
 import type { Coordinates, HubId } from "../../../hub-core/base/types.ts";
+import type { Receipt } from "../lost-disks.ts";
 
 /** How the health endpoint behaves. */
 export type Vitality = "answers" | "refuses" | "hangs" | "errors";
@@ -23,6 +24,8 @@ export interface Tenant {
   removed: boolean;
   /** The last acknowledged draining state, or null if it is unknown. */
   draining: boolean | null;
+  /** The receipts of the last removal, and of the last request that has set `draining`. */
+  readonly receipts: { removal?: Receipt; drain?: Receipt };
   /** True while one of the tenant's requests is in flight. */
   busy: boolean;
   /** One of its questions was never answered: it may have been acted upon, even much later. */
@@ -50,6 +53,7 @@ export function tenant(number: number, region: string, coordinates: Coordinates)
     hub: null,
     removed: false,
     draining: null,
+    receipts: {},
     busy: false,
     doubtful: false,
     load: 0,
