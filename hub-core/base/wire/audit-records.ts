@@ -35,6 +35,8 @@ export const auditRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "audit",
   reach: "everywhere",
   recovery: "republish",
+  // The change has happened, and erasing a disk must not erase the evidence (AUDIT-3).
+  isVoidIfLost: false,
   fields: {
     /** The record's sequence number on its hub. Its slot is this number modulo `MAX_AUDITED`. */
     number: uint,

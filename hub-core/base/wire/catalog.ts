@@ -203,6 +203,7 @@ export const hubRecord = coreKind({
   quota: "catalog",
   reach: "everywhere",
   recovery: "ignore",
+  isVoidIfLost: false,
   fields: {
     tier: oneOf(TIERS),
     region: id,
@@ -381,6 +382,7 @@ const tombstone = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: { amend: () => ({ expiresAt: null }) },
+  isVoidIfLost: false,
   fields: {
     clusterId: id,
     incarnation: uint,
@@ -419,6 +421,7 @@ const decisionRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "republish",
+  isVoidIfLost: false,
   fields: {
     clusterId: id,
     /** The highest incarnation that the writer knew. Only a record with a higher one can take the decisions over. */
@@ -444,6 +447,8 @@ const hubStateRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "republish",
+  // It may be the only record of an operator's removal of a hub.
+  isVoidIfLost: false,
   fields: {
     hubId: id,
     incarnation: uint,
@@ -465,6 +470,7 @@ export const linksRecord = coreKind({
   quota: "catalog",
   reach: "everywhere",
   recovery: "ignore",
+  isVoidIfLost: true,
   fields: {
     links: list(struct({ peer: id, rttMs: rtt, loss: load, utilisation: since(2, load, 0) }), 64),
     updatedAt: uint,
@@ -484,6 +490,7 @@ export const latencyRecord = coreKind({
   quota: "catalog",
   reach: "everywhere",
   recovery: "withdraw",
+  isVoidIfLost: true,
   fields: {
     from: id,
     /** Where `from` is, when that is known. */
@@ -508,6 +515,7 @@ const summaryRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "ignore",
+  isVoidIfLost: true,
   fields: {
     region: id,
     hubs: uint,
@@ -538,6 +546,7 @@ const testRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "withdraw",
+  isVoidIfLost: true,
   fields: { messageId: id, payload: json(METADATA_BYTES), startedAt: uint },
 }));
 
@@ -553,6 +562,7 @@ const withdrawn = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "withdraw",
+  isVoidIfLost: false,
   fields: {
     /**
      * If a cluster has moved to another hub, the lowest incarnation that the new owner's record can have. Hubs ignore
@@ -574,6 +584,8 @@ const stateRecord = /* @__PURE__ */ hubsKind(() => ({
   reach: "everywhere",
   // The new replica uses different CRDT actor ids, so restoring the old contribution counts nothing twice.
   recovery: { amend: (lost, { replica }) => ({ body: { ...lost, saidIn: replica }, priority: "normal" }) },
+  // Another hub takes the contribution over (STATE-19).
+  isVoidIfLost: false,
   fields: {
     contribution: nullable(contribution),
     /**
@@ -595,6 +607,7 @@ const stateGraves = /* @__PURE__ */ hubsKind(() => ({
   quota: "state",
   reach: { abroad: (body) => (body.echoed.length === 0 ? body : { ...body, echoed: [] }) },
   recovery: "ignore",
+  isVoidIfLost: true,
   fields: {
     graves: list(uint, MAX_TOMBSTONES_PUBLISHED),
     /** Hash of the ids of all hubs that the origin knows, except those that have failed or left. */
@@ -617,6 +630,7 @@ const compactionRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "ignore",
+  isVoidIfLost: false,
   fields: { from: uint, upTo: uint, at: uint },
 }));
 
@@ -633,6 +647,7 @@ const regionsRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "republish",
+  isVoidIfLost: false,
   fields: { regions: list(id, MAX_REMEMBERED_REGIONS) },
 }));
 
@@ -650,6 +665,7 @@ const occupancyRecord = /* @__PURE__ */ hubsKind(() => ({
   quota: "catalog",
   reach: "everywhere",
   recovery: "withdraw",
+  isVoidIfLost: true,
   fields: {
     /**
      * The largest namespaces, and under the empty name the sum of the others. Clusters of other home hubs count as

@@ -60,8 +60,11 @@ export interface RecordRules<B = object> {
   readonly reach: "everywhere" | { abroad(body: B): B };
   /** The action when a peer returns the record to a hub that has lost its storage. `amend` republishes it changed. */
   readonly recovery: "ignore" | "withdraw" | "republish" | Recovery<B>;
-  /** True if peers drop a record that the recovery has missed. Only some of them have it, and nobody would ever update it. */
-  readonly isVoidIfLost?: true;
+  /**
+   * True if peers drop a record that the recovery has missed (REG-101). Choose true if the record describes the present,
+   * because nobody would ever update it. Choose false if it may be the only copy of a decision, a write or an audit entry.
+   */
+  readonly isVoidIfLost: boolean;
 }
 
 /** Declares a kind that the federation itself reads. */

@@ -77,6 +77,8 @@ export const canaryRecord = recordKind({
       body: { ...(own().find(({ run }) => follows(run, lost.run)) ?? lost), slot: lost.slot },
     }),
   },
+  // Each peer has its own copy of the run. The lost one could never be cleared, and its counts would stay in the verdict.
+  isVoidIfLost: true,
   fields: { slot: uint, run, report },
 });
 

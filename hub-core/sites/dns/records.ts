@@ -67,6 +67,8 @@ export const dnsRecord = recordKind({
   since: DNS_SINCE,
   key: { prefix: "dns/", slots: DNS_SLOTS },
   priority: "urgent",
+  // Lost findings would hide the hub's new ones. The other observers have copied the pause.
+  isVoidIfLost: true,
   fields: { slot: uint, report: nullable(struct(report)) },
 });
 
@@ -85,6 +87,7 @@ export const entranceRecord = recordKind({
   since: DNS_SINCE,
   key: "entrance",
   priority: "urgent",
+  isVoidIfLost: true,
   fields: entrance,
 });
 

@@ -35,6 +35,7 @@ export const verdictsRecord = recordKind({
   since: VERDICTS_SINCE,
   key: "verdicts",
   priority: "urgent",
+  isVoidIfLost: true,
   fields: { verdicts: list(verdict, MAX_VERDICTS) },
 });
 

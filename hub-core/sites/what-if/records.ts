@@ -19,6 +19,7 @@ export const usageRecord = recordKind({
   lifetime: "withdrawable",
   priority: "normal",
   recovery: "withdraw",
+  isVoidIfLost: true,
   fields: { usages: list(usage, MAX_USAGES) },
 });
 
@@ -32,6 +33,8 @@ export const standingsRecord = recordKind({
   since: WEAK_SPOTS_SINCE,
   key: "standings",
   priority: "normal",
+  // A later revision of any hub supersedes it.
+  isVoidIfLost: false,
   fields: { standings: list(standing, MAX_STANDINGS) },
 });
 

@@ -21,6 +21,7 @@ const noteRecord = recordKind({
   reach: { abroad: (note) => ({ ...note, words: "" }) },
   priority: "normal",
   recovery: "republish",
+  isVoidIfLost: false,
   fields: { slot: uint, words: text(16) },
 });
 const NOTE = { kind: "note", slot: 1, words: "hello" };
