@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { onStopSignal } from "./stop-signals.ts";
+import { claimDaemonSignals, onStopSignal } from "./stop-signals.ts";
 
 test("a signal that comes twice at a time is one request; a later one ends it at once", () => {
   const hear: (() => void)[] = [];
@@ -21,4 +21,14 @@ test("a signal that comes twice at a time is one request; a later one ends it at
   hear[1]?.();
   expect(said).toEqual(["in order", "at once"]);
   vi.restoreAllMocks();
+});
+
+test.each([true, false])("SIGHUP stops a daemon only if it has a terminal (%s)", (isTTY) => {
+  const on = vi.fn();
+  vi.stubGlobal("process", { stdout: { isTTY: false }, stderr: { isTTY }, on });
+  const signals = claimDaemonSignals();
+  vi.unstubAllGlobals();
+  expect(signals.includes("SIGHUP")).toBe(isTTY);
+  // Without a listener, Node exits.
+  expect(on.mock.calls.map(([signal]) => signal)).toEqual(isTTY ? [] : ["SIGHUP"]);
 });

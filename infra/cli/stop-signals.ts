@@ -3,6 +3,16 @@
 /** Debounce time. One Ctrl-C may arrive twice, from the terminal and from the parent process. */
 export const ONE_REQUEST_MS = 300;
 
+/**
+ * Returns the signals that stop a daemon. Without a terminal, SIGHUP is ignored from now on, because hooks send it to
+ * request a reload, and because Node resets the signal handling that nohup sets up.
+ */
+export function claimDaemonSignals(): readonly NodeJS.Signals[] {
+  if (process.stdout.isTTY || process.stderr.isTTY) return ["SIGINT", "SIGTERM", "SIGHUP"];
+  process.on("SIGHUP", () => undefined);
+  return ["SIGINT", "SIGTERM"];
+}
+
 export function onStopSignal(
   inOrder: (signal: NodeJS.Signals) => void,
   atOnce: () => void,

@@ -24,7 +24,7 @@ import { readFederationState } from "../../local/federation-state.ts";
 import { listenAt } from "../listen-address.ts";
 import { print, printLine } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
-import { onStopSignal } from "../stop-signals.ts";
+import { claimDaemonSignals, onStopSignal } from "../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { edgeUrl } from "../web-address.ts";
 
@@ -117,10 +117,12 @@ async function run(options: AgentCommandOptions): Promise<void> {
 
 export async function runAgent(file: ClusterFile | null, options: AgentCommandOptions): Promise<void> {
   const stop = new AbortController();
+  const signals = claimDaemonSignals();
   const context = await contextOf(file, options, stop.signal);
   onStopSignal(
     () => stop.abort(),
     () => process.exit(1),
+    signals,
   );
   // A token file that is missing or empty ends the agent now, instead of failing every request.
   await context.token();

@@ -22,7 +22,7 @@ import { CannotStart } from "../../node/runtime.ts";
 import { killSelfIfFrozen } from "../../node/self-watch.ts";
 import { printLine } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
-import { onStopSignal } from "../stop-signals.ts";
+import { claimDaemonSignals, onStopSignal } from "../stop-signals.ts";
 import { jsonOption, stateDirOption } from "../target.ts";
 import { edgeUrl } from "../web-address.ts";
 import { refuseShortKeys } from "./values.ts";
@@ -138,9 +138,6 @@ function logReady(node: NodeFile, log: NodeLog): void {
 
 function stopSignals(log: TopicLog): { readonly stop: AbortSignal; readonly kill: AbortSignal } {
   const [stop, kill] = [new AbortController(), new AbortController()];
-  // Node resets the signal handling that nohup sets up, so ignore SIGHUP when there is no terminal.
-  const hasTerminal = process.stdout.isTTY || process.stderr.isTTY;
-  if (!hasTerminal) process.on("SIGHUP", () => undefined);
   onStopSignal(
     (signal) => {
       log("info", "leaving; a second signal stops it at once");
@@ -150,7 +147,7 @@ function stopSignals(log: TopicLog): { readonly stop: AbortSignal; readonly kill
       log("warn", "stopped at once, by a second signal");
       kill.abort();
     },
-    hasTerminal ? ["SIGINT", "SIGTERM", "SIGHUP"] : ["SIGINT", "SIGTERM"],
+    claimDaemonSignals(),
   );
   return { stop: stop.signal, kill: kill.signal };
 }
