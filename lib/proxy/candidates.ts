@@ -34,6 +34,12 @@ export interface Weighted {
   readonly weight: number;
 }
 
+type Named = Pick<Target, "cluster_id">;
+
+export function clustersIn(decision: { readonly chosen: Named; readonly alternatives: readonly Named[] }): ClusterId[] {
+  return [decision.chosen, ...decision.alternatives].map(({ cluster_id }) => cluster_id);
+}
+
 /** Puts the other endpoints of each cluster behind the router's choice. Equal keys give the same weighted order. */
 export function withSiblings(
   targets: readonly Target[],

@@ -5,14 +5,18 @@ import type { Counters } from "../../hub-core/base/telemetry/metrics.ts";
 import { type ClusterId, invariant, type Millis } from "../../hub-core/base/types.ts";
 import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
 import {
+  admit,
   armsOf,
   askedOf,
   choicesOf,
+  ELIGIBLE,
   isStopped,
+  isWindowOpen,
   onItsSide,
   type Position,
   partOf,
   RoutingTables,
+  rowOf,
   tierOf,
 } from "../../hub-core/catalog/routing/index.ts";
 import { arcKm, unitVector } from "../../hub-core/catalog/view/great-circle.ts";
@@ -153,10 +157,11 @@ export class SiteCatalog {
   lastResorts(service: Service, { position, active }: Asker, exclude: readonly ClusterId[], now: Millis): Target[] {
     if (active !== undefined) return exclude.includes(active) ? [] : this.#activeTargets(service, active);
     const km = ({ record }: ClusterView): number => arcKm(unitVector(position), unitVector(record.coordinates));
+    const stopped = ({ record }: ClusterView): number => Number(this.isStopped(service, record.clusterId));
     return this.#clustersOf(service)
       .filter(({ record }) => !exclude.includes(record.clusterId) && !record.draining && record.state !== "draining")
       .filter(({ record }) => this.standing(service, record.clusterId, now) !== "closed")
-      .sort((a, b) => tierOf(a) - tierOf(b) || km(a) - km(b))
+      .sort((a, b) => stopped(a) - stopped(b) || tierOf(a) - tierOf(b) || km(a) - km(b))
       .flatMap((cluster) => this.#targetsOf(cluster).slice(0, 1))
       .slice(0, CANDIDATES);
   }
@@ -166,9 +171,13 @@ export class SiteCatalog {
     const record = this.#copy.mirror.cluster(cluster)?.record;
     const offered = record?.services.find(({ name }) => name === rules.name);
     if (!record || !offered || record.namespace !== namespace || offered.capacity === 0) return "closed";
-    const { state, stateSince, maintenance } = record;
+    const { state, stateSince } = record;
     // The window counts instead of the state, because no hub may be there to report its start or its end.
-    if (maintenance && maintenance.startsAt <= now && now < maintenance.endsAt) return "closed";
+    if (isWindowOpen(record, now)) {
+      const table = this.#tables.table({ namespace, service: rules.name }).current();
+      const verdict = table && admit(table, { active: undefined, canUse: null }, now)[rowOf(table, cluster) as number];
+      return verdict === ELIGIBLE ? "usable" : "closed";
+    }
     if (state === "draining" ? now - stateSince >= rules.drain_time_ms : record.draining) return "closed";
     return standingOf(record, offered, true) === "failing" ? "failing" : "usable";
   }

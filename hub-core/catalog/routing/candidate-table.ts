@@ -6,14 +6,14 @@
 
 import { healthyPart } from "../../base/checks/endpoints.ts";
 import type { ClusterSource, ClusterView } from "../../base/machine/catalog-view.ts";
-import { isTunnelled } from "../../base/network/endpoint-address.ts";
 import { hash32 } from "../../base/random.ts";
 import type { ClusterId, Coordinates, Millis } from "../../base/types.ts";
 import type { OfferedService } from "../../base/wire/catalog.ts";
 import { OVERFLOW_UP_TO, partKept } from "../view/fullness.ts";
 import { cellKey, cellOf } from "../view/great-circle.ts";
+import { stateRule } from "./admission.ts";
+import { readTraits, type Traits, traitsKey } from "./filters.ts";
 import { STRATEGIES, type Strategy } from "./question.ts";
-import { stateRule } from "./rules.ts";
 import { effectiveLoad, type FixedTerms, fixedTerms, STRATEGY_WEIGHTS, sum, weigh } from "./score.ts";
 
 export interface Candidate {
@@ -35,13 +35,8 @@ export interface CandidateTable {
   /** Distinct locations. Clusters in the same grid cell share one entry. */
   readonly locations: readonly Coordinates[];
   readonly locationOf: Int32Array;
-  /**
-   * One candidate for each combination of traits, which are the attributes on which a request can filter (`traitsKey`).
-   * Clusters that run the same release usually share them.
-   */
-  readonly traits: Candidate[];
-  /** Per entry of `traits`: 1 behind a tunnel. Reading that from the record would decode its endpoints. */
-  readonly tunnelled: Uint8Array;
+  /** Each combination of traits once. Clusters that run the same release usually share theirs. */
+  readonly traits: readonly Traits[];
   readonly traitsOf: Int32Array;
   /**
    * Per row: 0 if the cluster's state is usable, otherwise 1 + the index of the rule that removes it. Ignores
@@ -163,7 +158,6 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   // If no demand was published, assume that it equals the load.
   const demand = offered.demand || effectiveLoad(cluster, offered);
   table.candidates[row] = candidate;
-  table.traits[table.traitsOf[row] as number] = candidate;
   table.stateRule[row] = stateRule(candidate);
   for (const strategy of STRATEGIES) table.fixed[strategy][row] = sum(weigh(terms, STRATEGY_WEIGHTS[strategy]));
   table.share[row] = share;
@@ -244,21 +238,13 @@ function groupByLocation(candidates: readonly Candidate[]): Pick<CandidateTable,
   return { locations, locationOf };
 }
 
-function groupByTraits(candidates: readonly Candidate[]): Pick<CandidateTable, "traits" | "tunnelled" | "traitsOf"> {
-  const traits: Candidate[] = [];
-  const tunnelled: number[] = [];
+function groupByTraits(candidates: readonly Candidate[]): Pick<CandidateTable, "traits" | "traitsOf"> {
+  const traits: Traits[] = [];
   const indexOf = new Map<string, number>();
   const traitsOf = Int32Array.from(candidates, (candidate) =>
-    interned(indexOf, traitsKey(candidate), () => {
-      tunnelled.push(Number(isTunnelled(candidate.cluster.record)));
-      return traits.push(candidate) - 1;
-    }),
+    interned(indexOf, traitsKey(candidate), () => traits.push(readTraits(candidate)) - 1),
   );
-  return { traits, tunnelled: Uint8Array.from(tunnelled), traitsOf };
-}
-
-function traitsKey({ cluster: { record }, offered }: Candidate): string {
-  return JSON.stringify([offered.version, record.jurisdiction, record.region, isTunnelled(record), ...offered.tags]);
+  return { traits, traitsOf };
 }
 
 function interned(indexOf: Map<string, number>, key: string, add: () => number): number {

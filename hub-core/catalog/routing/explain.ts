@@ -3,11 +3,12 @@
  * as `decide`.
  */
 import { isoTime } from "../../base/time/iso-time.ts";
+import { RULES, type RuleName } from "./admission.ts";
 import { type CandidateTable, rowOf, termsAt } from "./candidate-table.ts";
 import type { Evidence, EvidenceKind } from "./evidence.ts";
 import { type LatencyColumn, slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
-import { RULES, type RuleName, removedBy, type Verdicts } from "./rules.ts";
+import { removedBy, type Verdicts } from "./rules.ts";
 import { effectiveLoad, type FixedTerms } from "./score.ts";
 import { scoreAt } from "./shortlist.ts";
 

@@ -1,8 +1,11 @@
 /** Public API of routing. Other modules import only this file. */
 export { NO_ACTIVE_CLUSTER, noActiveCluster } from "./active.ts";
+export { admit, ELIGIBLE, isFull, isWindowOpen } from "./admission.ts";
 export { type CallerReport, CallerVotes } from "./caller-votes.ts";
+export { type Candidate, rowOf } from "./candidate-table.ts";
 export { choicesOf } from "./choices.ts";
 export { EVIDENCE_KINDS, EVIDENCE_MS, MAX_PATHS } from "./evidence.ts";
+export { findObstacles, listCandidates, type Obstacle } from "./first-choices.ts";
 export { vantageKey } from "./latency-column.ts";
 export { REPORT_FRESH_MS } from "./latency-model.ts";
 export { latencyRecords, MAX_RTT_MS } from "./latency-report.ts";
@@ -28,7 +31,6 @@ export {
   type Share,
 } from "./router.ts";
 export { RoutingTables } from "./routing-tables.ts";
-export { isEligible } from "./rules.ts";
 export { rankIn, rankOf, tierOf } from "./score.ts";
 export { SELECTED_BY } from "./selection.ts";
 export {
@@ -36,6 +38,7 @@ export {
   fallbacksOf,
   hasRunningSplit,
   hasVersion,
+  holdOf,
   isOn,
   isReplaced,
   isStopped,

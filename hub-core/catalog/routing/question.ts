@@ -3,6 +3,7 @@
 import type { Namespaces } from "../../base/namespaces.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../base/types.ts";
 import { EVIDENCE_MS, type OwnPaths } from "./evidence.ts";
+import type { Filters } from "./filters.ts";
 import type { Side } from "./splits.ts";
 
 /** How the client's position was found, best first. */
@@ -27,24 +28,14 @@ export type Strategy = (typeof STRATEGIES)[number];
 export const MAX_LIMIT = 50;
 export const MAX_EXCLUDED = 100;
 
-export interface RouteQuestion {
+export interface RouteQuestion extends Filters {
   readonly service: string;
   readonly position: Position;
-  /** The service must have all of these tags. */
-  readonly tags: readonly string[];
-  /** A semver range. Null accepts any service, including one without a version. */
-  readonly version: string | null;
   /** Null means `DEFAULT_NAMESPACE`. */
   readonly namespace: string | null;
-  /** Accept only clusters that declare exactly this jurisdiction. */
-  readonly jurisdiction: string | null;
-  /** Accept only the clusters of this region, given in lower case. */
-  readonly region?: string | null;
   readonly exclude: readonly ClusterId[];
   /** The excluded clusters that a proxy has seen fail. Their traffic needs room elsewhere. */
   readonly failed?: readonly ClusterId[];
-  /** True if the asker forwards the request itself, and may use tunnels. A client cannot reach a tunnelled cluster. */
-  readonly tunnels?: boolean;
   /** The only cluster that a `single_active` service may use now, or null if there is none. Absent for other services. */
   readonly active?: ClusterId | null;
   /** Requests with the same key go to the same cluster while it remains among the best. */

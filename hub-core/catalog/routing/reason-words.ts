@@ -1,5 +1,5 @@
 /** Phrases that explain why a cluster gets no clients or fewer clients. Each completes a sentence about the cluster. */
-import type { RuleName } from "./rules.ts";
+import type { RuleName } from "./admission.ts";
 import type { SpillReason } from "./shares.ts";
 
 /** Phrases for ineligible clusters, by rule. */

@@ -4,12 +4,12 @@ import type { Reply } from "../../base/problem.ts";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
 import { CLUSTER_STATES, type ClusterRecord } from "../../base/wire/catalog.ts";
+import { RULES } from "./admission.ts";
 import type { Explanation } from "./explain.ts";
 import { REPORT_FRESH_MS } from "./latency-model.ts";
 import type { RouteQuestion } from "./question.ts";
 import { STRATEGIES } from "./question.ts";
 import { askRouter, type RouteAnswer, Router } from "./router.ts";
-import { RULES } from "./rules.ts";
 import { clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
 import { plainQuestion } from "./testing/question.ts";
 

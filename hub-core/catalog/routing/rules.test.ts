@@ -1,8 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { versionRange } from "../../base/input/version-range.ts";
+import { RULES, type RuleName } from "./admission.ts";
 import { buildCandidateTable, type CandidateTable } from "./candidate-table.ts";
-import { type Constraints, evaluateRules, RULES, type RuleName, removedBy } from "./rules.ts";
+import { type Constraints, evaluateRules, removedBy } from "./rules.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
 
 const ANY: Constraints = { version: null, tags: [], namespace: null, jurisdiction: null, exclude: [] };

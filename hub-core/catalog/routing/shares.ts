@@ -14,12 +14,13 @@
  * (Mitzenmacher 2000, on stale load information).
  */
 import type { DurationMs, Millis } from "../../base/types.ts";
+import type { RuleName } from "./admission.ts";
 import { type Candidate, type CandidateTable, inFlight } from "./candidate-table.ts";
 import type { DecisionInputs } from "./explain.ts";
 import { slotAt } from "./latency-column.ts";
 import type { Strategy } from "./question.ts";
 import { MAX_PAIRS, reservedParts, type Source } from "./reservations.ts";
-import { ofOtherSides, type RuleName, removedBy } from "./rules.ts";
+import { ofOtherSides, removedBy } from "./rules.ts";
 import { resortOf, tieCutoff, UNVOUCHED_MS } from "./score.ts";
 import { type Level, levelsOf, type Scored, scoreAt, shortlistOf } from "./shortlist.ts";
 

@@ -21,6 +21,8 @@ export interface Side {
 
 /** As a side's `arm`, this joins all sides that have clients. Only a fallback uses it. */
 const ALL_USED = -2;
+/** As a side's `arm`, this joins all versions that no rollout has stopped or replaced. */
+const UNHELD = -3;
 const PARTS = 10_000;
 /** A smaller side of a split is a rounding error. */
 const LEAST_SHARE = 1e-9;
@@ -56,11 +58,16 @@ export function hasVersion(wanted: string, offered: string | null): boolean {
   return wanted === (offered ?? NO_VERSION) || versionMatcher(wanted)?.(offered) === true;
 }
 
-/** Assigns the client to a part of the service's traffic split, unless the request specifies a version or tags. */
+/**
+ * Assigns the client to a part of the service's traffic split. A request for a version or tags gets no part, but it too
+ * avoids the versions that a rollout has stopped or replaced.
+ */
 export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestion {
   const { namespace, service, version, tags, decisionId } = question;
   const arms = armsOf(splits, namespace ?? DEFAULT_NAMESPACE, service);
-  if (version !== null || tags.length > 0 || !arms) return question;
+  if (!arms) return question;
+  if (version !== null || tags.length > 0)
+    return [undefined, ...arms].some((arm) => holdOf(arm, arms)) ? { ...question, side: unheldSide(arms) } : question;
   const part = question.part ?? partOf(service, decisionId);
   if (part === null) return question;
   let upTo = 0;
@@ -77,7 +84,20 @@ export function isOn({ arms, arm }: Side, traits: Pick<OfferedService, "version"
     if (version !== null && !hasVersion(version, traits.version)) return false;
     return tags.every((tag) => traits.tags.includes(tag));
   });
+  if (arm === UNHELD) return !holdOf(arms[found], arms);
   return arm === ALL_USED ? sidesOf(arms).some(({ side }) => found === (side.arm ?? -1)) : found === (arm ?? -1);
+}
+
+export function unheldSide(arms: readonly Arm[]): Side {
+  return { arms, arm: UNHELD };
+}
+
+/** The decision of a rollout that keeps clients from the clusters of `arm`, or from those of no arm. */
+export function holdOf(arm: Arm | undefined, arms: readonly Arm[]): "stopped" | "replaced" | null {
+  if (arm?.canary === "stopped") return "stopped";
+  // A canary that has not recorded which versions it replaced has replaced all others.
+  const hasLost = arm ? isReplaced(arm) : arms[0]?.canary === "promoted" && !arms.some(isReplaced);
+  return hasLost ? "replaced" : null;
 }
 
 /** The sides that have clients, with their shares. */
@@ -131,6 +151,7 @@ export interface SplitAnswer {
 }
 
 export function splitOf({ arms, arm }: Side, kept: boolean): SplitAnswer {
+  if (arm === UNHELD) return { share: 1, kept };
   const own = arm === null ? undefined : arms[arm];
   if (!own) return { share: Math.round((1 - arms.reduce((sum, { share }) => sum + share, 0)) * PARTS) / PARTS, kept };
   const { version, tags, share } = own;

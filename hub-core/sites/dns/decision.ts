@@ -10,6 +10,8 @@ export interface Candidate {
   readonly priority: number;
   /** The reason why it must get no visitors even if it works. */
   readonly drain: string | null;
+  /** True if the drain is a window that yields when no other address works (ROUTE-9). */
+  readonly isLastResort?: boolean;
   /** At most one from each observer. */
   readonly findings: readonly (Pick<Finding, "state" | "detail"> & { readonly from: string })[];
 }
@@ -90,10 +92,15 @@ function verdictOf({ value, server, drain, findings }: Candidate, situation: Sit
     : { state: "recovering", reason: "passes again, but is not stable yet" };
 }
 
-function choose(all: readonly Judged[], { published, fallback }: Situation): [readonly string[], exception: string] {
+function choose(all: readonly Judged[], situation: Situation): [readonly string[], exception: string] {
+  const { published, fallback } = situation;
   const isPublished = ({ value }: Judged): boolean => published.includes(value);
   const usable = all.filter((each) => each.state === "up" || (each.state === "unconfirmed" && isPublished(each)));
   if (usable.length > 0) return [recordsOf(usable, all, published), ""];
+  const spare = all.filter(
+    (each) => each.isLastResort && verdictOf({ ...each, drain: null }, situation).state === "up",
+  );
+  if (spare.length > 0) return [recordsOf(spare, all, published), "only addresses in a maintenance window are usable"];
   if (fallback !== null && (all.some(isPublished) || all.every(isOut)))
     return [[fallback], "no address is usable, so the fallback applies"];
   const recovering = all.filter(({ state }) => state === "recovering");

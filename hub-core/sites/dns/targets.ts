@@ -1,6 +1,7 @@
 /** Finds the hosts whose records the hubs keep, the addresses that each may name, and how those are checked. */
 import { checkedUrls } from "../../base/checks/endpoints.ts";
 import { checkOptionsOf } from "../../base/checks/options.ts";
+import { mayServeInWindow } from "../../base/checks/window.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { hash32 } from "../../base/random.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
@@ -92,7 +93,12 @@ export function withDrain(
   const leavesAt = maintenance.startsAt - ttlMs - CHANGE_WITHIN_MS;
   return now < leavesAt
     ? { ...target, changesAt: leavesAt }
-    : { ...target, drain: "has a maintenance window", changesAt: maintenance.endsAt };
+    : {
+        ...target,
+        drain: "has a maintenance window",
+        isLastResort: mayServeInWindow(record),
+        changesAt: maintenance.endsAt,
+      };
 }
 
 export function lacksCertificate({ host, url }: KeptHost, entrances: ReadonlyMap<HubId, Entrance>): boolean {

@@ -5,7 +5,7 @@ import type { HubId } from "../../base/types.ts";
 import { MAX_RECORD_BYTES } from "../../catalog/registry/limits.ts";
 import type { ClusterRegistration } from "../../catalog/registry/owned/registration.ts";
 import { readStored } from "../../catalog/registry/records/own-log.ts";
-import { RULES, stateRule } from "../../catalog/routing/rules.ts";
+import { RULES, stateRule } from "../../catalog/routing/admission.ts";
 import type { HubOptions } from "../../hub/contract.ts";
 import type { Hub } from "../../hub/hub.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "../../hub/hub-world.test-helper.ts";

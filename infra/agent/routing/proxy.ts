@@ -13,7 +13,7 @@ import type { Decision } from "../../../client/typed.ts";
 import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { REQUEST_ID_HEADER, requestIdOf } from "../../../lib/http/request-id.ts";
-import { type Target, withSiblings } from "../../../lib/proxy/candidates.ts";
+import { clustersIn, type Target, withSiblings } from "../../../lib/proxy/candidates.ts";
 import { CONSTRAINT_HEADERS, readCall, spillableOf } from "../../../lib/proxy/constraints.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import { forward, type Leases } from "../../../lib/proxy/pipeline.ts";
@@ -69,11 +69,16 @@ export class LocalProxy {
     rewriteRequest(headers, given, incoming.address, url, { requestId, tokens: settings.tokens });
     const own = this.#learner.own(query);
     let decision: Decision;
-    const others = async (tried: readonly string[]): Promise<Target[]> => {
-      const exclude = [query.exclude ?? "", ...tried].join();
-      const further = this.#router.routeFromCopy({ ...query, exclude }, own, tried);
-      decision = further ?? decision;
-      return further ? targetsOf(further, settings, this.#router, query) : [];
+    /** Decides again until the route has a cluster that this proxy can reach. */
+    const findUsable = (route: Decision | null, passed: readonly string[], failed: readonly string[]): Target[] => {
+      if (!route) return [];
+      decision = route;
+      const targets = targetsOf(route, settings, this.#router, query);
+      return targets.length > 0 ? targets : findOthers([...passed, ...clustersIn(route)], failed);
+    };
+    const findOthers = (passed: readonly string[], failed: readonly string[]): Target[] => {
+      const exclude = [query.exclude ?? "", ...passed].join();
+      return findUsable(this.#router.routeFromCopy({ ...query, exclude }, own, failed), passed, failed);
     };
     // An error can follow an attempt whose outcome it does not know, for example after a lease has ended.
     let ended = 0;
@@ -98,10 +103,10 @@ export class LocalProxy {
         if (!active || decision.chosen.cluster_id !== active) decision = await this.#router.route(query, own);
         if (!active && decision.active) return this.#leasesOf(namespace, service, query);
         return {
-          named: targetsOf(decision, settings, this.#router, query),
+          named: findUsable(decision, [], []),
           stats: statsOf(namespace, service),
           spillable: spillableOf(call),
-          others,
+          others: async (tried) => findOthers(tried, tried),
           judged: ({ cluster_id: clusterId }, { ending, answer, tookMs }) => {
             ended += 1;
             // The learner would attribute the time to the stated position, and not to this machine.

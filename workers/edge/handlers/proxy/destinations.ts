@@ -8,9 +8,14 @@ import { isTunnel } from "../../../../hub-core/base/network/endpoint-address.ts"
 import type { ClusterId } from "../../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../../hub-core/base/wire/catalog.ts";
 import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
-import { partOf, type RouteAnswer, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
+import {
+  MAX_EXCLUDED,
+  partOf,
+  type RouteAnswer,
+  type RouteQuestion,
+} from "../../../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../../../lib/http/random-ids.ts";
-import { type Target, type Weighted, withSiblings } from "../../../../lib/proxy/candidates.ts";
+import { clustersIn, type Target, type Weighted, withSiblings } from "../../../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../../../lib/proxy/endpoint.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
 import { decisionOf } from "../routing/route/index.ts";
@@ -61,11 +66,7 @@ export class Destinations {
    * clusters.
    */
   beyondNamed(): Promise<Target[]> {
-    const { chosen, alternatives } = this.#decision;
-    return this.others(
-      [chosen, ...alternatives].map(({ cluster_id }) => cluster_id),
-      [],
-    );
+    return this.others(clustersIn(this.#decision), []);
   }
 
   withSiblings(targets: readonly Target[]): Target[] {
@@ -96,6 +97,8 @@ export class Destinations {
     const decision = reply.ok ? reply.value : null;
     const found = decision === null ? [] : reachable(decision, this.#reach);
     if (decision === null || found.length === 0) {
+      const passed = decision && !namesAll(decision, question) ? [...than, ...clustersIn(decision)] : null;
+      if (passed && exclude.length + passed.length <= MAX_EXCLUDED) return this.others(passed, failed);
       this.#c.env.decisionId = this.#decision.decision_id;
       return [];
     }

@@ -1,0 +1,109 @@
+/**
+ * The one answer to "may this cluster get clients?" (ROUTE-8). The router ranks the clusters that `admit` leaves. Lists
+ * without an order, such as Consul's, take the best of them from `first-choices.ts`.
+ */
+import { standingOf } from "../../base/checks/endpoints.ts";
+import { mayServeInWindow } from "../../base/checks/window.ts";
+import type { ClusterId, Millis } from "../../base/types.ts";
+import type { ClusterRecord } from "../../base/wire/catalog.ts";
+import type { Candidate, CandidateTable } from "./candidate-table.ts";
+import { effectiveLoad } from "./score.ts";
+
+/** The rules `service` and `namespace` are implicit, because a table contains only clusters that pass them. */
+export const RULES = [
+  "service",
+  "version",
+  "tags",
+  "namespace",
+  "jurisdiction",
+  "tunnel",
+  "split",
+  "standby",
+  "health",
+  "drain",
+  "maintenance",
+  "capacity",
+  "excluded",
+] as const;
+export type RuleName = (typeof RULES)[number];
+
+/** 0 if the candidate is eligible, otherwise 1 + the index of the rule that removed it. */
+export type Verdict = number;
+export const ELIGIBLE: Verdict = 0;
+const STANDBY = verdict("standby");
+const HEALTH = verdict("health");
+const MAINTENANCE = verdict("maintenance");
+const CAPACITY = verdict("capacity");
+
+/** All clusters of a service, whatever the asker can use. */
+type Service = Pick<CandidateTable, "candidates" | "stateRule" | "windowed">;
+
+interface Asker {
+  /** The only cluster that a `single_active` service may use, or null if there is none. */
+  readonly active: ClusterId | null | undefined;
+  /** Null if the asker will ask again for more clusters, so that an ejected one is not yet needed. */
+  readonly canUse: ((row: number) => boolean) | null;
+}
+
+/** Returns a verdict for each row. Usually that is the service's own `stateRule`, which the caller must not change. */
+export function admit(service: Service, { active, canUse }: Asker, now: Millis): Uint8Array {
+  const { candidates, stateRule: stored } = service;
+  const decide = (states: Uint8Array): Uint8Array =>
+    active === undefined ? applyWindows(states, service, now) : keepOnlyActive(states, candidates, active);
+  const states = decide(stored);
+  if (!canUse || states.some((rule, row) => rule === ELIGIBLE && canUse(row))) return states;
+  // An ejection means that a peer does better, which does not help an asker who cannot use that peer.
+  return decide(stored.map((rule, row) => (rule === HEALTH ? stateRule(candidates[row] as Candidate, true) : rule)));
+}
+
+/** Evaluates the rules that depend only on the candidate's record. */
+export function stateRule(candidate: Candidate, ignoresEjection = false): Verdict {
+  const standing = standingOf(candidate.cluster.record, candidate.offered);
+  if (standing === "failing" || (standing === "ejected" && !ignoresEjection)) return HEALTH;
+  if (standing === "draining") return verdict("drain");
+  if (standing === "maintenance") return MAINTENANCE;
+  return isFull(candidate) ? CAPACITY : ELIGIBLE;
+}
+
+/** Like `stateRule`, without the load and the ejections, which change by the second. */
+export function lastingRule(candidate: Candidate): Verdict {
+  const rule = stateRule(candidate, true);
+  return rule === CAPACITY && candidate.offered.capacity !== 0 ? ELIGIBLE : rule;
+}
+
+/** The clock counts beside the state, because no hub may be there to report that a window has begun. */
+export function isWindowOpen({ maintenance }: ClusterRecord, now: Millis): boolean {
+  return maintenance !== null && maintenance.startsAt <= now && now < maintenance.endsAt;
+}
+
+/** A service without a declared capacity is never full. */
+export function isFull({ cluster, offered }: Candidate): boolean {
+  return offered.capacity === 0 || (offered.capacity !== null && effectiveLoad(cluster, offered) >= 1);
+}
+
+export function verdict(rule: RuleName): Verdict {
+  return 1 + RULES.indexOf(rule);
+}
+
+/** Closes the clusters in a window, except as the last resorts of a service that has no other cluster (ROUTE-9). */
+function applyWindows(given: Uint8Array, { candidates, windowed }: Service, now: Millis): Uint8Array {
+  if (windowed.length === 0) return given;
+  const hasOther = candidates.some((each) => !isWindowOpen(each.cluster.record, now) && lastingRule(each) === ELIGIBLE);
+  const states = given.slice();
+  for (const row of windowed) {
+    const candidate = candidates[row] as Candidate;
+    const { record } = candidate.cluster;
+    const rule = states[row] as Verdict;
+    const isInWindow = rule === MAINTENANCE || (isWindowOpen(record, now) && (rule === ELIGIBLE || rule === CAPACITY));
+    if (isInWindow) states[row] = !hasOther && mayServeInWindow(record) && !isFull(candidate) ? ELIGIBLE : MAINTENANCE;
+  }
+  return states;
+}
+
+/** Only the hubs may move clients, so the active cluster keeps them while it drains or is full. */
+function keepOnlyActive(states: Uint8Array, candidates: readonly Candidate[], active: ClusterId | null): Uint8Array {
+  return states.map((rule, row) => {
+    if (candidates[row]?.cluster.record.clusterId !== active) return STANDBY;
+    return rule === HEALTH ? HEALTH : ELIGIBLE;
+  });
+}

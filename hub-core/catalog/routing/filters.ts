@@ -1,0 +1,99 @@
+/**
+ * The filters by which a request restricts its clusters. Tables and cache keys are derived from `FILTERS`, so a new
+ * filter needs only a field of `Filters`, a field of `Traits` and an entry there.
+ */
+import { versionMatcher } from "../../base/input/version-range.ts";
+import { isTunnelled } from "../../base/network/endpoint-address.ts";
+import type { RuleName } from "./admission.ts";
+import type { Candidate } from "./candidate-table.ts";
+
+export interface Filters {
+  /** A semver range. Null accepts any service, including one without a version. */
+  readonly version: string | null;
+  /** The service must have all of these tags. */
+  readonly tags: readonly string[];
+  /** Accept only clusters that declare this jurisdiction, in any letter case. */
+  readonly jurisdiction: string | null;
+  /** Accept only the clusters of this region, given in lower case. */
+  readonly region?: string | null;
+  /** True if the asker forwards the request itself, and may use tunnels. A client cannot reach a tunnelled cluster. */
+  readonly tunnels?: boolean;
+}
+
+/** The attribute of a candidate that each filter examines. */
+export interface Traits {
+  readonly version: string | null;
+  readonly tags: readonly string[];
+  readonly jurisdiction: string | undefined;
+  readonly region: string;
+  readonly tunnels: boolean;
+}
+
+interface Filter<Name extends keyof Filters> {
+  readonly rule: RuleName;
+  read(candidate: Candidate): Traits[Name];
+  accept(wanted: Filters[Name]): (trait: Traits[Name]) => boolean;
+}
+
+/** The first filter that refuses a candidate gives the reason. */
+const FILTERS: { readonly [Name in keyof Required<Filters>]: Filter<Name> } = {
+  version: {
+    rule: "version",
+    read: ({ offered }) => offered.version,
+    accept: (wanted) => (wanted === null ? () => true : (versionMatcher(wanted) ?? (() => false))),
+  },
+  tags: {
+    rule: "tags",
+    read: ({ offered }) => offered.tags,
+    accept: (wanted) => (tags) => wanted.every((tag) => tags.includes(tag)),
+  },
+  jurisdiction: {
+    rule: "jurisdiction",
+    read: ({ cluster }) => cluster.record.jurisdiction?.toLowerCase(),
+    // Fail closed: a cluster that declares no jurisdiction matches none.
+    accept: (wanted) => (jurisdiction) => wanted === null || jurisdiction === wanted.toLowerCase(),
+  },
+  region: {
+    rule: "excluded",
+    read: ({ cluster }) => cluster.record.region.toLowerCase(),
+    accept: (wanted) => (region) => !wanted || region === wanted,
+  },
+  tunnels: {
+    rule: "tunnel",
+    read: ({ cluster }) => isTunnelled(cluster.record),
+    accept: (hasTunnels) => (needsTunnel) => hasTunnels || !needsTunnel,
+  },
+};
+
+const NAMES = Object.keys(FILTERS) as readonly (keyof Filters)[];
+
+export function readTraits(candidate: Candidate): Traits {
+  return Object.fromEntries(NAMES.map((name) => [name, FILTERS[name].read(candidate)])) as unknown as Traits;
+}
+
+/** No filter tells candidates with the same key apart. */
+export function traitsKey(candidate: Candidate): string {
+  return JSON.stringify(NAMES.map((name) => FILTERS[name].read(candidate)));
+}
+
+/** Filters with the same key accept the same candidates. Every decision builds it, so absent filters cost nothing. */
+export function filtersKey(filters: Filters): string {
+  let key = "";
+  for (const name of NAMES) {
+    const wanted = filters[name] ?? null;
+    if (wanted === null || (typeof wanted === "object" && wanted.length === 0)) continue;
+    key += wanted === true ? name : name + JSON.stringify(wanted);
+  }
+  return key;
+}
+
+/** Returns the rule that refuses each combination of traits, or null. */
+export function applyFilters(traits: readonly Traits[], filters: Filters): (RuleName | null)[] {
+  const rules = traits.map((): RuleName | null => null);
+  NAMES.forEach(<Name extends keyof Filters>(name: Name): void => {
+    const { rule, accept }: Filter<Name> = FILTERS[name];
+    const accepts = accept(filters[name]);
+    for (const [i, each] of traits.entries()) rules[i] ??= accepts(each[name]) ? null : rule;
+  });
+  return rules;
+}
