@@ -64,7 +64,7 @@ const PROBE_LOST_MS = 5_000;
 const ALIVE_MS = 1_000;
 const NEEDS_TOKEN = /^\/api\/(?!route)/;
 /** The refusals that concern one edge, and not the service. */
-const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left"];
+const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left", "region_removed"];
 /** In `wrangler dev`, a binding gives this answer while its Worker is not running. */
 const NOT_RUNNING = /^Worker "\S+" not found/;
 const GRANT = /^\/api\/(?:leases|clusters)$/;

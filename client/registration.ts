@@ -125,7 +125,7 @@ export async function register(
   const observe = async (): Promise<void> => {
     const askedAt = steadyNow();
     const read = call(({ api }) => api.clusters[":id"].$get(input, initOf(stop))) as Promise<ClusterView>;
-    const cluster = await undefinedOn("cluster_unknown", read).then(
+    const cluster = await undefinedOn("records_missing", undefinedOn("cluster_unknown", read)).then(
       (found) => found ?? null,
       () => undefined,
     );

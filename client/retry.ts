@@ -15,6 +15,7 @@ const SETTLED: ReadonlySet<string> = new Set([
   "capacity_exhausted",
   "no_eligible_cluster",
   "outcome_unknown",
+  "records_missing",
   "region_removed",
   "stale",
 ]);

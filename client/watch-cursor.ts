@@ -24,6 +24,8 @@ export type Change =
   | Entry
   | {
       readonly kind: "complete";
+      /** False if the hubs lack some records. Entries that the snapshot omits may then still exist. */
+      readonly synced?: false;
       readonly position?: string;
       /** With the option `snapshot`, all names of each kind of which the watch has taken a snapshot. */
       readonly names?: Readonly<Partial<Record<Kind, readonly string[]>>>;
@@ -117,7 +119,7 @@ export class WatchCursor {
     if (this.#mustList) await this.#list(get);
     this.#unfinished = [];
     const namesOf = (kind: Kind): [Kind, Set<string>] => [kind, new Set(this.#known[kind].keys())];
-    this.#missing = this.#version === BEGINNING ? new Map(this.#catalogKinds.map(namesOf)) : null;
+    if (this.#version === BEGINNING) this.#missing = new Map(this.#catalogKinds.map(namesOf));
     const position = this.#position;
     return { path: this.pathFrom(position || undefined), headers: this.#hasId ? { "last-event-id": position } : {} };
   }
@@ -137,7 +139,9 @@ export class WatchCursor {
   *take(id: string | null, event: string | null, body: unknown): Generator<Change> {
     const change = { ...(body as object), kind: event } as Change;
     if (change.kind === "state") this.#unfinished.push(change);
-    else if (change.kind === "complete") yield* this.#endCatalog();
+    else if (change.kind === "complete" && change.synced === false)
+      for (const kind of this.#catalogKinds) this.#whole.add(kind);
+    else if (change.kind === "complete") yield* this.endCatalog();
     else if (change.kind === "hubs" || change.kind === "clusters") yield* this.#takeRecord(change, id);
     if (id === null) return;
     this.#moveTo(id);
@@ -147,7 +151,7 @@ export class WatchCursor {
     this.#owesComplete = false;
     if (!this.#o.snapshot) return yield change;
     const names = Object.fromEntries([...this.#whole].map((kind) => [kind, [...this.#known[kind].keys()]]));
-    yield { kind: "complete", position: this.#position, names };
+    yield { kind: "complete", position: this.#position, names, ...(this.#missing && { synced: false }) };
   }
 
   #moveTo(position: string): void {
@@ -172,7 +176,8 @@ export class WatchCursor {
     if (this.#learn(entry) && !isUnwanted) yield entry;
   }
 
-  *#endCatalog(): Generator<Change> {
+  /** Deletes the entries that the snapshot has omitted. After a partial snapshot, call it once the edge is current. */
+  *endCatalog(): Generator<Change> {
     for (const [kind, names] of this.#missing ?? []) yield* this.#endSnapshot(kind, names, {});
     this.#missing = null;
   }

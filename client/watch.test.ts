@@ -129,3 +129,11 @@ test("a watch takes a region's id as its scope, like the methods for keys", asyn
   for await (const _ of watch({ send }, { kinds: ["state"], scope: "eu-west", snapshot: true })) break;
   expect(scopes).toEqual(["region:eu-west", "region:eu-west"]);
 });
+
+test("ROUTE-95: a watch deletes what a partial snapshot omits only once the edge is current", async () => {
+  const whole = BEHIND + cluster("a") + cluster("b") + block("complete", {}, "1@h") + block("problem", COMPACTED);
+  const partial = CUT_OFF + block("complete", { synced: false }, "2@h");
+  const answers = [whole, new Response(partial), BEHIND + cluster("a") + CURRENT];
+  const lines = await transcript({ kinds: ["clusters"], snapshot: true }, [answers]);
+  expect(lines.slice(-5)).toEqual(["edge 0 since 0", "complete", "edge 0 since 2@h", "delete b", "current"]);
+});

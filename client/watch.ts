@@ -128,6 +128,7 @@ class Watch {
         if (event === "problem") throw new ProblemError(body as Problem);
         if (event === "status") status = body as WatchStatus;
         else yield* cursor.take(id, event, body);
+        if (status?.current && cursor.isComplete) yield* cursor.endCatalog();
         this.#report((status?.current ?? true) && cursor.isComplete);
         if (status?.reason !== "cut_off") {
           search?.abort();

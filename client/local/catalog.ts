@@ -23,6 +23,8 @@ export class LocalCatalog {
   readonly #answeredAt: Millis;
   readonly #slice: Slice;
   readonly #copy: SliceCopy;
+  /** The last complete catalog, for the services that this partial one lacks. */
+  readonly #complete: LocalCatalog | null;
   readonly #router: Router;
   /** Keeps the caller on one side of a split if the edge does not know its address, as on a node of an older version. */
   readonly #ownName: string;
@@ -39,15 +41,22 @@ export class LocalCatalog {
     this.#services = new Set(request.services);
     for (const from of request.places) this.#places.set(from, null);
     for (const place of slice.places) this.#places.set(place.from, place);
-    this.#copy = previous ? previous.#copy : new SliceCopy();
+    const isKept = previous?.outlasts(slice);
+    this.#complete = isKept ? previous : previous && slice.synced === false ? previous.#complete : null;
+    this.#copy = previous && !isKept ? previous.#copy : new SliceCopy();
     this.#copy.apply({ ...slice, changed_at: Date.parse(slice.changed_at) });
     const catalog = this.#copy.mirror;
     const self = catalog.hub(slice.hub_id);
     invariant(self !== undefined, "a hub is in its own catalog");
     this.#router =
-      previous && previous.#slice.hub_id === slice.hub_id
+      previous && !isKept && previous.#slice.hub_id === slice.hub_id
         ? previous.#router
         : new Router({ self, catalog, config: ROUTER_CONFIG, metrics: new Metrics(), random: new Random(0) });
+  }
+
+  /** Whether this catalog is kept beside the slice, which then must have all its sections. */
+  outlasts(slice: Slice): boolean {
+    return slice.synced === false && this.#slice.synced !== false;
   }
 
   get held(): SliceUpdate | null {
@@ -56,7 +65,7 @@ export class LocalCatalog {
 
   endpointsOf(cluster: string, service?: string): readonly { readonly url: string; readonly weight: number }[] {
     const record = this.#copy.mirror.cluster(cluster)?.record;
-    return record ? usableEndpoints(record, service) : [];
+    return record ? usableEndpoints(record, service) : (this.#complete?.endpointsOf(cluster, service) ?? []);
   }
 
   /** Whether the slice was requested with the question's service and place. */
@@ -87,13 +96,14 @@ export class LocalCatalog {
     const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
     const reply = this.#router.route(failed ? { ...asked, failed } : asked, edgeNow, this.#answeredAt - data_age_ms);
     const named = ignored.length > 0 && { ignored_parameters: [...ignored] };
-    if (!reply.ok) return errorOf({ ...reply.problem, extra: { ...reply.problem.extra, ...named } }, catalog_version);
-    const decision = Object.assign(
-      reply.value,
-      ownCopies(reply.value),
-      { catalog_version, synced: true },
-      named,
-    ) as Decision;
+    const { synced = true } = this.#slice;
+    if (!synced && !reply.ok && reply.problem.status === 404) {
+      const former = this.#complete?.decide(question, now, failed);
+      return former && !(former instanceof ProblemError) ? { ...former, synced } : null;
+    }
+    if (!reply.ok)
+      return errorOf({ ...reply.problem, extra: { ...reply.problem.extra, ...named, synced } }, catalog_version);
+    const decision = Object.assign(reply.value, ownCopies(reply.value), { catalog_version, synced }, named) as Decision;
     const label = place?.label ?? question.position?.place;
     if (label) decision.position.place = label;
     if (place?.others.length) decision.position.other_places = [...place.others];
@@ -117,7 +127,7 @@ function ownCopies({ chosen, alternatives, path, selection, spilled }: RouteAnsw
 }
 
 function errorOf({ status, code, detail, extra = {} }: Problem, catalog_version: number): ProblemError {
-  const details = { ...structuredClone(extra), ...("catalog_version" in extra && { catalog_version }), synced: true };
+  const details = { ...structuredClone(extra), ...("catalog_version" in extra && { catalog_version }) };
   const title = status === 404 ? "Not found" : "Service unavailable";
   return new ProblemError({ ...details, type: `urn:mpreg:problem:${code}`, title, status, detail, code });
 }

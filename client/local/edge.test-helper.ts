@@ -32,6 +32,7 @@ export class TestEdge {
   rules: AllRules | undefined;
   isDown = false;
   isSynced = true;
+  missingHubs: string[] = [];
   /** Replaces the answer to requests for a slice. */
   sliceStatus: number | null = null;
   readonly #source = new MirrorSource("hub", this.catalog);
@@ -65,7 +66,12 @@ export class TestEdge {
     const { catalog, revoked, splits, rules, isSynced: synced } = this;
     this.hubCalls.push(request.kind);
     if (request.kind === "edge-sync") {
-      const update = request.mirror && { ...this.#source.since(request.mirror), synced, splits };
+      const update = request.mirror && {
+        ...this.#source.since(request.mirror),
+        synced,
+        splits,
+        missing_hubs: this.missingHubs,
+      };
       return answered({ catalog: update, rules, revoked: { digest: revoked.length, keys: revoked }, wait_ms: 0 });
     }
     if (request.kind !== "route") return revoked.length > 0 ? refused(401, "token_revoked", "revoked") : answered({});

@@ -274,3 +274,21 @@ test("CONFIG-18: a local router tells an airport code from a name, as the edge d
   expect(await mpreg.route({ ...API, from: "GOA" })).toMatchObject({ ...LOCAL, position: { place: "Genoa, IT" } });
   expect((await mpreg.route({ ...API, from: "Goa" })).position.place).toMatch(/, GA, IN$/);
 });
+
+test("ROUTE-95: a local router keeps a service that a partial catalog lacks, and follows the other services", async () => {
+  const router = await loadedRouter();
+  await router.route({ service: "db" });
+  const update = async (): Promise<void> => {
+    pass(20_000);
+    await router.update();
+  };
+  edge.missingHubs = ["away"];
+  for (let i = 1; i < 24; i++) edge.catalog.removeCluster(`c${i}`);
+  await update();
+  await update();
+  expect(await router.route({ service: "db" })).toMatchObject({ ...LOCAL, synced: false });
+  expect(await router.route(API)).toMatchObject({ ...LOCAL, chosen: { cluster_id: "c0" }, alternatives: [] });
+  edge.missingHubs = [];
+  await update();
+  expect(router.routeFromCopy({ service: "db" })).toBeNull();
+});

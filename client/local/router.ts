@@ -176,13 +176,16 @@ export class LocalRouter {
       places: this.#places.all,
     };
     let slice: Slice | undefined;
-    do {
-      const body = JSON.stringify({ ...request, ...holdingOf(this.#catalog?.held ?? null, slice) });
+    let held = this.#catalog?.held ?? null;
+    for (;;) {
+      const body = JSON.stringify({ ...request, accepts_partial: true, ...holdingOf(held, slice) });
       // The call only reads. The key lets `Edges` repeat it at another edge.
       const headers = { "content-type": "application/json", "idempotency-key": randomUuid() };
       const init = { method: "POST", headers, body, signal: this.#signal };
       slice = await bodyOf<Slice>(await this.#quickEdges.send("/api/catalog/slice", init));
-    } while (slice.sketch_too_small);
+      if (held && this.#catalog?.outlasts(slice)) held = null;
+      else if (!slice.sketch_too_small) break;
+    }
     this.#catalog = new LocalCatalog(request, slice, askedAt, this.#catalog);
     this.#proxy = slice.proxy;
     this.#isCutOff = slice.cut_off === true;
@@ -219,7 +222,12 @@ async function bodyOf<T>(response: Response): Promise<T> {
 /** Whether no edge can answer at present. An error page with a 5xx status comes from a gateway in front of a dead edge. */
 function isOutage(error: unknown): boolean {
   if (!(error instanceof ProblemError)) return error instanceof UnreachableError;
-  return isTransient(error) || error.status === 500 || (error.status > 500 && error.code === "no_edge");
+  return (
+    isTransient(error) ||
+    error.code === "records_missing" ||
+    error.status === 500 ||
+    (error.status > 500 && error.code === "no_edge")
+  );
 }
 
 function unwrap(outcome: Decision | ProblemError): Decision {

@@ -20,6 +20,7 @@ export type Reply<T = unknown> =
 /** The edge copies a reply's `synced` into a listing. */
 export interface Listing {
   readonly synced?: boolean;
+  readonly missing_hubs?: readonly string[];
 }
 
 export type Refusal = Extract<Reply, { readonly ok: false }>;

@@ -69,6 +69,8 @@ function refusalOf(hub: Hub, rules: KnownRules, asked: Asked, isSynced: boolean)
     return gone(self.hubId, "is leaving the federation, and takes no new work");
   const denial = (caller && beyondCaller(hub, rules, request, caller)) ?? rules.refusal?.(view, request, caller);
   if (denial) return denial;
+  const exclusion = hub.decisions.exclusion();
+  if (exclusion && !holds(rules.isRegional, view, request)) return exclusion;
   if (storage.shortage !== null && holds(rules.needsRoom, view, request)) {
     const detail = `${storage.shortage}, so nothing was written. Reads and routes go on. Writes are accepted again as soon as there is room.`;
     return refused(507, "storage_full", detail);
@@ -121,7 +123,8 @@ function accept(hub: Hub, rules: KnownRules, asked: Asked, ctx: StepContext): Re
   // An instance need not wait for absent hubs either, because it registers again under its former identity.
   if (isLastResort && !reply.ok && request.ifRegistration && hub.catchUp.isQuiet(ctx.now)) return reply;
   const isSynced = isLastResort ? hub.catchUp.done(ctx.now) : hub.catchUp.isSynced(ctx.now);
-  if (isSynced || rules.reads === "this-hub") return reply;
+  if (rules.reads === "this-hub") return reply;
+  if (isSynced) return hub.missingHubs.qualify(reply, asked, rules.reads === "all-hubs");
   return reply.ok && rules.reads === "all-hubs" ? { ...reply, synced: false } : asFarAsKnown(hub.self.hubId, reply);
 }
 

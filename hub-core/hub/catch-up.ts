@@ -15,7 +15,7 @@ import { isGone } from "../base/wire/catalog.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
-type CatchUpParts = Pick<Hub, "config" | "decisions" | "directory" | "groups" | "registry" | "self" | "startedAt">;
+type CatchUpParts = Pick<Hub, "config" | "directory" | "groups" | "registry" | "self" | "startedAt">;
 
 export const FIRST_RUN_PATIENCE_MS: DurationMs = 3_000;
 /** Delay between anti-entropy rounds. It doubles each time, because peers may be catching up too. */
@@ -27,7 +27,6 @@ const QUIET_MS: DurationMs = 2_000;
 
 export class CatchUp {
   readonly #hub: CatchUpParts;
-  #missing: readonly HubId[] | null = null;
   #isDone = false;
   /** Time since which no log has been missing. */
   #completeSince: Millis | null = null;
@@ -71,18 +70,6 @@ export class CatchUp {
   /** The `synced` flag of answers. It can become false again, so writes and failovers use `done` instead. */
   isSynced(now: Millis): boolean {
     return this.done(now) && !this.#isRefilling(now);
-  }
-
-  /** The hubs of the federation file that this one has stopped waiting for, and whose logs it has not had since its start. */
-  missing(now: Millis): readonly HubId[] {
-    if (!this.done(now)) return [];
-    const { config, decisions, directory, registry, self } = this.#hub;
-    this.#missing = (this.#missing ?? config.named).filter((id) => {
-      const view = registry.catalog.hub(id);
-      const isRemoved = view?.state === "left" || decisions.removed.has((view ?? directory.find(id))?.region ?? "");
-      return id !== self.hubId && !isRemoved && !registry.hasLogOf(id);
-    });
-    return this.#missing;
   }
 
   /** True if the hub is done, or the records that it still waits for have stopped arriving. */

@@ -36,6 +36,7 @@ import { Identity } from "./identity.ts";
 import { KeptCounts } from "./kept-counts.ts";
 import { Claims } from "./lean/claims.ts";
 import { LeanRole } from "./lean/role.ts";
+import { MissingHubs } from "./missing-hubs.ts";
 import type { Request } from "./requests/requests.ts";
 import { RequestTable } from "./requests/table.ts";
 import { WriteRate } from "./requests/write-rate.ts";
@@ -62,6 +63,7 @@ export class Hub {
   readonly links: Links;
   readonly tests: TestMessages;
   readonly catchUp: CatchUp;
+  readonly missingHubs: MissingHubs;
   readonly departure: Departure = new Departure(this);
 
   // Shared state: agreed on with Raft, or merged.
@@ -126,6 +128,7 @@ export class Hub {
     const keptMetrics = Object.assign({}, ...features.map((feature) => feature.keptMetrics));
     this.keptCounts = new KeptCounts(metrics, keptMetrics, stored.counts ?? null, now);
     this.catchUp = new CatchUp(this, stored.identity === null);
+    this.missingHubs = new MissingHubs(this, stored);
 
     this.identity = new Identity(stored.identity, random, now);
     this.directory = new Directory(self.hubId, [...config.seeds, ...config.above, ...stored.peers], metrics);

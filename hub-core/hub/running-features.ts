@@ -42,6 +42,7 @@ export class RunningFeatures {
   }
 
   run(phase: "readLogs" | "review" | "save", ctx: ReplyContext): void {
+    if (phase === "review" && this.#isSuspended) return;
     for (const feature of this.#with[phase]) if (this.#isUsed(feature)) feature[phase]?.(this.view, ctx);
   }
 
@@ -87,7 +88,13 @@ export class RunningFeatures {
     return Object.assign(update, ...this.#all.map((feature) => feature.describeCatalog?.(this.view)));
   }
 
+  /** A removed region sees all others as failed, so it would send alerts and change DNS records (DECIDE-9). */
+  get #isSuspended(): boolean {
+    return this.view.decisions.exclusion() !== null;
+  }
+
   #deadlineOf(feature: AnyFeature): Millis {
+    if (this.#isSuspended) return Number.POSITIVE_INFINITY;
     return feature.nextDeadline && this.#isUsed(feature) ? feature.nextDeadline(this.view) : Number.POSITIVE_INFINITY;
   }
 

@@ -69,7 +69,7 @@ export class Standby {
     const answer = await this.#edges.send(path, { signal: this.#context.stop });
     const body = (await answer.json()) as ClusterView & { readonly code?: string };
     if (answer.ok) return body;
-    return body.code === "cluster_unknown" ? null : undefined;
+    return body.code === "cluster_unknown" || body.code === "records_missing" ? null : undefined;
   }
 
   /** A hub of 0.3.0 also checks the cluster when it is asked, which could harm a cluster that the hub cannot reach. */

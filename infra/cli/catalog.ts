@@ -2,6 +2,8 @@
 
 import type { Cluster, ServicePage } from "../../client/answers.ts";
 import type { BodyOf, EdgeApi } from "../../client/typed.ts";
+import { describeMissing } from "../../hub-core/base/missing-records.ts";
+import type { Listing } from "../../hub-core/base/problem.ts";
 import { type ApiCall, allPages, call, callOk, type InputOf, problemError, segment, type Target } from "../base/api.ts";
 import { CommandError, EXIT, usageError } from "../base/errors.ts";
 import { progress, withProgress } from "./output.ts";
@@ -32,7 +34,9 @@ export async function allServices(target: Target): Promise<ServicePage["services
 }
 
 export function warnIfPartial(pages: readonly { readonly synced?: boolean | undefined }[]): void {
-  if (pages.some(({ synced }) => synced === false))
+  const missing = (pages as readonly Listing[]).find((page) => page.missing_hubs)?.missing_hubs;
+  if (missing) progress(`This answer may be incomplete. ${describeMissing(missing)}`);
+  else if (pages.some(({ synced }) => synced === false))
     progress("the hubs have just started, so their list may be incomplete");
 }
 

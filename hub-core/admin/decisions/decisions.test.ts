@@ -254,6 +254,12 @@ test.each([false, true])(
   },
 );
 
+test("DECIDE-9: a local hub outside the global group forgets a rejection", () => {
+  hub("l-east").decisions.isRejectedByPeer = true;
+  world.run(5_000);
+  expect(ask("l-east", putEventual).ok).toBe(true);
+});
+
 test("DECIDE-5: a hub publishes its changed cluster limit", () => {
   decide("mpreg/config", { limits: { max_clusters: 3 } });
   world.run(5_000);

@@ -57,12 +57,12 @@ export class Decisions {
   }
 
   /**
-   * Returns 503 `region_removed` if this hub's region was removed, because its writes could not reach other regions.
+   * Returns 503 `region_removed` if this hub's region was removed, because it exchanges nothing with other regions.
    */
   exclusion(): Reply<never> | null {
     const { region } = this.#o.config.hub;
     if (!this.isRejectedByPeer && !this.#removed.has(region)) return null;
-    const detail = `Region ${region} was removed from the federation, so nothing was written. To add it again, an admin runs this against another region: npx --no-install mpreg regions add ${region}`;
+    const detail = `Region ${region} was removed from the federation, so nothing was read or written. Use an edge of another region. To add the region again, an admin runs this against another region: npx --no-install mpreg regions add ${region}`;
     return refused(503, "region_removed", detail, { region });
   }
 

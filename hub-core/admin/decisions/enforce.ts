@@ -12,6 +12,9 @@ type EnforceParts = Pick<Parts, "agreement" | "decisions" | "groups" | "steps" |
 
 /** Runs in every step, because a removed hub can reappear until all its peers have learned of the removal. */
 export function followDecisions(hub: EnforceParts, ctx: ReplyContext): void {
+  // A former acting coordinator has no link left that could end the rejection, so its region's log decides.
+  if (hub.decisions.isRejectedByPeer && !hub.groups.some(({ id }) => id === GLOBAL_GROUP))
+    hub.decisions.isRejectedByPeer = false;
   const { fingerprint } = hub.decisions.revocations;
   const changed = hub.decisions.review(hub.agreement.all(), ctx.now);
   if (fingerprint !== hub.decisions.revocations.fingerprint)
@@ -40,13 +43,14 @@ function expelRemoved(hub: Pick<Parts, "decisions" | "groups" | "steps" | "self"
 
 /**
  * Handles a peer's claim that it shares no group with us. In the global group this means that our region was removed,
- * unless we are an acting coordinator that has been replaced.
+ * unless either of us is an acting coordinator that has been replaced.
  */
 export function notePeerRejection(
   hub: Pick<Parts, "actingCoordinator" | "decisions" | "find" | "groupFor" | "self">,
   peer: HubId,
 ): void {
-  if (!hub.actingCoordinator.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
+  if (hub.actingCoordinator.isLeaving || hub.find(peer)?.tier === "local") return;
+  if (isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
 }
 
 /** Any message beyond the hello proves that the peer accepts us, so clear the "rejected" flag. */

@@ -27,6 +27,8 @@ export interface HubConfig extends HubSections {
   readonly above: readonly HubIdentity[];
   /** Every hub that the federation file names, this one included. */
   readonly named: readonly HubId[];
+  /** The region of each hub in `named`, in the same order. */
+  readonly namedRegions?: readonly string[];
   /** True if the hub's region is so large that most of its local hubs are lean. */
   readonly hasLeanHubs?: boolean;
   /** For each region, the region with which it fails on Cloudflare. A region that is not listed fails alone. */

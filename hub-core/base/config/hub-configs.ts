@@ -46,6 +46,7 @@ function configOf(federation: Federation, hub: FederationHub, addressOf: Address
     seeds,
     above,
     named,
+    namedRegions: federation.hubs.map(({ region }) => region),
     ...(leanHubsOf(federation, hub.tier === "local" ? hub.parent : hub.id).length > 0 && { hasLeanHubs: true }),
     failureDomains: failureDomains(federation.regions),
     ...sections,

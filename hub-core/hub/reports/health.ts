@@ -2,6 +2,7 @@
  * The three checks of `GET /health`. "Degraded" means that the hub still serves requests despite a problem. "Unhealthy"
  * means that it should get no traffic. A hub that is configured to be alone is healthy.
  */
+import { describeMissing } from "../../base/missing-records.ts";
 import type { DurationMs, HubId, Millis, RegionId, Tier } from "../../base/types.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
@@ -17,6 +18,7 @@ export type HealthParts = Pick<
   | "departure"
   | "groups"
   | "links"
+  | "missingHubs"
   | "otherGlobal"
   | "registry"
   | "self"
@@ -42,6 +44,8 @@ export interface Health {
   readonly build: string | null;
   readonly uptime_ms: number;
   readonly draining: boolean;
+  /** Present if the hub's region was removed from the federation. */
+  readonly removed?: true;
   /** False after a start, until the hub has received the other hubs' records. */
   readonly synced: boolean;
   readonly checks: {
@@ -75,6 +79,7 @@ export function healthOf(hub: HealthParts, now: Millis): Health {
     build: hub.build,
     uptime_ms: now - hub.startedAt,
     draining: hub.registry.draining || hub.departure.state !== "running",
+    ...(hub.decisions.exclusion() && { removed: true }),
     synced: hub.catchUp.isSynced(now),
     checks,
   };
@@ -87,7 +92,7 @@ function checksOf(hub: HealthParts, now: Millis): Health["checks"] {
   return {
     gossip_protocol: verdict(
       [...unreadableFaults(hub, now), ...storeFaults(hub), ...gossipFaults(hub)],
-      hub.groups.map(gossipNote),
+      [...hub.groups.map(gossipNote), ...missingNotes(hub)],
     ),
     membership_protocol: verdict(membershipFaults(hub, now), hub.groups.map(membershipNote)),
     consensus_manager: verdict(consensusFaults(hub, now), consensusNotes(hub, now)),
@@ -135,6 +140,11 @@ function gossipFaults(hub: HealthParts): Fault[] {
     if (isCutOff(hub, group)) faults.push({ status: "degraded", message: `${id}: gossip reaches no peer` });
     return faults;
   });
+}
+
+/** This is no fault of the hub, because an update waits for healthy hubs and must be possible while a region is down. */
+function missingNotes({ missingHubs: { all } }: Pick<Hub, "missingHubs">): string[] {
+  return all.length > 0 ? [describeMissing(all)] : [];
 }
 
 function gossipNote({ id, gossip }: Group): string {

@@ -111,7 +111,7 @@ export const CLUSTER_RULES: RulesByKind<Hub, RegistryRequest> = {
     answer: (hub, request, ctx, asked) => answer(hub, forCaller(request, asked), ctx),
   },
   "service-list": { ...CATALOG_LISTING, access: "shared", answerBytes: pageOfLines, answer },
-  "registry-status": { ...CATALOG_LISTING, access: "shared", agents: true, answer },
+  "registry-status": { ...CATALOG_LISTING, isRegional: true, access: "shared", agents: true, answer },
   "registry-logs": { ...LISTING, access: "unlimited-token", answer },
   "hub-remove": {
     ...URGENT_WRITE,

@@ -7,7 +7,7 @@ import { MAX_PAGE } from "../../base/page-size.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
 import type { GroupId } from "../../base/types.ts";
 import type { KeyValues } from "../../base/wire/key-values.ts";
-import { SMALL_VALUE_BYTES, type TransactionWrite } from "../../base/wire/log.ts";
+import { GLOBAL_GROUP, SMALL_VALUE_BYTES, type TransactionWrite } from "../../base/wire/log.ts";
 import { type ConsensusRequest, isWrite, type Recheck } from "../../protocols/consensus/index.ts";
 import { RESERVED, revocation, schemaError } from "../../protocols/reserved-keys/keys.ts";
 import { isRevocation, MAX_REVOCATIONS } from "../../protocols/reserved-keys/revocations.ts";
@@ -36,8 +36,9 @@ export type KeyRequest =
 /** Keys can be added while a listing waits for the leader, so it counts with at least this share of its largest answer. */
 const LEAST_SHARE = 1 / 64;
 
-const BY_GROUP: Pick<Rules<Hub, ConsensusRequest, StepContext>, "access" | "answer" | "isWork"> = {
+const BY_GROUP: Pick<Rules<Hub, ConsensusRequest, StepContext>, "access" | "answer" | "isRegional" | "isWork"> = {
   access: "at-edge",
+  isRegional: (_, request) => !("group" in request) || request.group !== GLOBAL_GROUP,
   isWork: (_, request) => isWrite(request) || ("consistency" in request && request.consistency !== "stale"),
   answer: ({ agreement }, request, ctx, { id }) => void agreement.request(id, request, ctx),
 };
@@ -95,6 +96,7 @@ export const KEY_RULES: RulesByKind<Hub, KeyRequest, StepContext> = {
   },
   "watch-cancel": {
     ...URGENT,
+    isRegional: true,
     access: "shared",
     answer: ({ agreement }, { group, watchId }, ctx) => {
       agreement.cancelWatch(group, watchId, ctx);
@@ -131,16 +133,16 @@ export const KEY_RULES: RulesByKind<Hub, KeyRequest, StepContext> = {
   "proposal-withdraw": { ...BALLOT, audit: ({ proposalId }) => ({ action: "proposal.withdraw", target: proposalId }) },
   "proposal-get": { ...STRONG_READ, answerBytes: BALLOT.answerBytes },
   "proposal-list": { ...STRONG_READ, answerBytes: onePage },
-  "consensus-status": { ...STRONG_READ, access: "shared", agents: true },
+  "consensus-status": { ...STRONG_READ, isRegional: true, access: "shared", agents: true },
   "vote-statistics": { ...STRONG_READ, access: "shared" },
 
-  "state-eventual-put": { ...eventualWrite("state.put"), needsRoom: true },
+  "state-eventual-put": { ...eventualWrite("state.put"), reads: "all-hubs", needsRoom: true },
   "state-eventual-delete": eventualWrite("state.delete"),
   "state-eventual-restore": {
     ...WRITE,
     audit: ({ key }) => ({ action: "state.put", target: key }),
     access: "unlimited-token",
-    answer: ({ decisions, eventual }, request, ctx) => decisions.exclusion() ?? eventual.request(request, ctx),
+    answer: ({ eventual }, request, ctx) => eventual.request(request, ctx),
   },
   "state-eventual-get": { ...EVENTUAL_READ, answerBytes: () => MAX_READ_BYTES },
   "state-eventual-list": EVENTUAL_READ,
@@ -157,8 +159,7 @@ function eventualWrite(action: string): Rules<Hub, RequestOf<"state-eventual-put
     ...WRITE,
     audit: ({ key }) => ({ action, target: key }),
     access: "at-edge",
-    answer: ({ decisions, eventual, registry }, request, ctx) =>
-      decisions.exclusion() ??
+    answer: ({ eventual, registry }, request, ctx) =>
       registry.idempotentWrites.strictlyOnce(request, () => eventual.request(request, ctx), ctx),
   };
 }

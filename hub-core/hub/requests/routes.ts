@@ -86,7 +86,9 @@ export interface CatalogUpdate extends MirrorAnswer {
   readonly synced: boolean;
   /** Present while the hub does not reach most regions. */
   readonly cut_off_since?: Millis;
-  /** The hubs of the federation file whose records this hub has stopped waiting for. */
+  /** Present while the catalog lacks the records of these hubs (ROUTE-95). */
+  readonly missing_hubs?: readonly HubId[];
+  /** The same hubs, and those of the federation file that this hub has not seen since its start. */
   readonly lacks?: readonly HubId[];
   readonly splits?: Splits;
   /** The fingerprint of the token revocations. Older hubs send it only in a long poll. */
@@ -97,7 +99,7 @@ const CATALOG_READ = { ...READ, needsCatalog: true } as const;
 
 export const ROUTE_RULES: RulesByKind<Hub, RouteRequest, StepContext> = {
   route: {
-    ...CATALOG_READ,
+    ...CATALOG_LISTING,
     access: "at-edge",
     agents: true,
     answerBytes: (hub, { question }) => (question.explain ? countClusters(hub, question.service) * LINE_BYTES : 0),
@@ -122,7 +124,7 @@ export const ROUTE_RULES: RulesByKind<Hub, RouteRequest, StepContext> = {
         ? answered(catalogUpdate(hub, hub.mirror.since(request)))
         : void hub.waits.submit(request, request.waitMs, ctx, (changes, later) =>
             // A hub that has become lean in the meantime would report the other regions' clusters as removed.
-            later.reply(id, hub.lean.referral() ?? answered(catalogUpdate(hub, changes))),
+            later.reply(id, hub.decisions.exclusion() ?? hub.lean.referral() ?? answered(catalogUpdate(hub, changes))),
           ),
   },
   // It spares the hub many other requests.
@@ -198,7 +200,10 @@ function syncEdge(hub: Hub, request: SyncRequest, ctx: Context): Reply<SyncAnswe
   const log = global?.lineage ? { id: global.lineage, revision: global.state.keyValues.revision } : null;
   // A restarted hub applies its last entries only when it has found a leader.
   const isSynced = hub.catchUp.isSynced(now) && !global?.raft.state.unsettled;
-  const flags = global && log && hub.catchUp.done(now) && request.flags;
+  // Without flags in the answer, the edge keeps its values and reads the keys at a hub.
+  const mayLackFlag =
+    hub.missingHubs.mayHaveKeys && request.flags?.some(([key]) => !global?.state.keyValues.get(key).ok);
+  const flags = global && log && hub.catchUp.done(now) && !mayLackFlag && request.flags;
   return answered({
     catalog,
     ...(flags && { flags: changedFlags(flags, global.state.keyValues, hub.eventual, ctx) }),
@@ -222,10 +227,11 @@ function catalogUpdate(hub: Hub, changes: MirrorAnswer): CatalogUpdate {
   decided.mark();
   const { fingerprint: revocations } = decisions.revocations;
   const since = hub.majority.lostSince;
-  const lacks = catchUp.missing(now);
+  const { all: missing, withUnseen: lacks } = hub.missingHubs;
   const status = {
     synced: catchUp.isSynced(now),
     ...(lacks.length > 0 && { lacks }),
+    ...(missing.length > 0 && { missing_hubs: missing }),
     ...(since !== null && { cut_off_since: since }),
   };
   return features.describeCatalog({ ...changes, ...status, splits: features.splits, revocations });

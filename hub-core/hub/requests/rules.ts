@@ -46,7 +46,7 @@ export interface Rules<View, R, Ctx = ReplyContext> {
   readonly needsSync?: true | ((hub: View, request: R) => boolean);
   /**
    * The source of the answer. Until the hub is synced, an answer from `all-hubs` is marked as incomplete, and only a
-   * 404 from `this-hub` is passed on.
+   * 404 from `this-hub` is passed on. The mark stays while the records of some hubs are missing.
    */
   readonly reads?: "all-hubs" | "this-hub";
   /** Whether a lean hub refers it to a full one. The default is true for a feature's request, and false for the kernel's. */
@@ -55,6 +55,8 @@ export interface Rules<View, R, Ctx = ReplyContext> {
   readonly subject?: (request: R) => Subject;
   /** Whether a hub that shuts down refuses it, so that it goes to another hub. */
   readonly isWork?: true | ((hub: View, request: R) => boolean);
+  /** Whether a removed region still answers it, because it concerns only that region or its hubs (DECIDE-9). */
+  readonly isRegional?: true | ((hub: View, request: R) => boolean);
   readonly isAnsweredAfterLeaving?: true;
   /** The cluster or lease that it keeps alive. */
   readonly keepsAlive?: (request: R) => string;

@@ -28,7 +28,8 @@ export class RequestTable {
       ...OPERATION_RULES,
       ...ROUTE_RULES,
     };
-    this.#add(kernel, (hub) => hub);
+    for (const [kind, rules] of Object.entries(kernel))
+      this.#add({ [kind]: rules }, (hub) => hub, kind in OPERATION_RULES ? { isRegional: true } : {});
     for (const { requests, amends = {} } of features) {
       this.#add(requests, (hub) => hub.features.view, { needsCatalog: true });
       for (const [kind, amendment] of Object.entries(amends))

@@ -514,3 +514,13 @@ test("NOTIFY-6: an event for more receivers than a hub has slots reaches each of
   lab.world.run(5_000);
   expect([lab.received.length, new Set(lab.attempts.map(({ id }) => id)).size]).toEqual([270, 270]);
 });
+
+test("DECIDE-9: a removed region sends no notifications", () => {
+  const lab = new Lab([HOOK], [...HUBS, { id: "r-south", region: "south", tier: "regional", parent: "g" }]);
+  const removal = { key: "mpreg/regions/south", value: { state: "removed" } };
+  lab.api.ask("g", { kind: "proposal-create", proposalKind: "ballot", ...removal });
+  lab.world.run(MINUTE);
+  for (const hub of ["g", "r-south"]) lab.announce(hub, hub, "started");
+  lab.world.run(2 * MINUTE);
+  expect(lab.attempts.map(({ from }) => from)).toEqual(["g"]);
+});

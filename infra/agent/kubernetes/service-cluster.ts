@@ -192,7 +192,9 @@ export class ServiceCluster {
   }
 
   #read(): Promise<Found | undefined> {
-    return undefinedOn("cluster_unknown", this.#options.call("GET", this.#path) as Promise<Found>);
+    const found = undefinedOn("cluster_unknown", this.#options.call("GET", this.#path) as Promise<Found>);
+    // The hub that may have the record could stay away for ever.
+    return undefinedOn("records_missing", found);
   }
 
   #write(method: string, path: string, body?: object): Promise<unknown> {

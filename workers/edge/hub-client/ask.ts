@@ -74,6 +74,9 @@ async function inRounds(
     const reply = await (plan.isPaced ? hubs.paced(question, run) : run());
     // The sender of an addressed request, such as another edge, decides how to retry.
     const cause = plan.waits && addressed === null ? causeToWait(reply, question, effect) : null;
+    // The answer to a write shows the key's whole value, of which a starting hub may lack a part.
+    if (question.kind === "state-eventual-put" && reply.ok && reply.synced === false)
+      return { ...reply, value: { ...(reply.value as object), synced: false } };
     if (cause === null) return reply;
     // A slow round must not use up the wait for a new owner, because the client would get a wrong 404.
     deadlines[cause] ??= (cause === "new-owner" ? Date.now() : startedAt) + WAIT_MS[cause];

@@ -1,11 +1,13 @@
 import { isShed } from "../../../hub-core/base/load/priorities.ts";
-import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import { recordsMissing } from "../../../hub-core/base/missing-records.ts";
+import { type Listing, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
 
 /** The class of a reply, which decides whether the edge may ask another hub. */
 export type Outcome =
   /** A result, or a refusal that concerns the request and not the hub. */
   | "answer"
-  /** Nothing was applied, because the hub is starting, has left or was not reached. */
+  /** Nothing was applied, because the hub is starting, has left, was removed or was not reached. */
   | "absent"
   /** Nothing was applied, because the hub has no quorum. */
   | "no-quorum"
@@ -24,6 +26,7 @@ export function outcomeOf(reply: Reply): Outcome {
     case "hub_starting":
     case "hub_unknown":
     case "owner_unsettled":
+    case "region_removed":
       return "absent";
     // A hub that has just started may lack links to a group that does have a quorum.
     case "no_quorum":
@@ -39,13 +42,17 @@ export function outcomeOf(reply: Reply): Outcome {
   }
 }
 
-/** Whether the reply comes from a hub that has not yet synced since it started. */
+/** Whether the reply comes from a hub that is still starting. Waiting does not help once it names `missing_hubs`. */
 export function isIncomplete(reply: Reply): boolean {
-  if (!reply.ok) return reply.problem.extra?.synced === false;
-  return reply.synced === false || (reply.value as { synced?: unknown } | null)?.synced === false;
+  const mark = (reply.ok ? reply.value : reply.problem.extra) as Listing | null | undefined;
+  return (reply.ok && reply.synced === false) || (mark?.synced === false && !mark.missing_hubs);
 }
 
 /** For formats that cannot mark a listing as partial. Their readers keep their last list after an error. */
+export function refusePartial(missing: readonly HubId[] = []): Refusal {
+  return missing.length > 0 ? recordsMissing(missing) : PARTIAL;
+}
+
 export const PARTIAL: Refusal = refused(
   503,
   "hub_starting",

@@ -1,4 +1,6 @@
 /** Makes routing decisions from the isolate's mirror. If the hubs are unreachable, it keeps using the mirror and reports the data's age. */
+
+import { RECORDS_MISSING, recordsMissing } from "../../../hub-core/base/missing-records.ts";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import {
@@ -9,6 +11,7 @@ import {
 } from "../../../hub-core/catalog/routing/index.ts";
 import { type Caller, type ReplyTo, TOKEN_REVOKED } from "../../../hub-core/hub/index.ts";
 import type { Awaitable } from "../../base/awaitable.ts";
+import { refusePartial } from "../hub-client/index.ts";
 import { type Held, type HubClient, type HubSync, isRevocable } from "../hub-client/sync/index.ts";
 import type { EdgePaths } from "./edge-paths.ts";
 import type { FeatureState } from "./feature-state.ts";
@@ -28,7 +31,7 @@ export interface Decided {
 
 /** Time allowed for a write to reach the hubs of another region. */
 const BETWEEN_REGIONS_MS: DurationMs = 1_000;
-const NO_CLUSTER: readonly string[] = ["service_unknown", "no_eligible_cluster"];
+const NO_CLUSTER: readonly string[] = ["service_unknown", "no_eligible_cluster", RECORDS_MISSING];
 
 export class EdgeRouter {
   readonly writes: OwnWrites;
@@ -68,7 +71,8 @@ export class EdgeRouter {
     const rules = this.#feature?.rules;
     if (held === null) return null;
     const { mirror, router, heardAt, splits } = held;
-    const synced = held.synced && !this.#sync.isOutdated(at);
+    const { missingHubs } = this.#sync.catalog;
+    const synced = held.synced && missingHubs.length === 0 && !this.#sync.isOutdated(at);
     const { hubId } = mirror;
     const verdict = this.#sync.verdict(caller);
     if (verdict === "revoked") return { reply: TOKEN_REVOKED, hubId, doubt: "none" };
@@ -88,6 +92,8 @@ export class EdgeRouter {
     const doubt = needsHub ? "needs-hub" : this.#awaitsOwnWrite(held, question.service) ? "own-write" : "none";
     if (doubt === "none" && hasId(question))
       reports.addDecision({ question, at, heardAt, synced, version: mirror.version }, hubId);
+    if (!reply.ok && reply.problem.status === 404 && this.#sync.catalog.mayLackRecords)
+      return { reply: held.synced ? recordsMissing(missingHubs, reply) : refusePartial(), hubId, doubt };
     return { reply: withSynced(reply, synced), hubId, doubt };
   }
 

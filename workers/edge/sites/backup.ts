@@ -86,7 +86,7 @@ async function holdDeclared(c: HubContext, entries: readonly ClusterBackup[], { 
     if (keys.some(({ key }) => key === decision)) continue;
     const found = await askComplete(c, { kind: "cluster-get", clusterId: clusters.idOf(entry) });
     if (found.ok) continue;
-    if (found.problem.status >= 500) return found;
+    if (found.problem.status >= 500 && found.problem.code !== "records_missing") return found;
     absent.push(entry);
   }
   return clusters.write(c, absent);

@@ -92,6 +92,10 @@ export class HubDirectory {
     return reports.some(({ isRemoved, incarnation }) => isRemoved && incarnation >= this.incarnationOf(id));
   }
 
+  reportersOf(id: HubId): HubId[] {
+    return [...(this.#known.get(id)?.reports.keys() ?? [])];
+  }
+
   /** Returns the time of the latest report that the hub has left, or 0. */
   leftAt(id: HubId): Millis {
     const reports = [...(this.#known.get(id)?.reports.values() ?? [])];

@@ -124,7 +124,7 @@ export class AgentSessions {
     if (to !== null) return [answer, this.#keep(agent, null), close(agent, CLOSE.redirect, `ask ${to}`)];
     if (!reply.ok) {
       const { code } = reply.problem;
-      if (code === "hub_left") return [answer, ...this.#dismiss(agent)];
+      if (code === "hub_left" || code === "region_removed") return [answer, ...this.#dismiss(agent)];
       if (code === "token_revoked") return [answer, close(agent, CLOSE.token, "the token was revoked")];
       return [answer];
     }

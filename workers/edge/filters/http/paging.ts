@@ -17,5 +17,5 @@ export const cursorSchema = z
   .openapi({ description: "The `next_cursor` of the previous page" });
 
 export const syncedSchema = z.boolean().optional().openapi({
-  description: "False if the hub has just started, so that the listing may be incomplete. Otherwise absent",
+  description: "False if the hub lacks records since its start, so that the answer may be incomplete. Otherwise absent",
 });

@@ -34,6 +34,7 @@ export const healthSchema = z
     version: z.string(),
     build: z.string().nullable().openapi({ description: "The deployment's `MPREG_BUILD`, or null if it is not set" }),
     uptime_ms: z.number(),
+    removed: z.literal(true).optional().openapi({ description: "Present if the hub's region was removed" }),
     draining: z.boolean(),
     checks: z.looseObject({ gossip_protocol: check, membership_protocol: check, consensus_manager: check }),
   })
@@ -98,7 +99,7 @@ const getHealth = createRoute({
   responses: {
     200: jsonOf<AnswerTo<"health">>()(healthSchema, "Healthy or degraded"),
     503: {
-      description: "The hub is unhealthy, draining or unreachable",
+      description: "The hub is unhealthy, draining or unreachable, or its region was removed",
       content: { "application/json": { schema: healthSchema }, "application/problem+json": { schema: problemSchema } },
     },
     ...problems,
@@ -126,7 +127,7 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const health = reply.value;
     // workerd adds no date, and `mpreg join` compares the clocks of servers by it.
     c.header("date", new Date().toUTCString());
-    return c.json(health, health.status === "unhealthy" || health.draining ? 503 : 200);
+    return c.json(health, health.status === "unhealthy" || health.draining || health.removed ? 503 : 200);
   })
   .openapi(getStatus, async (c) => {
     const reply = await ask(c, { kind: "status" });

@@ -8,7 +8,7 @@ import { TOKEN_REVOKED } from "../../../../hub-core/hub/index.ts";
 import { within } from "../../../../lib/waits.ts";
 import { keysOutside, requires } from "../../filters/auth/index.ts";
 import type { Call } from "../../filters/edge-env.ts";
-import { jsonOf, problems } from "../../filters/http/index.ts";
+import { jsonOf, problems, syncedSchema } from "../../filters/http/index.ts";
 import { operation, refusal, routesOf } from "../../filters/operation.ts";
 import { ask, reading } from "../../hub-client/index.ts";
 import { decodable, isUnknown, keySchema } from "./state/index.ts";
@@ -30,6 +30,7 @@ const flagSchema = z
       description:
         "Time since a hub confirmed the edge's copy. Null if the edge has made a stale read at a hub instead",
     }),
+    synced: syncedSchema,
     version: z.number().optional().openapi({ description: "Only after a stale read of a strong key" }),
   })
   .openapi("Flag");
@@ -72,7 +73,15 @@ async function readAtHubs(c: Call, key: string): Promise<Reply<Flag>> {
   const reply = isUnknown(strong) ? await ask(c, { kind: "state-eventual-get", key }, as("eventual")) : strong;
   if (!reply.ok) return isUnknown(reply) ? answered({ key, exists: false, value: null, data_age_ms: null }) : reply;
   const { value, version } = reply.value;
-  return answered({ key, exists: true, value, data_age_ms: null, ...(typeof version === "number" && { version }) });
+  const mark = "synced" in reply.value && { synced: false };
+  return answered({
+    key,
+    exists: true,
+    value,
+    data_age_ms: null,
+    ...mark,
+    ...(typeof version === "number" && { version }),
+  });
 }
 
 export const flagRoutes = routesOf([getFlag]);

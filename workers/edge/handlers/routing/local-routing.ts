@@ -23,7 +23,9 @@ import {
   problems,
   refuseInvalid,
   sendProblem,
+  syncedSchema,
 } from "../../filters/http/index.ts";
+import { refusePartial } from "../../hub-client/index.ts";
 
 export const sketchSchema = z
   .object({ digest: z.string().max(32), table: z.base64().max(4 * Math.ceil((MAX_CELLS * CELL_BYTES) / 3)) })
@@ -45,6 +47,10 @@ export const sliceRequestSchema = z
       .default([])
       .openapi({ description: "The sections that the caller already has" }),
     sketch: sketchSchema,
+    accepts_partial: z
+      .boolean()
+      .optional()
+      .openapi({ description: "True if the caller understands `synced` in the answer" }),
   })
   .openapi("CatalogSliceRequest");
 
@@ -58,6 +64,7 @@ export const sliceSchema = z
     changed_at: z.iso.datetime(),
     answered_at: z.iso.datetime().openapi({ description: "Callers route by the edge's clock instead of their own" }),
     data_age_ms: z.number(),
+    synced: syncedSchema,
     cut_off: z.boolean().optional().openapi({ description: "True if this region does not reach most other regions" }),
     sections: z
       .array(
@@ -171,7 +178,7 @@ export function slicesOf(mirror: Mirror): SliceSource {
 
 export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postSlice, async (c) => {
   const { caller, deployment, findPlace, network } = c.env;
-  const { services, places, protocol_version, ...holding } = c.req.valid("json");
+  const { services, places, protocol_version, accepts_partial, ...holding } = c.req.valid("json");
   // Every local router polls, so a call for each would overload the hubs during an update.
   const mirrored = await mirrorUnlessRevoked(c, "accept");
   if (!mirrored.ok) return sendProblem(c, mirrored.problem);
@@ -179,6 +186,10 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   // The caller's own copy is probably newer than a stored one.
   if (!held?.synced || (c.env.sync.isRestored && holding.digests.length > 0)) return sendProblem(c, NOT_SYNCED);
   const { mirror, heardAt, splits } = held;
+  const { missingHubs, mayLackRecords } = c.env.sync.catalog;
+  // An older caller would drop the clusters that it knows.
+  if (mayLackRecords && !accepts_partial && services.some((name) => [...mirror.clustersOffering(name)].length === 0))
+    return sendProblem(c, refusePartial(missingHubs).problem);
   const namespaces = caller.namespaces ?? null;
   const protocol = Math.min(protocol_version, NEWEST_VERSION);
   const rules = c.env.feature?.rules;
@@ -206,6 +217,7 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     answered_at: new Date(now).toISOString(),
     data_age_ms: now - heardAt,
     ...(c.env.catalogFeeds.of(null).cutOffSince !== null && { cut_off: true }),
+    ...(mayLackRecords && { synced: false }),
     ...slicesOf(mirror).update(services, namespaces, protocol, holding),
     splits: splitsFor(splits, services, namespaces),
     ...(singleActive.length > 0 && { single_active: singleActive }),

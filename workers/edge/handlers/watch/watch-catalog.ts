@@ -57,6 +57,7 @@ export async function watchCatalog(
   if (since === null || isWhole) {
     const feed = catalogFeeds.of(addressed);
     const heard = await feed.current(hubs);
+    if (!heard.ok && heard.problem.code === "region_removed") return heard;
     if (feed.standing === null) return heard.ok ? compacted("no catalog") : heard;
     const from = isWhole ? BEGINNING : textOf(feed.standing);
     const whole = isWhole ? feed.snapshot(selection.service) : null;
@@ -120,6 +121,8 @@ class CatalogWatch implements Source {
   readonly #o: Omit<Beginning, "whole">;
   readonly #cancelled = new AbortController();
   readonly #backlog = new Backlog();
+  /** Whether the snapshot may lack entries. */
+  readonly #isPartial: boolean;
   #isRefused = false;
   /** The client's position once `#changes` has been sent. */
   #standing: MirrorPosition;
@@ -135,6 +138,7 @@ class CatalogWatch implements Source {
     this.#c = c;
     this.#selection = selection;
     this.#o = beginning;
+    this.#isPartial = beginning.feed.mayLackRecords;
     this.#standing = beginning.standing;
     this.#position = beginning.from;
     this.#unsent = whole?.[Symbol.iterator]() ?? null;
@@ -204,7 +208,7 @@ class CatalogWatch implements Source {
     this.#position = textOf(this.#o.standing);
     const complete = {
       event: "complete",
-      data: JSON.stringify({ position: this.#position }),
+      data: JSON.stringify({ position: this.#position, ...(this.#isPartial && { synced: false }) }),
       position: this.#position,
     };
     return { told: [...told, complete], position: this.#position };

@@ -49,6 +49,8 @@ export class FollowedCatalog {
   #sites: AnswerTo<"mirror">["sites"];
   /** The hubs whose clusters come from an earlier mirror, because the followed hub has restarted without them. */
   inherited: readonly HubId[] = [];
+  /** The hubs whose records the followed hub lacks, although it has stopped waiting (ROUTE-95). */
+  missingHubs: readonly HubId[] = [];
   /** Changes would not show which of the inherited clusters have been removed. */
   #needsSnapshot = false;
   readonly #inherits: boolean;
@@ -75,6 +77,11 @@ export class FollowedCatalog {
   /** Whether the mirror's hub has caught up since its start. */
   get synced(): boolean {
     return this.#synced;
+  }
+
+  /** Whether something that the mirror lacks may exist nevertheless. */
+  get mayLackRecords(): boolean {
+    return !this.#synced || this.missingHubs.length > 0;
   }
 
   /** When the hub lost the majority of the regions, or null if it reaches them. */
@@ -162,6 +169,7 @@ export class FollowedCatalog {
     this.#needsSnapshot = this.inherited.some((hub) => !lacks.includes(hub));
     this.#cutOffSince = answer.cut_off_since ?? null;
     this.#synced = answer.synced;
+    this.missingHubs = answer.missing_hubs ?? this.inherited;
     this.#hasConsul = answer.with_consul ?? false;
     this.#revocations = answer.revocations ?? this.#revocations;
     this.#sites = answer.sites;

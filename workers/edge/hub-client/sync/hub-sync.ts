@@ -68,7 +68,13 @@ export class HubSync {
   }
 
   get held(): Held | null {
-    return this.#syncer.replica.held;
+    return this.#isAbandoned ? null : this.#syncer.replica.held;
+  }
+
+  /** A removed region may never get another update, so its edge uses its copy only while it follows another region. */
+  get #isAbandoned(): boolean {
+    const { sources, unansweredAt } = this.#syncer;
+    return sources.isRemoved && unansweredAt !== null;
   }
 
   /** Whether the mirror is that of another region's hub. */
@@ -276,7 +282,7 @@ export class HubSync {
       if (syncer.running) await within(leftMs(), syncer.running);
     }
     const { value, isUnconfirmed = false } = flags.get(key) ?? {};
-    return value ? { ...value, needsHub: isUnconfirmed && this.wasAnswered } : null;
+    return value && !this.#isAbandoned ? { ...value, needsHub: isUnconfirmed && this.wasAnswered } : null;
   }
 
   /**

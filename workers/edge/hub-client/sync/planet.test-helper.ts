@@ -31,6 +31,8 @@ interface Asking {
   readonly as?: string;
   readonly method?: string;
   readonly body?: unknown;
+  /** Reads a stream only until it contains this text. */
+  readonly upTo?: string;
 }
 
 /** The cluster `first` belongs to the region south. */
@@ -93,13 +95,16 @@ export class Planet {
   /** Returns the function that sends requests to a new isolate. */
   isolate(region: Name = "east", colo: string | null = "IAD", more: object = {}) {
     const env = { ...this.envOf(region), ...more };
-    return async (path: string, { as = "ada", body, method = body === undefined ? "GET" : "POST" }: Asking = {}) => {
+    return async (
+      path: string,
+      { as = "ada", upTo, body, method = body === undefined ? "GET" : "POST" }: Asking = {},
+    ) => {
       const token = await tokenOf({ sub: as, jti: as, roles: ["admin"] });
       const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
       const request = new Request(`https://${region}.test${path}`, { method, headers, body: JSON.stringify(body) });
       const startedAt = Date.now();
       const response = await this.until(handle(Object.assign(request, colo && { cf: { colo } }), env, ctx));
-      const [{ status }, text] = [response, await response.text()];
+      const [{ status }, text] = [response, await (upTo ? this.until(readUpTo(response, upTo)) : response.text())];
       const json = /^[[{]/.test(text) ? JSON.parse(text) : null;
       return { status, headers: response.headers, text, json, waitedMs: Date.now() - startedAt };
     };
@@ -125,4 +130,13 @@ export class Planet {
   pass(ms: number): Promise<void> {
     return this.until(sleep(ms));
   }
+}
+
+async function readUpTo({ body }: Response, end: string): Promise<string> {
+  let text = "";
+  for await (const chunk of body ?? []) {
+    text += new TextDecoder().decode(chunk);
+    if (text.includes(end)) break;
+  }
+  return text;
 }

@@ -5,7 +5,7 @@ import type { Env } from "../../../../durable-objects/deployment/index.ts";
 import type { Reply } from "../../../../hub-core/base/problem.ts";
 import { Random } from "../../../../hub-core/base/random.ts";
 import type { Counts } from "../../../../hub-core/base/telemetry/metrics.ts";
-import { HubWorld } from "../../../../hub-core/hub/hub-world.test-helper.ts";
+import { HubWorld, storedAfter } from "../../../../hub-core/hub/hub-world.test-helper.ts";
 import type { Question } from "../../../../hub-core/hub/index.ts";
 import { sleep } from "../../../../lib/waits.ts";
 import { oneRegion } from "../../../../test/bench/isolates/federation.ts";
@@ -25,6 +25,7 @@ export class Region {
   /** The way from an edge to a hub and back. */
   network: (deliver: () => Promise<Reply>, hub: string, question: Question) => Promise<Reply> = (deliver) => deliver();
   #asked = 0;
+  readonly #writes: { readonly hub: string; readonly effect: Parameters<typeof storedAfter>[0][number] }[] = [];
 
   constructor(hubCount: number, isolates: number, settings: object = {}, { hubs, file } = oneRegion(hubCount)) {
     this.world = new HubWorld(hubs);
@@ -72,7 +73,18 @@ export class Region {
 
   #catchUp(): void {
     this.world.run(Math.max(0, Date.now() - this.world.now));
-    this.world.trace.length = 0;
+    const steps = this.world.trace.splice(0);
+    for (const { hub, effects } of steps)
+      for (const effect of effects) if (effect.kind === "persist") this.#writes.push({ hub, effect });
+  }
+
+  /** Kills all hubs in `stopped` at once, and starts those in `started` from their storage. */
+  restart(stopped: readonly string[], started: readonly string[]): void {
+    this.#catchUp();
+    for (const id of stopped) this.world.kill(id);
+    this.world.run(500);
+    for (const id of started)
+      this.world.boot(id, storedAfter(this.#writes.flatMap(({ hub, effect }) => (hub === id ? effect : []))));
   }
 
   register(clusterId: string): void {

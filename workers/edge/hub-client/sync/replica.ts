@@ -111,6 +111,7 @@ export class Replica {
     const status = {
       synced: true,
       lacks: catalog.inherited,
+      missing_hubs: catalog.missingHubs,
       with_consul: hasConsul,
       splits,
       revocations: this.fingerprint ?? 0,
@@ -142,6 +143,6 @@ export class Replica {
       .flatMap(({ vouched, record }) => (vouched && record.verified ? [] : record.clusterId))
       .sort();
     const rest = [held?.splits, this.catalog.sites, revoked, leased, this.flags.essence, doubted, held?.mirror.covered];
-    return digestOf([essenceOf(clusters), JSON.stringify(rest)]);
+    return digestOf([essenceOf(clusters), JSON.stringify(rest), ...this.catalog.missingHubs]);
   }
 }

@@ -8,6 +8,7 @@ import { askInTurn, nearestTo, REGIONS_PER_UPDATE } from "../../../base/followin
 import { isolateLog } from "../../../base/telemetry/index.ts";
 import type { Hubs } from "../hubs.ts";
 import { widestFirst } from "../nearest.ts";
+import { hasCode } from "../outcome.ts";
 import { callPeer, type Peer } from "../peer-call.ts";
 import type { FollowedCatalog } from "./followed-catalog.ts";
 import { HubChoice } from "./hub-choice.ts";
@@ -56,6 +57,8 @@ const RETRY_AFTER_MS: DurationMs = 2_000;
 
 export class Sources {
   readonly own: HubChoice;
+  /** Whether this region's hubs have last answered that it was removed from the federation. */
+  isRemoved = false;
   readonly #peer: Peer;
   readonly #catalog: FollowedCatalog;
   readonly #dataCentre: () => Coordinates | null;
@@ -107,7 +110,12 @@ export class Sources {
 
   /** `url` is that of the hub's edge, or null for this one. */
   sender(hub: HubId, hubs: Hubs, url = this.#urlOf(hub)): Send {
-    if (this.isOwn(hub)) return async (request) => (await hubs.askAt(hub, request)).reply;
+    if (this.isOwn(hub))
+      return async (request) => {
+        const { reply } = await hubs.askAt(hub, request);
+        this.isRemoved = hasCode(reply, "region_removed") || (this.isRemoved && !reply.ok);
+        return reply;
+      };
     return async (request) => {
       try {
         if (url === null) throw new Error("the hub has no known address");

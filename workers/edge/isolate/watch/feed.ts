@@ -76,7 +76,11 @@ export class CatalogFeed implements CatalogObserver {
 
   /** False while the hub may lack changes that the majority of the federation has. */
   get isCurrent(): boolean {
-    return this.cutOffSince === null && this.#catalog.synced && !this.#isBehind;
+    return this.cutOffSince === null && !this.mayLackRecords && !this.#isBehind;
+  }
+
+  get mayLackRecords(): boolean {
+    return this.#catalog.mayLackRecords;
   }
 
   get isIdle(): boolean {
@@ -159,7 +163,10 @@ export class CatalogFeed implements CatalogObserver {
     }
     // Wait for an unsynced hub, whose missing entries would look like deletions.
     if (!mirror?.isWhole || mirror === this.#mirror || (this.#mirror && !synced)) return;
-    if (this.#mirror) this.#changes?.add(differencesBetween(this.#mirror, mirror), mirror.standing);
+    const differences = this.#mirror && differencesBetween(this.#mirror, mirror);
+    // A new history makes the watchers ask for a snapshot, which can say that it is partial.
+    const isMisleading = this.mayLackRecords && differences?.some(({ after }) => after === null);
+    if (differences && !isMisleading) this.#changes?.add(differences, mirror.standing);
     else this.#changes = new Changes(mirror.standing);
     this.#mirror = mirror;
   }

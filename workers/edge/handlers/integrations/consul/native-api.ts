@@ -4,7 +4,7 @@
  */
 
 import type { z } from "zod";
-import type { Reply } from "../../../../../hub-core/base/problem.ts";
+import type { Listing, Reply } from "../../../../../hub-core/base/problem.ts";
 import type { Json } from "../../../../../hub-core/base/types.ts";
 import { HeaderCopy } from "../../../../../lib/http/request-head.ts";
 import type { Call as ApiCall } from "../../../filters/edge-env.ts";
@@ -30,6 +30,8 @@ type ValueOf<Called extends Operation> = Extract<Awaited<ReturnType<Called["run"
 
 export class NativeApi {
   readonly reads = new LargeReads(() => this.#c.env.caller);
+  /** Set by a partial answer. It has the missing hubs, or none while hubs are starting. */
+  missingHubs: readonly string[] | null = null;
   readonly #c: ApiCall;
 
   constructor(c: ApiCall) {
@@ -42,8 +44,10 @@ export class NativeApi {
     // A value may grow when it is escaped, so the limit on bodies applies again.
     if ((await c.req.bytes()).length > MAX_KEYS_BODY_BYTES) throw new NativeError(bodyTooLarge(MAX_KEYS_BODY_BYTES));
     const reply = (await perform(operation, c, given.params ?? {}, given.body as Json | undefined)) as Reply;
-    if (reply.ok) return reply.value as ValueOf<Called>;
-    throw new NativeError(reply.problem);
+    if (!reply.ok) throw new NativeError(reply.problem);
+    const mark = reply.value as Listing | null;
+    if (mark?.synced === false) this.missingHubs = mark.missing_hubs ?? [];
+    return reply.value as ValueOf<Called>;
   }
 
   /** Reads one page of a list, and waits for a turn if the request has become large. */

@@ -20,7 +20,10 @@ interface GroupStatus {
 
 export const STATUS_ENDPOINTS: Endpoints<Handler> = {
   "GET catalog/datacenters": async (call) => {
-    const hubs = nearestFirst(await knownHubs(call), homeOf(call), ({ coordinates }) => coordinates);
+    const { hubs: known, removed_regions: removed = [] } = await call.api.run(getRegistryStatus);
+    const configured = call.api.missingHubs ? call.c.env.deployment.federation.hubs : [];
+    const all = [...known, ...configured].filter(({ region }) => !removed.includes(region));
+    const hubs = nearestFirst(all, homeOf(call), ({ coordinates }) => coordinates);
     return { body: [...new Set([call.node.datacenter, ...hubs.map(({ region }) => region)])] };
   },
   "GET status/leader": async (call) => {

@@ -23,6 +23,7 @@ import { clientPosition } from "../../../../base/position/index.ts";
 import { mirrorUnlessRevoked } from "../../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../../filters/edge-env.ts";
 import { invalid, refuseInvalid, sendProblem } from "../../../filters/http/index.ts";
+import { refusePartial } from "../../../hub-client/index.ts";
 import { outsideNamespaces } from "../../routing/route/index.ts";
 import { type clientSchema, DNS_JSON, DNS_MESSAGE, getDnsQuery, getEndpoints, postDnsQuery } from "./descriptions.ts";
 import { questionFor, rankedEndpoints } from "./endpoints.ts";
@@ -106,12 +107,8 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
   }
   const endpoints = question === null ? [] : rankedEndpoints(name, c.env.paths.informed(question), routing, Date.now());
   // An empty answer would replace the good one that an agent has cached.
-  if (endpoints.length === 0 && !routing.synced)
-    return refused(
-      503,
-      "hub_starting",
-      "the hubs of this region have just started, and their catalog may be incomplete",
-    );
+  const { mayLackRecords, missingHubs } = c.env.sync.catalog;
+  if (endpoints.length === 0 && mayLackRecords) return refusePartial(missingHubs);
   return answered(endpoints);
 }
 

@@ -8,9 +8,11 @@ import { type ConsulAnswer, jsonOf, NODE_HEADER } from "../../../../../../lib/co
 import { sleep, within } from "../../../../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../../../../base/awaitable.ts";
 import type { Call as ApiCall } from "../../../../filters/edge-env.ts";
+import { refusePartial } from "../../../../hub-client/index.ts";
 import { type CatalogFeed, WAIT_MS } from "../../../../isolate/watch/feed.ts";
 import { CountedHubs } from "../../../watch/watch-catalog.ts";
 import { type Call, NAMESPACE_HEADER } from "../call.ts";
+import { NativeError } from "../native-error.ts";
 import { Indexes, isIndexOf } from "./indexes.ts";
 import { isSelected, type Selection } from "./instances.ts";
 import { KeptResults, mirrorFor, type Result, STALE_MS } from "./mirrored.ts";
@@ -39,7 +41,28 @@ const indexes = new Indexes();
 
 /** `read` is repeated when a cluster of the selection changes, or the active one. */
 export async function blockingQuery(...[call, selection, read]: Parameters<typeof awaitResult>): Promise<ConsulAnswer> {
-  return withContact(call.c, await awaitResult(call, selection, read));
+  const answer = withContact(call.c, await awaitResult(call, selection, unlessPartial(call, selection, read)));
+  return call.api.missingHubs ? { cutOffMs: 0, ...answer } : answer;
+}
+
+/**
+ * Consul's clients replace their list with any answer, and keep it after an error. While records are missing, they get
+ * only the known instances of a service, and the lists of a region whose hubs are all there.
+ */
+function unlessPartial({ c, api }: Call, { service, region }: Selection, read: Read): Read {
+  return async (mirror, dependOn) => {
+    const { catalog } = c.env.sync;
+    if (mirror && catalog.mayLackRecords) api.missingHubs = catalog.missingHubs;
+    const body = await read(mirror, dependOn);
+    const missing = api.missingHubs;
+    if (missing === null || (service !== undefined && Array.isArray(body) && body.length > 0)) return body;
+    const mayConcern = (hub: HubId): boolean => {
+      const known = c.env.deployment.federation.hubs.find(({ id }) => id === hub) ?? catalog.mirror?.hub(hub);
+      return !known || region === undefined || known.region === region;
+    };
+    if (missing.length > 0 && !missing.some(mayConcern)) return body;
+    throw new NativeError(refusePartial(missing).problem);
+  };
 }
 
 /** The region keeps answering while it is cut off or has no hubs, and says so as Consul does for a stale read. */
@@ -113,7 +136,8 @@ async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationM
   const { c, api, namespace } = call;
   // All callers share the kept results, so hubs answer for a namespace that the token may not see.
   const mirror = covers(c.env.caller.namespaces ?? null, namespace) ? await mirrorFor(c, maxAgeMs) : null;
-  const kept = mirror && mayKeep ? KeptResults.of(mirror) : null;
+  const kept = mirror && mayKeep && !c.env.sync.catalog.mayLackRecords ? KeptResults.of(mirror) : null;
+  api.missingHubs = null;
   let result = kept?.get(key);
   if (!result) {
     let unseen = 0;
