@@ -1,8 +1,8 @@
 /** Prometheus HTTP service discovery for edges, hubs and clusters. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { edgeUrl } from "../../../../../durable-objects/links/index.ts";
 import { isHttp } from "../../../../../hub-core/base/network/endpoint-address.ts";
 import { answered, type Reply } from "../../../../../hub-core/base/problem.ts";
-import type { RegionId } from "../../../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
 import { refusalOfRevoked, requires } from "../../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../../filters/edge-env.ts";
@@ -42,16 +42,18 @@ export const discoveryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   getTargets,
   async (c) => {
     const { kind } = c.req.valid("query");
-    // Listing edges contacts no hub, so check for revocation explicitly.
+    // The configured edges are listed even if no hub answers, so check for revocation explicitly.
     const revoked = kind === "edge" ? await refusalOfRevoked(c) : null;
     if (revoked) return revoked;
-    const groups: TargetGroup[] = kind === undefined || kind === "edge" ? edges(c) : [];
-    for (const [of, find] of [
-      ["hub", hubs],
-      ["cluster", clusters],
-    ] as const) {
-      if (kind !== undefined && kind !== of) continue;
-      const reply = await find(c);
+    const groups: TargetGroup[] = [];
+    if (kind !== "cluster") {
+      const reply = await findHubs(c);
+      if (!reply.ok) return sendProblem(c, reply.problem);
+      if (kind !== "hub") groups.push(...edges(reply.value));
+      if (kind !== "edge") groups.push(...hubs(reply.value));
+    }
+    if (kind === undefined || kind === "cluster") {
+      const reply = await clusters(c);
       if (!reply.ok) return sendProblem(c, reply.problem);
       groups.push(...reply.value);
     }
@@ -62,29 +64,54 @@ export const discoveryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   },
 );
 
-/** The region's configured URL, falling back to the origin of this request. */
-function urlOf(c: HubContext, region: RegionId): string {
-  return c.env.deployment.regionUrls.get(region) ?? new URL(c.req.url).origin;
+interface FoundHub extends Pick<AnswerTo<"registry-status">["hubs"][number], "hub_id" | "tier" | "region"> {
+  readonly hasLeft: boolean;
+  /** The base URL of its edge. */
+  readonly url: string;
+  /** True if the hub has an edge of its own, and does not share that of its region. */
+  readonly isNode: boolean;
 }
 
-function edges(c: HubContext): TargetGroup[] {
-  const { regionUrls, region } = c.env.deployment;
-  return [...new Set([region.id, ...regionUrls.keys()])].map((id) => targetAt(urlOf(c, id), "edge", { region: id }));
-}
-
-async function hubs(c: HubContext): Promise<Reply<TargetGroup[]>> {
+/** Joins the configured hubs, which must also be monitored during an outage, with those that only the catalog knows. */
+async function findHubs(c: HubContext): Promise<Reply<FoundHub[]>> {
+  const { federation, hosted, regionUrls } = c.env.deployment;
   const reply = await ask(c, { kind: "registry-status" }, { to: NEAREST });
-  if (!reply.ok && reply.problem.code !== "hub_unreachable") return reply;
-  const known = reply.ok ? reply.value.hubs.filter(({ state }) => state !== "left") : configured(c);
-  const value = known.map(({ hub_id, tier, region }) =>
-    targetAt(`${urlOf(c, region)}/hubs/${encodeURIComponent(hub_id)}`, "hub", { region, hub: hub_id, tier }),
-  );
-  return answered(value);
+  // A node's file names no other node. Prometheus keeps its targets after an error, but not after a shorter list.
+  const isOnNode = federation.hubs.some(({ id, url }) => url && hosted.includes(id));
+  if (!reply.ok && (isOnNode || !["hub_unreachable", "hub_left"].includes(reply.problem.code))) return reply;
+  if (reply.ok && reply.synced === false && isOnNode) return PARTIAL;
+  const { hubs: known = [], removed_regions: removed = [] } = reply.ok ? reply.value : {};
+  // A region without a URL is reached through this edge, whose target must keep its own region.
+  const ownFirst = federation.hubs.toSorted((a, b) => Number(hosted.includes(b.id)) - Number(hosted.includes(a.id)));
+  const found = ownFirst.map(({ id, tier, region, url }): FoundHub => {
+    const hasLeft = known.some(({ hub_id, state }) => hub_id === id && state === "left");
+    // Prometheus already reaches this node, perhaps at another address than its peers do.
+    const advertised = url && !hosted.includes(id) ? edgeUrl(url) : null;
+    const edge = advertised ?? regionUrls.get(region) ?? new URL(c.req.url).origin;
+    return { hub_id: id, tier, region, hasLeft, url: edge, isNode: Boolean(url) };
+  });
+  const joined = known.filter(({ hub_id, state }) => state !== "left" && !found.some((hub) => hub.hub_id === hub_id));
+  for (const { hub_id, tier, region } of joined) {
+    const { reply: located } = await c.env.hubs.ask({ kind: "locate", hubId: hub_id });
+    if (!located.ok && located.problem.status >= 500) return located;
+    const url = located.ok ? edgeUrl(located.value.address) : null;
+    if (url !== null) found.push({ hub_id, tier, region, hasLeft: false, url, isNode: true });
+  }
+  return answered(found.filter(({ region }) => !removed.includes(region)));
 }
 
-/** Lists hubs from the configuration when none is reachable, so that they are still monitored during an outage. */
-function configured(c: HubContext): Pick<AnswerTo<"registry-status">["hubs"][number], "hub_id" | "tier" | "region">[] {
-  return c.env.deployment.federation.hubs.map(({ id, tier, region }) => ({ hub_id: id, tier, region }));
+/** A node's target names its hub, so that an alert can tell which node of a region was stopped on purpose. */
+function edges(found: readonly FoundHub[]): TargetGroup[] {
+  return [...Map.groupBy(found, ({ url }) => url)].map(([url, behind]) => {
+    const { region, hub_id, isNode } = behind[0] as FoundHub;
+    return targetAt(url, "edge", { region, ...(isNode && behind.length === 1 && { hub: hub_id }) });
+  });
+}
+
+function hubs(found: readonly FoundHub[]): TargetGroup[] {
+  return found.flatMap(({ hub_id, tier, region, url, hasLeft }) =>
+    hasLeft ? [] : targetAt(`${url}/hubs/${encodeURIComponent(hub_id)}`, "hub", { region, hub: hub_id, tier }),
+  );
 }
 
 async function clusters(c: HubContext): Promise<Reply<TargetGroup[]>> {
@@ -117,9 +144,20 @@ function targetAt(url: string, kind: TargetKind, labels: Readonly<Record<string,
     targets: [host],
     labels: {
       __scheme__: protocol.slice(0, -1),
-      __metrics_path__: `${pathname.replace(/\/$/, "")}/metrics`,
+      __metrics_path__: `${decodePath(pathname.replace(/\/$/, ""))}/metrics`,
       __meta_mpreg_kind: kind,
       ...labels,
     },
   };
+}
+
+/** Prometheus encodes the path itself. A label must be UTF-8, so other bytes stay as they are. */
+function decodePath(path: string): string {
+  return path.replace(/(%[\da-f]{2})+/gi, (escapes) => {
+    try {
+      return decodeURIComponent(escapes);
+    } catch {
+      return escapes;
+    }
+  });
 }
