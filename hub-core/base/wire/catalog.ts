@@ -46,6 +46,7 @@ import {
   DECLARATIONS_SINCE,
   ENDPOINT_HEALTH_SINCE,
   EVIDENCE_SINCE,
+  EXTENSIONS_SINCE,
   KEPT_VOTES_SINCE,
   LEAN_SINCE,
   LEAVING_SINCE,
@@ -710,6 +711,11 @@ export function rulesOf(body: RecordBody): RecordRules {
   return body.kind === "carried" ? body.of : CORE_KINDS[body.kind];
 }
 
+/** No kind has this tag. It precedes the extension of a record other than a cluster, and the record follows that. */
+const EXTENDED = 0;
+/** This build knows no field in such an extension, and only passes it on. */
+const otherExtension = /* @__PURE__ */ extension({}, { unknown: "" });
+
 /**
  * A body has no length prefix, so an unknown kind makes the reader reject the whole frame. A peer whose version lacks
  * the kind therefore gets a withdrawal.
@@ -719,15 +725,22 @@ export const recordBody: Codec<RecordBody> = {
     // An older hub would take the callers' time for a report, and apply it to other services.
     const firstVersion = body.kind === "latency" && body.callers > 0 ? EVIDENCE_SINCE : rulesOf(body).since;
     const incarnation = body.kind === "decision" ? startOfLifetime(body.incarnation) : 0;
+    if (body.kind !== "cluster" && "extension" in body && w.version >= EXTENSIONS_SINCE) {
+      w.u8(EXTENDED);
+      otherExtension.write(w, body.extension as Decoded<typeof otherExtension>);
+    }
     if (w.version < firstVersion) coreBody.write(w, { kind: "withdrawn", incarnation });
     else if (body.kind === "carried") body.of.codec.write(w, body.record);
-    else if (body.kind === "cluster" && w.version === 1 && body.directedAt > body.updatedAt)
-      coreBody.write(w, { ...body, updatedAt: body.directedAt });
     else coreBody.write(w, body);
   },
   read: (r) => {
+    const isExtended = r.next === EXTENDED && r.version >= EXTENSIONS_SINCE;
+    if (isExtended) r.advance(1);
+    const added = isExtended && { extension: otherExtension.read(r) };
     const of = r.kinds.find(({ tag }) => tag === r.next);
-    return of ? { kind: "carried", of, record: of.codec.read(r) } : coreBody.read(r);
+    const body: RecordBody = of ? { kind: "carried", of, record: of.codec.read(r) } : coreBody.read(r);
+    if (added && body.kind === "cluster") throw new DecodeError("a cluster with two extensions");
+    return added ? Object.assign(body, added) : body;
   },
 };
 

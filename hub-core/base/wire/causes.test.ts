@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { shownFaults } from "../checks/endpoints.ts";
 import { CLUSTER_DEFAULTS, type ClusterRecord, recordBody } from "./catalog.ts";
 import { decode, encode } from "./codec.ts";
-import { RELEASED_VERSION } from "./versions.ts";
+import { DECISIONS_SINCE } from "./versions.ts";
 
 const offered = { version: null, tags: [], weight: 1, capacity: null, load: 0, healthy: true, demand: 0 };
 const BASE: ClusterRecord = {
@@ -16,8 +16,8 @@ const BASE: ClusterRecord = {
 };
 
 function fromOlderHub(more: Partial<ClusterRecord>): ClusterRecord {
-  const bytes = encode(recordBody, { ...BASE, ...more }, RELEASED_VERSION);
-  return decode(recordBody, bytes, RELEASED_VERSION) as ClusterRecord;
+  const bytes = encode(recordBody, { ...BASE, ...more }, DECISIONS_SINCE - 1);
+  return decode(recordBody, bytes, DECISIONS_SINCE - 1) as ClusterRecord;
 }
 
 test.each([

@@ -1,10 +1,22 @@
 /** Wire format of the decisions that merge apart from a cluster's definition. `registry/model` merges them. */
 import { bool, type Codec, type Decoded, list, nullable, oneOf, struct, text, uint } from "./codec.ts";
+import { WINDOW_PLANS_SINCE } from "./versions.ts";
 
 export const MAX_OTHER_NAMESPACES = 8;
-const NAMESPACE_BYTES = 128;
+export const MAX_WINDOWS = 8;
+export const MAX_PLANS = 4;
+const NAME_BYTES = 128;
 
 export const period = struct({ startsAt: uint, endsAt: uint });
+export type Period = Decoded<typeof period>;
+
+const plannedWindow = struct({ startsAt: uint, endsAt: uint, isAbsolute: bool });
+export type Window = Decoded<typeof plannedWindow>;
+
+/** All windows of a cluster, as one hub has last written them. Plans with a stamp below `floor` are void. */
+const plan = struct({ hub: text(NAME_BYTES), at: uint, windows: list(plannedWindow, MAX_PLANS * MAX_WINDOWS) });
+const plans = struct({ floor: uint, byHub: list(plan, MAX_PLANS) });
+export type Plan = Decoded<typeof plan>;
 
 /** Each `at` is a stamp of the hybrid clock, or 0 if nobody has decided. */
 const drain = struct({ at: uint, isOn: bool });
@@ -14,7 +26,7 @@ const instanceDrain = struct({ registration: uint, at: uint, isOn: bool });
 const NO_INSTANCE_DRAIN: Decoded<typeof instanceDrain> = { registration: 0, at: 0, isOn: false };
 
 /** Another namespace that has used the id. Its registrations up to `upTo` were removed. */
-const other = { namespace: text(NAMESPACE_BYTES), upTo: uint, hasLost: bool, keptUntil: uint, drain, window };
+const other = { namespace: text(NAME_BYTES), upTo: uint, hasLost: bool, keptUntil: uint, drain, window };
 /** `kind` says how the last of them has ended. Only an expiry has an `incarnation`. */
 const rare = { instanceDrain, kind: oneOf(["removed", "expired", "replaced"]), incarnation: uint };
 
@@ -26,9 +38,11 @@ const LAYOUTS = {
   usual: layoutWith({ instanceDrain: omitted(NO_INSTANCE_DRAIN), kind: omitted("removed"), incarnation: omitted(0) }),
   whole: layoutWith(rare),
 };
-const layout = oneOf(["none", "usual", "whole"]);
+const layout = oneOf(["none", "usual", "whole", "planned"]);
 
-export type Decisions = Decoded<typeof LAYOUTS.whole>;
+/** Without `plans`, `period` is the only window, and it is absolute. With them, it is the window that older hubs apply. */
+export type WindowRegister = Decoded<typeof window> & { readonly plans?: Decoded<typeof plans> };
+export type Decisions = Omit<Decoded<typeof LAYOUTS.whole>, "window"> & { readonly window: WindowRegister };
 
 export const NO_DECISIONS: Decisions = {
   drain: { at: 0, isOn: false },
@@ -44,6 +58,11 @@ export function isUndecided({ drain, instanceDrain, window, others }: Decisions)
 /** Most clusters have no decisions. They take one byte, and share one object. */
 export const decisions: Codec<Decisions> = {
   write: (w, value) => {
+    if (value.window.plans && w.version >= WINDOW_PLANS_SINCE) {
+      layout.write(w, "planned");
+      LAYOUTS.whole.write(w, value);
+      return plans.write(w, value.window.plans);
+    }
     const isRare = value.others.some((each) => each.instanceDrain.at > 0 || each.kind !== "removed");
     const name = isUndecided(value) ? "none" : isRare ? "whole" : "usual";
     layout.write(w, name);
@@ -51,6 +70,8 @@ export const decisions: Codec<Decisions> = {
   },
   read: (r) => {
     const name = layout.read(r);
-    return name === "none" ? NO_DECISIONS : LAYOUTS[name].read(r);
+    if (name !== "planned") return name === "none" ? NO_DECISIONS : LAYOUTS[name].read(r);
+    const value = LAYOUTS.whole.read(r);
+    return { ...value, window: { ...value.window, plans: plans.read(r) } };
   },
 };

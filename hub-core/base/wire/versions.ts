@@ -1,8 +1,7 @@
 /**
  * Protocol versions. A link uses the newest version that both ends support, and every build supports the previous one.
  *
- * 1: The initial version. Its clusters have no stamp, so their `updatedAt` is sent as at least their last stamp.
- *    No two releases agree on it, because the first release has version 4.
+ * 1: The initial version. No two releases agree on it, because the first release has version 4.
  * 2: Adds compression, split messages, consensus, acting coordinators and eventual state. Records gain link
  *    utilisation, a cluster's `directedAt`, a withdrawal's `incarnation` and a hub's `leads`.
  * 3: Adds audit records, and trace ids for forwarded commands.
@@ -58,7 +57,7 @@ export const KEPT_VOTES_SINCE = 15;
 export const EXTENSIONS_SINCE = 16;
 export const WINDOW_PLANS_SINCE = 16;
 /** The newest version of the previous release, which must read the stored records and slices after a rollback. */
-export const RELEASED_VERSION = 12;
+export const RELEASED_VERSION = 15;
 
 export interface VersionRange {
   readonly oldest: number;

@@ -1,7 +1,8 @@
 /** Public API of the registry. */
 
 export { CATALOG_BYTES } from "./limits.ts";
-export { type DeclaredSet, definitionOf } from "./owned/declared-clusters.ts";
+export type { DeclaredSet } from "./owned/declared-clusters.ts";
+export { definitionOf } from "./owned/definition.ts";
 export { footprintOf } from "./owned/footprint.ts";
 export type { Readiness } from "./owned/owned-cluster.ts";
 export { type ClusterRegistration, recordOf } from "./owned/registration.ts";

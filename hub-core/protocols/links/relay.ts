@@ -9,7 +9,7 @@ import { DecodeError, decode, encode } from "../../base/wire/codec.ts";
 import { consensusMessages, traceMessages } from "../../base/wire/consensus-messages.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../../base/wire/messages.ts";
 import { claimMessages, registryMessages } from "../../base/wire/registry-messages.ts";
-import { DECISIONS_SINCE, LEAN_SINCE } from "../../base/wire/versions.ts";
+import { DECISIONS_SINCE, EXTENSIONS_SINCE, LEAN_SINCE, NEWEST_VERSION } from "../../base/wire/versions.ts";
 
 /**
  * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
@@ -20,6 +20,8 @@ const LEAN_MESSAGES = { ...claimMessages, ...registryMessages };
 const LEAN_TAGS: readonly number[] = Object.values(LEAN_MESSAGES).map(({ tag }) => tag);
 /** No message has this tag. It says that the message after it has the version `DECISIONS_SINCE`. */
 const WITH_DECISIONS = 0;
+/** No message has this tag either. The version of the message follows it. */
+const WITH_VERSION = 255;
 /** Hop limit that stops forwarding loops. */
 const MAX_HOPS = 6;
 /**
@@ -53,6 +55,24 @@ interface Sender {
   silent(to: HubId): boolean;
 }
 
+/** Uses the newest version that the destination can read in a relayed message. */
+function encodeFor(protocol: number, message: Message): Uint8Array {
+  const version = Math.min(protocol, NEWEST_VERSION);
+  if (version >= EXTENSIONS_SINCE)
+    return new Uint8Array([WITH_VERSION, version, ...encode(messageCodec, message, version)]);
+  if (version >= DECISIONS_SINCE)
+    return new Uint8Array([WITH_DECISIONS, ...encode(messageCodec, message, DECISIONS_SINCE)]);
+  return encode(messageCodec, message, LEAN_SINCE);
+}
+
+function decodeRelayed(bytes: Uint8Array): Message | DecodeError {
+  const [tag = WITH_DECISIONS, version = 0] = bytes;
+  if (tag === WITH_DECISIONS) return decode(messageCodec, bytes.subarray(1), DECISIONS_SINCE);
+  if (tag !== WITH_VERSION) return decode(messageCodec, bytes, LEAN_TAGS.includes(tag) ? LEAN_SINCE : RELAYED_VERSION);
+  if (version < EXTENSIONS_SINCE || version > NEWEST_VERSION) return new DecodeError(`protocol version ${version}`);
+  return decode(messageCodec, bytes.subarray(2), version);
+}
+
 export class Relay {
   readonly #o: RelayOptions;
   /** Rotates among the possible relays, because our knowledge of other hubs' links may be stale. */
@@ -73,9 +93,10 @@ export class Relay {
     const version = message.kind in LEAN_MESSAGES ? LEAN_SINCE : RELAYED_VERSION;
     if (messageSince(message.kind) > version) return linked && ctx.send(to, message);
     if (linked && !silent && !this.#oneWay.has(to)) return ctx.send(to, message);
-    const hasDecisions = version === LEAN_SINCE && (this.#o.catalog.hub(to)?.record?.protocol ?? 0) >= DECISIONS_SINCE;
-    const encoded = encode(messageCodec, message, hasDecisions ? DECISIONS_SINCE : version);
-    const bytes = hasDecisions ? new Uint8Array([WITH_DECISIONS, ...encoded]) : encoded;
+    const bytes =
+      version === LEAN_SINCE
+        ? encodeFor(this.#o.catalog.hub(to)?.record?.protocol ?? 0, message)
+        : encode(messageCodec, message, version);
     const relayed = { kind: "group-relay", group, from: this.#o.self, to, hops: 1, message: bytes } as const;
     const passed = this.#pass(relayed, null, ctx);
     if (!linked || (silent && passed)) return passed;
@@ -98,11 +119,7 @@ export class Relay {
   /** Returns the inner message if it is addressed to this hub. Otherwise forwards it and returns null. */
   receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Relayable } | null {
     if (relayed.to === this.#o.self) {
-      const [tag = WITH_DECISIONS] = relayed.message;
-      const message =
-        tag === WITH_DECISIONS
-          ? decode(messageCodec, relayed.message.subarray(1), DECISIONS_SINCE)
-          : decode(messageCodec, relayed.message, LEAN_TAGS.includes(tag) ? LEAN_SINCE : RELAYED_VERSION);
+      const message = decodeRelayed(relayed.message);
       const fits =
         !(message instanceof DecodeError) &&
         isRelayable(message) &&

@@ -29,8 +29,9 @@ export function withSafeDrain(hub: Parts, request: Register, now: Millis): Regis
   );
   if (!isLast) return request;
   const hasBegun = restored.maintenance !== null && restored.maintenance.startsAt <= now;
-  const { maintenance } = hasBegun ? present : restored;
-  return { ...request, restored: { draining: restored.draining && present.draining, maintenance } };
+  const maintenance = hasBegun ? null : restored.maintenance;
+  const windows = restored.windows?.filter(({ startsAt }) => startsAt > now);
+  return { ...request, restored: { draining: restored.draining && present.draining, maintenance, windows } };
 }
 
 /** Other clusters do not count as substitutes, because other hubs may be removing them at the same time. */

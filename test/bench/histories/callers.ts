@@ -136,7 +136,7 @@ export class Callers {
         return ["POST", `/${id}/${kind}`];
       case "window": {
         const [starts_at, ends_at] = [workload.startOf(window), window].map((time) => new Date(time).toISOString());
-        return ["POST", `/${id}/maintenance`, { starts_at, ends_at }];
+        return ["POST", `/${id}/maintenance`, { starts_at, ends_at, replace: true }];
       }
       case "end-window":
         return ["DELETE", `/${id}/maintenance`];

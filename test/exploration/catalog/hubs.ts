@@ -105,7 +105,7 @@ class Hubs {
       drain: { kind: "cluster-drain", ...own },
       undrain: { kind: "cluster-undrain", ...own },
       remove: { kind: "cluster-remove", ...own },
-      window: { kind: "cluster-maintenance", clusterId: ID, startsAt: START, endsAt: window },
+      window: { kind: "cluster-maintenance", clusterId: ID, startsAt: START, endsAt: window, replaces: true },
       "end-window": { kind: "cluster-maintenance-end", clusterId: ID },
     };
     this.#now = now;

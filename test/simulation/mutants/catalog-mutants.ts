@@ -31,7 +31,7 @@ export const CATALOG_MUTANTS: readonly Mutant[] = [
   {
     name: "keeps the maintenance window that arrived last",
     file: MERGE,
-    find: "window: higher(ours.window, theirs.window, RANKS.window),",
+    find: "window: mergeWindows(ours.window, theirs.window, higher(ours.window, theirs.window, RANKS.window)),",
     replace: "window: theirs.window,",
     scenario: ["--histories"],
     withinSeeds: 2,

@@ -20,6 +20,7 @@ import {
   type Stamp,
   stampAfter,
 } from "../model/merge.ts";
+import { advance, currentWindow, isSamePeriod, windowsOf } from "../model/windows.ts";
 
 /** One hub's record about a cluster. */
 export interface Published {
@@ -118,17 +119,23 @@ export function decisionsOf(record: ClusterRecord, assumed: Stamp = 1): Decision
 export function hasDecisions(record: ClusterRecord, decided: Decisions): boolean {
   if (record.decisions) return isSame(record.decisions, decided);
   const [own, wanted] = [withDecisions(record, decisionsOf(record)), withDecisions(record, decided)];
-  const [a, b] = [own.maintenance, wanted.maintenance];
-  return own.draining === wanted.draining && a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
+  return own.draining === wanted.draining && isSamePeriod(own.maintenance, wanted.maintenance);
 }
 
 /** Sets the decisions, and the fields that follow from them. */
-export function withDecisions(record: ClusterRecord, decided: Decisions): ClusterRecord {
-  const { drain, instanceDrain, window } = decided;
-  const { registeredAt } = record;
+export function withDecisions(
+  record: ClusterRecord,
+  decided: Decisions,
+  now: Millis = record.updatedAt,
+): ClusterRecord {
+  const { drain, instanceDrain } = decided;
+  const { registeredAt, extension } = record;
+  const window = advance(decided.window, now);
+  const allowsLastResort = currentWindow(window, now)?.isAbsolute === false;
   return {
     ...record,
-    decisions: isUndecided(decided) ? NO_DECISIONS : decided,
+    decisions: isUndecided(decided) ? NO_DECISIONS : { ...decided, window },
+    extension: allowsLastResort === extension.allowsLastResort ? extension : { ...extension, allowsLastResort },
     heldSince: record.heldSince || registeredAt,
     draining: drainedBy(decided, registeredAt) !== null,
     maintenance: window.period,
@@ -152,5 +159,6 @@ export function tombstoneOf(
 export function heldUntil({ removal }: ClusterTombstone): Millis {
   if (!removal) return 0;
   const { drain, window } = removal.decisions;
-  return Math.min(removal.keptUntil, drain.isOn ? Number.POSITIVE_INFINITY : (window.period?.endsAt ?? 0));
+  const lastEnd = Math.max(0, ...windowsOf(window).map(({ endsAt }) => endsAt));
+  return Math.min(removal.keptUntil, drain.isOn ? Number.POSITIVE_INFINITY : lastEnd);
 }

@@ -9,6 +9,7 @@ import {
   isRefused,
   ranOutOfTime,
 } from "../../../base/checks/outcome.ts";
+import { revealFailure } from "../../../base/checks/window.ts";
 import type { HubConfig } from "../../../base/config/hub-config.ts";
 import { type LocalHealth, MAX_EXCUSES } from "../../../base/load/local-health.ts";
 import type { Random } from "../../../base/random.ts";
@@ -57,7 +58,9 @@ export function checkersFor(record: ClusterRecord, shared: Checking, kept: reado
     // While a cluster drains, only its endpoints show that it fails.
     const fault = endpointFault(record, decided[0] ?? (record.draining ? endpoints[0]?.url : null) ?? "");
     const failed = fault?.cause === (healthCheck ? "check" : "probe") && { reason: fault.reason, cause: fault.cause };
-    const start: ClusterRecord = failed ? { ...record, ...failed, state: "critical", checkFailure: "down" } : record;
+    const start: ClusterRecord = failed
+      ? { ...record, ...failed, state: "critical", checkFailure: "down" }
+      : revealFailure(record);
     const checker = kept.find((each) => each.url === url) ?? new Checker(url, start, shared);
     checker.endpoints = decided;
     return checker;

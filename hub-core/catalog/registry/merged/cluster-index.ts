@@ -3,6 +3,7 @@
  * record, except while a live owner has yet to answer a blind adoption (REG-151).
  */
 
+import { PASSES_IN_WINDOW } from "../../../base/checks/window.ts";
 import type { ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
 import type { ClusterDecision, ClusterRecord, ClusterTombstone } from "../../../base/wire/catalog.ts";
@@ -255,10 +256,14 @@ function winnerFirst(claims: Published[]): Published[] {
 function asDecided(record: ClusterRecord, claims: readonly Published[]): ClusterRecord {
   const decisions = claims.length > 1 && decisionsIn(mergeRecords(claims), record.namespace);
   if (!decisions || hasDecisions(record, decisions)) return record;
-  const decided = withDecisions(record, decisions);
-  const { at, period } = decisions.window;
+  const { at } = decisions.window;
+  const decided = withDecisions(record, decisions, Math.max(at, record.updatedAt));
+  const period = decided.maintenance;
   const hasBegun = period !== null && period.startsAt <= at && at > decisionsOf(record).window.at;
-  if (hasBegun) return { ...decided, state: "maintenance", reason: IN_MAINTENANCE };
+  if (hasBegun) {
+    const extension = { ...decided.extension, healthInWindow: healthOf(record) };
+    return { ...decided, state: "maintenance", reason: IN_MAINTENANCE, extension };
+  }
   return decided.draining && record.state !== "maintenance"
     ? { ...decided, state: "draining", reason: DRAINED }
     : decided;
@@ -276,6 +281,13 @@ function isBlindTo(best: Published | undefined, { body: former }: Published): bo
   return isSameLife && isSameDefinition && adopted.namespace === former.namespace;
 }
 
-function works({ verified, state }: ClusterRecord): boolean {
-  return verified && (state === "passing" || state === "warning");
+function works(record: ClusterRecord): boolean {
+  return record.verified && healthOf(record)?.state === "passing";
+}
+
+/** Returns null if a drain hides the health. */
+function healthOf(record: ClusterRecord): ClusterRecord["extension"]["healthInWindow"] {
+  const { state, reason, cause, checkFailure: failure } = record;
+  if (state === "critical") return { state, reason, cause, failure };
+  return state === "passing" || state === "warning" ? PASSES_IN_WINDOW : record.extension.healthInWindow;
 }

@@ -2,6 +2,7 @@
 import { canonical } from "../../../base/json/canonical-json.ts";
 import type { HubId, Json, Millis } from "../../../base/types.ts";
 import { type Decisions, MAX_OTHER_NAMESPACES, NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import { mergeWindows } from "./windows.ts";
 
 /** A reading of the hybrid clock. */
 export type Stamp = number;
@@ -38,7 +39,7 @@ export const EMPTY: Registers = { ...UNDECIDED, claim: null, heldSince: Number.P
 type Rank = readonly (number | boolean | string)[];
 const KINDS = { replaced: 0, owned: 1, expired: 2, removed: 3 } as const;
 
-/** Each rank contains the whole value, so two values with the same rank are equal. */
+/** Each rank contains the whole value, except for the plans of windows, so two values with the same rank are equal. */
 const RANKS = {
   claim: (c: Claim | null): Rank =>
     c ? [c.registration, c.kind === "removed", c.declaredIn, c.incarnation, KINDS[c.kind], c.hub, c.keptUntil] : [-1],
@@ -62,7 +63,7 @@ export function merge(a: Entry, b: Entry): Entry {
       claim: higher(ours.claim, theirs.claim, RANKS.claim),
       drain: higher(ours.drain, theirs.drain, RANKS.drain),
       instanceDrain: higher(ours.instanceDrain, theirs.instanceDrain, RANKS.instanceDrain),
-      window: higher(ours.window, theirs.window, RANKS.window),
+      window: mergeWindows(ours.window, theirs.window, higher(ours.window, theirs.window, RANKS.window)),
       heldSince: Math.min(ours.heldSince, theirs.heldSince),
       hasLost: ours.hasLost || theirs.hasLost,
     });
@@ -117,7 +118,9 @@ export function decisionsIn(entry: Entry, namespace: string): Decisions {
       // A rival is not ended here, because this namespace's record may itself turn out to have been removed.
       const [kind, upTo] = claim.kind === "owned" ? (["removed", 0] as const) : [claim.kind, claim.registration];
       const end = { kind, upTo, incarnation: kind === "expired" ? claim.incarnation : 0, keptUntil: claim.keptUntil };
-      return [{ namespace: other, ...end, hasLost: hasLost || claim.kind === "owned", ...decided }];
+      // The plans of eight more namespaces would not fit into a record.
+      const window = { at: decided.window.at, period: decided.window.period };
+      return [{ namespace: other, ...end, hasLost: hasLost || claim.kind === "owned", ...decided, window }];
     })
     .sort((a, b) => b.upTo - a.upTo || (a.namespace < b.namespace ? -1 : 1));
   return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES) };
@@ -136,6 +139,11 @@ export function entryOf(namespace: string, { others, ...decided }: Decisions, ow
 
 export function isSame(a: Decisions, b: Decisions): boolean {
   const textOf = ({ drain, instanceDrain, window, others }: Decisions): string =>
-    [RANKS.drain(drain), RANKS.instanceDrain(instanceDrain), RANKS.window(window), canonical(others as Json)].join();
+    canonical([
+      RANKS.drain(drain),
+      RANKS.instanceDrain(instanceDrain),
+      window.plans ?? RANKS.window(window),
+      others,
+    ] as Json);
   return a === b || textOf(a) === textOf(b);
 }

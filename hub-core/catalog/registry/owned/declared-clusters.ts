@@ -4,23 +4,16 @@
  * so its coordinator assigns it those that it should register, and removes those that must go (LEAN-8).
  */
 
-import { canonical } from "../../../base/json/canonical-json.ts";
 import { type ClusterView, type HubView, isLean } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
 import { LONGEST_PATIENCE_MS } from "../../../base/time/patience.ts";
-import {
-  type ClusterId,
-  DEFAULT_NAMESPACE,
-  type DurationMs,
-  type HubId,
-  type Json,
-  type Millis,
-} from "../../../base/types.ts";
-import { asCarried, type ClusterRecord, isGone, OFFER_CHARS } from "../../../base/wire/catalog.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type DurationMs, type HubId, type Millis } from "../../../base/types.ts";
+import { type ClusterRecord, isGone, OFFER_CHARS } from "../../../base/wire/catalog.ts";
 import { stampAfter } from "../model/merge.ts";
 import type { Applicant } from "./capacity.ts";
 import { type ClusterPlace, placeOf } from "./cluster-place.ts";
+import { definitionOf } from "./definition.ts";
 import type { Uses } from "./parts.ts";
 import { nearestFirst, nearestIn, slotAt, withBestSlot } from "./placement.ts";
 import { PlacementRound, placeKey } from "./placement-round.ts";
@@ -487,18 +480,4 @@ function wantedIn(sets: readonly DeclaredSet[]): ReadonlyMap<ClusterId, Wanted> 
   for (const set of sets) indexes.delete(set);
   if (newest) indexes.set(newest, { sets, wanted });
   return wanted;
-}
-
-/** The fields that a declaration determines, as text. */
-export function definitionOf(record: ClusterRecord): string {
-  const { region, endpoints, healthCheck, checkOptions, ttlMs, deregisterAfterMs, jurisdiction, metadata } = record;
-  const services = record.services.map(({ name, version, tags, weight, capacity }) => [
-    name,
-    version,
-    tags,
-    weight,
-    capacity,
-  ]);
-  const place = [region, asCarried(record.coordinates), jurisdiction];
-  return canonical([place, endpoints, services, healthCheck, checkOptions, ttlMs, deregisterAfterMs, metadata] as Json);
 }

@@ -2,7 +2,10 @@
 import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
 import type { OfferedService } from "../../../base/wire/catalog.ts";
+import type { Period } from "../../../base/wire/decisions.ts";
 import { clustersServing } from "../../view/service-health.ts";
+import { decisionsOf } from "../conversion/records.ts";
+import { isOpen, windowsOf } from "../model/windows.ts";
 import { carries } from "./owned-cluster.ts";
 
 export interface Shortfall {
@@ -14,50 +17,105 @@ export interface Shortfall {
 
 export type Withheld = (namespace: string, service: string) => readonly ClusterId[];
 
-export interface Window {
-  readonly startsAt: Millis;
-  readonly endsAt: Millis;
+export interface Assessment {
+  /** The services that would lack capacity, including those that no other cluster offers. */
+  readonly shortfalls: Shortfall[];
+  /** Sentences about the clients whose restrictions no other cluster would meet. */
+  readonly warnings: string[];
 }
 
 /**
- * Returns the services that would lack capacity, including those that no other cluster offers. `reported` is the cluster's
- * latest number of requests in flight, because the published one can be minutes old (REG-99). `withheld`
- * names the clusters of a service whose version a rollout has stopped or replaced. They stand in only for each other.
+ * `reported` is the cluster's latest number of requests in flight, because the published one can be minutes old (REG-99).
+ * `withheld` names the clusters of a service whose version a rollout has stopped or replaced. They substitute only for
+ * each other.
  */
-export function shortfalls(
+export function assessWindow(
   catalog: CatalogView,
   clusterId: ClusterId,
-  window: Window,
+  window: Period,
   reported?: number,
   withheld?: Withheld,
-): Shortfall[] {
+): Assessment {
+  const found: Assessment = { shortfalls: [], warnings: [] };
   const leaving = catalog.cluster(clusterId);
-  if (!leaving) return [];
-  const inFlight = reported ?? leaving.record.inFlight;
-  return leaving.record.services.flatMap(({ name }): Shortfall[] => {
-    const held = new Set(withheld?.(leaving.record.namespace, name));
-    const offering = clustersServing(catalog, leaving.record.namespace, name).filter(
-      ({ record }) => held.has(clusterId) || !held.has(record.clusterId),
-    );
-    const serving = offering.filter((other) => other !== leaving && serves(other, name));
-    const others = serving.filter(({ record }) => !overlaps(record.maintenance, window));
-    if (others.some((other) => offered(other, name)?.capacity === null)) return [];
-    const capacity = others.reduce((sum, other) => sum + (offered(other, name)?.capacity ?? 0), 0);
-    // A cluster with an overlapping window still serves now, so the others will get its load too.
-    const demand = serving.reduce(
-      (sum, other) => sum + (demandOn(other, name) ?? other.record.inFlight),
-      demandOn(leaving, name) ?? inFlight,
-    );
-    return others.length === 0 || demand > capacity ? [{ service: name, demand: Math.ceil(demand), capacity }] : [];
+  if (!leaving) return found;
+  const { namespace, services, inFlight } = leaving.record;
+  for (const { name } of services) {
+    const held = new Set(withheld?.(namespace, name));
+    const serving = clustersServing(catalog, namespace, name)
+      .filter(({ record }) => held.has(clusterId) || !held.has(record.clusterId))
+      .filter((other) => other !== leaving && isExpected(other, name, window.startsAt));
+    // A cluster with an overlapping window may still serve now, so the others will get its load too.
+    const demand = serving
+      .filter(({ record }) => carries(record.state))
+      .reduce(
+        (sum, other) => sum + (demandOn(other, name) ?? other.record.inFlight),
+        demandOn(leaving, name) ?? reported ?? inFlight,
+      );
+    const phases = remainingDuring(window, serving);
+    const capacityOf = (others: readonly ClusterView[]): number =>
+      others.reduce((sum, other) => sum + (offered(other, name)?.capacity ?? Number.POSITIVE_INFINITY), 0);
+    const capacity = Math.min(...phases.map(capacityOf));
+    if (demand > capacity || phases.some((others) => others.length === 0))
+      found.shortfalls.push({ service: name, demand: Math.ceil(demand), capacity });
+    const unmet = new Set(phases.flatMap((others) => unmetRestrictions(leaving, others, name)));
+    if (unmet.size > 0)
+      found.warnings.push(
+        `During the window, clients of ${name} get no cluster if they require ${[...unmet].join(", or ")}.`,
+      );
+  }
+  return found;
+}
+
+/** Bounds the work for a service with thousands of windows. */
+const MAX_PHASES = 32;
+
+/** Divides the window where other windows begin, and returns the clusters that serve throughout each part. */
+function remainingDuring(window: Period, clusters: readonly ClusterView[]): ClusterView[][] {
+  const planned = clusters.map(({ record }) => windowsOf(decisionsOf(record).window));
+  const inside = planned.flat().flatMap(({ startsAt }) => (isOpen(window, startsAt) ? startsAt : []));
+  const all = [...new Set([window.startsAt, ...inside])].sort((a, b) => a - b);
+  const starts = all.filter((_, i) => i % Math.ceil(all.length / MAX_PHASES) === 0);
+  return starts.map((startsAt, phase) => {
+    const part = { startsAt, endsAt: starts[phase + 1] ?? window.endsAt };
+    return clusters.filter((_, i) => !planned[i]?.some((other) => overlaps(other, part)));
   });
 }
 
-function overlaps(planned: Window | null, window: Window): boolean {
-  return planned !== null && planned.startsAt < window.endsAt && window.startsAt < planned.endsAt;
+export function overlaps(a: Period, b: Period): boolean {
+  return a.startsAt < b.endsAt && b.startsAt < a.endsAt;
 }
 
-function serves({ record, vouched }: ClusterView, service: string): boolean {
-  return vouched && carries(record.state) && record.services.some((s) => s.name === service && s.healthy);
+/** An application may be stopped during its window, so its health does not count if that window ends in time. */
+function isExpected(cluster: ClusterView, service: string, at: Millis): boolean {
+  const { state, draining, maintenance, extension } = cluster.record;
+  if (!cluster.vouched || draining) return false;
+  if (state === "maintenance" && maintenance && maintenance.endsAt <= at) return true;
+  return carries(extension.healthInWindow?.state ?? state) && offered(cluster, service)?.healthy === true;
+}
+
+/** Returns the restrictions that only the leaving cluster meets, or their combination if it alone meets them together. */
+function unmetRestrictions(leaving: ClusterView, others: readonly ClusterView[], service: string): string[] {
+  const own = restrictionsMet(leaving, service);
+  const met = new Set<string>();
+  for (const other of others) {
+    const theirs = restrictionsMet(other, service);
+    if (own.every((each) => theirs.includes(each))) return [];
+    for (const each of theirs) met.add(each);
+  }
+  const unmet = own.filter((each) => !met.has(each));
+  return unmet.length > 0 ? unmet : [own.join(" and ")];
+}
+
+function restrictionsMet(cluster: ClusterView, service: string): string[] {
+  const { region, jurisdiction } = cluster.record;
+  const { version, tags = [] } = offered(cluster, service) ?? {};
+  return [
+    ...(version ? [`version ${version}`] : []),
+    ...tags.map((tag) => `tag ${tag}`),
+    ...(jurisdiction ? [`jurisdiction ${jurisdiction.toLowerCase()}`] : []),
+    `region ${region}`,
+  ];
 }
 
 function offered({ record }: ClusterView, service: string): OfferedService | undefined {

@@ -2,6 +2,7 @@
 
 import { checkFaults, type Ejection, type EndpointFault } from "../../../base/checks/endpoints.ts";
 import type { CheckOutcome } from "../../../base/checks/outcome.ts";
+import { PASSES_IN_WINDOW, revealFailure } from "../../../base/checks/window.ts";
 import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
 import { canonical } from "../../../base/json/canonical-json.ts";
 import type { LocalHealth } from "../../../base/load/local-health.ts";
@@ -39,6 +40,7 @@ import { hasSameEnds, shouldPublishRtt } from "../health/round-trip.ts";
 import { isLoaded, type LoadLevels, levelsOf, needsWrite, withoutLoad } from "../health/stored-load.ts";
 import { DRAINED, IN_MAINTENANCE } from "../merged/cluster-index.ts";
 import { drainedBy, isInstanceDraining } from "../model/merge.ts";
+import { currentWindow, isOpen, isSamePeriod, windowsOf } from "../model/windows.ts";
 
 export interface Announcement {
   readonly record: ClusterRecord;
@@ -126,8 +128,9 @@ export class OwnedCluster {
     // An inherited ejection ends, unless this hub knows of it too.
     if (checkFaults(record).length < record.failingEndpoints.length) this.#failing.heldUntil = now;
     this.#reported = reportedByAgent(record);
+    const last = verdictIn(revealFailure(record));
     // Without health checks, a critical state counts as a missed heartbeat, so that a heartbeat or a probe can clear it.
-    const inherited = !record.healthCheck && verdictIn(record).state === "critical" ? verdictIn(record) : null;
+    const inherited = !record.healthCheck && last.state === "critical" ? last : null;
     this.#missedHeartbeat = record.cause === "heartbeat" ? overdue(record) : inherited;
     this.#awaitsAgent = record.agent === "awaited";
     this.#hasFailedSinceHeartbeat = this.#awaitsAgent;
@@ -141,7 +144,7 @@ export class OwnedCluster {
     this.#settledAt = now;
     this.#publishedAt = now;
     this.#heartbeat = new HeartbeatWait(record.ttlMs, now);
-    const isSilent = isStatic(record) && record.state === "critical";
+    const isSilent = isStatic(record) && revealFailure(record).state === "critical";
     for (const checker of this.checkers)
       if (checker.verdict || isSilent) checker.checkBy(now + Math.floor(random.float() * checkWithinMs));
   }
@@ -242,7 +245,7 @@ export class OwnedCluster {
     const wasRunning = this.#wasRunningAt(adopted.stateSince, deafAt);
     if (isStatic(this.record)) return wasRunning;
     // The adopter's checks pass too, but only the adopter has seen them fail. Another service may have the address now.
-    const lacksOnlyAgent = adopted.agent === "awaited" && !adopted.checkFailure;
+    const lacksOnlyAgent = adopted.agent === "awaited" && !revealFailure(adopted).checkFailure;
     if (lacksOnlyAgent && !wasRunning && !isRecent(this.#heardAt, now - adopted.stateSince)) return false;
     if (ttlMs !== null && !isRecent(this.#heardAt, ttlMs)) return false;
     if (!healthCheck) return true;
@@ -269,7 +272,7 @@ export class OwnedCluster {
   reclaim(incarnation: number, adopted: ClusterRecord | undefined, now: Millis, { deafAt }: LocalHealth): void {
     this.record = { ...this.record, incarnation };
     if (!adopted) return;
-    if (!carries(adopted.state)) this.#rampUpAfter(adopted, now);
+    if (!carries(adopted.state) && this.record.state !== "maintenance") this.#rampUpAfter(adopted, now);
     // Nothing else would test what the other hub has found.
     if (isStatic(this.record)) this.suspect(now);
     // Checks cannot show whether the adopter fails to reach the cluster, or another service has just got its address.
@@ -338,6 +341,7 @@ export class OwnedCluster {
     const hasFailed = Boolean(best?.verdict?.failure) || (this.#awaitsAgent && this.#hasFailedSinceHeartbeat);
     this.#awaitsAgent = hasFailed && this.record.agent !== "none";
     const verdict = this.#verdict();
+    this.#hasNewDecisions ||= !this.#showsWindowAt(now);
     const shown = this.#show(verdict, now);
     // The last check may have met a restart during the drain, and the next one may be half a minute away.
     const hasReturned = shown !== null && !isHealthState(this.record.state) && isHealthState(shown.state);
@@ -348,8 +352,9 @@ export class OwnedCluster {
     const isExpected = this.#decisions.drain.isOn || this.#isInWindow(now);
     this.#countDowntime(verdict.state === "critical" && !isExpected && mayDeregister(this.record), now, health);
     this.#settledAt = now;
-    const record = this.#explained(shown ?? this.record, verdict);
+    const record = withHealthInWindow(this.#explained(shown ?? this.record, verdict), verdict);
     if (failingEndpoints) return this.#announce({ ...record, failingEndpoints }, now, "urgent");
+    if (record.extension !== this.record.extension) return this.#announce(record, now, "urgent");
     if (shown || this.#verified !== record.verified) return this.#announce(record, now, "urgent");
     const hasNewCause = record.cause !== this.record.cause || this.#awaitsAgent !== (record.agent === "awaited");
     if (hasNewCause || this.#downtime.savedMs !== record.downMs) return this.#announce(record, now, "normal");
@@ -371,13 +376,11 @@ export class OwnedCluster {
 
   /** Returns when `settle` must next be called. `OwnedClusters` schedules the checks separately. */
   wakeAt(): Millis {
-    const { startsAt, endsAt } = this.#decisions.window.period ?? NEVER;
     const downUntil = this.#downtime.endsAt(this.#deregisterAfterMs);
-    const inMaintenance = this.record.state === "maintenance";
     return Math.min(
       this.#isOverdue ? Number.POSITIVE_INFINITY : this.#heartbeat.endsAt,
       ...this.checkers.map((checker) => checker.wakeAt()),
-      inMaintenance ? endsAt : endsAt > this.#settledAt ? startsAt : Number.POSITIVE_INFINITY,
+      this.#nextWindowChange(),
       !this.#verified && isStatic(this.record) ? this.#earlyUntil : Number.POSITIVE_INFINITY,
       this.#failing.heldUntil,
       this.#heldUntil,
@@ -496,8 +499,19 @@ export class OwnedCluster {
   }
 
   #isInWindow(now: Millis): boolean {
-    const { startsAt, endsAt } = this.#decisions.window.period ?? NEVER;
-    return startsAt <= now && now < endsAt;
+    return windowsOf(this.#decisions.window).some((window) => isOpen(window, now));
+  }
+
+  #showsWindowAt(now: Millis): boolean {
+    const { state, maintenance } = this.record;
+    const current = currentWindow(this.#decisions.window, now);
+    return isSamePeriod(maintenance, current) && (state === "maintenance") === this.#isInWindow(now);
+  }
+
+  #nextWindowChange(): Millis {
+    if (!this.#showsWindowAt(this.#settledAt)) return this.#settledAt;
+    const times = windowsOf(this.#decisions.window).flatMap(({ startsAt, endsAt }) => [startsAt, endsAt]);
+    return Math.min(...times.filter((time) => time > this.#settledAt));
   }
 
   #announce(record: ClusterRecord, now: Millis, priority: Priority): Announcement {
@@ -508,7 +522,7 @@ export class OwnedCluster {
     const storesLoad = needsWrite(this.#storedLevels, loaded) || (this.#isLoadUnknown && !isLoaded(loaded));
     // Store a changed round-trip time too, because the first measurements after a restart are too high.
     const durable = priority !== "bulk" || rttMoved || storesLoad;
-    this.record = packedCluster.pack(withDecisions(loaded, this.#decisions), {
+    this.record = packedCluster.pack(withDecisions(loaded, this.#decisions, now), {
       checkRttMs,
       verified: this.#verified,
       agent: record.agent === "none" ? "none" : this.#awaitsAgent ? "awaited" : "known",
@@ -564,7 +578,13 @@ export class OwnedCluster {
   }
 }
 
-const NEVER = { startsAt: Number.POSITIVE_INFINITY, endsAt: Number.POSITIVE_INFINITY };
+/** Returns the same record if only the text of the reason has changed, because that is not worth a publication. */
+function withHealthInWindow(record: ClusterRecord, { state, reason, cause, failure = null }: Verdict): ClusterRecord {
+  const health = state === "critical" ? { state, reason, cause, failure } : PASSES_IN_WINDOW;
+  const [old, next] = [record.extension.healthInWindow, record.state === "maintenance" ? health : null];
+  if (old?.state === next?.state && old?.cause === next?.cause && !old?.failure === !next?.failure) return record;
+  return { ...record, extension: { ...record.extension, healthInWindow: next } };
+}
 
 function overdue({ ttlMs }: ClusterRecord): Verdict {
   return { state: "critical", reason: `${REASONS.heartbeat} for ${ttlMs} ms`, cause: "heartbeat" };

@@ -1,5 +1,6 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
 
+import { revealFailure } from "../../../base/checks/window.ts";
 import type { RegistryConfig } from "../../../base/config/hub-config.ts";
 import { nodeAddressOf } from "../../../base/network/endpoint-address.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
@@ -144,7 +145,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
   };
   const record = withDecisions(defined, context.decisions);
   if (known || !former) return record;
-  return { ...record, ...stateAfter(former, record, config.rampUpMs) };
+  return { ...record, ...stateAfter(revealFailure(former), record, config.rampUpMs) };
 }
 
 /** Continues a failure or a ramp-up from another hub. A cluster that was out of use there ramps up. */
@@ -158,7 +159,9 @@ function stateAfter(former: ClusterRecord, record: ClusterRecord, rampUpMs: Dura
 
 function measuredIn(known: ClusterRecord): Partial<ClusterRecord> {
   const { state, reason, cause, checkFailure, stateSince, rampUntil, load, inFlight, checkRttMs } = known;
-  return { state, reason, cause, checkFailure, stateSince, rampUntil, load, inFlight, checkRttMs };
+  const { healthInWindow } = known.extension;
+  const hidden = healthInWindow && { extension: { ...CLUSTER_DEFAULTS.extension, healthInWindow } };
+  return { state, reason, cause, checkFailure, stateSince, rampUntil, load, inFlight, checkRttMs, ...hidden };
 }
 
 /** True if another hub found the cluster down at an address that the new registration still has. */

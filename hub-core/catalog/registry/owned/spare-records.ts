@@ -19,7 +19,8 @@ import { withoutLoad } from "../health/stored-load.ts";
 import { MAX_RECORDS, MAX_STATE_RECORDS } from "../limits.ts";
 import { formAt } from "../merged/store-view.ts";
 import { decisionsIn, isSame } from "../model/merge.ts";
-import { readStored, SPARE_PREFIX, spareForm } from "../records/own-log.ts";
+import { pendingWindows } from "../model/windows.ts";
+import { readStored, SPARE_PREFIX, spareBytes, spareForm } from "../records/own-log.ts";
 import type { Uses } from "./parts.ts";
 
 type Options = Uses<
@@ -65,11 +66,11 @@ export class SpareRecords {
 
   constructor(options: Options) {
     this.#o = options;
-    for (const [row, { newest }] of options.storedRecords) {
+    for (const [row, stored] of options.storedRecords) {
       if (!row.startsWith(SPARE_PREFIX)) continue;
       this.#lastRow = Math.max(this.#lastRow, Number(row.slice(SPARE_PREFIX.length)));
-      const rumor = newest && readStored(newest, []);
-      if (!rumor || rumor instanceof DecodeError) this.#unreadable.push(row);
+      const rumor = readStored(spareBytes(stored), []);
+      if (rumor instanceof DecodeError) this.#unreadable.push(row);
       else {
         this.#earlier.set(nameOf(rumor), [...(this.#earlier.get(nameOf(rumor)) ?? []), { row, rumor }]);
         if (rumor.body.kind === "cluster" && isHeld(rumor.body, 0)) this.#held.add(rumor);
@@ -229,8 +230,8 @@ function nameOf({ origin, key }: Place): string {
   return isStateKey(key) ? `${key} ${origin}` : key;
 }
 
-function isHeld({ draining, maintenance }: ClusterRecord, now: Millis): boolean {
-  return draining || (maintenance !== null && maintenance.endsAt > now);
+function isHeld(record: ClusterRecord, now: Millis): boolean {
+  return record.draining || pendingWindows(decisionsOf(record).window, now).length > 0;
 }
 
 /** False after an undrain too, which must outrank the spare of a hub that has missed it. */

@@ -15,7 +15,13 @@ import {
 } from "../../../base/wire/catalog.ts";
 import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
 import type { Priority, RecordKind } from "../../../base/wire/record-kind.ts";
-import { DECISIONS_SINCE, NEWEST_VERSION, OCCUPANCY_SINCE, RELEASED_VERSION } from "../../../base/wire/versions.ts";
+import {
+  DECISIONS_SINCE,
+  LEAN_SINCE,
+  NEWEST_VERSION,
+  OCCUPANCY_SINCE,
+  RELEASED_VERSION,
+} from "../../../base/wire/versions.ts";
 import { heldUntil } from "../conversion/records.ts";
 import { BRIEFLY_MS, MAX_LATENCIES, MAX_TESTS, maxTombstones, maxWithdrawals, STATE_ROOM } from "../limits.ts";
 import { contentOf, type Kinds } from "./kinds.ts";
@@ -30,7 +36,9 @@ const STORED_VERSION = 3;
 /** Records with fields that this version lacks and a restart needs. They are stored in `SECOND_VERSION` too. */
 const STORED_TWICE: ReadonlySet<RecordBody["kind"]> = new Set(["cluster", "compaction"]);
 const SECOND_VERSION = 7;
-/** The last version that added a field to the records of eventual keys. A later one would fail after a rollback. */
+/** The newest versions of the releases that get a form of their own if they cannot read a record's newest form. */
+const FALLBACK_VERSIONS = [RELEASED_VERSION, LEAN_SINCE];
+/** The oldest version in which the spares of eventual keys are stored. */
 const SPARE_VERSION = 11;
 /** Begins the keys of the stored rows that hold other hubs' records. */
 export const SPARE_PREFIX = "spare/";
@@ -309,7 +317,8 @@ function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Ui
   const oldest = "usedSince" in body && body.usedSince > 0 ? OCCUPANCY_SINCE : Math.max(SECOND_VERSION, since);
   const version = storage === "whole" ? versionFor(body, oldest, NEWEST_VERSION) : oldest;
   if (version > SECOND_VERSION) {
-    const older = version > RELEASED_VERSION ? versionFor(body, SECOND_VERSION, RELEASED_VERSION) : version - 1;
+    const release = FALLBACK_VERSIONS.find((each) => each < version);
+    const older = release ? versionFor(body, oldest <= release ? oldest : SECOND_VERSION, release) : version - 1;
     return { bytes: storedBytes(rumor, older), newest: storedBytes(rumor, version) };
   }
   const bytes = storedBytes(rumor, STORED_VERSION);
@@ -318,15 +327,23 @@ function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Ui
 
 /**
  * A build without spares would let them become outdated. It finds an expired withdrawal of its own instead, and so
- * deletes the row without reporting damage.
+ * deletes the row without reporting damage. The previous release reads only `newest`, so a spare with later fields
+ * has its whole form in place of that withdrawal.
  */
 export function spareForm(self: HubId, key: string, rumor: Rumor): ReturnType<typeof storedForm> {
   const body = { kind: "withdrawn", incarnation: 0 } as const;
   const expired: Rumor = { origin: self, seq: UNPUBLISHED, key, priority: "bulk", expiresAt: 1, body };
+  const version = versionFor(rumor.body, isStateKey(rumor.key) ? SPARE_VERSION : DECISIONS_SINCE, NEWEST_VERSION);
   return {
-    bytes: storedBytes(expired, STORED_VERSION),
-    newest: storedBytes(rumor, isStateKey(rumor.key) ? SPARE_VERSION : DECISIONS_SINCE),
+    bytes: version > RELEASED_VERSION ? storedBytes(rumor, version) : storedBytes(expired, STORED_VERSION),
+    newest: storedBytes(rumor, Math.min(version, RELEASED_VERSION)),
   };
+}
+
+/** Returns the most complete form of a `spareForm` that this build can read. */
+export function spareBytes({ bytes, newest = new Uint8Array() }: StoredRecord): Uint8Array {
+  const [version = 0] = bytes;
+  return version > STORED_VERSION && version <= NEWEST_VERSION ? bytes : newest;
 }
 
 /** Returns the oldest version that has all that a restart needs of version `newest`. The next check renews `checkViews`. */
@@ -368,6 +385,7 @@ function readEither({ bytes, newest }: StoredRecord, kinds: readonly RecordKind[
 export function readStored(bytes: Uint8Array, kinds: readonly RecordKind[]): Rumor | DecodeError {
   const version = bytes[0];
   if (version === undefined) return new DecodeError("an empty record");
+  if (version > NEWEST_VERSION) return new DecodeError(`protocol version ${version}`);
   return decode(rumorCodec, bytes.subarray(1), version, kinds);
 }
 

@@ -6,7 +6,7 @@ import type { ClusterId, HubId } from "../../../base/types.ts";
 import { type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
 import { DecodeError } from "../../../base/wire/codec.ts";
 import type { Contribution } from "../../../base/wire/state-records.ts";
-import { DELETION_PREFIX, readStored, spareForm } from "./own-log.ts";
+import { DELETION_PREFIX, readStored, spareBytes, spareForm } from "./own-log.ts";
 
 /** At either limit, the oldest deletion is forgotten. */
 const MAX_DELETIONS = 20_000;
@@ -26,7 +26,7 @@ export class StoredDeletions implements PastDeletions {
     const numberOf = (row: string): number => Number(row.slice(DELETION_PREFIX.length));
     const rows = [...stored.keys()].filter((row) => row.startsWith(DELETION_PREFIX));
     for (const row of rows.sort((a, b) => numberOf(a) - numberOf(b))) {
-      const bytes = stored.get(row)?.newest ?? new Uint8Array();
+      const bytes = spareBytes(stored.get(row) as StoredRecord);
       this.#lastRow = numberOf(row);
       this.#hold(decoded(bytes)?.key ?? row, row, bytes);
     }
@@ -67,7 +67,7 @@ export class StoredDeletions implements PastDeletions {
       body,
     });
     ctx.persist({ table: "record", key: row, ...form });
-    this.#hold(key, row, form.newest as Uint8Array);
+    this.#hold(key, row, spareBytes(form));
     for (const oldest of this.#all.keys()) {
       if (this.#all.size <= MAX_DELETIONS && this.#bytes <= MAX_BYTES) return;
       this.#forget(oldest, ctx);

@@ -28,6 +28,7 @@ import { decisionsOf } from "../conversion/records.ts";
 import type { HubDirectory } from "../merged/hub-directory.ts";
 import type { RecordForm } from "../merged/store-view.ts";
 import { drainedBy, isInstanceDraining } from "../model/merge.ts";
+import { currentWindow, pendingWindows } from "../model/windows.ts";
 import { carries } from "../owned/owned-cluster.ts";
 import { isServing, type Offer, type ServiceTotals, serviceTotals } from "../owned/summary.ts";
 import type { LogsAnswer } from "./completeness.ts";
@@ -106,7 +107,12 @@ export interface ClusterAnswer {
   readonly instance_draining: boolean;
   /** The identity of the present registration. */
   readonly registration: number;
+  /** The current or next window. */
   readonly maintenance: { readonly starts_at: string; readonly ends_at: string } | null;
+  /** All windows that have not ended. Absent if there is none. */
+  readonly windows?: readonly { readonly starts_at: string; readonly ends_at: string; readonly force: boolean }[];
+  /** Only in the answer to a change of the windows. */
+  readonly warnings?: readonly string[];
   /** False while no live hub checks the cluster. `state` is then the last known state. */
   readonly vouched: boolean;
   readonly updated_at: string;
@@ -221,7 +227,12 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
   const { checkViews, coordinates } = record;
   const [decisions, registration] = [decisionsOf(record), record.registeredAt];
   const by = drainedBy(decisions, registration);
-  const maintenance = record.maintenance && now < record.maintenance.endsAt ? record.maintenance : null;
+  const windows = pendingWindows(decisions.window, now).map(({ startsAt, endsAt, isAbsolute }) => ({
+    starts_at: isoTime(startsAt),
+    ends_at: isoTime(endsAt),
+    force: isAbsolute,
+  }));
+  const maintenance = (windows.length > 0 && currentWindow(decisions.window, now)) || null;
   return {
     cluster_id: record.clusterId,
     hub_id: owner,
@@ -255,6 +266,7 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     instance_draining: isInstanceDraining(decisions, registration),
     registration,
     maintenance: maintenance && { starts_at: isoTime(maintenance.startsAt), ends_at: isoTime(maintenance.endsAt) },
+    ...(windows.length > 0 && { windows }),
     vouched,
     updated_at: isoTime(record.updatedAt),
     age_ms: Math.max(0, now - record.updatedAt),

@@ -5,14 +5,16 @@ import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
 import { isGone } from "../../../base/wire/catalog.ts";
-import { type Decisions, NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import { type Decisions, MAX_WINDOWS, NO_DECISIONS, type Window } from "../../../base/wire/decisions.ts";
+import { WINDOW_PLANS_SINCE } from "../../../base/wire/versions.ts";
 import { decisionsOf, heldUntil, predatesDecisions } from "../conversion/records.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
 import { decisionsIn, entryOf, merge, type Stamp, stampAfter } from "../model/merge.ts";
+import { overwriteWindows, pendingWindows, writeWindows } from "../model/windows.ts";
 import { adopterOf } from "../owned/capacity.ts";
 import { CATCH_UP_MS } from "../owned/decision-publisher.ts";
-import { shortfalls } from "../owned/maintenance-safety.ts";
+import { assessWindow } from "../owned/maintenance-safety.ts";
 import type { Uses } from "../owned/parts.ts";
 import { clusterAnswer } from "./answers.ts";
 import { contested, isOfInstance, MAX_CLOCK_ERROR_MS, replacedIn, unknown } from "./identity.ts";
@@ -20,11 +22,17 @@ import { RecentRedirects, redirect, redirectedTo } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 import { Standbys } from "./standbys.ts";
+import { addWindow, endWindows, type Maintain, type WindowChange } from "./window-changes.ts";
 
 type Options = Registrar & Uses<"declared" | "decisions" | "withheld">;
 
-type Maintain = Extract<ClusterWrite, { kind: "cluster-maintenance" }>;
 type Change = Exclude<ClusterWrite, Register>;
+
+/** A checked request, which only lacks its stamp. */
+interface Draft {
+  readonly decide: (at: Stamp) => Partial<Decisions>;
+  readonly warnings: readonly string[];
+}
 
 export class ClusterWrites {
   readonly #o: Options;
@@ -59,17 +67,16 @@ export class ClusterWrites {
     if (refusal || !view) return refusal ?? this.#changeAbsent(write, ctx);
     const place = this.#placeFor(write, view);
     if (typeof place !== "string") return place;
-    const mistake =
-      replacedIn(write, view.record, ctx.now) ??
-      this.#late(write, ctx.now) ??
-      (write.kind === "cluster-maintenance" ? this.#unsafe(write, ctx.now) : null);
+    const mistake = replacedIn(write, view.record, ctx.now) ?? this.#late(write, ctx.now);
     if (mistake) return mistake;
+    const draft = this.#draft(write, view.record.namespace, view.record.registeredAt, ctx.now);
+    if ("problem" in draft) return draft;
     if (this.#o.owned.hasRivalOf(view.record)) return contested(write.clusterId);
     if (place === "take") {
       this.#o.owned.take(view.record, ctx);
       ctx.log("info", "cluster_taken_over", { cluster_id: write.clusterId, from: view.owner });
     }
-    return this.#change(write, view, ctx);
+    return this.#change(write, view, draft, ctx);
   }
 
   /** Returns the redirect given to a recent registration, if the cluster's record has not arrived yet. */
@@ -98,7 +105,7 @@ export class ClusterWrites {
     return parent && !catalog.directory.isGone(parent.hubId) ? redirect(parent) : unknown(write);
   }
 
-  #change(write: Change, before: ClusterView, ctx: Context): Reply {
+  #change(write: Change, before: ClusterView, { decide, warnings }: Draft, ctx: Context): Reply {
     const { self, catalog, owned, tombstones } = this.#o;
     const { record } = before;
     const { clusterId, namespace } = record;
@@ -117,10 +124,11 @@ export class ClusterWrites {
         else tombstones.remove(clusterId, namespace, ctx);
         return answered(null, 204);
       default: {
-        const refusal = this.#decide(clusterId, namespace, (at) => decisionOf(write, at, record.registeredAt), ctx);
+        const refusal = this.#decide(clusterId, namespace, decide, ctx);
         // Once the decision is published, the answer must not be a refusal.
         const view = catalog.cluster(clusterId) ?? before;
-        return refusal ?? answered(clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner))));
+        const answer = clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner)));
+        return refusal ?? answered(warnings.length > 0 ? { ...answer, warnings } : answer);
       }
     }
   }
@@ -134,9 +142,9 @@ export class ClusterWrites {
     const namespace = isOfInstance(write) ? undefined : keptFor(catalog, clusterId, ctx.now);
     const isOfWindow = kind === "cluster-maintenance" || kind === "cluster-maintenance-end";
     if (namespace !== undefined && (kind === "cluster-undrain" || isOfWindow)) {
-      const mistake = write.kind === "cluster-maintenance" ? this.#unsafe(write, ctx.now) : null;
-      if (mistake) return mistake;
-      return this.#decide(clusterId, namespace, (at) => decisionOf(write, at, 0), ctx) ?? answered(null, 204);
+      const draft = this.#draft(write, namespace, 0, ctx.now);
+      if ("problem" in draft) return draft;
+      return this.#decide(clusterId, namespace, draft.decide, ctx) ?? answered(null, 204);
     }
     if (kind !== "cluster-remove") return this.#missing(write);
     if (namespace !== undefined) {
@@ -221,21 +229,63 @@ export class ClusterWrites {
     if (typeof place !== "string") return place;
     if (place === "take") owned.take(view.record, ctx);
     const { namespace } = view.record;
-    const refusal = this.#decide(clusterId, namespace, (at) => restoredIn(decisionsOf(view.record), restored, at), ctx);
+    const refusal = this.#decide(
+      clusterId,
+      namespace,
+      (at) => restoredIn(decisionsOf(view.record), restored, self.hubId, at),
+      ctx,
+    );
     const answer = { cluster_id: clusterId, hub_id: self.hubId, catalog_version: catalog.version, ttl_ms: null };
     return refusal ?? answered(answer);
   }
 
-  #unsafe({ clusterId, startsAt, endsAt }: Maintain, now: Millis): Refusal | null {
-    if (endsAt <= Math.max(startsAt, now)) {
+  #draft(write: Change, namespace: string, registration: Stamp, now: Millis): Draft | Refusal {
+    if (write.kind !== "cluster-maintenance" && write.kind !== "cluster-maintenance-end")
+      return { decide: (at) => drainOf(write, at, registration), warnings: [] };
+    const { catalog, self } = this.#o;
+    const known = decisionsIn(catalog.claims.entry(write.clusterId), namespace).window;
+    const pending = pendingWindows(known, now);
+    const change = write.kind === "cluster-maintenance" ? this.#plan(write, pending, now) : endWindows(pending, now);
+    if ("problem" in change) return change;
+    const { windows, warnings } = change;
+    const only = write.kind === "cluster-maintenance" && write.replaces && windows[0];
+    return {
+      decide: (at) => ({ window: only ? overwriteWindows(only, at) : writeWindows(known, windows, self.hubId, at) }),
+      warnings,
+    };
+  }
+
+  #plan(write: Maintain, pending: readonly Window[], now: Millis): WindowChange | Refusal {
+    const { clusterId, endsAt } = write;
+    const startsAt = Math.max(write.startsAt, now);
+    if (endsAt <= startsAt)
       return refused(422, "maintenance_over", "ends_at must lie in the future and after starts_at.");
-    }
     const { catalog, owned, withheld } = this.#o;
-    const short = shortfalls(catalog, clusterId, { startsAt, endsAt }, owned.cluster(clusterId)?.inFlight, withheld);
-    if (short.length === 0) return null;
-    const names = short.map(({ service }) => service).join(", ");
-    const detail = `Without ${clusterId} the other clusters could not carry the load of: ${names}.`;
-    return refused(409, "capacity_unsafe", detail, { services: short });
+    const change = addWindow(pending, write, now, catalog.cluster(clusterId) !== undefined);
+    if (change.windows.length > Math.max(MAX_WINDOWS, pending.length)) {
+      const detail = `${clusterId} already has ${pending.length} windows. Nothing was changed. Cancel them, or use "replace".`;
+      return refused(409, "maintenance_impossible", detail, { limits: { max_windows: MAX_WINDOWS } });
+    }
+    const { shortfalls, warnings } = assessWindow(
+      catalog,
+      clusterId,
+      { startsAt, endsAt },
+      owned.cluster(clusterId)?.inFlight,
+      withheld,
+    );
+    if (shortfalls.length > 0) {
+      const names = shortfalls.map(({ service }) => service).join(", ");
+      const detail = `Without ${clusterId} the other clusters could not carry the load of: ${names}.`;
+      return refused(409, "capacity_unsafe", detail, { services: shortfalls });
+    }
+    const older = [...catalog.hubs()].find(
+      ({ state, record }) => state !== "left" && record && record.protocol < WINDOW_PLANS_SINCE,
+    );
+    if (older)
+      warnings.push(
+        `Hub ${older.hubId} runs an older release, which knows only a cluster's next window, and treats it as absolute.`,
+      );
+    return { windows: change.windows, warnings: [...change.warnings, ...warnings] };
   }
 }
 
@@ -252,10 +302,7 @@ function tooLate(): Refusal {
   return refused(503, "region_unreachable", detail, { reached: false });
 }
 
-function decisionOf(write: Change, at: Stamp, present: Stamp): Partial<Decisions> {
-  if (write.kind === "cluster-maintenance")
-    return { window: { at, period: { startsAt: write.startsAt, endsAt: write.endsAt } } };
-  if (write.kind !== "cluster-drain" && write.kind !== "cluster-undrain") return { window: { at, period: null } };
+function drainOf(write: Change, at: Stamp, present: Stamp): Partial<Decisions> {
   const isOn = write.kind === "cluster-drain";
   if (!isOfInstance(write)) return { drain: { at, isOn } };
   // The request follows the registration that it names, even if this hub has not seen that, and its clock is behind.

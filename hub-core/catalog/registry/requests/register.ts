@@ -1,14 +1,17 @@
 /** Handles a registration, or redirects it to the hub that should own the cluster. */
+
 import type { Context } from "../../../base/machine/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
+import type { HubId } from "../../../base/types.ts";
 import { DEFAULT_NAMESPACE } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
 import { formAt } from "../merged/store-view.ts";
 import { type Stamp, stampAfter } from "../model/merge.ts";
+import { pendingWindows, windowsOf, writeWindows } from "../model/windows.ts";
 import { type Applicant, noSpace, tooManyRemovals } from "../owned/capacity.ts";
 import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
-import { definitionOf } from "../owned/declared-clusters.ts";
+import { definitionOf } from "../owned/definition.ts";
 import { spaceOf } from "../owned/occupancy.ts";
 import type { Uses } from "../owned/parts.ts";
 import { nearestIn, shortageOf, slotAt, withBestSlot } from "../owned/placement.ts";
@@ -52,7 +55,7 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   // An unlimited token can move the id to another namespace.
   const moved = { kind: "removed", upTo: at, incarnation: 0, hasLost: false, keptUntil: 0, ...decided } as const;
   if (former && former.namespace !== namespace) others.push({ namespace: former.namespace, ...moved });
-  const decisions = { ...decided, others, ...(restored && restoredIn(inherited, restored, at)) };
+  const decisions = { ...decided, others, ...(restored && restoredIn(inherited, restored, self.hubId, at)) };
   const incarnation = known?.incarnation ?? catalog.claims.highestIncarnation(clusterId) + 1;
   const context = { self: self.hubId, ...where, incarnation, known, former, decisions, config: config.registry, now };
   const started = recordOf(cluster, { ...context, registration: ownStampFrom(at, hub) });
@@ -138,10 +141,11 @@ export function noRoom({ self, catalog, owned, metrics, draining }: Registrar): 
 }
 
 /** A backup only adds a drain or a window, because only a person ends one. */
-export function restoredIn({ drain, window }: Decisions, backup: Restored, at: Stamp): Partial<Decisions> {
-  const addsWindow = backup.maintenance !== null && (window.period?.endsAt ?? 0) <= at;
+export function restoredIn({ drain, window }: Decisions, backup: Restored, hub: HubId, at: Stamp): Partial<Decisions> {
+  const saved = backup.windows ?? windowsOf({ at, period: backup.maintenance });
+  const addsWindow = saved.length > 0 && pendingWindows(window, at).length === 0;
   return {
     drain: backup.draining && !drain.isOn ? { at, isOn: true } : drain,
-    window: addsWindow ? { at, period: backup.maintenance } : window,
+    window: addsWindow ? writeWindows(window, saved, hub, at) : window,
   };
 }

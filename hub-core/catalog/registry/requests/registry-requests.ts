@@ -3,6 +3,7 @@
 import type { Namespaces } from "../../../base/namespaces.ts";
 import type { ClusterId, HubId, Millis, RegionId } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState } from "../../../base/wire/catalog.ts";
+import type { Window } from "../../../base/wire/decisions.ts";
 import type { HeartbeatReport } from "../health/cluster-load.ts";
 import type { ClusterRegistration } from "../owned/registration.ts";
 import type { LogEnds } from "./completeness.ts";
@@ -71,7 +72,10 @@ export type ClusterWrite =
       readonly kind: "cluster-register";
       readonly cluster: ClusterRegistration;
       /** The drain and maintenance window from a backup. They take effect together with the registration. */
-      readonly restored?: Pick<ClusterRecord, "draining" | "maintenance">;
+      readonly restored?: Pick<ClusterRecord, "draining" | "maintenance"> & {
+        /** Without this list, `maintenance` is the only window, and it is absolute. */
+        readonly windows?: readonly Window[] | undefined;
+      };
     } & OfInstance &
       WriteOptions)
   | ({ readonly kind: "cluster-heartbeat"; readonly isLeaving?: boolean } & OfCluster &
@@ -84,5 +88,13 @@ export type ClusterWrite =
   | ({ readonly kind: "cluster-drain" } & OfCluster & OfInstance & WriteOptions)
   | ({ readonly kind: "cluster-undrain" } & OfCluster & OfInstance & WriteOptions)
   | ({ readonly kind: "cluster-maintenance-end" } & OfCluster & WriteOptions)
-  | ({ readonly kind: "cluster-maintenance"; readonly startsAt: Millis; readonly endsAt: Millis } & OfCluster &
+  | ({
+      readonly kind: "cluster-maintenance";
+      readonly startsAt: Millis;
+      readonly endsAt: Millis;
+      /** The cluster is not even a last resort. */
+      readonly isAbsolute?: boolean | undefined;
+      /** The window takes the place of all others. */
+      readonly replaces?: boolean | undefined;
+    } & OfCluster &
       WriteOptions);

@@ -9,7 +9,7 @@ import {
   clusterPageSchema,
   clusterSchema,
   heartbeatAnswerSchema,
-  maintenanceSchema,
+  planSchema,
   registeredSchema,
   registryStatusSchema,
 } from "./schemas.ts";
@@ -144,7 +144,7 @@ export const postMaintenance = createRoute({
   path: "/api/clusters/{id}/maintenance",
   summary: "Schedule a maintenance window, if the other clusters can carry the load",
   description: "If the cluster's instance has left a drain or a window behind, the answer is 204.",
-  request: { params, headers: idempotencyHeader, body: body(maintenanceSchema) },
+  request: { params, headers: idempotencyHeader, body: body(planSchema) },
   responses: {
     200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster, with its maintenance window"),
     ...problems,
@@ -156,8 +156,11 @@ export const deleteMaintenance = createRoute({
   operationId: "endMaintenance",
   method: "delete",
   path: "/api/clusters/{id}/maintenance",
-  summary: "End a maintenance window early, or cancel a planned one",
+  summary: "End the open maintenance window, or else cancel the planned ones",
   description: WHILE_ABSENT,
   request: { params, headers: idempotencyHeader },
-  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster, without a window"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster, with its remaining windows"),
+    ...problems,
+  },
 });

@@ -7,4 +7,4 @@ export {
   removeCluster,
   sendHeartbeat,
 } from "./operations.ts";
-export { maintenanceSchema, registeredSchema } from "./schemas.ts";
+export { maintenanceSchema, registeredSchema, windowSchema } from "./schemas.ts";

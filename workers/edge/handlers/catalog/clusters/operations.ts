@@ -69,7 +69,12 @@ const endMaintenance = operation(described.deleteMaintenance, (c, { params }) =>
 );
 
 const scheduleMaintenance = operation(described.postMaintenance, (c, { params, json }) => {
-  const window = { startsAt: Date.parse(json.starts_at), endsAt: Date.parse(json.ends_at) };
+  const window = {
+    startsAt: Date.parse(json.starts_at),
+    endsAt: Date.parse(json.ends_at),
+    ...(json.force && { isAbsolute: true }),
+    ...(json.replace && { replaces: true }),
+  };
   return ask(c, { kind: "cluster-maintenance", clusterId: params.id, ...window, ...writeOptions(c) });
 });
 

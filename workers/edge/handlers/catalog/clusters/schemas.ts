@@ -40,13 +40,25 @@ export const heartbeatAnswerSchema = z
   })
   .openapi("HeartbeatAnswer");
 
-export const maintenanceSchema = z
-  .strictObject({ starts_at: z.iso.datetime({ offset: true }), ends_at: z.iso.datetime({ offset: true }) })
-  .refine(({ starts_at, ends_at }) => Date.parse(starts_at) < Date.parse(ends_at), {
-    path: ["ends_at"],
-    message: "must be after starts_at",
+const period = { starts_at: z.iso.datetime({ offset: true }), ends_at: z.iso.datetime({ offset: true }) };
+const isInOrder = ({ starts_at, ends_at }: Record<keyof typeof period, string>): boolean =>
+  Date.parse(starts_at) < Date.parse(ends_at);
+const OUT_OF_ORDER = { path: ["ends_at"], error: "must be after starts_at" };
+
+export const maintenanceSchema = z.strictObject(period).refine(isInOrder, OUT_OF_ORDER).openapi("MaintenanceWindow");
+
+const force = z.boolean().openapi({ description: "The window is absolute, so the cluster is not even a last resort" });
+
+export const planSchema = z
+  .strictObject({
+    ...period,
+    force: force.optional(),
+    replace: z.boolean().optional().openapi({ description: "End or cancel all other windows of the cluster" }),
   })
-  .openapi("MaintenanceWindow");
+  .refine(isInOrder, OUT_OF_ORDER)
+  .openapi("MaintenancePlan");
+
+export const windowSchema = z.object({ ...period, force });
 
 export const clusterSchema = z
   .looseObject({
@@ -83,6 +95,16 @@ export const clusterSchema = z
       .openapi({ description: "`operator` if both have drained it" }),
     instance_draining: z.boolean().optional().openapi({ description: "True while the instance's own drain lasts" }),
     registration: z.number().optional().openapi({ description: "The identity of the present registration" }),
+    windows: z
+      .array(windowSchema)
+      .optional()
+      .openapi({ description: "The maintenance windows that have not ended, if any" }),
+    warnings: z
+      .array(z.string())
+      .optional()
+      .openapi({
+        description: "After a change of the windows, what it has replaced and which clients would get no cluster",
+      }),
     deregister_after_ms: z.int().nullish().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
     services: z.array(
       z.looseObject({

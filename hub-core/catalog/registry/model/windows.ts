@@ -1,0 +1,88 @@
+/** The register of a cluster's maintenance windows. It keeps the values of concurrent writes, as README.md explains. */
+import { canonical } from "../../../base/json/canonical-json.ts";
+import type { HubId, Millis } from "../../../base/types.ts";
+import {
+  MAX_PLANS,
+  MAX_WINDOWS,
+  type Period,
+  type Plan,
+  type Window,
+  type WindowRegister,
+} from "../../../base/wire/decisions.ts";
+
+/** Returns all windows in the order of their starts. Some may have ended. */
+export function windowsOf({ period, plans }: WindowRegister): Window[] {
+  if (!plans) return period ? [{ ...period, isAbsolute: true }] : [];
+  return plans.byHub
+    .flatMap(({ windows }) => windows)
+    .sort((a, b) => a.startsAt - b.startsAt || a.endsAt - b.endsAt || Number(b.isAbsolute) - Number(a.isAbsolute))
+    .filter((window, i, all) => !isSamePeriod(window, all[i - 1]));
+}
+
+/** Returns the windows that have not ended. */
+export function pendingWindows(register: WindowRegister, now: Millis): Window[] {
+  return windowsOf(register).filter(({ endsAt }) => now < endsAt);
+}
+
+/** Returns the strictest window that is open, or else the next one, or else the one that has ended last. */
+export function currentWindow(register: WindowRegister, now: Millis): Window | undefined {
+  const all = windowsOf(register);
+  if (all.length < 2) return all[0];
+  const lastFirst = all.toSorted((a, b) => b.endsAt - a.endsAt);
+  const open = lastFirst.filter((window) => isOpen(window, now));
+  return open.find(({ isAbsolute }) => isAbsolute) ?? open[0] ?? all.find(({ endsAt }) => now < endsAt) ?? lastFirst[0];
+}
+
+export function isOpen({ startsAt, endsAt }: Period, now: Millis): boolean {
+  return startsAt <= now && now < endsAt;
+}
+
+export function isSamePeriod(a: Period | null | undefined, b: Period | null | undefined): boolean {
+  return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
+}
+
+/** Replaces the windows of `known`. Those that another hub writes concurrently stay, unless `windows` is empty. */
+export function writeWindows(
+  known: WindowRegister,
+  windows: readonly Window[],
+  hub: HubId,
+  at: number,
+): WindowRegister {
+  if (windows.length === 0) return { at, period: null };
+  const emptied = (known.plans?.byHub ?? []).map((plan) => ({ ...plan, windows: [] }));
+  const own = { hub, at, windows: windows.slice(0, MAX_PLANS * MAX_WINDOWS) };
+  const plans = { floor: floorOf(known), byHub: keepNewest([own, ...emptied]) };
+  return advance({ at, period: null, plans }, at);
+}
+
+/** Replaces all earlier windows, known or not. Such writes share a hub's name, so that one of two with equal stamps wins. */
+export function overwriteWindows(window: Window, at: number): WindowRegister {
+  return writeWindows({ at, period: null }, [window], "", at);
+}
+
+/** Shows older hubs the window that matters at this time. */
+export function advance(register: WindowRegister, now: Millis): WindowRegister {
+  const window = register.plans && currentWindow(register, now);
+  return window ? { ...register, period: { startsAt: window.startsAt, endsAt: window.endsAt } } : register;
+}
+
+/** `later` is the higher of the two. A register without plans voids all earlier plans, as it does at an older hub. */
+export function mergeWindows(a: WindowRegister, b: WindowRegister, later: WindowRegister): WindowRegister {
+  if (!a.plans && !b.plans) return later;
+  const floor = Math.max(floorOf(a), floorOf(b));
+  const byHub = keepNewest([a, b].flatMap(({ plans }) => plans?.byHub ?? []).filter(({ at }) => at >= floor));
+  return byHub.length === 0 ? later : { ...later, plans: { floor, byHub } };
+}
+
+function floorOf({ at, plans }: WindowRegister): number {
+  return plans?.floor ?? at;
+}
+
+/** Keeps one plan of each hub. A plan that another hub has taken over and emptied wins against its original. */
+function keepNewest(plans: readonly Plan[]): Plan[] {
+  const textOf = ({ hub, windows }: Plan): string => canonical([hub, Math.sign(windows.length), windows]);
+  return plans
+    .toSorted((a, b) => b.at - a.at || (textOf(a) < textOf(b) ? -1 : 1))
+    .filter((plan, i, all) => all.findIndex(({ hub }) => hub === plan.hub) === i)
+    .slice(0, MAX_PLANS);
+}
