@@ -84,8 +84,8 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   {
     name: "says its last change and not what it said before",
     file: "hub-core/protocols/state/eventual/writer.ts",
-    find: "const candidates = [join(before ? joinSources([before]) : EMPTY, delta), whole]",
-    replace: "const candidates = [join(before && readBytes(whole) < 0 ? joinSources([before]) : EMPTY, delta), whole]",
+    find: "join(before ? joinSources([before]) : EMPTY, delta)",
+    replace: "join(before && readBytes(whole) < 0 ? joinSources([before]) : EMPTY, delta)",
     scenario: written("none"),
     withinSeeds: 2,
   },

@@ -19,6 +19,11 @@ export class CausalContext {
     return this.#inVector(dot) || this.#cloud.has(dotKey(dot));
   }
 
+  /** Returns the actor's entry in the version vector, or 0. */
+  seenUpTo(actor: Actor): Stamp {
+    return this.#vector.get(actor) ?? 0;
+  }
+
   join(other: CausalContext): CausalContext {
     const vector = new Map(this.#vector);
     for (const [actor, stamp] of other.#vector) vector.set(actor, Math.max(stamp, vector.get(actor) ?? 0));
@@ -51,6 +56,6 @@ export class CausalContext {
   }
 
   #inVector({ actor, stamp }: Dot): boolean {
-    return stamp <= (this.#vector.get(actor) ?? 0);
+    return stamp <= this.seenUpTo(actor);
   }
 }

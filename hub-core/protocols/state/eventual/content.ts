@@ -10,6 +10,7 @@ import { CausalContext } from "../clocks/causal-context.ts";
 import { actorOf, compareDots } from "../clocks/dot.ts";
 import type { Stamp } from "../clocks/hybrid-logical-clock.ts";
 import type { ContentPart } from "../requests.ts";
+import { BACKUP } from "../types/generations.ts";
 import { type Entry, isLiveTally, type KeyState, type Slot, stateOf, type Tally } from "../types/key-state.ts";
 import { toContribution } from "./contribution.ts";
 import { bytesOf } from "./operations.ts";
@@ -93,7 +94,7 @@ function itemsOf(content: readonly ContentPart[]): Item[] {
 }
 
 function pieceOf(items: readonly Item[], replica: number, tick: () => Stamp): Piece {
-  const actor = actorOf("backup", replica);
+  const actor = actorOf(BACKUP, replica);
   const entries: Entry[] = [];
   const tallies: Tally[] = [];
   for (const item of items) {

@@ -1,6 +1,7 @@
 /** One eventual key on this hub: the contribution that each hub has published, and their merged state. */
 import type { HubId, Millis } from "../../../base/types.ts";
 import type { Contribution } from "../../../base/wire/state-records.ts";
+import { generationOf, prunedAt } from "../types/generations.ts";
 import { covers, EMPTY, isDead, join, type KeyState } from "../types/key-state.ts";
 import { fingerprint, fromContribution } from "./contribution.ts";
 
@@ -82,7 +83,14 @@ export class EventualKey {
     const before = this.source(source.origin, source.recordKey);
     this.#sources.set(`${source.origin}|${source.recordKey}`, source);
     this.#changedAt = source.since;
-    this.#become(join(this.#state, fromContribution(source.contribution)), source.since);
+    let state = join(this.#state, fromContribution(source.contribution));
+    // The removal of a tally from a rollback may have arrived first, and was then taken for that of a pruned tally.
+    const hasRolledBack = [...state.tallies].some(
+      ([key, { actor }]) =>
+        !this.#state.tallies.has(key) && generationOf(actor) === null && prunedAt(state.context, actor) > 0,
+    );
+    if (hasRolledBack) for (const { contribution } of this.sources) state = join(state, fromContribution(contribution));
+    this.#become(state, source.since);
     return { regressed: before !== undefined && !covers(joinSources([source]), joinSources([before])) };
   }
 

@@ -21,6 +21,7 @@ import { MAX_CONFLICTS, MAX_PAGE_BYTES } from "./limits.ts";
 import type { EventualOptions } from "./options.ts";
 import { OrphanedStateKeeper } from "./orphaned-state-keeper.ts";
 import { Presence } from "./presence.ts";
+import { findOutdated, findPrunable } from "./pruning.ts";
 import { read } from "./reading.ts";
 import { tombstoneFor } from "./revivals.ts";
 import { Skew } from "./skew.ts";
@@ -44,8 +45,8 @@ export class EventualState {
     this.#conflicts = new Conflicts(config.state, metrics);
     this.#presence = new Presence(options);
     this.tombstones = new DeletedKeys(options, this.#table, (key, now) => this.#orphanKeeper.scheduleReview(key, now));
-    this.#orphanKeeper = new OrphanedStateKeeper(options, this.#table, this.tombstones, this.#presence);
     this.#writer = new Writer(options, this.#table, this.#clock);
+    this.#orphanKeeper = new OrphanedStateKeeper(options, this.#table, this.tombstones, this.#presence, this.#writer);
   }
 
   request(request: StateRequest, ctx: Context): Reply {
@@ -157,7 +158,9 @@ export class EventualState {
     this.#conflicts.review(name, key.state, contribution.entries, now);
     const isOwnCopy = isOnBehalf(source) && origin === this.#options.self;
     const isAway = this.#presence.goneSince(source) !== null;
-    if (key.isDead || isAway || isOwnCopy || regressed || tombstone) this.#orphanKeeper.scheduleReview(name, now);
+    const isUntidy = findPrunable(key.state, this.#options).length + findOutdated(key, this.#options).length > 0;
+    if (key.isDead || isAway || isOwnCopy || regressed || tombstone || isUntidy)
+      this.#orphanKeeper.scheduleReview(name, now);
   }
 
   #reviewPresence({ now }: Context): void {

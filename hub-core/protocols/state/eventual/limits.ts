@@ -23,3 +23,5 @@ export const KEYS_PER_ROUND = 20;
 export const ROUND_MS: DurationMs = 100;
 /** A page of keys ends once it exceeds this size, regardless of the requested limit. */
 export const MAX_PAGE_BYTES = 262_144;
+/** The removed counters of a map are pruned once they take this much space. */
+export const PRUNE_AT_BYTES = 2_048;

@@ -16,6 +16,7 @@ import { KEYS_PER_ROUND, ROUND_MS } from "./limits.ts";
 import type { EventualOptions } from "./options.ts";
 import type { Presence } from "./presence.ts";
 import { rememberDeletion, tombstoneFor } from "./revivals.ts";
+import type { Writer } from "./writer.ts";
 
 /**
  * Delay before a failed hub's contributions are republished. The hub may return soon, and all hubs still hold its
@@ -40,12 +41,14 @@ export class OrphanedStateKeeper {
   readonly #table: KeyTable;
   readonly #tombstones: DeletedKeys;
   readonly #presence: Presence;
+  readonly #writer: Writer;
   /** The time at which each key is due for review. */
   readonly #due = new Map<string, Millis>();
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #nextRoundAt: Millis = 0;
 
-  constructor(options: EventualOptions, table: KeyTable, tombstones: DeletedKeys, presence: Presence) {
+  constructor(options: EventualOptions, table: KeyTable, tombstones: DeletedKeys, presence: Presence, writer: Writer) {
+    this.#writer = writer;
     this.#options = options;
     this.#presence = presence;
     this.#table = table;
@@ -71,7 +74,10 @@ export class OrphanedStateKeeper {
       const found = this.#table.get(key);
       if (!found) continue;
       this.#keepDeleted(found, ctx);
-      if (!this.#tombstones.isConfirmed(found)) this.#republishOrphans(found, ctx);
+      if (!this.#tombstones.isConfirmed(found)) {
+        if (!found.isForgotten) this.#writer.tidy(found, ctx);
+        this.#republishOrphans(found, ctx);
+      }
       if (found.isDead) this.#collect(found, ctx);
       this.#retireCopies(found, ctx);
       if (!found.isForgotten) continue;

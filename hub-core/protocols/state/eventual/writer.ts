@@ -17,6 +17,7 @@ import type {
 } from "../requests.ts";
 import { EMPTY, join, type KeyState, withVectorEntry } from "../types/key-state.ts";
 import { type KeyType, removeAll } from "../types/key-type.ts";
+import { dropPruned, prune } from "../types/pn-counter.ts";
 import { type Piece, piecesOf } from "./content.ts";
 import { fingerprint, newestStamp, sizeOf, toContribution } from "./contribution.ts";
 import { type EventualKey, joinSources } from "./eventual-key.ts";
@@ -24,6 +25,7 @@ import type { KeyTable } from "./key-table.ts";
 import { MAX_READ_BYTES } from "./limits.ts";
 import { deltaOf, isRefusal, parseOp, validateKey } from "./operations.ts";
 import type { EventualOptions } from "./options.ts";
+import { findOutdated, findPrunable, hasOlderHub } from "./pruning.ts";
 import { read, stamped } from "./reading.ts";
 
 export class Writer {
@@ -88,6 +90,21 @@ export class Writer {
     return this.#publish(key, removal ? [removal, ...pieces] : pieces, "restore", ctx) ?? answered(null);
   }
 
+  /** Frees the space of counters that other hubs have removed or pruned, even if this hub never writes the key again. */
+  tidy(found: EventualKey, ctx: Context): void {
+    const { key, state } = found;
+    const writers = findPrunable(state, this.#options);
+    if (writers.length > 0) {
+      const piece = this.#smallestPiece(key, prune(state, writers, this.#dotsAfter(key, state, ctx.now)().stamp));
+      if (!isRefusal(piece)) this.#publish(key, [piece], "delete", ctx);
+    }
+    const pieces = findOutdated(found, this.#options).map((source) => ({
+      replica: Number.parseInt(source.replica, 36),
+      contribution: toContribution(dropPruned(joinSources([source]), found.state)),
+    }));
+    this.#publish(key, pieces, "delete", ctx);
+  }
+
   /** Returns a source of dots that follow all writes to the key, even if their timestamps lie in the future. */
   #dotsAfter(key: string, { context }: KeyState, now: Millis): () => Dot {
     const deletion = this.#options.pastDeletions?.of(key);
@@ -98,11 +115,20 @@ export class Writer {
     };
   }
 
+  /** Returns this hub's contribution after a write. It prunes removed counters if they are many, or are in the way. */
+  #pieceWith(key: string, delta: KeyState): Piece | Refusal {
+    const whole = join(this.#table.get(key)?.state ?? EMPTY, delta);
+    const pruning = (writers: readonly Actor[]): Piece | Refusal =>
+      this.#smallestPiece(key, join(delta, prune(whole, writers, delta.context.newest + 1)));
+    const piece = pruning(findPrunable(whole, this.#options));
+    return isRefusal(piece) ? pruning(findPrunable(whole, this.#options, 1)) : piece;
+  }
+
   /**
    * Returns this hub's next contribution, which must include its last. Both the previous contribution plus `delta`
    * and the full merged state qualify, so the smaller of them is used.
    */
-  #pieceWith(key: string, delta: KeyState): Piece | Refusal {
+  #smallestPiece(key: string, delta: KeyState): Piece | Refusal {
     const { self, replica } = this.#options;
     const recordKey = recordKeys.state(replica.toString(36), key);
     const found = this.#table.get(key);
@@ -110,12 +136,14 @@ export class Writer {
     const whole = join(found?.state ?? EMPTY, delta);
     if (readBytes(whole) > MAX_READ_BYTES && readBytes(whole) > readBytes(found?.state ?? EMPTY))
       return tooLarge("max_read_bytes", MAX_READ_BYTES, readBytes(whole));
-    const candidates = [join(before ? joinSources([before]) : EMPTY, delta), whole]
+    const candidates = [dropPruned(join(before ? joinSources([before]) : EMPTY, delta), whole), whole]
       .map((state) => toContribution(withVectorEntry(state, this.#actor, delta.context.newest)))
       .map((contribution) => ({ contribution, bytes: sizeOf(contribution) ?? Number.POSITIVE_INFINITY }));
     const { contribution, bytes } = candidates.reduce((least, each) => (each.bytes < least.bytes ? each : least));
-    if (bytes > MAX_CONTRIBUTION_BYTES) return tooLarge("max_contribution_bytes", MAX_CONTRIBUTION_BYTES, bytes);
-    return { replica, contribution };
+    if (bytes <= MAX_CONTRIBUTION_BYTES) return { replica, contribution };
+    const isWaiting = whole.tallies.size > 0 && hasOlderHub(this.#options);
+    const note = isWaiting ? " Removed counters keep their space until every hub is updated." : "";
+    return tooLarge("max_contribution_bytes", MAX_CONTRIBUTION_BYTES, bytes, note);
   }
 
   /** Publishes all pieces or none. A deletion may need a record too, but is the only way to free space. */
@@ -168,7 +196,7 @@ function nothingLeft(key: string, { type }: EventualOp, state: EventualKey["stat
   return { key, type, value: EMPTIES[type], ...stamped(key, state) };
 }
 
-function tooLarge(limit: string, max: number, used: number): Refusal {
-  const detail = "The key would exceed its size limit. Remove something from it, or use several keys.";
+function tooLarge(limit: string, max: number, used: number, note: string = ""): Refusal {
+  const detail = `The key would exceed its size limit. Remove something from it, or use several keys.${note}`;
   return refused(507, "capacity_exhausted", detail, { limits: { [limit]: max, used } });
 }

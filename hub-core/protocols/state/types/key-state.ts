@@ -5,6 +5,7 @@
  */
 import { CausalContext } from "../clocks/causal-context.ts";
 import { type Actor, compareDots, type Dot, dotKey } from "../clocks/dot.ts";
+import { generationOf, prunedAt } from "./generations.ts";
 
 /**
  * The data type that an entry belongs to. `field` is a register in a map, and `field-set` is an element of a set in a
@@ -62,8 +63,10 @@ export function join(a: KeyState, b: KeyState): KeyState {
   // If the other state has seen an entry but no longer holds it, the entry was removed.
   for (const [key, entry] of a.entries) if (b.entries.has(key) || !b.context.has(entry.dot)) entries.set(key, entry);
   for (const [key, entry] of b.entries) if (a.entries.has(key) || !a.context.has(entry.dot)) entries.set(key, entry);
-  const tallies = new Map(a.tallies);
-  for (const [key, tally] of b.tallies) tallies.set(key, higher(tally, tallies.get(key)));
+  const tallies = new Map<string, Tally>();
+  for (const [key, tally] of a.tallies) if (b.tallies.has(key) || !isPruned(tally, a, b)) tallies.set(key, tally);
+  for (const [key, tally] of b.tallies)
+    if (a.tallies.has(key) || !isPruned(tally, b, a)) tallies.set(key, higher(tally, tallies.get(key)));
   return { context: a.context.join(b.context), entries, tallies };
 }
 
@@ -71,9 +74,10 @@ export function join(a: KeyState, b: KeyState): KeyState {
 export function covers(a: KeyState, b: KeyState): boolean {
   if (!a.context.covers(b.context)) return false;
   for (const [key, entry] of a.entries) if (!b.entries.has(key) && b.context.has(entry.dot)) return false;
+  for (const [key, tally] of a.tallies) if (!b.tallies.has(key) && isPruned(tally, a, b)) return false;
   for (const [key, tally] of b.tallies) {
     const here = a.tallies.get(key);
-    if (here === undefined || !sameTally(higher(tally, here), here)) return false;
+    if (here === undefined ? !isPruned(tally, b, a) : !sameTally(higher(tally, here), here)) return false;
   }
   return true;
 }
@@ -105,6 +109,12 @@ export function replacing(removed: readonly Entry[], made: readonly Entry[], dot
  */
 export function withVectorEntry(state: KeyState, actor: Actor, stamp: number): KeyState {
   return { ...state, context: state.context.join(new CausalContext([[actor, stamp]])) };
+}
+
+/** True if `lacking` has pruned the tally that `holder` has. Otherwise it has not received that tally yet. */
+function isPruned({ field, actor }: Tally, holder: KeyState, lacking: KeyState): boolean {
+  // After a rollback, a writer adds tallies without a generation again. Only a later pruning applies to those.
+  return field !== "" && prunedAt(lacking.context, actor) > (generationOf(actor) ?? prunedAt(holder.context, actor));
 }
 
 function higher(a: Tally, b: Tally | undefined): Tally {

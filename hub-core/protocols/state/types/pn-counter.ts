@@ -4,14 +4,16 @@
  */
 import { CausalContext } from "../clocks/causal-context.ts";
 import type { Actor, Dot } from "../clocks/dot.ts";
-import { isLiveTally, type KeyState, stateOf, type Tally, tallyKey } from "./key-state.ts";
+import type { Stamp } from "../clocks/hybrid-logical-clock.ts";
+import { generationOf, nameGeneration, prunedAt, writerOf } from "./generations.ts";
+import { isLiveTally, type KeyState, stateOf, type Tally } from "./key-state.ts";
 
 /**
  * Returns the delta that adds `by`, which may be negative. Returns null if the actor's total would exceed the safe
  * integer range.
  */
 export function count(state: KeyState, field: string, by: number, dot: Dot): KeyState | null {
-  const before = state.tallies.get(tallyKey({ field, actor: dot.actor })) ?? nothing(field, dot.actor);
+  const before = findOwnTally(state, field, dot);
   const added = before.added + Math.max(0, by);
   const taken = before.taken + Math.max(0, -by);
   if (!Number.isSafeInteger(added) || !Number.isSafeInteger(taken)) return null;
@@ -33,6 +35,29 @@ export function total(state: KeyState, field = ""): number | null {
     (sum, { added, addedGone, taken, takenGone }) => sum + added - addedGone - taken + takenGone,
     0,
   );
+}
+
+/** Returns the delta that forgets the removed counters of these writers. `stamp` must follow all of `state`. */
+export function prune(state: KeyState, writers: readonly Actor[], stamp: Stamp): KeyState {
+  const remaining = [...state.tallies.values()].filter(
+    (each) => isLiveTally(each) && writers.includes(writerOf(each.actor)),
+  );
+  return stateOf(new CausalContext(writers.map((writer) => [writer, stamp])), [], remaining);
+}
+
+/** Returns `part` without the tallies that were pruned from `whole`, which must cover it. */
+export function dropPruned(part: KeyState, whole: KeyState): KeyState {
+  return { ...part, tallies: new Map([...part.tallies].filter(([key]) => whole.tallies.has(key))) };
+}
+
+/** A new tally in a map joins the writer's open generation, so that no removal of a pruned tally can cancel it. */
+function findOwnTally(state: KeyState, field: string, { actor, stamp }: Dot): Tally {
+  const writer = writerOf(actor);
+  const own = [...state.tallies.values()].filter((each) => writerOf(each.actor) === writer);
+  const known = own.find((each) => each.field === field);
+  if (known || field === "") return known ?? nothing(field, actor);
+  const open = own.find((each) => (generationOf(each.actor) ?? 0) > prunedAt(state.context, actor));
+  return nothing(field, open?.actor ?? nameGeneration(actor, stamp));
 }
 
 function talliesOf(state: KeyState, field: string): Tally[] {

@@ -4,9 +4,10 @@ import type { Actor, Dot } from "../clocks/dot.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import { add, remove } from "./add-wins-set.ts";
 import { removeField } from "./field-map.ts";
+import { writerOf } from "./generations.ts";
 import { EMPTY, join, type KeyState, withVectorEntry } from "./key-state.ts";
 import { removeAll } from "./key-type.ts";
-import { clear, count } from "./pn-counter.ts";
+import { clear, count, prune } from "./pn-counter.ts";
 import { assign } from "./register.ts";
 
 export const ACTORS: readonly Actor[] = ["a~1", "b~2", "c~3"];
@@ -25,6 +26,7 @@ export const OPERATIONS = [
   "nested-count",
   "remove-field",
   "remove-all",
+  "prune",
 ] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
@@ -104,6 +106,8 @@ function write(state: KeyState, { operation, value }: Step & { kind: "write" }, 
       return count(state, "f", value + 1, dot) as KeyState;
     case "remove-field":
       return removeField(state, "f", dot);
+    case "prune":
+      return prune(state, [writerOf(dot.actor)], dot.stamp);
     case "remove-all":
       return removeAll(state, dot);
   }

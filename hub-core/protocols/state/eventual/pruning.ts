@@ -1,0 +1,48 @@
+/** Decides when a hub prunes the removed counters of a map (STATE-41). */
+import { type Actor, actorOf, hubOf } from "../clocks/dot.ts";
+import { BACKUP, writerOf } from "../types/generations.ts";
+import { isLiveTally, type KeyState, tallyKey } from "../types/key-state.ts";
+import type { EventualKey, Source } from "./eventual-key.ts";
+import { PRUNE_AT_BYTES } from "./limits.ts";
+import { bytesOf } from "./operations.ts";
+import type { EventualOptions } from "./options.ts";
+
+/** An older hub that has missed a counter's removal would go on showing it. */
+const PRUNING_SINCE = 16;
+/** Approximate size of a tally without its field's name. */
+const TALLY_BYTES = 8;
+
+type Pruner = Pick<EventualOptions, "self" | "replica" | "catalog">;
+
+/**
+ * Returns the writers whose removed counters this hub should prune now. Only a writer knows that it has not counted
+ * since a removal. A hub therefore prunes for itself, and for writers that never count again: its lost disks and backups.
+ */
+export function findPrunable(state: KeyState, hub: Pruner, leastBytes: number = PRUNE_AT_BYTES): Actor[] {
+  const tallies = [...state.tallies.values()].filter(({ field }) => field !== "");
+  const bytes = tallies.reduce((sum, each) => sum + (isLiveTally(each) ? 0 : TALLY_BYTES + bytesOf(each.field)), 0);
+  if (bytes < leastBytes) return [];
+  const byWriter = Map.groupBy(tallies, ({ actor }) => writerOf(actor));
+  const writers = state.context.vector().flatMap(([actor]) => {
+    if (hubOf(actor) !== hub.self && hubOf(actor) !== BACKUP) return [];
+    const all = byWriter.get(writerOf(actor)) ?? [];
+    const live = all.filter(isLiveTally).length;
+    // Pruning for another writer copies its live tallies into this hub's contribution.
+    const copied = actor === actorOf(hub.self, hub.replica) ? 0 : live;
+    return all.length - live > copied ? [writerOf(actor)] : [];
+  });
+  return writers.length > 0 && hasOlderHub(hub) ? [] : writers;
+}
+
+export function hasOlderHub({ catalog }: Pruner): boolean {
+  return [...catalog.hubs()].some(({ state, record }) => state !== "left" && record && record.protocol < PRUNING_SINCE);
+}
+
+/** Returns this hub's contributions that still have pruned tallies, which an older build would show after a rollback. */
+export function findOutdated({ sources, state }: EventualKey, { self }: Pruner): Source[] {
+  return [...sources].filter(
+    ({ origin, contribution: { actors, tallies } }) =>
+      origin === self &&
+      tallies.some(({ actor, field }) => !state.tallies.has(tallyKey({ field, actor: actors[actor] as Actor }))),
+  );
+}
