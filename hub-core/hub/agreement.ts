@@ -74,6 +74,7 @@ export interface AgreementOptions {
   readonly refuse: (key: string) => Reply | null;
   /** Returns an error if this hub must reject writes to the global group, otherwise null. */
   readonly exclusion: () => Reply | null;
+  readonly isEventualKey: (key: string) => boolean;
   readonly isRemoved: (region: RegionId) => boolean;
   readonly witnesses: (group: GroupId) => readonly string[];
   /** Whether this hub has caught up with the others since its start. */
@@ -505,7 +506,7 @@ export class Agreement {
       check: (check) => ctx.check(check),
       notify: (notice) => ctx.notify(notice),
       log: ctx.log.bind(ctx),
-      reply: (id, reply) => ctx.reply(id, this.#asNewcomer(consensus, reply)),
+      reply: (id, reply) => ctx.reply(id, this.#warnOfHiding(this.#asNewcomer(consensus, reply))),
       trace: ctx.trace,
       sender: ctx.sender,
       hasOwnRoom: () => this.#behind(group, OWN_ROOM_SINCE, ctx).length === 0,
@@ -515,6 +516,16 @@ export class Agreement {
         return isRestoring ? FULLEST_BYTES : this.#o.config.limits.maxStrongBytes;
       },
     };
+  }
+
+  /** Reads prefer a strong key to the eventual key of the same name (STATE-42). */
+  #warnOfHiding(reply: Reply): Reply {
+    if (!reply.ok || reply.status !== 201) return reply;
+    const created = reply.value as { readonly key?: string; readonly version?: number };
+    if (created.key === undefined || created.version === undefined || !this.#o.isEventualKey(created.key)) return reply;
+    const warning =
+      "Until it is deleted, this strong key hides the eventual key of the same name from reads without consistency=eventual.";
+    return { ...reply, value: { ...created, warning } };
   }
 }
 

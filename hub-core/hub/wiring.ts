@@ -130,6 +130,7 @@ export function openAgreement(hub: Hub, { options: { stored }, random }: Setup):
     judge: (key, value) => hub.decisions.judge(key, value),
     refuse: (key) => hub.decisions.unknown(key),
     exclusion: () => hub.decisions.exclusion(),
+    isEventualKey: (key) => hub.eventual.read(key) !== undefined,
     isRemoved: (region) => hub.decisions.removed.has(region),
     isSynced: () => hub.catchUp.done(hub.now),
     isNew: () => hub.now - hub.startedAt < PATIENCE_MS,

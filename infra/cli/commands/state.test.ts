@@ -100,7 +100,7 @@ test("a plain value replaces an eventual key; a scope is found in any letter cas
       ? [200, { hubs: [{ hub_id: "h", region: "eu-west" }] }]
       : [201, { ...KEY, keys: [], next_cursor: null }];
   await edge.run("state", "put", "color", "blue", "--consistency", "Eventual");
-  expect(edge.asked.at(-1)?.body).toEqual({ type: "lww", op: "set", value: "blue" });
+  expect(edge.asked[0]?.body).toEqual({ type: "lww", op: "set", value: "blue" });
   await edge.run("state", "put", "k", "1", "--scope", "EU_West");
   expect(edge.asked.at(-1)?.url).toContain("scope=region%3Aeu-west");
   await edge.run("state", "list", "--scope", "Global");
@@ -111,7 +111,7 @@ test("digits are sent as they were typed, and printed as the edge answers them",
   const value = JSON.rawJSON("1234567890123456789");
   edge.says = () => [200, { ...KEY, value }];
   const put = await edge.run("state", "put", "owner/id", "1234567890123456789");
-  expect(edge.asked[0]?.text).toBe("1234567890123456789");
+  expect(edge.asked.at(-1)?.text).toBe("1234567890123456789");
   expect(put.out).toContain("\nvalue: 1234567890123456789\n");
   expect((await edge.run("state", "get", "owner/id", "--json")).out).toContain('"value": 1234567890123456789');
   await edge.run("state", "put", "release/sha", "4e91234");
@@ -148,4 +148,25 @@ test("list skips a region that has only the global hub, and a removed region", a
   expect(JSON.parse((await edge.run("state", "list", "--json")).out)).toMatchObject({
     other_scopes: [{ scope: "region:eu" }, { scope: "eventual" }],
   });
+});
+
+const COUNTER = { key: "hits", type: "counter", value: 5, version: "x", consistency: "eventual" };
+
+test("`state put` hides an eventual key only with --consistency strong", async () => {
+  edge.says = ({ method }) => [200, method === "GET" ? COUNTER : KEY];
+  expect((await edge.run("state", "put", "hits", "0")).error?.message).toContain("is an eventual key (counter)");
+  expect(edge.asked.map(({ method }) => method)).toEqual(["GET"]);
+  expect((await edge.run("state", "put", "hits", "0", "--consistency", "strong")).out).toContain("written");
+});
+
+test.each([
+  [[], "key_unknown", true],
+  [[], "no_quorum", false],
+  [["--consistency", "strong"], "key_unknown", false],
+  [["--scope", "us-east"], "key_unknown", false],
+  [["--fence", "lock@7"], "key_unknown", false],
+])("`state delete` with %j goes on to the eventual key after %s: %s", async (flags, code, isDeleted) => {
+  const status = code === "key_unknown" ? 404 : 503;
+  edge.says = ({ url }) => (url.includes("eventual") ? [200, COUNTER] : [status, { status, code, detail: "" }]);
+  expect((await edge.run("state", "delete", "hits", ...flags)).out.includes("deleted")).toBe(isDeleted);
 });

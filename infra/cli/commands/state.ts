@@ -3,11 +3,11 @@ import { type Command, Option } from "commander";
 import type { Key } from "../../../client/answers.ts";
 import { type KeyMethods, keyMethods, type PutOptions } from "../../../client/state.ts";
 import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
-import { call, checkKey, problemError, type Target } from "../../base/api.ts";
-import { usageError } from "../../base/errors.ts";
+import { call, callOk, checkKey, problemError, type Target } from "../../base/api.ts";
+import { CommandError, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../key-value.ts";
-import { print } from "../output.ts";
+import { print, progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { listKeys } from "./list-keys.ts";
@@ -31,20 +31,20 @@ interface WriteOptions extends TargetOptions, ValueOptions {
 }
 
 const TIMEOUT_MS = 30_000;
+const PEEK_TIMEOUT_MS = 2_000;
 
 export function stateCommand(state: Command): Command {
   const part = (name: string, description: string, scopes = "global"): Command =>
     withTarget(state.command(name).description(description)).addOption(scopeOption(scopes));
   const read = (): Option =>
     new Option("--consistency <c>", "how current the answer must be").choices(["linearizable", "stale", "eventual"]);
-  const write = (): Option =>
-    new Option("--consistency <c>", "the kind of key").choices(["strong", "eventual"]).default("strong");
+  const write = (): Option => new Option("--consistency <c>", "the kind of key").choices(["strong", "eventual"]);
   part("get", "Read a strong key, or else the eventual key of that name.")
     .argument("<key>", "name of the key")
     .addOption(read())
     .action(get);
   withValue(
-    part("put", "Write a key.")
+    part("put", "Write a key, by default a strong one.")
       .argument("<key>", "name of the key")
       .argument("[value]", "text or JSON, or an operation on an eventual key"),
   )
@@ -55,7 +55,7 @@ export function stateCommand(state: Command): Command {
     .option("--fence <key@token>", "only while that key is held with that fencing token")
     .option("--idempotency-key <key>", "a retry with the same key is applied only once")
     .action(put);
-  part("delete", "Delete a key.")
+  part("delete", "Delete a strong key, or else the eventual key of that name.")
     .argument("<key>", "name of the key")
     .addOption(write())
     .option("--if-version <n>", "only if the key has this version")
@@ -98,6 +98,11 @@ async function get(key: string, options: ReadOptions): Promise<void> {
 async function put(key: string, typed: string | undefined, options: WriteOptions): Promise<void> {
   const value = await givenValue(typed, options);
   const { target, ...write } = await writeOf(key, options);
+  const shown = namesKind(options) ? undefined : await peek(target, key, write.scope);
+  if (shown?.consistency === "eventual")
+    throw new CommandError(
+      `${key} is an eventual key (${shown.type}), which a strong key would hide from readers. Change it with --consistency eventual, reset it with mpreg state delete, or hide it with --consistency strong.`,
+    );
   let isNew = false;
   const keys = keysAt(target, (status) => (isNew = status === 201));
   // Any value with a `type` counts, so that a misspelt operation is refused instead of stored.
@@ -108,12 +113,40 @@ async function put(key: string, typed: string | undefined, options: WriteOptions
     const done = `${isNew ? "created" : "written"}: ${standing(written)}`;
     return options.consistency === "eventual" ? done : `${done}\nvalue: ${describedValue(written.value ?? value)}`;
   });
+  if ("warning" in written) progress(`warning: ${written.warning}`);
+  if (options.consistency === "eventual" && (await peek(target, key, undefined))?.consistency === "stale")
+    progress(`warning: The strong key ${key} hides this one from reads without --consistency eventual.`);
 }
 
 async function remove(key: string, options: WriteOptions): Promise<void> {
   const { target, ...write } = await writeOf(key, options);
-  const deleted = (await keysAt(target).delete(key, write)) as Key;
+  const keys = keysAt(target);
+  // An eventual key belongs to all regions, so a deletion in one region's scope must not reach it.
+  const mayBeEventual = !namesKind(options) && (write.scope ?? "global") === "global";
+  const deleted = (await keys.delete(key, write).catch((error: unknown) => {
+    if (!mayBeEventual || !isUnknownKey(error)) throw error;
+    return keys.delete(key, { ...write, consistency: "eventual" }).catch((second: unknown) => {
+      throw isUnknownKey(second) ? error : second;
+    });
+  })) as Key;
   print(options.json, deleted, () => `deleted: ${standing(deleted)}`);
+}
+
+/** Only strong keys have numbered versions, leases and fences. */
+function namesKind({ consistency, ifVersion, lease, fence }: WriteOptions): boolean {
+  return (consistency ?? ifVersion ?? lease ?? fence) !== undefined;
+}
+
+function isUnknownKey(error: unknown): boolean {
+  return (
+    error instanceof CommandError && (error.body as { readonly code?: string } | undefined)?.code === "key_unknown"
+  );
+}
+
+/** Returns the key that readers get, without needing a quorum. A failure is left for the write to report. */
+async function peek(target: Target, key: string, scope: PutOptions["scope"]): Promise<Key | undefined> {
+  const keys = keyMethods((made) => callOk(target, made, { timeoutMs: PEEK_TIMEOUT_MS }));
+  return (await keys.get(key, { consistency: "stale", scope }).catch(() => undefined)) as Key | undefined;
 }
 
 async function writeOf(key: string, options: WriteOptions): Promise<PutOptions & { readonly target: Target }> {
@@ -123,7 +156,14 @@ async function writeOf(key: string, options: WriteOptions): Promise<PutOptions &
   const ifVersion = version === undefined ? undefined : wholeNumber(version, "--if-version", { least: 1 });
   const idempotencyKey = idempotency(options.idempotencyKey)["idempotency-key"];
   const target = await resolveTarget(options, "operator");
-  return { ...options, ifVersion, idempotencyKey, target, scope: await scopeOf(target, options.scope) };
+  return {
+    consistency: "strong",
+    ...options,
+    ifVersion,
+    idempotencyKey,
+    target,
+    scope: await scopeOf(target, options.scope),
+  };
 }
 
 /** Builds the Idempotency-Key header, rejecting characters that are invalid in a header. */

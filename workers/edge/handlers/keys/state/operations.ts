@@ -75,7 +75,12 @@ export const deleteKey = operation(described.deleteKey, async (c, { params: { ke
   const idempotencyKey = writeKey(c);
   const conditions = { ...(expect && { expect }), ...(fence && { fence }) };
   const question = { kind: "state-delete", ...conditions, group, key, idempotencyKey } as const;
-  return ask(c, question);
+  const reply = await ask(c, question);
+  if (reply.ok || !isUnknown(reply) || expect || fence) return reply;
+  const eventual = await ask(c, { kind: "state-eventual-get", key }, { withinMs: HINT_WITHIN_MS });
+  if (!eventual.ok) return reply;
+  const detail = `"${key}" is an eventual key (${eventual.value.type}), not a strong one. Delete it with consistency=eventual.`;
+  return refusal({ ...reply.problem, detail });
 });
 
 /** `listConflicts` must precede `getKey`, which would also match its path. */
@@ -117,6 +122,7 @@ function onlyStrong(query: Readonly<Record<string, unknown>>, headers: Condition
 }
 
 const WITHIN_MS = 6_000;
+const HINT_WITHIN_MS = 1_000;
 
 function putEventual(c: HubContext, key: string, op: EventualOp): Promise<ReplyTo<"state-eventual-put">> {
   return ask(c, { kind: "state-eventual-put", key, op, idempotencyKey: writeKey(c) }, { withinMs: WITHIN_MS });
