@@ -174,7 +174,7 @@ test("a canary is listed with the reason why it waits, and then as stopped", asy
   await planet.mpregJson("canary", "start", "web", "--to", "2.5.0");
   await visitor.open("", planet.state.tokens.viewer);
   await rowOf("Canaries", "It waits: no healthy cluster has version 2.5.0").waitFor();
-  await planet.mpregJson("canary", "stop", "web");
+  expect((await planet.mpreg("canary", "stop", "web")).code).toBe(1);
   await rowOf("Canaries", "Version 2.5.0 of web was stopped").waitFor();
   await visitor.findsItGood();
 });

@@ -3,10 +3,16 @@
 import type { Announcement } from "../../base/machine/announcement.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { Millis } from "../../base/types.ts";
+import { hasVersion } from "../../catalog/routing/index.ts";
 import type { Server } from "../serving/serving.ts";
 import type { Compared, Run } from "./records.ts";
 import { percentOf } from "./run.ts";
 import type { Wait } from "./verdict.ts";
+
+export const STOP_EFFECTS = ["no_clients", "last_resort", "unmatched"] as const;
+type StopEffect = (typeof STOP_EFFECTS)[number];
+
+const MAX_NAMED_VERSIONS = 8;
 
 export interface Canary {
   readonly namespace: string;
@@ -26,6 +32,8 @@ export interface Canary {
   readonly stopped_by: Run["cause"];
   readonly compared: Compared;
   readonly summary: string;
+  /** Only for a stopped run. Hubs of 0.4.0 omit it. */
+  readonly stop_effect?: StopEffect;
 }
 
 /** The state of a running canary's current step. */
@@ -36,6 +44,9 @@ export interface Progress {
 }
 
 export function canaryOf(run: Run, { compared, waiting, endsAt }: Progress, servers: readonly Server[]): Canary {
+  const mismatch = describeMismatch(run, servers);
+  const summary = exceptionOf(run, compared, servers) ?? summaryOf(run, compared, waiting);
+  const effect = isLastResort(servers) ? "last_resort" : "no_clients";
   return {
     namespace: run.namespace,
     service: run.service,
@@ -53,7 +64,8 @@ export function canaryOf(run: Run, { compared, waiting, endsAt }: Progress, serv
     waiting,
     stopped_by: run.cause,
     compared,
-    summary: exceptionOf(run, compared, servers) ?? summaryOf(run, compared, waiting),
+    summary: mismatch ? `${summary} ${mismatch}` : summary,
+    ...(run.state === "stopped" && { stop_effect: mismatch ? "unmatched" : effect }),
   };
 }
 
@@ -71,10 +83,43 @@ export function announcementOf(run: Run, compared: Compared): Announcement {
   };
 }
 
+export function describeNoMatch({ service, version }: Run, servers: readonly Server[]): string {
+  const others = servers.length > 0 ? ` Their versions are ${listVersions(servers)}.` : "";
+  return `No cluster of ${service} has version ${version}.${others}`;
+}
+
+/** Returns null unless the run seems to miss the clusters that the operator means. */
+function describeMismatch(run: Run, servers: readonly Server[]): string | null {
+  if (run.state !== "running" && run.state !== "stopped") return null;
+  const others = servers.filter(({ version }) => !hasVersion(run.version, version));
+  // If clusters have exactly the run's version, its pre-releases are the old version.
+  const isExact = servers.some(({ version }) => version === run.version);
+  const suffixed = others.filter(
+    ({ version, hold }) => !isExact && hold === null && hasVersion(run.version, version?.split("-")[0] ?? null),
+  );
+  const notes: string[] = [];
+  if (run.state === "stopped" && others.length === servers.length) notes.push(describeNoMatch(run, servers));
+  if (suffixed.length > 0)
+    notes.push(
+      `${run.version} does not cover ${listVersions(suffixed)}, because a hyphen marks a pre-release. Such clusters get clients like the old version.`,
+    );
+  return notes.join(" ") || null;
+}
+
+function listVersions(servers: readonly Server[]): string {
+  const versions = [...new Set(servers.map(({ version }) => version ?? "none"))].sort();
+  const more = versions.length - MAX_NAMED_VERSIONS;
+  return versions.slice(-MAX_NAMED_VERSIONS).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+function isLastResort(servers: readonly Server[]): boolean {
+  return servers.some(({ serves, hold }) => serves && hold === "stopped");
+}
+
 /** Returns null if the clients of an ended run are where it has sent them. */
 function exceptionOf(run: Run, compared: Compared, servers: readonly Server[]): string | null {
   const serving = servers.filter(({ serves }) => serves);
-  if (run.state === "stopped" && serving.some(({ hold }) => hold === "stopped"))
+  if (run.state === "stopped" && isLastResort(servers))
     return `${summaryOf(run, compared, null)} A stopped version gets the clients anyway, because no other can serve them.`;
   const back = [...run.barred, ...run.replaced].filter((lost) => serving.some(({ version }) => version === lost));
   if (run.state === "cleared" && back.length > 0)

@@ -418,3 +418,18 @@ test("a cleared canary does not return with a hub that was away while all slots 
   lab.world.run(5_000);
   expect([lab.status("east"), lab.status("west")]).toEqual([undefined, undefined]);
 });
+
+test("CANARY-11: a stop that misses a release is recorded, and names the versions", () => {
+  const lab = new Lab();
+  lab.register("2.5.0-9f3c2ab", "new");
+  expect(answerOf(lab.start("^2.5")).summary).toContain("^2.5 does not cover 2.5.0-9f3c2ab");
+  const stopped = answerOf(lab.stop("west"));
+  expect(stopped).toMatchObject({ state: "stopped", stop_effect: "unmatched" });
+  expect(stopped.summary).toContain("Their versions are 1, 2, 2.5.0-9f3c2ab.");
+  lab.register("2.5.1");
+  expect(lab.status()?.stop_effect).toBe("unmatched");
+  expect(answerOf(lab.stop("west", "2.5.0-9f3c2ab")).stop_effect).toBe("no_clients");
+  expect(lab.routed()).not.toMatch(/new|2\.5\.1/);
+  for (const clusterId of ["web-1", "web-2"]) lab.api.ask("west", { kind: "cluster-drain", clusterId });
+  expect(lab.status()?.stop_effect).toBe("last_resort");
+});

@@ -8,10 +8,10 @@ import { hasVersion } from "../../catalog/routing/index.ts";
 import { clustersServing } from "../../catalog/view/service-health.ts";
 import type { NamespaceFilter } from "../namespace-filter.ts";
 import { CANARIES_SINCE } from "../versions.ts";
-import type { Canary } from "./answers.ts";
+import { type Canary, describeNoMatch } from "./answers.ts";
 import { CANARY_SLOTS, type Compared, MAX_BARRED, type Run } from "./records.ts";
 import { restoredRun } from "./restore.ts";
-import { clustersOn, serversUnder, versionAt } from "./run.ts";
+import { clustersOn, serversUnder } from "./run.ts";
 
 export type ServiceName = Pick<Run, "namespace" | "service">;
 type Plan = Pick<Run, "version" | "steps" | "everyMs" | "minRequests" | "slowMs">;
@@ -83,7 +83,7 @@ function start(request: Start, situation: Situation): Reply<Run> {
 
 function stop(request: Stop, situation: Situation): Reply<Run> {
   const { current, compared, catalog, now } = situation;
-  const { namespace, service, version } = request;
+  const { version } = request;
   const stopped = { state: "stopped", cause: "operator", changedAt: now, result: compared } as const;
   if (current && current.state !== "cleared" && current.version === (version ?? current.version))
     return answered(
@@ -94,11 +94,8 @@ function stop(request: Stop, situation: Situation): Reply<Run> {
   const run = newRun({ ...request, ...DEFAULT_PLAN, version }, situation);
   if (!run.ok) return run;
   if (clustersOn("new", run.value, catalog).length > 0) return answered({ ...run.value, ...stopped, result: null });
-  const offered = new Set(
-    clustersServing(catalog, namespace, service).map((each) => versionAt(each, service) ?? "none"),
-  );
-  const detail = `No cluster of ${service} has version ${version}. Their versions are ${[...offered].slice(0, 8).join(", ")}.`;
-  return refused(409, "canary_conflict", detail);
+  // A new run would replace the configured split, so a misspelt version could give the bad one more clients.
+  return refused(409, "canary_conflict", describeNoMatch(run.value, serversUnder(run.value, catalog)));
 }
 
 function restore({ saved }: Restore, { current, others, now }: Situation): Reply<Run> {

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import type { Canary } from "../../../client/sites.ts";
 import { call, callOk, isTransient, type Target } from "../../base/api.ts";
-import { usageError } from "../../base/errors.ts";
+import { EXIT, usageError } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { durationMs, spoken } from "../parse-time.ts";
 import { table, wrapped } from "../table.ts";
@@ -96,6 +96,7 @@ async function stop(service: string, options: CanaryOptions & { readonly to?: st
     api.canaries[":service"].stop.$post({ header: {}, param: { service }, json }),
   );
   print(options.json, stopped, () => details(stopped));
+  if (stopped.stop_effect === "unmatched") process.exitCode = EXIT.failed;
 }
 
 async function clear(service: string, options: CanaryOptions): Promise<void> {
@@ -128,6 +129,13 @@ function planOf({ steps, every_ms }: Canary): string {
   return `The steps are ${steps.join(", ")} %, and each lasts at least ${spoken(every_ms)}.`;
 }
 
+function adviseOnStop({ service, stop_effect }: Canary): string {
+  const until = `until you start a canary again, or run mpreg canary clear ${service}.`;
+  if (stop_effect === "no_clients") return `It gets no clients ${until}`;
+  const other = ` To stop another version, run mpreg canary stop ${service} --to VERSION.`;
+  return `The stop is recorded, and lasts ${until}${stop_effect === "unmatched" ? other : ""}`;
+}
+
 function details(canary: Canary): string {
   const { service, version, compared } = canary;
   const figures = table(
@@ -148,7 +156,7 @@ function details(canary: Canary): string {
       ? `${planOf(canary)} This one ends at ${canary.next_step_at} or later.`
       : planOf(canary),
     promoted: `The canary ends when every cluster has this version. To return to the old one, run mpreg canary stop ${service}.`,
-    stopped: `It gets no clients until you start a canary again, or run mpreg canary clear ${service}.`,
+    stopped: adviseOnStop(canary),
     cleared: "",
   }[canary.state];
   return [

@@ -4,6 +4,7 @@ import { asName } from "../../../../hub-core/base/input/text-fields.ts";
 import { hash32 } from "../../../../hub-core/base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
+import { STOP_EFFECTS } from "../../../../hub-core/sites/canary/answers.ts";
 import { CANARY_STATES, MAX_STEPS, STOP_CAUSES } from "../../../../hub-core/sites/canary/records.ts";
 import { DEFAULT_PLAN } from "../../../../hub-core/sites/canary/requests.ts";
 import { WAIT_REASONS } from "../../../../hub-core/sites/canary/verdict.ts";
@@ -34,6 +35,9 @@ const canarySchema = z
     stopped_by: z.enum(STOP_CAUSES).nullable(),
     compared: z.looseObject({ old: counts, new: counts }).openapi({ description: "During the latest step" }),
     summary: z.string(),
+    stop_effect: z.enum(STOP_EFFECTS).optional().openapi({
+      description: "Only if stopped. With `unmatched`, the version covers no cluster, or leaves out its pre-releases",
+    }),
   })
   .openapi("Canary");
 
