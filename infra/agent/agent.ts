@@ -23,7 +23,7 @@ import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/back
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { pause, sleep, within } from "../../lib/waits.ts";
-import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
+import { type Answer, type Closing, HubSocket, REPLACED, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { awaitedOf, hasChanged, type Probe, type Report, reportOf, thresholdIn, withHealth } from "./probe.ts";
 import { type Round, ServiceChecks } from "./service-checks.ts";
@@ -56,7 +56,6 @@ const LAST_WORDS_MS = 3_000;
 /** A single standby that knows of its replacement takes over within this time. */
 const QUICK_HANDOVER_MS = 3_000;
 const RETRY_MS = 1_000;
-const REPLACED = 4409;
 
 /** The hub that the agent was redirected to. */
 interface Sent {

@@ -23,6 +23,7 @@ export class SocketClosed extends Error {
   }
 }
 
+export const REPLACED = 4409;
 const ANSWER_WITHIN_MS = 10_000;
 const PING = 0;
 /** WebSocket close code from the IANA registry. */

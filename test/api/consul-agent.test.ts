@@ -1,7 +1,9 @@
-/** The requests that an agent forwards for Consul's clients. */
-import { afterEach, expect, test, vi } from "vitest";
+/** The requests that an agent makes for Consul's clients. */
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { reasonOf } from "../../client/errors.ts";
+import { Publisher } from "../../infra/agent/consul/publisher.ts";
 import { Upstream } from "../../infra/agent/consul/upstream.ts";
+import { HubSocket } from "../../infra/agent/hub-socket.ts";
 import { signed, startEdge } from "./edge-in-process.ts";
 
 const EDGE = "http://edge.test";
@@ -36,4 +38,62 @@ test("the reason for an unreachable edge is the network's error", async () => {
   const cause = Object.assign(new Error(), { code: "ECONNREFUSED" });
   vi.stubGlobal("fetch", () => Promise.reject(new TypeError("fetch failed", { cause })));
   expect(await upstreamIn(null).identity().catch(reasonOf)).toBe("ECONNREFUSED");
+});
+
+async function startLab() {
+  const edge = await startEdge();
+  const noSockets = vi.spyOn(HubSocket, "open").mockResolvedValue(null);
+  onTestFinished(() => noSockets.mockRestore());
+  vi.stubGlobal("fetch", (url: string, { method = "GET", headers, body }: RequestInit) =>
+    edge.send(url.slice(EDGE.length), {
+      method,
+      headers: Object.fromEntries(new Headers(headers)),
+      ...(body && { body: body as string }),
+    }),
+  );
+  const send = async (method: string, path: string, body?: object) => {
+    const response = await edge.send(path, { method, role: "operator", ...(body && { body: JSON.stringify(body) }) });
+    return JSON.parse((await response.text()) || "null");
+  };
+  const startAgent = async (url: string): Promise<Publisher> => {
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    const context = { edges: [EDGE], token: () => signed(OPERATOR), coordinates: null, namespace: null, log: () => {} };
+    const publisher = new Publisher("web", upstreamIn(null), { ...context, stop: stop.signal });
+    const registration = { cluster_id: "web", endpoints: [{ url }], services: [{ name: "web" }], ttl_ms: 15_000 };
+    expect(await publisher.set({ registration, heartbeat: {} })).toBeNull();
+    return publisher;
+  };
+  return { send, startAgent };
+}
+
+test("an operator's drain outlasts the restart of an agent with an operator's token", async () => {
+  const { send, startAgent } = await startLab();
+  const first = await startAgent("https://a.test");
+  await send("POST", "/api/clusters/web/drain");
+  await first.set(null);
+  expect(await send("GET", "/api/clusters/web")).toMatchObject({ status: 404 });
+  const second = await startAgent("https://a.test");
+  expect(await send("GET", "/api/clusters/web")).toMatchObject({ state: "draining" });
+  await second.set(null);
+});
+
+test("a replaced agent does not remove its successor", async () => {
+  const { send, startAgent } = await startLab();
+  const [first, second] = [await startAgent("https://a.test"), await startAgent("https://b.test")];
+  await first.set(null);
+  expect((await send("GET", "/api/clusters/web")).endpoints).toMatchObject([{ url: "https://b.test" }]);
+  await second.set(null);
+});
+
+test("an operator's drain outlasts a deregistration at an edge", async () => {
+  const { send } = await startLab();
+  const register = () => send("PUT", "/v1/agent/service/register", { Name: "web", Address: "a.test" });
+  await register();
+  const [{ cluster_id }] = (await send("GET", "/api/clusters")).clusters;
+  await send("POST", `/api/clusters/${cluster_id}/drain`);
+  await send("PUT", "/v1/agent/service/deregister/web");
+  expect((await send("GET", "/api/clusters")).clusters).toEqual([]);
+  await register();
+  expect((await send("GET", "/api/clusters")).clusters).toMatchObject([{ state: "draining" }]);
 });

@@ -29,6 +29,7 @@ import { mirrorFor } from "./mirrored.ts";
 
 const VISIBILITY_BACKOFF: Backoff = { firstMs: 10, longestMs: 600 };
 const VISIBILITY_READS = 7;
+const WITHDRAWAL_ATTEMPTS = 7;
 const LONGEST_CHECK_MS: DurationMs = 60_000;
 const USE_AN_AGENT = "Register this service at an agent (mpreg agent --consul 8500).";
 
@@ -76,7 +77,7 @@ async function servicesFor(call: Call, origin: Origin, { serviceId, checkId }: N
   const likely = serviceId ?? checkId?.replace(/^service:/, "");
   if (likely !== undefined) {
     const params = { id: clusterIdOf(origin, likely) };
-    const cluster = await call.api.run(getCluster, { params }).catch(ignoring("cluster_unknown"));
+    const cluster = await call.api.run(getCluster, { params }).catch(ignoring("cluster_unknown", "records_missing"));
     const services = cluster ? instancesOf(cluster).map(({ service }) => service) : [];
     if (serviceId !== undefined || services[0]?.checks.some(({ id }) => id === checkId)) return services;
   }
@@ -123,16 +124,43 @@ function agentOnlyFields(probe: Probe): Record<string, boolean> {
 
 async function publish(call: Call, { registration, heartbeat }: Publication): Promise<unknown> {
   const id = registration.cluster_id;
-  const registered = await call.api.run(registerCluster, { body: registration });
+  const registered = await call.api.run(registerCluster, { body: registration, headers: ifMatch(identityIn(call)) });
   await call.api.run(sendHeartbeat, { params: { id }, body: heartbeat });
   await untilVisible(call, id, (cluster) => cluster !== null && consulPartOf(cluster) === consulPartOf(registration));
   return registered;
 }
 
+/**
+ * Ends one registration, as an instance does. An operator's drain and window then wait for the next one, whichever role
+ * the token has. A caller that names no registration means the present one.
+ */
 async function withdraw(call: Call, id: ClusterId): Promise<void> {
   if (!idSchema.safeParse(id).success) throw new ConsulError(400, `"${id}" is not a valid cluster id`);
-  await call.api.run(removeCluster, { params: { id } }).catch(ignoring("cluster_unknown"));
-  await untilVisible(call, id, (cluster) => cluster === null);
+  const own = identityIn(call);
+  for (let attempt = 0; attempt < WITHDRAWAL_ATTEMPTS; attempt++) {
+    const headers = ifMatch(own ?? (await readIdentity(call, id)));
+    const removal = call.api.run(removeCluster, { params: { id }, headers }).catch(ignoring("cluster_unknown"));
+    const isGone = await removal.then(() => true, ignoring("version_mismatch", "id_taken"));
+    if (isGone) return untilVisible(call, id, (cluster) => cluster === null);
+    if (own !== undefined) return;
+    await sleep(delayOf(VISIBILITY_BACKOFF, attempt));
+  }
+  throw new ConsulError(503, `${id} has just been registered again, and was not deregistered. Try again.`);
+}
+
+/** An agent names the registration that it continues or ends. */
+function identityIn({ query }: Call): string | undefined {
+  return query.get("registration") ?? undefined;
+}
+
+/** Returns 0 for an unknown cluster, which an owner would refuse. Hubs of 0.3.0 show no identity. */
+async function readIdentity({ api }: Call, id: ClusterId): Promise<number | undefined> {
+  const cluster = await api.run(getCluster, { params: { id } }).catch(ignoring("cluster_unknown", "records_missing"));
+  return cluster ? cluster.registration : 0;
+}
+
+function ifMatch(identity: string | number | undefined): { readonly "if-match"?: string } {
+  return identity === undefined ? {} : { "if-match": `"${identity}"` };
 }
 
 function consulPartOf(cluster: object): string | undefined {
