@@ -10,6 +10,7 @@ import { canaries } from "./sites/canary/feature.ts";
 import { dns } from "./sites/dns/feature.ts";
 import { incidents } from "./sites/incidents/feature.ts";
 import { notifications } from "./sites/notifications/feature.ts";
+import { outages } from "./sites/outages/feature.ts";
 import { passiveHealth } from "./sites/passive-health/feature.ts";
 import { declarations } from "./sites/store/feature.ts";
 import { SITE_LOG_EVENTS, SITE_METRICS } from "./sites/telemetry.ts";
@@ -26,6 +27,7 @@ export const FEATURES = [
   incidents,
   lossWatch,
   dns,
+  outages,
   notifications,
   sites,
 ] as const satisfies readonly AnyFeature[];

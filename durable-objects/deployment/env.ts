@@ -21,6 +21,8 @@ export interface Env {
   readonly MPREG_SEED_URLS?: string;
   /** A node's `HubConfig.diskSince`. */
   readonly MPREG_DISK_SINCE?: string;
+  /** When the local planet was last stopped on purpose. */
+  readonly MPREG_STOPPED_AT?: string;
   /** Set if the hubs run neither on Cloudflare nor with its emulated limits. See `accept-socket.ts`. */
   readonly MPREG_SELF_HOSTED?: string;
   /** Self-hosted only: a writable directory on the hubs' storage disk, used by `storage/free-space.ts`. */

@@ -6,6 +6,7 @@ import { type Millis, unreachable } from "../../hub-core/base/types.ts";
 import type { Asked } from "../../hub-core/hub/contract.ts";
 import type { DnsCall } from "../../hub-core/sites/dns/calls.ts";
 import type { Post } from "../../hub-core/sites/notifications/index.ts";
+import type { OutageOptions } from "../../hub-core/sites/outages/outages.ts";
 import type { OutsideCheck, OutsideResult } from "../../hub-core/sites/outside/check.ts";
 import type { Unstored } from "../../hub-core/sites/traffic/parts.ts";
 import { endpointOf, mayFetch } from "../../lib/proxy/endpoint.ts";
@@ -21,7 +22,7 @@ const MEASURE_EVERY_MS = 10_000;
 
 export const sites: ShellFeature<TrafficArchive> = {
   openTables: (db, databaseBytes) => new TrafficArchive(db, databaseBytes),
-  hubOptions: (env, deployment) => ({ outside: outsideOf(env, deployment) }),
+  hubOptions: (env, deployment) => ({ outside: outsideOf(env, deployment), outages: outagesOf(env, deployment) }),
   open: (host, traffic) => new RunningSites(host, traffic),
 };
 
@@ -102,4 +103,14 @@ function outsideOf(env: Env, deployment: Deployment): "by-name" | "by-address" |
   if (env.OUTSIDE) return "by-address";
   const here = deployment.regionUrls.get(deployment.region.id);
   return !env.CLUSTERS && here !== undefined && endpointOf(here).isPublic ? "by-name" : undefined;
+}
+
+/**
+ * Cloudflare bills each mark, and may wake an evicted hub only with an alarm that is a minute away and a minute late. A
+ * supervisor starts its hubs again within seconds.
+ */
+function outagesOf(env: Env, { federation }: Deployment): OutageOptions {
+  if (!env.DISK) return { markEveryMs: 120_000, leastMs: 300_000 };
+  const leastMs = 15_000 + 2 * federation.settings.network.restMs;
+  return { markEveryMs: 5_000, leastMs, stoppedAt: Number(env.MPREG_STOPPED_AT ?? 0) };
 }

@@ -37,6 +37,7 @@ export const SITE_BOUNDS = [
 export const SITE_LOG_EVENTS = {
   incident_opened: info("This hub opened an incident"),
   incident_ended: info("This hub ended an incident"),
+  outage_found: warn("This hub found that no hub of the federation was running for some time"),
   weak_spot_found: info("This hub found that a service would no longer survive the loss of a cluster or a region"),
 
   dns_records_changed: info("A hub changed the DNS records of a host, or found them changed"),
@@ -85,8 +86,12 @@ const TRAFFIC_METRICS = {
     "cluster_id",
   ]),
   traffic_cluster_up: gauge(
-    "1 if the cluster is healthy for the service, and 0 if not. Absent during drains and maintenance, and at local hubs",
+    "1 if the cluster is healthy for the service, and 0 if not. It stays 0 after a removal while the service is down. Absent during drains and maintenance, and at local hubs",
     ["namespace", "service", "cluster_id"],
+  ),
+  traffic_service_in_maintenance: gauge(
+    "1 while all clusters of the service are drained or in maintenance, or all its sites are. Otherwise absent",
+    ["namespace", "service"],
   ),
 } as const;
 

@@ -14,3 +14,4 @@ export const OWN_ANSWERS_SINCE = 11;
 export const FORWARDING_KEYS_SINCE = 11;
 export const MAIL_SINCE = 11;
 export const DNS_SINCE = 11;
+export const OUTAGES_SINCE = 16;

@@ -80,6 +80,17 @@ export function writeEnding(stateDir: string, ending: Ending): Promise<void> {
   return writeJson(endingFile(stateDir), ending);
 }
 
+const stopFile = (stateDir: string): string => join(stateDir, "last-stop.json");
+
+/** Hubs cannot tell the stop of their planet from a crash, so they get its time at their next start. */
+export function writeStopTime(stateDir: string): Promise<void> {
+  return writeJson(stopFile(stateDir), { at: Date.now() });
+}
+
+export async function readStopTime(stateDir: string): Promise<number> {
+  return (await readDisposableJson<{ readonly at?: number }>(stopFile(stateDir)))?.at ?? 0;
+}
+
 /** Reads the shutdown result and deletes its file. */
 export async function takeEnding(stateDir: string): Promise<Ending | null> {
   const ending = await readDisposableJson<Ending>(endingFile(stateDir));

@@ -32,6 +32,7 @@ import {
   removeFederationState,
   writeEnding,
   writeFederationState,
+  writeStopTime,
 } from "./federation-state.ts";
 import { recoverGroups } from "./group-recovery.ts";
 import { type AskedGroup, awaitGroups, type GroupPatience, groupsOf } from "./groups.ts";
@@ -509,6 +510,7 @@ class Launch {
     const regions = this.#regions.map((region, i) => (isIdle[i] ? region.stop() : region.kill()));
     // A gateway that is starting would start the gate again.
     await Promise.all([...regions, Promise.resolve(this.#gateway?.stop()).then(() => this.#gate.stop())]);
+    await this.#tried(writeStopTime(this.#options.stateDir));
     const wan = await this.#wan?.release();
     wan?.process.kill("SIGTERM");
     await Promise.all([wan?.exited, this.#reserve.stop()]);

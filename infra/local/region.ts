@@ -19,7 +19,7 @@ import { type TunnelLink, workerdConfig } from "../base/runtime/workerd-config.t
 import { startWorkerd } from "../base/runtime/workerd-process.ts";
 import { CONSOLE_FILES } from "../build/console/build.ts";
 import type { BackendConfig, BackendReady } from "./backend.ts";
-import type { RegionState } from "./federation-state.ts";
+import { type RegionState, readStopTime } from "./federation-state.ts";
 import { recoverGroups } from "./group-recovery.ts";
 import { type Deferred, type Deployed, type Enforced, enforceLimits } from "./platform/enforce.ts";
 import { HEAP_FLAG } from "./platform/heap.ts";
@@ -161,7 +161,7 @@ export class Region {
     const { storage } = this;
     for (const [group, reason] of await recoverGroups(federation, [storage], log)) log(`group ${group}: ${reason}`);
     const lost = await replaceDamaged(storage, log);
-    const vars = this.#variables(lost);
+    const vars = { ...this.#variables(lost), MPREG_STOPPED_AT: String(await readStopTime(stateDir)) };
     this.#deployed = { bundle: this.#bundle.file, variables: { ...vars, ...keys } };
     const enforced = await enforceLimits(this.#plan.platformLimits, directory, this.#deployed, this.#deferred);
     this.#deferred = null;

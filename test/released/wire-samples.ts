@@ -35,6 +35,8 @@ const decisions = {
   ],
 };
 
+const plans = { floor: 1, byHub: [{ hub: "b", at: 4, windows: [{ startsAt: 5, endsAt: 6, isAbsolute: false }] }] };
+
 export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = {
   hub: {
     sample: {
@@ -109,12 +111,17 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       reportsReadiness: false,
       expiringToken: { fingerprint: 26, expiresAt: 27 },
       failingEndpoints: [{ index: 28, reason: "s", cause: "ejection", ejected: "1" }],
-      decisions,
+      decisions: { ...decisions, window: { ...decisions.window, plans } },
       heldSince: 29,
       cause: "heartbeat",
       checkFailure: "degraded",
       agent: "awaited",
       usedSince: 30,
+      extension: {
+        allowsLastResort: true,
+        healthInWindow: { state: "critical", reason: "t", cause: "check", failure: "down" },
+        unknown: "u",
+      },
     },
     bytes: {
       1: "0201610101620163c096b102c09fab0301016404010165010166010167050106dc0b01010168090a010b016901016a01035b315d04016b0c010dd4160f01ca0201111214",
@@ -358,6 +365,10 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
     },
   },
   usage: { sample: { usages: [{ key: 1, inFlight: 2.5 }] }, bytes: { 1: "09", 2: "0900", 10: "180101f403" } },
+  absence: {
+    sample: { from: 1, until: 2, isPlanned: true, isSettled: false },
+    bytes: { 1: "09", 2: "0900", 16: "2c01020100" },
+  },
   standings: {
     sample: { standings: [{ key: 1, revision: 2, spare: 3, isOverloadable: true }] },
     bytes: { 1: "09", 2: "0900", 10: "190101020301" },
