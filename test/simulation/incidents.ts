@@ -34,9 +34,18 @@ export function untrueIncidents(world: World, errors: ReadonlyMap<string, Millis
     record.state === "critical" ? record : [],
   );
   const isCritical = (id: string | null): boolean => critical.some(({ clusterId }) => clusterId === id);
-  for (const { id, faults, unlisted_faults } of open) {
+  const { catalog } = first.insight;
+  for (const { id, faults, services, unlisted_faults } of open) {
+    // A deregistered cluster is still missed while only a cluster in a window is left to its service (INC-14).
+    const needsWindow = services.some(({ namespace, name }) => {
+      const records = [...catalog.clustersOffering(name)].flatMap(({ record }) =>
+        record.namespace === namespace ? record : [],
+      );
+      return records.some(({ state }) => state === "maintenance") && !records.some(({ state }) => state === "passing");
+    });
     const lasting = faults.filter(({ ended_at }) => ended_at === null);
     const healed = lasting.find(({ kind, namespace, name, cluster_id }) => {
+      if (kind === "cluster" && needsWindow && !catalog.cluster(name)) return false;
       if (kind !== "errors") return kind !== "service" && !isCritical(cluster_id);
       const lastAt = errors.get(`${namespace}/${name}/${cluster_id ?? ""}`);
       return lastAt === undefined || world.clock.now - lastAt > QUIET_MS;

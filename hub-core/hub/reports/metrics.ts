@@ -12,18 +12,24 @@ import { limitsOf, memoryOf } from "./limits.ts";
 import { costOf } from "./status.ts";
 
 type MetricsParts = HealthParts &
-  Pick<Hub, "config" | "eventual" | "incarnation" | "metrics" | "pacer" | "router" | "writeRate">;
+  Pick<
+    Hub,
+    "config" | "decisions" | "departure" | "eventual" | "incarnation" | "metrics" | "pacer" | "router" | "writeRate"
+  >;
 
 const HEALTH: Readonly<Record<CheckStatus, number>> = { healthy: 0, degraded: 1, unhealthy: 2 };
 
 export function metricsOf(hub: MetricsParts, now: Millis): MetricsSnapshot {
+  // A hub that has left or was removed has lost its peers on purpose.
+  const isMember = hub.departure.state !== "left" && hub.decisions.exclusion() === null;
   return {
     counters: hub.metrics.counters(),
     gauges: [
       ...gaugesOfHub(hub, now),
       ...gaugesOfCatalog(hub),
-      ...hub.groups.flatMap(gaugesOfGroup),
-      ...hub.agreement.all().flatMap((consensus) => gaugesOfConsensus(consensus, now)),
+      ...(isMember && hub.self.tier !== "local" ? gaugesOfStops(hub) : []),
+      ...(isMember ? hub.groups : []).flatMap(gaugesOfGroup),
+      ...(isMember ? hub.agreement.all() : []).flatMap((consensus) => gaugesOfConsensus(consensus, now)),
     ],
     histograms: hub.metrics.histograms(),
   };
@@ -69,6 +75,17 @@ function gaugesOfCatalog({ registry }: Pick<Hub, "registry">): Sample[] {
     gauge("federation_catalog_version", catalog.version),
     ...[...clusters].map(([state, count]) => gauge("federation_clusters", count, { state })),
   ];
+}
+
+/** A stopped hub cannot report that its stop was planned, so the others do. */
+function gaugesOfStops({ registry, decisions }: Pick<Hub, "decisions" | "registry">): Sample[] {
+  const hubs = [...registry.catalog.hubs()];
+  const stopped = hubs.filter(({ state, record }) => state === "left" || (state === "failed" && record?.draining));
+  const regions = new Set([...decisions.removed, ...stopped.map(({ region }) => region)]);
+  for (const hub of hubs) if (!stopped.includes(hub)) regions.delete(hub.region);
+  return [...stopped, ...[...regions].map((region) => ({ region, hubId: "" }))].map(({ region, hubId }) =>
+    gauge("federation_planned_stop", 1, { of_region: region, of_hub: hubId }),
+  );
 }
 
 function gaugesOfGroup({ id: group, membership, gossip }: Group): Sample[] {

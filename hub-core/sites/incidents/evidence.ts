@@ -110,6 +110,13 @@ function withRemaining(
     const [id, last] = [cluster.record.clusterId, remaining[MOST_REMAINING - 1]];
     if ((last === undefined || id < last) && remains(cluster)) remaining = firstOf([...remaining, id]);
   }
+  if (remaining.length === 0) {
+    // A cluster in its window may be the last resort.
+    const lastResorts = serversOf(serving, namespace, name).filter(
+      ({ serves, cluster }) => serves && cluster.record.state === "maintenance" && !isTouched(cluster, lasting),
+    );
+    remaining = firstOf(lastResorts.map(({ id }) => id));
+  }
   if (remaining.length === 0) remaining = firstOf(fallbacksOf({ namespace, name }, sources));
   return { namespace, name, remaining };
 }

@@ -8,7 +8,9 @@ import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import { isEjected, isHelpless } from "../passive-health/sick-endpoint.ts";
-import { isServed, serversOf } from "../serving/serving.ts";
+import { isFromConsul, isInConsulMaintenance } from "../serving/consul-maintenance.ts";
+import { isServed, type Server, serversOf } from "../serving/serving.ts";
+import { failedClustersOf } from "./lost-clusters.ts";
 import { outsideFaults, outsideOutcome } from "./outside-faults.ts";
 import { type ErrorAlarm, FAULT_KINDS, type Fault, type QuorumAlarm } from "./records.ts";
 import { type Found, NOWHERE, type Outcome, type Scene, type Serving, seenBy } from "./scene.ts";
@@ -47,8 +49,10 @@ export function hurtsVisitors({ kind }: Fault): boolean {
 }
 
 /** False for a cluster that is drained or in maintenance, whatever its checks say. */
-export function isTroubled({ state, services }: ClusterRecord): boolean {
-  return state === "critical" || (state === "warning" && services.some(({ healthy }) => !healthy));
+export function isTroubled(record: ClusterRecord): boolean {
+  const { state, services } = record;
+  const isFailing = state === "critical" || (state === "warning" && services.some(({ healthy }) => !healthy));
+  return isFailing && !isInConsulMaintenance(record);
 }
 
 /** False if the catalog already explains the errors, because their cluster or their whole service is out of service. */
@@ -58,6 +62,10 @@ export function isUnexplained(
   serving: Serving,
 ): boolean {
   const servers = serversOf(serving, namespace, service);
+  const hasTrouble = servers.some(({ cluster }) => isTroubled(cluster.record));
+  // Nobody has planned that a cluster in its window replaces a failed one.
+  if (hasTrouble && servers.some((each) => each.serves && isInWindow(each) && each.id === (clusterId ?? each.id)))
+    return true;
   if (clusterId !== null) {
     const cluster = catalog.cluster(clusterId);
     if (servers.some(({ id, hold, serves }) => id === clusterId && hold !== null && !serves)) return false;
@@ -65,8 +73,12 @@ export function isUnexplained(
   }
   if (servers.length === 0) return true;
   // Without a troubled cluster, the service gets no fault of its own, and only its errors show the outage.
-  const hasFault = !isServed(servers) && servers.some(({ cluster }) => isTroubled(cluster.record));
+  const hasFault = !isServed(servers) && hasTrouble;
   return !hasFault && servers.some((server) => server.isHealthy);
+}
+
+function isInWindow({ cluster }: Server): boolean {
+  return cluster.record.state === "maintenance";
 }
 
 /** Returns one fault for each subject, with causes first. `recorded` are the faults of the open incidents. */
@@ -100,17 +112,45 @@ function isPlanned({ kind, namespace, services }: Fault, { isClosed }: Scene): b
   return services.every((service) => isClosed(namespace, service));
 }
 
-/** Explains why a fault is no longer found. Returns null while nothing shows that it is over. */
-export function outcomeOf(fault: Fault, scene: Scene): Outcome | null {
+/**
+ * Explains why a fault is no longer found. Returns null while nothing shows that it is over. `faults` are those of its
+ * incident. If that `mustMakeRoom`, a service without a site counts as removed together with its last cluster.
+ */
+export function outcomeOf(fault: Fault, faults: readonly Fault[], scene: Scene, mustMakeRoom: boolean): Outcome | null {
   if (OUTSIDE_KINDS.includes(fault.kind)) return outsideOutcome(fault, scene);
   const outcome = outcomeInCatalog(fault, scene);
   const { kind, namespace, name } = fault;
-  if (outcome === null || namespace === null || !hurtsVisitors(fault) || !scene.hasSite(namespace, name))
-    return outcome;
+  if (outcome === null || namespace === null) return outcome;
+  if (kind === "cluster" && outcome === "removed")
+    return fault.services.some((service) => leavesOnlyWindows(fault, service, scene)) ? null : outcome;
+  if (!hurtsVisitors(fault)) return outcome;
+  const servers = serversOf(scene.serving, namespace, name);
+  if (kind === "service" && isServed(servers)) return "recovered";
+  if (!scene.hasSite(namespace, name)) {
+    const isOver = kind !== "service" || (servers.length === 0 && (mustMakeRoom || isRetired(fault, faults, scene)));
+    return isOver ? outcome : null;
+  }
   // A site stays down when its dead cluster is drained or deregistered, and when its visitors stay away (INC-14).
-  if (!isServed(serversOf(scene.serving, namespace, name))) return isAnswering(fault, scene) ? "recovered" : null;
+  if (!isServed(servers)) return isAnswering(fault, scene) ? "recovered" : null;
   const needsSuccess = kind === "errors" && outcome === "recovered" && !scene.hasOldHub;
   return needsSuccess && !latestAnswers(fault, scene).includes(true) ? null : outcome;
+}
+
+/** True if the last failed clusters were removed on purpose, or now offer other services. */
+function isRetired(outage: Fault, faults: readonly Fault[], { catalog, isRemovedByOperator }: Scene): boolean {
+  const namespace = outage.namespace ?? "";
+  const failed = failedClustersOf(outage, faults);
+  const last = Math.max(...failed.map(({ endedAt }) => endedAt));
+  return failed
+    .filter(({ endedAt }) => endedAt === last)
+    .every(({ id }) => catalog.cluster(id)?.record.namespace === namespace || isRemovedByOperator(namespace, id));
+}
+
+/** A service still misses a deregistered cluster while it depends on one in a window, which may stop at any time. */
+function leavesOnlyWindows({ namespace, name, end }: Fault, service: string, scene: Scene): boolean {
+  if (namespace === null || end !== null || scene.isRemovedByOperator(namespace, name)) return false;
+  const servers = serversOf(scene.serving, namespace, service);
+  return servers.some(isInWindow) && servers.every((server) => isInWindow(server) || !server.serves);
 }
 
 function latestAnswers(
@@ -149,7 +189,7 @@ function outcomeInCatalog(fault: Fault, { catalog, serving }: Scene): Outcome | 
   const isOffered = clusters.some(({ record }) => record.services.some(({ name }) => fault.services.includes(name)));
   if (fault.kind !== "cluster" && fault.services.length > 0 && !isOffered) return "removed";
   if (clusters.every((cluster) => isEjected(cluster, fault.name, serving.sick))) return "failed_over";
-  const states = clusters.map(({ record }) => record.state);
+  const states = clusters.map(({ record }) => (isInConsulMaintenance(record) ? "maintenance" : record.state));
   if (states.some((state) => state === "passing" || state === "warning")) return "recovered";
   return states.includes("critical") ? "failed_over" : "drained";
 }
@@ -174,7 +214,8 @@ function* lostRegions(scene: Scene): Iterable<Found> {
   }
 }
 
-function failedCluster(cluster: ClusterView, { catalog, now, stateBeganAt }: Scene): Found {
+function failedCluster(cluster: ClusterView, scene: Scene): Found {
+  const { catalog, now, stateBeganAt } = scene;
   const { clusterId, namespace, region, services, stateSince, checkViews } = cluster.record;
   return {
     kind: "cluster",
@@ -191,16 +232,17 @@ function failedCluster(cluster: ClusterView, { catalog, now, stateBeganAt }: Sce
     occurrence: stateSince,
     notBefore: Math.max(
       afterRegistration(cluster.record, stateBeganAt),
-      afterReturn(cluster.record, stateBeganAt),
+      afterReturn(cluster.record, scene),
       afterJoin(cluster.record, catalog, now),
     ),
   };
 }
 
-function* endpointFaults({ catalog, serving, now, stateBeganAt }: Scene): Iterable<Found> {
+function* endpointFaults(scene: Scene): Iterable<Found> {
+  const { catalog, serving, now } = scene;
   const about = (record: ClusterRecord): Omit<Found, "services" | "since" | "seen"> => {
     const { clusterId, namespace, region, stateSince: occurrence } = record;
-    const notBefore = afterReturn(record, stateBeganAt);
+    const notBefore = afterReturn(record, scene);
     return { kind: "endpoint", name: clusterId, namespace, region, clusterId, end: null, occurrence, notBefore };
   };
   for (const { owner, record } of catalog.clusters()) {
@@ -223,10 +265,8 @@ function* endpointFaults({ catalog, serving, now, stateBeganAt }: Scene): Iterab
 }
 
 /** The services without a healthy cluster. `mayServe` is true if a failing cluster may still answer a site's visitors. */
-export function* downServices(
-  { catalog, serving, stateBeganAt, hasSite, absence }: Scene,
-  onlyOfSites = false,
-): Iterable<Found & { mayServe: boolean }> {
+export function* downServices(scene: Scene, onlyOfSites = false): Iterable<Found & { mayServe: boolean }> {
+  const { catalog, serving, stateBeganAt, hasSite, absence } = scene;
   const visited = new Set<string>();
   for (const { record } of catalog.clusters()) {
     if (!isTroubled(record)) continue;
@@ -254,7 +294,7 @@ export function* downServices(
         mayServe,
         notBefore: Math.max(
           Math.min(...failing.map((cluster) => afterRegistration(cluster.record, stateBeganAt))),
-          ...failing.map((cluster) => afterReturn(cluster.record, stateBeganAt)),
+          ...failing.map((cluster) => afterReturn(cluster.record, scene)),
           mayServe ? Math.max(...clusters.map((cluster) => stateBeganAt(cluster.record))) + EVIDENCE_MS : 0,
           // A hub that runs again does not know yet what the visitors get.
           mayServe && absence ? absence.until + RETURN_GRACE_MS : 0,
@@ -264,15 +304,21 @@ export function* downServices(
   }
 }
 
-/** A failed cluster may have served a site until it was deregistered. The catalog then shows nothing wrong. */
+/**
+ * A failed cluster may have served a site until it was deregistered, and a last resort may stop after that. The catalog
+ * then shows nothing wrong.
+ */
 function orphanedServices(fault: Fault, scene: Scene): Found[] {
   const { kind, namespace, region, services, seen, end } = fault;
   if (kind !== "cluster" || namespace === null || outcomeInCatalog(fault, scene) !== "removed") return [];
   const since = end?.at ?? scene.now;
   const common = { ...NOWHERE, kind: "service", namespace, region, since, seen, occurrence: fault.since } as const;
-  return services
-    .filter((name) => scene.hasSite(namespace, name) && serversOf(scene.serving, namespace, name).length === 0)
-    .map((name) => ({ ...common, name, services: [name] }));
+  const isOrphaned = (name: string): boolean => {
+    const servers = serversOf(scene.serving, namespace, name);
+    if (servers.length === 0) return scene.hasSite(namespace, name);
+    return !isServed(servers) && leavesOnlyWindows(fault, name, scene);
+  };
+  return services.filter(isOrphaned).map((name) => ({ ...common, name, services: [name] }));
 }
 
 function* raisedAlarms(scene: Scene): Iterable<Found> {
@@ -329,7 +375,9 @@ function afterStart(failed: readonly HubView[], { startedAt }: Scene): Millis {
 
 /** A cluster may register before it is ready, as Consul's services do. */
 function afterRegistration(record: ClusterRecord, beganAt: Scene["stateBeganAt"]): Millis {
-  const { stateSince, registeredAt } = record;
+  const { stateSince } = record;
+  // Each change of a Consul check registers its cluster again, which is no new start.
+  const registeredAt = (isFromConsul(record) && record.heldSince) || record.registeredAt;
   const isNew = stateSince <= registeredAt && registeredAt - stateSince < 1_000;
   return isNew ? beganAt(record) + START_GRACE_MS : 0;
 }
@@ -348,12 +396,14 @@ function afterJoin({ endpoints, stateSince }: ClusterRecord, catalog: CatalogVie
 }
 
 /** A cluster that is critical from the end of its drain or window may only have failed a check while it restarted. */
-function afterReturn(record: ClusterRecord, beganAt: Scene["stateBeganAt"]): Millis {
+function afterReturn(record: ClusterRecord, { stateBeganAt, maintenanceEndedAt }: Scene): Millis {
   const { stateSince, directedAt, registeredAt, maintenance, ttlMs } = record;
-  const isUndrained = directedAt > registeredAt && stateSince <= directedAt && directedAt - stateSince < 1_000;
+  const undrainedAt = directedAt > registeredAt ? directedAt : (record.decisions?.drain.at ?? 0);
+  const isUndrained = stateSince <= undrainedAt && undrainedAt - stateSince < 1_000;
   const hasReturned = isUndrained || (maintenance !== null && Math.abs(stateSince - maintenance.endsAt) < 1_000);
   const graceMs = Math.min(START_GRACE_MS, RETURN_GRACE_MS + (ttlMs ?? 0));
-  return hasReturned ? beganAt(record) + graceMs : 0;
+  const returnedAt = hasReturned ? stateBeganAt(record) : maintenanceEndedAt(record.clusterId);
+  return returnedAt === undefined ? 0 : returnedAt + graceMs;
 }
 
 /** An application outlives its agent, unless the agent carries its traffic. */

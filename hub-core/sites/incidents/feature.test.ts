@@ -935,3 +935,148 @@ test("INC-19: a large catalog is searched for faults less often", () => {
   expect(reviewsOfFailures("many")).toBe(3);
   review.mockRestore();
 });
+
+/** The service `api` has no site. Its cluster `api-1` is deregistered 15 s after it has failed. */
+class ApiLab extends Lab {
+  constructor(hubs = TWO) {
+    super(hubs);
+    this.add("api-1");
+  }
+
+  add(id: string, more: Partial<ClusterRegistration> = {}): void {
+    this.register("west", id, { services: [{ name: "api" }], deregisterAfterMs: 15_000, ...more });
+    this.world.run(2_000);
+  }
+
+  fail(id: string, forMs: number): void {
+    this.dead.add(id);
+    this.world.run(forMs);
+  }
+
+  plan(clusterId: string): void {
+    this.do("west", { kind: "cluster-maintenance", clusterId, startsAt: this.world.now, endsAt: this.world.now + DAY });
+  }
+
+  /** Registers `api-1` and reports its health, as Consul's API does for each change of a check. */
+  publish(healthy: boolean, type = "http", clusterId = "api-1"): void {
+    const more = { services: [{ name: "api", healthy }], healthCheck: undefined };
+    this.register("west", clusterId, { ...more, metadata: { consul: { checks: [{ type }] } } });
+    this.do("west", { kind: "cluster-heartbeat", clusterId, services: { api: { healthy } } });
+  }
+
+  get outage(): IncidentAnswer | undefined {
+    return this.list().find(({ faults }) => faults.some(({ name }) => name.startsWith("api")));
+  }
+
+  gauges(metric = "traffic_cluster_up", at: HubId = "west", caller = ADMIN): string[] {
+    return answerOf(this.api.ask(at, { kind: "metrics" }, caller))
+      .gauges.filter(({ name, labels }) => name === metric && labels.service !== "web")
+      .map(({ labels, value }) => [...Object.values(labels), value].join(" "));
+  }
+}
+
+const DOWN = [{ state: "open", severity: "critical" }, ["default api api-1 0"]];
+
+test.each(["a new cluster", "an operator"])("INC-14: a deregistration keeps the outage and its metric for %s", (by) => {
+  const lab = new ApiLab();
+  lab.fail("api-1", 30_000);
+  expect(lab.api.ask("west", { kind: "cluster-get", clusterId: "api-1" }).ok).toBe(false);
+  for (const hub of ["east", "west"]) lab.world.restart(hub);
+  lab.world.run(10_000);
+  expect([lab.outage, lab.gauges()]).toMatchObject(DOWN);
+  expect(lab.gauges("traffic_cluster_up", "west", { ...ADMIN, namespaces: ["team"] })).toEqual([]);
+  if (by === "an operator") lab.do("west", { kind: "incident-end", incidentId: lab.outage?.id as string });
+  else lab.add("api-2");
+  lab.world.run(10_000);
+  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened", "incident.ended"]);
+  expect(lab.gauges()).not.toContain("default api api-1 0");
+});
+
+test("INC-14: the outage of a deregistered cluster outlasts its recorder's disk and a restart of all hubs", () => {
+  const lab = new ApiLab(THREE);
+  lab.fail("api-1", 30_000);
+  expect(lab.outage?.recorded_by).toBe("east");
+  lab.world.kill("east");
+  for (const hub of ["south", "west"]) lab.world.restart(hub);
+  lab.world.boot("east", EMPTY, 50);
+  lab.world.run(40_000);
+  expect([lab.outage, lab.gauges()]).toMatchObject(DOWN);
+});
+
+test.each([
+  ["an operator removes", { kind: "cluster-remove" }, "ended"],
+  ["its agent removes", { kind: "cluster-remove", byAgent: true }, "open"],
+  ["an operator drains", { kind: "cluster-drain" }, "open"],
+] as const)("INC-14: only retiring a service ends its outage, here when %s the dead cluster", (_, request, state) => {
+  const lab = new ApiLab();
+  lab.fail("api-1", 5_000);
+  lab.do("west", { ...request, clusterId: "api-1" });
+  lab.world.run(5_000);
+  expect(lab.outage).toMatchObject({ state, severity: "critical" });
+});
+
+test("INC-14: a drained cluster does not make the outage of a deregistered one look planned", () => {
+  const lab = new ApiLab();
+  lab.add("api-2");
+  lab.do("west", { kind: "cluster-drain", clusterId: "api-2" });
+  lab.fail("api-1", 30_000);
+  expect([lab.outage, lab.gauges(), lab.gauges("traffic_service_in_maintenance")]).toMatchObject([...DOWN, []]);
+});
+
+test.each([5_000, 30_000])("INC-14: a last resort in its window is a warning until it stops after %i ms", (afterMs) => {
+  const lab = new ApiLab();
+  lab.add("api-2");
+  lab.plan("api-2");
+  lab.fail("api-1", afterMs);
+  expect(lab.outage).toMatchObject({ severity: "warning", impact: "Visitors of api can be served by api-2." });
+  lab.fail("api-2", 5_000);
+  expect([lab.outage, lab.gauges()]).toMatchObject(DOWN);
+  lab.dead.delete("api-2");
+  lab.world.run(10_000);
+  expect(lab.outage).toMatchObject({ state: "open", severity: "warning" });
+  lab.do("west", { kind: "cluster-maintenance-end", clusterId: "api-2" });
+  lab.world.run(10_000);
+  expect(lab.outage?.state).toBe("ended");
+});
+
+test("INC-3: the errors of a last resort in its window are critical", () => {
+  const lab = new ApiLab();
+  lab.plan("web-west");
+  lab.fail("web-east", 5_000);
+  lab.serve(4, "east", { "web-west": 10 });
+  expect(lab.list()[0]).toMatchObject({ kind: "errors", severity: "critical" });
+});
+
+test("INC-2: Consul's maintenance raises no alert, and its end gets the time of an undrain", () => {
+  const lab = new ApiLab();
+  lab.publish(false, "maintenance");
+  lab.world.run(70_000);
+  expect([lab.gauges(), lab.gauges("traffic_service_in_maintenance")]).toEqual([[], ["default api 1"]]);
+  lab.publish(false);
+  lab.world.run(7_000);
+  expect(lab.texts).toEqual([]);
+  lab.world.run(5_000);
+  expect([lab.outage, lab.gauges()]).toMatchObject(DOWN);
+});
+
+test("INC-2: a change of a Consul check neither begins nor ends the time for a start", () => {
+  const lab = new ApiLab();
+  for (const _ of [1, 2]) {
+    lab.publish(false, "http", "api-new");
+    lab.world.run(5_000);
+  }
+  expect(lab.texts).toEqual([]);
+  for (const _ of [1, 2]) lab.publish(false);
+  lab.world.run(2_000);
+  expect(faultsOf(lab.outage)).toEqual(["cluster api-1", "service api"]);
+});
+
+test("INC-2: the metrics tell a shutdown from a failure, and a hub that has left reports nothing about others", () => {
+  const lab = new ApiLab(THREE);
+  lab.do("south", { kind: "shutdown" });
+  lab.world.run(10_000);
+  lab.world.kill("west");
+  lab.world.run(10_000);
+  expect(lab.gauges("federation_planned_stop", "east")).toEqual(["south south 1", "south  1"]);
+  for (const name of ["traffic_cluster_up", "consensus_has_quorum"]) expect(lab.gauges(name, "south")).toEqual([]);
+});

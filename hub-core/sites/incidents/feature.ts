@@ -1,10 +1,12 @@
+import { covers } from "../../base/namespaces.ts";
 import type { Millis } from "../../base/types.ts";
 import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Asked, HubOptions } from "../../hub/contract.ts";
 import type { Feature, Host, States } from "../../hub/feature.ts";
-import { inNamespace, LISTING, URGENT_WRITE } from "../../hub/requests/rules.ts";
+import { extended, forCaller, inNamespace, LISTING, URGENT_WRITE } from "../../hub/requests/rules.ts";
 import type { OutsideCheck, OutsideResult } from "../outside/check.ts";
 import { abandonedOf, errorsOf, isCurrent, requestsOf } from "../traffic/figures.ts";
+import { reportsUptime, withClustersDown } from "../traffic/metrics.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
 import type { IncidentAnswers, IncidentEnd, IncidentRequest } from "./answers.ts";
 import type { Counted } from "./error-rates.ts";
@@ -83,6 +85,14 @@ export const incidents: Feature<"incidents", Needs> = {
     },
   },
   amends: {
+    metrics: {
+      answer: (hub, request, next, _, asked) => {
+        const { within = null } = forCaller(request, asked);
+        const lost = reportsUptime(hub) ? hub.incidents.lostClusters() : [];
+        const visible = lost.filter(({ namespace }) => covers(within, namespace));
+        return extended(next(request), ({ gauges }) => ({ gauges: withClustersDown(gauges, visible) }));
+      },
+    },
     "decision-get": { answer: (hub, request, next) => hub.incidents.decision(request) ?? next(request) },
     "decision-replay": { answer: (hub, request, next) => hub.incidents.decision(request) ?? next(request) },
   },

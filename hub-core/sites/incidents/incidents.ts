@@ -27,6 +27,7 @@ import { downServices, hurtsVisitors, isAbout, isAnswering, isTroubled } from ".
 import { describeKept, replayKept } from "./kept-decisions.ts";
 import { type Doubt, LatestAnswers } from "./latest-answers.ts";
 import { Ledger } from "./ledger.ts";
+import { type LostCluster, lostClustersOf } from "./lost-clusters.ts";
 import { expiryText } from "./outside-faults.ts";
 import { fitting, Recorder, type Revision } from "./recorder.ts";
 import { alarmsRecord, type ErrorAlarm, type LedgerRecord, type MachineWarning, type QuorumAlarm } from "./records.ts";
@@ -91,6 +92,7 @@ export class Incidents {
 
   /** Call after the registry has restored this hub's records. */
   start(now: Millis): void {
+    for (const { record } of this.#hub.registry.catalog.clusters()) this.#stateTimes.follow(record, now);
     this.#errors.restore(this.#ledger.alarms.get(this.#hub.self.hubId)?.errors ?? [], now);
     this.#machine = this.#ledger.alarms.get(this.#hub.self.hubId)?.machine ?? [];
   }
@@ -106,6 +108,8 @@ export class Incidents {
   }
 
   noticed(notice: Notice): void {
+    if (notice.kind === "rumor-applied" && notice.rumor.body.kind === "cluster")
+      this.#stateTimes.follow(notice.rumor.body, this.#hub.now);
     this.#isStale ||= this.#mayChangeFaults(notice);
   }
 
@@ -158,6 +162,10 @@ export class Incidents {
           (each) => each.kind === "errors" && !each.end && each.namespace === namespace && each.name === service,
         ),
       );
+  }
+
+  lostClusters(): LostCluster[] {
+    return this.#ledger.open().flatMap(({ report }) => lostClustersOf(report.faults, this.#hub.registry.catalog));
   }
 
   /** Whether visitors are served although the checks of the service fail. */
@@ -254,6 +262,12 @@ export class Incidents {
       serving: { ...servingIn(this.#hub), catalog: { clustersOffering } },
       alarms: this.#ledger.alarms,
       stateBeganAt: this.#stateTimes.review(now, this.#hub.config.state.maxClockSkewMs),
+      maintenanceEndedAt: (id) => this.#stateTimes.maintenanceEndedAt(id),
+      isRemovedByOperator: (namespace, id) => {
+        const claim = catalog.claims.entry(id).get(namespace)?.claim;
+        // An instance that leaves keeps the operator's decisions for its successor.
+        return claim?.kind === "removed" && claim.keptUntil === 0;
+      },
       isSettled,
       targets: this.#targets,
       outside: [],
@@ -268,6 +282,7 @@ export class Incidents {
     this.tallies.review(ctx);
     for (const revision of revisions) this.#announce(revision, ctx);
     this.#copyEnded(recorders, ctx);
+    this.#copyOutages(recorders, ctx);
     this.#nextReviewAt = Math.max(this.#nextReviewAt, now + Math.floor(reads * PAUSE_MS_PER_READ));
   }
 
@@ -364,6 +379,19 @@ export class Incidents {
     if (before === null) ctx.log("info", "incident_opened", fields);
     else if (incident.report.endedAt !== null) ctx.log("info", "incident_ended", fields);
     for (const announcement of announcementsOf(incident, before)) this.#hub.announce(announcement, ctx);
+  }
+
+  /** No catalog shows an outage whose cluster was removed, so the recorder and a second hub both store its report. */
+  #copyOutages([first, ...others]: readonly HubIdentity[], ctx: Context): void {
+    const { self } = this.#hub;
+    const deputy = others.find(({ region }) => region !== first?.region) ?? others[0];
+    if (!this.#isRecorder && deputy?.hubId !== self.hubId) return;
+    for (const { id, report } of this.#ledger.open()) {
+      const revision = Math.max(0, report.revision - 1);
+      const own = this.#ledger.own(id)?.report;
+      const isOutage = report.faults.some(({ kind, end }) => kind === "service" && !end);
+      if (own ? own.revision < revision : isOutage) this.#ledger.write(id, { report: { ...report, revision } }, ctx);
+    }
   }
 
   /**

@@ -45,6 +45,8 @@ const RECHECK_MS: DurationMs = 30_000;
 const CATCH_UP_MS: DurationMs = 30_000;
 /** Beyond this number, further faults join the newest incident. It leaves half of the slots to ended ones. */
 const MAX_OPEN = 256;
+/** Only this many incidents wait for a service without clusters, so that abandoned services cannot hide a new outage. */
+const MAX_AWAITING = 192;
 /** Together with the decisions and the tally, these limits keep a record within a frame. */
 const BYTES = { faults: 6_144, services: 2_048, changes: 2_048 };
 /** More faults than this never fit into a report. */
@@ -91,8 +93,9 @@ export class Recorder {
     const faultlessSince = this.#faultlessSince;
     this.#faultlessSince = new Map();
     const lasting = new Set(drafts.flatMap(({ current }) => [...current]));
-    return drafts.filter((draft) => {
-      const report = this.#reportOf(draft, lasting, faultlessSince.get(draft.id) ?? scene.now, scene);
+    return drafts.filter((draft, newer) => {
+      const since = faultlessSince.get(draft.id) ?? scene.now;
+      const report = this.#reportOf(draft, lasting, since, scene, newer >= MAX_AWAITING);
       if (draft.before && changingPartOf(report) === changingPartOf(draft.before)) return false;
       this.#ledger.write(draft.id, { report: { ...report, revision: report.revision + 1 } }, ctx);
       return true;
@@ -187,14 +190,20 @@ export class Recorder {
     }
   }
 
-  #reportOf(draft: Draft, lasting: ReadonlySet<string>, faultlessSince: Millis, scene: Scene): Report {
+  #reportOf(
+    draft: Draft,
+    lasting: ReadonlySet<string>,
+    faultlessSince: Millis,
+    scene: Scene,
+    mustMakeRoom: boolean,
+  ): Report {
     const { catalog, now, self, absence } = scene;
     const { id, before, beganAt, current } = draft;
     const sources = this.#hub;
     const at = Math.max(now, beganAt);
     const all = draft.faults.map((fault): Fault => {
       if (fault.end || current.has(subjectOf(fault))) return fault;
-      const outcome = lasting.has(subjectOf(fault)) ? "merged" : outcomeOf(fault, scene);
+      const outcome = lasting.has(subjectOf(fault)) ? "merged" : outcomeOf(fault, draft.faults, scene, mustMakeRoom);
       return outcome ? { ...fault, end: { at, outcome } } : fault;
     });
     const faults = fitting(all.toSorted(weightiestFirst(all)), faultCodec, BYTES.faults);

@@ -1,7 +1,7 @@
 /** The replicated records from which faults are derived, and the parts that all faults share. */
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
-import type { HubId, HubIdentity, Millis } from "../../base/types.ts";
+import type { ClusterId, HubId, HubIdentity, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import type { Target } from "../outside/targets.ts";
 import type { AddressVerdict } from "../outside/verdict.ts";
@@ -35,6 +35,10 @@ export interface Scene {
   readonly hasOldHub: boolean;
   /** When the cluster got its state, by this hub's clock. */
   stateBeganAt(record: ClusterRecord): Millis;
+  /** When a cluster that is still critical left Consul's maintenance, by this hub's clock. */
+  maintenanceEndedAt(id: ClusterId): Millis | undefined;
+  /** False if the cluster has expired or its instance has left, and once its tombstone is gone. */
+  isRemovedByOperator(namespace: string, id: ClusterId): boolean;
   isSettled(alarm: ErrorAlarm): boolean;
   /** True if a site sends its visitors to this service. */
   hasSite(namespace: string, service: string): boolean;

@@ -3,7 +3,7 @@ import type { Feature } from "../../hub/feature.ts";
 import { extended, forCaller, inNamespace, onePage, READ } from "../../hub/requests/rules.ts";
 import type { TrafficBatch } from "./batches.ts";
 import { Ledger } from "./ledger.ts";
-import { trafficMetrics } from "./metrics.ts";
+import { reportsUptime, trafficMetrics } from "./metrics.ts";
 import { type TrafficPart, type TrafficQuery, uncountedIn } from "./parts.ts";
 import type { RequestQuery, RequestsPart } from "./request-list.ts";
 import type { StoredJournal, TrafficWrite } from "./rows.ts";
@@ -74,7 +74,8 @@ export const traffic: Feature<"traffic", "declarations"> = {
     },
     metrics: {
       answer: (hub, request, next, _, asked) => {
-        const own = trafficMetrics(hub.traffic, forCaller(request, asked).within ?? null);
+        const spans = reportsUptime(hub) ? hub.traffic.uptime.current() : [];
+        const own = trafficMetrics(hub.traffic.ledger, spans, forCaller(request, asked).within ?? null);
         return extended(next(request), ({ counters, gauges, histograms }) => ({
           counters: [...counters, ...own.counters],
           gauges: [...gauges, ...own.gauges],

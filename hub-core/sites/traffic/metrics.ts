@@ -3,32 +3,65 @@
 import { covers, type Namespaces } from "../../base/namespaces.ts";
 import { LATENCY_BOUNDS } from "../../base/telemetry/metric-catalog/index.ts";
 import type { HistogramSample, MetricsSnapshot, Sample } from "../../base/telemetry/metrics.ts";
+import type { Host } from "../../hub/feature.ts";
 import { requestsOf, STATUS_CLASSES, sumOf } from "./figures.ts";
 import type { Ledger } from "./ledger.ts";
 import { grouped, offerKey } from "./parts.ts";
-import type { TrafficRow } from "./rows.ts";
+import type { Span, TrafficRow } from "./rows.ts";
 import { MAX_SERIES } from "./table.ts";
-import type { UptimeWatch } from "./uptime-watch.ts";
 
-export function trafficMetrics(
-  { ledger, uptime }: { readonly ledger: Ledger; readonly uptime: UptimeWatch },
-  within: Namespaces,
-): MetricsSnapshot {
+/** The catalog of a hub that has left or was removed no longer changes, so it would hide failures and recoveries. */
+export function reportsUptime({ self, departure, decisions }: Pick<Host, "decisions" | "departure" | "self">): boolean {
+  return self.tier !== "local" && departure.state !== "left" && decisions.exclusion() === null;
+}
+
+export function trafficMetrics(ledger: Ledger, current: readonly Span[], within: Namespaces): MetricsSnapshot {
   const rows = ledger.totals.all().filter(({ namespace }) => covers(within, namespace));
-  const spans = uptime.current().filter(({ namespace, state }) => state !== "planned" && covers(within, namespace));
+  const spans = current.filter(({ namespace }) => covers(within, namespace));
   return {
     counters: rows.flatMap(countersOf),
     gauges: spans
+      .filter(({ state }) => state !== "planned")
       // If there are too many, the clusters that are down matter most.
       .sort((a, b) => Number(a.state === "up") - Number(b.state === "up"))
       .slice(0, MAX_SERIES)
-      .map(({ namespace, service, cluster, state }) => ({
-        name: "traffic_cluster_up",
-        labels: { namespace, service, cluster_id: cluster },
-        value: Number(state === "up"),
-      })),
+      .map(({ namespace, service, cluster, state }) =>
+        upSample({ namespace, service, clusterId: cluster }, state === "up"),
+      )
+      .concat(plannedServices(spans)),
     histograms: grouped(rows, offerKey).map(histogramOf),
   };
+}
+
+interface Offer {
+  readonly namespace: string;
+  readonly service: string;
+  readonly clusterId: string;
+}
+
+/** Adds clusters that the catalog no longer has. Their services are down, whatever is planned for other clusters. */
+export function withClustersDown(gauges: readonly Sample[], lost: readonly Offer[]): readonly Sample[] {
+  if (lost.length === 0) return gauges;
+  const keyOf = ({ name, labels }: Sample): string => name + JSON.stringify(labels);
+  const down = lost.slice(0, MAX_SERIES).map((offer) => upSample(offer, false));
+  const all = new Map([...gauges, ...down].map((sample) => [keyOf(sample), sample]));
+  for (const offer of lost) all.delete(keyOf(plannedSample(offer)));
+  return [...all.values()];
+}
+
+function upSample({ namespace, service, clusterId }: Offer, isUp: boolean): Sample {
+  return { name: "traffic_cluster_up", labels: { namespace, service, cluster_id: clusterId }, value: Number(isUp) };
+}
+
+function plannedSample({ namespace, service }: Omit<Offer, "clusterId">): Sample {
+  return { name: "traffic_service_in_maintenance", labels: { namespace, service }, value: 1 };
+}
+
+function plannedServices(spans: readonly Span[]): Sample[] {
+  return grouped(spans, ({ namespace, service }) => `${namespace}/${service}`)
+    .filter((all) => all.every(({ state }) => state === "planned"))
+    .slice(0, MAX_SERIES)
+    .map(([span]) => plannedSample(span));
 }
 
 /** The count of errors is there from the start, because `rate` cannot see the first increase of a new series. */

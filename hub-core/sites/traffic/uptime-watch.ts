@@ -7,6 +7,7 @@ import type { Context } from "../../base/machine/outbox.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
 import { isHealthy } from "../../catalog/view/service-health.ts";
 import type { Host } from "../../hub/feature.ts";
+import { isInConsulMaintenance } from "../serving/consul-maintenance.ts";
 import type { Span, UptimeState } from "./rows.ts";
 
 /** The number of services of clusters that a hub watches. */
@@ -86,7 +87,7 @@ function spansOf(view: ClusterView, closed: ReadonlySet<string>, since: Millis):
 function stateOf(view: ClusterView, service: string): UptimeState | null {
   const { state, draining } = view.record;
   if (draining || state === "draining" || state === "maintenance") return "planned";
-  if (!isHealthy(view, service)) return "down";
+  if (!isHealthy(view, service)) return isInConsulMaintenance(view.record) ? "planned" : "down";
   return view.vouched ? "up" : null;
 }
 

@@ -3,7 +3,7 @@ groups:
   - name: users
     rules:
       - alert: EdgeDown
-        expr: up{job="mpreg"} == 0
+        expr: (up{job="mpreg"} == 0) unless on (region, hub) hub:planned_stop:max
         for: 3m
         labels: { severity: page }
         annotations:
@@ -11,10 +11,13 @@ groups:
           runbook_url: docs/operation/RUNBOOKS.md#edgedown
 
       # Burn rate for 99.9 % over 30 days: 2 % of the error budget in one hour, or 5 % in six (SRE workbook, chapter 5).
+      # Refusals during planned work stay in a rate for the length of its window.
       - alert: EdgeErrorsBurnFast
         expr: |
-          (region:edge_errors:ratio_rate1h > 14.4 * 0.001 and region:edge_errors:ratio_rate5m > 14.4 * 0.001)
-            or (region:edge_errors:ratio_rate6h > 6 * 0.001 and region:edge_errors:ratio_rate30m > 6 * 0.001)
+          (region:edge_errors:ratio_rate1h > 14.4 * 0.001 and region:edge_errors:ratio_rate5m > 14.4 * 0.001
+              unless on (region) max_over_time(region:out_of_service:max[5m]))
+            or (region:edge_errors:ratio_rate6h > 6 * 0.001 and region:edge_errors:ratio_rate30m > 6 * 0.001
+              unless on (region) max_over_time(region:out_of_service:max[30m]))
         for: 2m
         labels: { severity: page }
         annotations:
@@ -74,6 +77,7 @@ groups:
           sum by (namespace, service) (rate(traffic_requests_total{status="5xx"}[5m]))
             / sum by (namespace, service) (rate(traffic_requests_total[5m])) > 0.05
             and sum by (namespace, service) (increase(traffic_requests_total{status="5xx"}[5m])) >= 10
+            unless on (namespace, service) max_over_time(traffic_service_in_maintenance[5m])
         for: 3m
         labels: { severity: page }
         annotations:

@@ -57,3 +57,17 @@ groups:
         expr: |
           sum by (region) (rate(edge_requests_total{status=~"5..", route!~"/health|/proxy/.*"}[3d]))
             / sum by (region) (rate(edge_requests_total{route!~"/health|/proxy/.*"}[3d]))
+
+  # Hubs and regions that were stopped or removed on purpose, with the labels of their own targets. A region has no `hub`.
+  - name: planned-work
+    rules:
+      - record: hub:planned_stop:max
+        expr: |
+          max by (region, hub) (
+            label_replace(label_replace(
+              max by (of_region, of_hub) (federation_planned_stop),
+              "region", "$1", "of_region", "(.*)"), "hub", "$1", "of_hub", "(.*)")
+          )
+      # Present while all hubs of a region are drained, stopped or removed.
+      - record: region:out_of_service:max
+        expr: (min by (region) (federation_draining) == 1) or max by (region) (hub:planned_stop:max{hub=""})

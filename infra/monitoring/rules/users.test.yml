@@ -210,3 +210,34 @@ tests:
             exp_annotations:
               summary: 25% of the requests to web fail
               runbook_url: docs/operation/RUNBOOKS.md#servicefailing
+
+  - name: a region and a node that were stopped on purpose page nobody, but a dead node of the same region does
+    interval: 1m
+    input_series:
+      - { series: 'up{job="mpreg", region="eu-west"}', values: 1 0+0x10 }
+      - { series: 'up{job="mpreg", region="us-east", hub="b"}', values: 1 0+0x10 }
+      - { series: 'up{job="mpreg", region="us-east", hub="c"}', values: 1 0+0x10 }
+      - { series: 'federation_planned_stop{region="us-east", hub="a", of_region="eu-west"}', values: _ 1+0x10 }
+      - { series: 'federation_planned_stop{region="us-east", hub="a", of_region="us-east", of_hub="b"}', values: _ 1+0x10 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: EdgeDown
+        exp_alerts:
+          - exp_labels: { severity: page, job: mpreg, region: us-east, hub: c }
+            exp_annotations:
+              summary: The edge of us-east has not answered for 3 minutes
+              runbook_url: docs/operation/RUNBOOKS.md#edgedown
+
+  - name: the refusals of a region that is shut down, and of a service in maintenance, page nobody, also afterwards
+    interval: 1m
+    input_series:
+      - { series: 'edge_requests_total{region="eu-west", route="/api/route", status="2xx"}', values: 0+0x20 100+100x40 }
+      - { series: 'edge_requests_total{region="eu-west", route="/api/route", status="5xx"}', values: 0+100x20 2000+0x40 }
+      - { series: 'federation_draining{region="eu-west", hub="a"}', values: 1+0x20 0+0x40 }
+      - { series: 'traffic_requests_total{namespace="a", service="web", status="5xx"}', values: 0+100x20 2000+0x40 }
+      - { series: 'traffic_service_in_maintenance{namespace="a", service="web"}', values: 1+0x20 stale }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: EdgeErrorsBurnFast, exp_alerts: [] }
+      - { eval_time: 35m, alertname: EdgeErrorsBurnFast, exp_alerts: [] }
+      - { eval_time: 15m, alertname: ServiceFailing, exp_alerts: [] }
+      - { eval_time: 24m, alertname: ServiceFailing, exp_alerts: [] }

@@ -12,6 +12,10 @@ export const HUB_METRICS = {
   federation_crashes_total: counter("Hub crashes caused by a bug or a storage failure", ["cause"]),
   federation_incarnation: gauge("The hub's incarnation number, which increases with every start"),
   federation_draining: gauge("1 while the hub is draining or leaving, otherwise 0"),
+  federation_planned_stop: gauge(
+    "1 for each hub that has left, or has stopped after a drain. `of_hub` is empty for a whole region, also a removed one",
+    ["of_region", "of_hub"],
+  ),
   federation_health_status: gauge("Result of GET /health: 0 healthy, 1 degraded, 2 unhealthy", ["check"]),
   federation_nodes_total: gauge("Hubs that this hub knows of"),
   federation_nodes_healthy: gauge("Hubs that are alive as far as this hub knows"),

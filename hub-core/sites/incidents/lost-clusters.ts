@@ -1,0 +1,34 @@
+/** After the automatic removal of a dead cluster, only its incident still shows that the service lacks it (INC-14). */
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { ClusterId } from "../../base/types.ts";
+import type { Fault } from "./records.ts";
+
+export interface LostCluster {
+  readonly namespace: string;
+  readonly service: string;
+  readonly clusterId: ClusterId;
+}
+
+/** The clusters behind a service's outage, each with the end of its own fault. `faults` are those of the incident. */
+export function failedClustersOf(outage: Fault, faults: readonly Fault[]): { id: ClusterId; endedAt: number }[] {
+  const listed = faults.flatMap(({ kind, namespace, name, services, end }) =>
+    kind === "cluster" && namespace === outage.namespace && services.includes(outage.name)
+      ? { id: name, endedAt: end?.at ?? Number.POSITIVE_INFINITY }
+      : [],
+  );
+  if (listed.length > 0) return listed;
+  // A cluster has no fault of its own while it serves other services, or if the report is full.
+  const id = /^(\S+): /.exec(outage.seen[0]?.detail ?? "")?.[1];
+  return id === undefined ? [] : [{ id, endedAt: Number.POSITIVE_INFINITY }];
+}
+
+/** The clusters that have left the catalog during an outage that still lasts. */
+export function lostClustersOf(faults: readonly Fault[], catalog: Pick<CatalogView, "cluster">): LostCluster[] {
+  return faults.flatMap((fault) => {
+    const { kind, namespace, name: service, end } = fault;
+    if (kind !== "service" || namespace === null || end !== null) return [];
+    return failedClustersOf(fault, faults)
+      .filter(({ id }) => catalog.cluster(id)?.record.namespace !== namespace)
+      .map(({ id: clusterId }) => ({ namespace, service, clusterId }));
+  });
+}
