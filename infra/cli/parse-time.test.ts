@@ -1,7 +1,29 @@
-import { expect, test } from "vitest";
-import { durationMs, pastTime } from "./parse-time.ts";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { durationMs, futureTime, pastTime } from "./parse-time.ts";
 
 const NOW = Date.UTC(2026, 4, 1, 12);
+
+beforeEach(() => {
+  vi.stubEnv("TZ", "UTC");
+  vi.spyOn(process.stderr, "write").mockReturnValue(true);
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+});
+
+test.each([pastTime, futureTime])("dates and times without a zone are local, and the zone is printed (%#)", (read) => {
+  vi.stubEnv("TZ", "America/Phoenix");
+  const written = vi.mocked(process.stderr.write);
+  for (const text of ["2026-03-16", "2026-03-16 00:00", "16.3.2026", "March 16, 2026"]) {
+    expect(read(text, "--from", NOW)).toBe("2026-03-16T07:00:00.000Z");
+    expect(written).toHaveBeenLastCalledWith(
+      expect.stringContaining(`${text} is read in the time zone America/Phoenix`),
+    );
+  }
+  for (const text of ["2026-03-16 00:00Z", "2h"]) read(text, "--from", NOW);
+  expect(written).toHaveBeenCalledTimes(4);
+});
 
 test.each([
   ["30m", "2026-05-01T11:30:00.000Z"],

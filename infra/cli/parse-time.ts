@@ -1,5 +1,6 @@
 /** Durations and points in time as people type them after a flag. */
 import { usageError } from "../base/errors.ts";
+import { progress } from "./output.ts";
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
@@ -92,7 +93,7 @@ function dateAndTime(text: string, flag: string, relative: string): string {
   const forms = `2026-05-01, 2026-05-01T12:00Z, or ${relative}, as in 30m, 12h or 7d`;
   if (/^(\d{10}|\d{13})$/.test(typed)) return new Date(Number(typed.padEnd(13, "0"))).toISOString();
   const at = timeOf(isoDateFirst(typed));
-  if (at !== null) return new Date(at).toISOString();
+  if (at !== null) return announceZone(at, `${flag} ${typed}`);
   if (/^\d+([.,]\d+)?$/.test(typed)) throw usageError(`${flag} ${text}: ${text} of what? Write ${forms}`);
   const [part = "", a = "", b = "", year = ""] = /^(\d{1,2})[./-](\d{1,2})[./-](\d{4}|\d\d)\b/.exec(typed) ?? [];
   if (year === "") throw usageError(`${flag} ${text} is not a time: write ${forms}`);
@@ -100,8 +101,24 @@ function dateAndTime(text: string, flag: string, relative: string): string {
   const dates = [...new Set(readings)].map((date) => `${year.padStart(4, "20")}-${date.replace(/\b\d\b/g, "0$&")}`);
   const [only, other] = dates;
   const meant = only === undefined || other !== undefined ? null : timeOf(`${only}${typed.slice(part.length)}`);
-  if (meant !== null) return new Date(meant).toISOString();
+  if (meant !== null) return announceZone(meant, `${flag} ${typed}`);
   throw usageError(`${flag} ${text}: does the day or the month come first? Write ${dates.join(" or ") || forms}`);
+}
+
+interface Reading {
+  readonly at: number;
+  readonly isLocal: boolean;
+}
+
+/** Returns the time in ISO 8601. Prints the zone if the user has not named one. */
+function announceZone({ at, isLocal }: Reading, typed: string): string {
+  const iso = new Date(at).toISOString();
+  if (!isLocal) return iso;
+  const format = new Intl.DateTimeFormat("en", { timeZoneName: "longOffset" });
+  // A POSIX rule in TZ has no name.
+  const zone = format.resolvedOptions().timeZone ?? format.formatToParts(at).at(-1)?.value;
+  progress(`${typed} is read in the time zone ${zone}, as ${iso}`);
+  return iso;
 }
 
 /** Rewrites a leading date with a month name, such as `May 1, 2026`, in ISO form. Other text is unchanged. */
@@ -118,17 +135,17 @@ function isoDateFirst(typed: string): string {
 const DATE = /^(\d{4})[-/](\d{1,2})(?:[-/](\d{1,2}))?/;
 const TIME = /^[t ](\d{1,2})(:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:(z|utc|gmt)|([+-]\d\d):?(\d\d)?)?$/i;
 
-/** Returns null for an invalid date. A time without a zone is local, and a date without a time is UTC. */
-function timeOf(typed: string): number | null {
+/** Returns null for an invalid date. Without a zone, dates and times are local. */
+function timeOf(typed: string): Reading | null {
   const [written = "", year, month = "", day = "01"] = DATE.exec(typed) ?? [];
   if (year === undefined) return null;
   const date = `${year}-${month.padStart(2, "0")}-${day.padStart(2, "0")}`;
   const midnight = new Date(`${date}T00:00Z`);
   if (Number.isNaN(midnight.getTime()) || midnight.toISOString().slice(0, 10) !== date) return null;
-  if (typed === written) return midnight.getTime();
-  const [, hour, minutes = "", utc, hoursAhead, minutesAhead = "00"] = TIME.exec(typed.slice(written.length)) ?? [];
+  const [, hour, minutes = "", utc, hoursAhead, minutesAhead = "00"] =
+    TIME.exec(typed.slice(written.length) || " 00:00") ?? [];
   if (hour === undefined) return null;
   const zone = hoursAhead === undefined ? utc && "Z" : `${hoursAhead}:${minutesAhead}`;
   const at = Date.parse(`${date}T${hour.padStart(2, "0")}${minutes}${zone ?? ""}`);
-  return Number.isNaN(at) ? null : at;
+  return Number.isNaN(at) ? null : { at, isLocal: zone === undefined };
 }

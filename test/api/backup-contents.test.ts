@@ -92,6 +92,30 @@ test("a drain that a maintenance window hides is restored, and so is a window th
   expect(await write(fresh, "DELETE", "/api/clusters/static/maintenance")).toMatchObject({ state: "draining" });
 });
 
+test("REG-140: all windows come back as they were, and a backup without their list gives an absolute one", async () => {
+  for (const id of ["static", "spare"]) await register(edge, id);
+  const windows = [1, 30].map((hours) => ({
+    starts_at: inHours(hours),
+    ends_at: inHours(hours + 1),
+    force: hours > 1,
+  }));
+  for (const window of windows) await maintain(edge, "static", window);
+  const taken = JSON.parse(await backup()) as Backup;
+  const restoreInNew = async (document: unknown): Promise<unknown> => {
+    fresh = await start();
+    await restore(document);
+    return (await get(fresh, "/api/clusters/static")).windows;
+  };
+  expect(await restoreInNew(taken)).toEqual(windows);
+  expect(await restore(taken)).toMatchObject({ clusters: { written: 0 } });
+  expect(await restore(JSON.stringify(taken).replace('"force":true', '"force":false'))).toMatchObject({
+    code: "backup_damaged",
+  });
+  expect(await restoreInNew({ ...taken, cluster_windows: undefined })).toEqual([{ ...windows[0], force: true }]);
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + DAY });
+  expect(await restoreInNew(taken)).toEqual([windows[1]]);
+});
+
 test("a cluster with heartbeats is drained again, whether it registers before or after the restore", async () => {
   const newer = { ttl_ms: DAY, services: [{ name: "db", version: "2.0.0" }] };
   for (const id of ["early", "late"]) {

@@ -12,8 +12,8 @@ import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import { maxCatalogAgeMs } from "../../hub-core/base/time/freshness.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
-import { RELEASED_VERSION } from "../../hub-core/base/wire/versions.ts";
-import { holdingOf } from "../../hub-core/catalog/mirror/index.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { fromStoredSlice, holdingOf, toStoredSlice } from "../../hub-core/catalog/mirror/index.ts";
 import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
@@ -232,7 +232,7 @@ export class Follower {
     }
     if (this.#pace.isShared || endsOutage) await this.#share(snapshot, scope, now);
     const replace = (stored: Snapshot | null): Snapshot | null =>
-      stored && isBehind(snapshot.rules, stored.rules) ? null : snapshot;
+      stored && isBehind(snapshot.rules, stored.rules) ? null : toStoredSlice(snapshot);
     await logged(this.#stored.keep({ essence: () => catalog.essence(), replace }, storeOf(env), now), scope);
   }
 
@@ -250,7 +250,7 @@ export class Follower {
     // A node drops the previous key within seconds, even if no hub has answered meanwhile.
     const reading = this.#stored
       .read(storeOf(env), "MPREG_MESH" in env)
-      .then((stored) => stored && !this.#catalog && this.#take(stored, env));
+      .then((stored) => stored && !this.#catalog && this.#take(fromStoredSlice(stored), env));
     await logged(reading, scope);
     return false;
   }
@@ -306,7 +306,7 @@ export class Follower {
   ): Promise<FeedAnswer> {
     const unreachable = Array.from(this.#unreachable, ([cluster_id, hub_id]) => ({ cluster_id, hub_id }));
     const request: FeedRequest = {
-      protocol_version: RELEASED_VERSION,
+      protocol_version: NEWEST_VERSION,
       rules_digest: held?.rules_digest ?? null,
       ...holdingOf(held, refusal),
       unreachable,

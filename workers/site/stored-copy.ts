@@ -2,6 +2,7 @@
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import type { CacheEntry, Store } from "../base/following/copies.ts";
 import type { SiteEnv } from "./env.ts";
 
@@ -20,6 +21,7 @@ export function storeOf(env: SiteEnv): Store {
 /** The cache needs a URL, and looks up a host that is not the Worker's own. Two federations may share a zone, and so a cache. */
 export function cacheEntryOf(env: SiteEnv): CacheEntry {
   const host = env.MPREG_SITE_HOSTS_0?.split(",", 1)[0]?.replace("*", "www") ?? "catalog.invalid";
-  const url = `https://${host}/mpreg-catalog/${hash32(env.MPREG_SITE_REGIONS)}`;
+  // Two builds run side by side during an update, and the older one cannot read the slices of the newer one.
+  const url = `https://${host}/mpreg-catalog/${hash32(env.MPREG_SITE_REGIONS, NEWEST_VERSION)}`;
   return { cache: "mpreg-sites", url, purpose: PURPOSE, keys: peerKeysOf(env) };
 }

@@ -1,4 +1,5 @@
 /** The hub's side of mirroring. It computes catalog changes on demand, so it costs nothing while no edge polls. */
+
 import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId, Millis } from "../../base/types.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
@@ -16,6 +17,7 @@ import {
   latencyName,
   linksItem,
 } from "./items.ts";
+import type { Supplement } from "./stored-form.ts";
 
 export interface MirrorRequest {
   /** The edge's current catalog version, or null if it has no catalog yet. */
@@ -61,6 +63,8 @@ export interface MirrorAnswer {
   /** A snapshot of the catalog, or null if `changes` suffices. `changes` is applied after the snapshot. */
   readonly whole: Uint8Array<ArrayBuffer> | null;
   readonly changes: Uint8Array<ArrayBuffer>;
+  /** Only in a stored snapshot. */
+  readonly supplement?: Supplement;
   /** Confirms `withConsul`, which hubs of older builds ignore. */
   readonly with_consul?: boolean;
   /**

@@ -1,12 +1,14 @@
 /** The edge's copy of one hub's catalog, from which routes, watches and Consul's look-ups are answered. */
+
 import type { CatalogView, ClusterSource, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
 import { type ClusterId, type HubId, type Millis, type RegionId, unreachable } from "../../base/types.ts";
 import type { LatencyRecord, LinksRecord, SummaryRecord } from "../../base/wire/catalog.ts";
-import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { RELEASED_VERSION } from "../../base/wire/versions.ts";
 import { ChangeJournal } from "../view/change-journal.ts";
 import { HeldClusters } from "./held-clusters.ts";
 import { decodeItems, encodeItems, type Item, latencyItem, latencyName, linksItem } from "./items.ts";
 import type { MirrorAnswer, MirrorPosition } from "./mirror-source.ts";
+import { readSupplement, supplementFor } from "./stored-form.ts";
 
 const JOURNAL_ENTRIES = 4_096;
 
@@ -38,6 +40,7 @@ export class Mirror implements CatalogView {
     this.#changedAt = answer.changed_at;
     for (const item of decodeItems(answer.whole ?? answer.changes, answer.protocol_version)) this.#take(item);
     if (answer.whole) for (const item of decodeItems(answer.changes, answer.protocol_version)) this.#take(item);
+    for (const item of readSupplement(answer.supplement)) this.#take(item);
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, answer.version);
   }
 
@@ -180,11 +183,12 @@ export class Mirror implements CatalogView {
     ];
     return {
       hub_id: this.hubId,
-      protocol_version: NEWEST_VERSION,
+      protocol_version: RELEASED_VERSION,
       version: this.#version,
       network_version: this.#networkVersion,
       changed_at: this.#changedAt,
-      whole: encodeItems(items, NEWEST_VERSION),
+      whole: encodeItems(items, RELEASED_VERSION),
+      supplement: supplementFor(items),
       changes: NOTHING,
       ...(services && { only: { services, sums: [] } }),
     };

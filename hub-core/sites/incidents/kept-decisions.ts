@@ -23,7 +23,11 @@ export function keepDecisions(
   const namespaces = questions.map(namespaceOf);
   const services = [...new Set(questions.map(({ service }) => service))];
   const whole = new SliceSource(catalog).sections(services, namespaces, NEWEST_VERSION);
-  const { supplement, ...stored } = toStoredSlice({ sections: whole, protocol_version: NEWEST_VERSION, changed_at: at });
+  const { supplement, ...stored } = toStoredSlice({
+    sections: whole,
+    protocol_version: NEWEST_VERSION,
+    changed_at: at,
+  });
   const sections = stored.sections.map(({ items }) => items);
   const texts = questions.map((question) => JSON.stringify(supplement?.items ? { ...question, supplement } : question));
   if (new TextEncoder().encode([...sections, ...texts].join("")).length > KEPT_DECISIONS_BYTES)
@@ -48,12 +52,14 @@ export function replayKept(
   question: string,
 ): Reply<RoutingAnswers["route"]> {
   const copy = new SliceCopy();
-  copy.apply(fromStoredSlice({
- supplement: (JSON.parse(question) as KeptQuestion).supplement,
-    protocol_version: protocol,
-    changed_at: at,
-    sections: sections.map((items, index) => ({ digest: String(index), items })),
-  }));
+  copy.apply(
+    fromStoredSlice({
+      supplement: (JSON.parse(question) as KeptQuestion).supplement,
+      protocol_version: protocol,
+      changed_at: at,
+      sections: sections.map((items, index) => ({ digest: String(index), items })),
+    }),
+  );
   return replayOn(copy.mirror, hubId, madeOf(at, question));
 }
 

@@ -2,7 +2,7 @@
 
 import { canonical } from "../../../hub-core/base/json/canonical-json.ts";
 import type { Json } from "../../../hub-core/base/types.ts";
-import type { BackupDocument, SectionName } from "./documents.ts";
+import { type BackupDocument, clustersIn, type SectionName } from "./documents.ts";
 import { withoutWebhooks } from "./drill-planet.ts";
 
 export interface Difference {
@@ -106,15 +106,16 @@ function* ofGroup(
   }
 }
 
-function* ofSections({ clusters, eventual_keys }: BackupDocument, now: number): Generator<Item> {
-  for (const entry of clusters?.entries ?? []) {
+function* ofSections(document: BackupDocument, now: number): Generator<Item> {
+  for (const entry of clustersIn(document)) {
     const { registration, draining, maintenance } = entry;
-    const window = maintenance && Date.parse(maintenance.ends_at) > now ? maintenance : null;
+    const saved = entry.windows ?? (maintenance ? [{ ...maintenance, force: true }] : []);
+    const windows = saved.filter(({ ends_at }) => Date.parse(ends_at) > now);
     // A cluster that sends heartbeats or is declared is saved only for its drain or window.
-    const isSaved = (registration.ttl_ms === undefined && !entry.declared) || draining || window !== null;
-    const value = isSaved ? canonical([registration, draining, window] as Json) : null;
+    const isSaved = (registration.ttl_ms === undefined && !entry.declared) || draining || windows.length > 0;
+    const value = isSaved ? canonical([registration, draining, windows] as Json) : null;
     yield { group: "clusters", kind: "clusters", key: registration.cluster_id, value };
   }
-  for (const { key, content } of eventual_keys?.entries ?? [])
+  for (const { key, content } of document.eventual_keys?.entries ?? [])
     yield { group: "eventual_keys", kind: "eventual_keys", key, value: JSON.stringify(content) };
 }

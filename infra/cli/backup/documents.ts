@@ -33,6 +33,7 @@ const cluster = z.looseObject({
   draining: z.boolean(),
   maintenance: z.looseObject({ ends_at: z.string() }).nullable(),
 });
+const windows = z.array(z.looseObject({ ends_at: z.string() }));
 const page = {
   cursor: z.string().nullable(),
   next_cursor: z.string().nullable(),
@@ -54,6 +55,9 @@ const documentSchema = z.looseObject({
   checksum: z.string(),
   log_ends: z.record(z.string(), z.int()).optional(),
   clusters: z.looseObject({ ...page, entries: z.array(cluster) }).optional(),
+  cluster_windows: z
+    .object({ entries: z.array(z.object({ cluster_id: z.string(), windows })), checksum: z.string() })
+    .optional(),
   eventual_keys: z.looseObject({ ...page, entries: z.array(z.looseObject({ key: z.string() })) }).optional(),
 });
 export type BackupDocument = z.output<typeof documentSchema>;
@@ -73,8 +77,11 @@ export function readDocument(text: string): BackupDocument | string {
   // Hash the original value, because the schema may reorder properties.
   const document = value as BackupDocument;
   const pages = SECTION_NAMES.flatMap((name) => document[name] ?? []);
+  const { cluster_windows: listed } = document;
   const isIntact =
-    checksumOf(document.groups) === document.checksum && pages.every((one) => checksumOfPage(one) === one.checksum);
+    (!listed || checksumOf(listed.entries) === listed.checksum) &&
+    checksumOf(document.groups) === document.checksum &&
+    pages.every((one) => checksumOfPage(one) === one.checksum);
   return isIntact ? document : "was modified: its checksum does not match";
 }
 
@@ -87,6 +94,14 @@ export function withoutRegions(document: BackupDocument, regions: readonly strin
   const entries = document.clusters.entries.filter(({ registration }) => !regions.includes(registration.region ?? ""));
   const clusters = { ...document.clusters, entries };
   return { ...kept, clusters: { ...clusters, checksum: checksumOfPage(clusters) } };
+}
+
+type SavedCluster = z.output<typeof cluster> & { readonly windows?: z.output<typeof windows> };
+
+/** Returns the document's clusters, each with its windows. */
+export function clustersIn({ clusters, cluster_windows }: BackupDocument): SavedCluster[] {
+  const byId = new Map(cluster_windows?.entries.map(({ cluster_id, windows }) => [cluster_id, { windows }]));
+  return clusters?.entries.map((entry) => ({ ...entry, ...byId.get(entry.registration.cluster_id) })) ?? [];
 }
 
 export function hasSections(document: BackupDocument): boolean {

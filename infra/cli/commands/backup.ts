@@ -10,6 +10,7 @@ import { BackupWriter, BadBackup, inspect, readBackup } from "../backup/backup-f
 import {
   type BackupDocument,
   Contents,
+  clustersIn,
   hasSections,
   isEmpty,
   SECTION_NAMES,
@@ -265,7 +266,7 @@ async function* inOrder(
     for await (const read of readBackup(file, secret)) {
       const isRegional = !hasSections(read) && read.groups.every(({ group }) => group !== GLOBAL);
       const document = isRegional === wantsRegional ? withoutRegions(read, without) : null;
-      if (wantsRegional) declared_clusters.push(...(read.clusters?.entries.filter(({ declared }) => declared) ?? []));
+      if (wantsRegional) declared_clusters.push(...clustersIn(read).filter(({ declared }) => declared));
       const hasSites = declared_clusters.length > 0 && read.groups.some(({ declarations }) => declarations);
       if (document) yield hasSites ? { ...document, declared_clusters } : document;
     }

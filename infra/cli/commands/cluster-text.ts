@@ -25,13 +25,13 @@ export function clusterTable(clusters: readonly Cluster[]): string {
 }
 
 export function clusterDetails(cluster: Cluster): string {
-  const { hub_id, home_hub_id, health_check: check, maintenance, ttl_ms, metadata, services } = cluster;
+  const { hub_id, home_hub_id, health_check: check, ttl_ms, metadata, services } = cluster;
   const { deregister_after_ms: downtime } = cluster;
   const head = properties({
     cluster: cluster.cluster_id,
     state: `${stateOf(cluster)} since ${cluster.state_since_at}`,
     reason: cluster.reason,
-    maintenance: maintenance && windowText(maintenance),
+    maintenance: windowTexts(cluster).join(", ") || null,
     region: cluster.region,
     hub: hub_id === home_hub_id ? hub_id : `${hub_id}, adopted from ${home_hub_id}`,
     namespace: cluster.namespace,
@@ -79,9 +79,9 @@ function viewTable(views: NonNullable<Cluster["check_views"]>): string {
 
 /** The short summary that is printed after a cluster was changed. */
 export function clusterSummary(cluster: Cluster): string {
-  const { cluster_id, reason, maintenance } = cluster;
+  const { cluster_id, reason } = cluster;
   const state = `${cluster_id}: ${stateOf(cluster)}${reason ? ` (${reason})` : ""}`;
-  return maintenance ? `${state}\nmaintenance ${windowText(maintenance)}` : state;
+  return [state, ...windowTexts(cluster).map((text) => `maintenance ${text}`)].join("\n");
 }
 
 function stateOf({ state, vouched, endpoints, failing_endpoints: failing }: Cluster): string {
@@ -89,6 +89,7 @@ function stateOf({ state, vouched, endpoints, failing_endpoints: failing }: Clus
   return vouched ? state : `${state} (last known)`;
 }
 
-function windowText({ starts_at, ends_at }: Window): string {
-  return `from ${starts_at} until ${ends_at}`;
+function windowTexts({ maintenance, windows }: Cluster): string[] {
+  const all = windows ?? (maintenance ? [{ ...maintenance, force: true }] : []);
+  return all.map(({ starts_at, ends_at, force }) => `from ${starts_at} until ${ends_at}${force ? " (absolute)" : ""}`);
 }

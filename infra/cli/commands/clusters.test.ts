@@ -50,7 +50,18 @@ test.each([
   expect(() => windowOf(flags, NOON)).toThrow(reason);
 });
 
-test("a later window replaces the current one with a warning", async () => {
+test("maintenance sends --force and --replace, and prints all windows and warnings", async () => {
+  const windows = ["1h", "3h"].map((from, i) => ({ ...windowOf({ from, for: "1h" }, NOON), force: i > 0 }));
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "passing", windows, warnings: ["No cluster."] }];
+  const warned = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const { out } = await edge.run("clusters", "maintenance", "a", "--for", "2h", "--force", "--replace");
+  expect(JSON.stringify(edge.asked.at(-1))).toMatch(/force.+true.+replace.+true/);
+  expect(out).toMatch(/T14:00:00.000Z\nmaintenance from .*T16:00:00.000Z \(absolute\)/);
+  expect(warned).toHaveBeenCalledWith("warning: No cluster.\n");
+  warned.mockRestore();
+});
+
+test("at an older hub, a later window replaces the current one with a warning", async () => {
   const maintenance = windowOf({ for: "1h" }, Date.now() - 60_000);
   edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance", maintenance }];
   const maintain = (...flags: string[]) => edge.run("clusters", "maintenance", "a", "--for", "2h", ...flags);
@@ -64,7 +75,7 @@ test("a later window replaces the current one with a warning", async () => {
 
 test("maintenance extends the window of a cluster whose instance has left", async () => {
   edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [204, {}]);
-  expect((await edge.run("clusters", "maintenance", "a", "--for", "2h")).out).toContain("Its only window is now");
+  expect((await edge.run("clusters", "maintenance", "a", "--for", "2h")).out).toContain("It has a window from");
   expect(edge.asked.at(-1)).toMatchObject({ method: "POST", url: "/api/clusters/a/maintenance" });
 });
 

@@ -32,6 +32,8 @@ interface WindowOptions {
   readonly for?: string;
   readonly until?: string;
   readonly end?: boolean;
+  readonly force?: boolean;
+  readonly replace?: boolean;
 }
 
 type ClusterApi = EdgeApi["api"]["clusters"][":id"];
@@ -70,7 +72,17 @@ export function clustersCommand(clusters: Command): Command {
     .option("--from <when>", "the start, as a time or a duration from now (default: now)")
     .option("--for <time>", "the length, such as 30m")
     .addOption(new Option("--until <when>", "the end, such as 2027-05-01T12:00Z").conflicts("for"))
-    .addOption(new Option("--end", "end the window now, or cancel a planned one").conflicts(["from", "for", "until"]))
+    .option("--force", "make the window absolute, so that the cluster is not even its service's last resort")
+    .option("--replace", "end or cancel the cluster's other windows")
+    .addOption(
+      new Option("--end", "end the open window, or else cancel the planned ones").conflicts([
+        "from",
+        "for",
+        "until",
+        "force",
+        "replace",
+      ]),
+    )
     .action(maintain);
   verb("remove", "Remove a cluster from the catalog.").action(remove);
   return clusters;
@@ -129,6 +141,7 @@ async function changesWhileAbsent(
 async function change(id: string, options: TargetOptions, write: Write): Promise<void> {
   const { target, input } = await find(id, options);
   const changed = await callOk(target, ({ api }) => write(api.clusters[":id"], input));
+  for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
   print(options.json, changed, () => clusterSummary(changed));
 }
 
@@ -163,17 +176,20 @@ async function drain(id: string, options: WaitOptions): Promise<void> {
 async function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
   const end: Write = (cluster, input) => cluster.maintenance.$delete(input);
   if (options.end) return (await changesWhileAbsent(id, options, end)) ? undefined : change(id, options, end);
-  const json = windowOf(options, Date.now());
+  const { force, replace } = options;
+  const json = { ...windowOf(options, Date.now()), ...(force && { force }), ...(replace && { replace }) };
   const plan: Write = (cluster, input) => cluster.maintenance.$post({ ...input, json });
-  const outcome = `Its only window is now from ${json.starts_at} to ${json.ends_at}.`;
+  const outcome = `It has a window from ${json.starts_at} to ${json.ends_at}.`;
   if (await changesWhileAbsent(id, options, plan, outcome)) return;
   const { target, cluster, input } = await find(id, options);
   const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
+  for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
   const former = cluster.maintenance;
   const isAhead = (time: string): boolean => Date.parse(time) > Date.now();
-  if (former && !isAhead(former.starts_at) && isAhead(former.ends_at) && isAhead(json.starts_at))
+  // A hub of 0.4.0 keeps one window, and does not report the one that it drops.
+  if (former && !changed.windows && (isAhead(former.starts_at) || isAhead(json.starts_at)))
     progress(
-      `warning: this has ended the current window, so ${cluster.cluster_id} can get traffic now. To undo that, run: mpreg clusters maintenance ${cluster.cluster_id} --until ${former.ends_at}`,
+      `warning: this has replaced the cluster's other window. To undo that, run: mpreg clusters maintenance ${cluster.cluster_id} --until ${former.ends_at} --from ${former.starts_at}`,
     );
   print(options.json, changed, () => clusterSummary(changed));
 }

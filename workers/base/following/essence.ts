@@ -1,5 +1,6 @@
 /** Digests that change only if a catalog is worth storing again. */
 import { usableEndpoints } from "../../../hub-core/base/checks/endpoints.ts";
+import { mayServeInWindow } from "../../../hub-core/base/checks/window.ts";
 import type { ClusterView } from "../../../hub-core/base/machine/catalog-view.ts";
 import { hash32 } from "../../../hub-core/base/random.ts";
 import { tierOf } from "../../../hub-core/catalog/routing/index.ts";
@@ -12,7 +13,7 @@ export function essenceOf(clusters: Iterable<ClusterView>): string {
       const endpoints = usableEndpoints(cluster.record);
       const offers = services.map(({ load: _, demand: __, ...offer }) => offer);
       const lasting = [clusterId, namespace, coordinates, endpoints, offers, state, maintenance, tierOf(cluster)];
-      return services.length === 0 ? "" : JSON.stringify(lasting);
+      return services.length === 0 ? "" : JSON.stringify([...lasting, mayServeInWindow(cluster.record)]);
     }).sort(),
   );
 }

@@ -17,8 +17,8 @@ type Kind = "Drain" | "Undrain" | "Start maintenance" | "End maintenance";
 const EFFECTS: Readonly<Record<Kind, string>> = {
   Drain: "The cluster gets no new clients until you undrain it. Requests in flight finish.",
   Undrain: "The cluster's traffic ramps up again, if it passes its check.",
-  "Start maintenance": "The cluster gets no requests from now on, and returns by itself.",
-  "End maintenance": "The window ends now, or is cancelled if it has not begun.",
+  "Start maintenance": "From now on the cluster gets requests only as a last resort. It returns by itself.",
+  "End maintenance": "The open window ends now. If none is open, all planned ones are cancelled.",
 };
 const MINUTES: Readonly<Record<string, number>> = { "15 minutes": 15, "1 hour": 60, "4 hours": 240, "24 hours": 1_440 };
 

@@ -65,7 +65,7 @@ test.each([
   },
 );
 
-test.each([1, 4])("a hub whose clock is behind removes a cluster that it knows through protocol %i", (version) => {
+test.each([4, 6])("a hub whose clock is behind removes a cluster that it knows through protocol %i", (version) => {
   const original = withDecisions(clusterRecord({ registeredAt: 1_000, updatedAt: 3, incarnation: 1 }), NO_DECISIONS);
   const received = decode(recordBody, encode(recordBody, original, version), version) as ClusterRecord;
   const adopted = withDecisions({ ...received, incarnation: 2, updatedAt: 4 }, decisionsOf(received));

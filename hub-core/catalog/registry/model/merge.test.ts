@@ -1,11 +1,24 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { decisionsIn, EMPTY, type Entry, entryOf, holderOf, merge, type Registers, stampAfter } from "./merge.ts";
+import { writeWindows } from "./windows.ts";
 
 /** Small ranges make ties likely. */
 const stamp = fc.nat(3);
 const plain = <T extends Record<string, fc.Arbitrary<unknown>>>(fields: T) =>
   fc.record(fields, { noNullPrototype: true });
+const period = plain({ startsAt: stamp, endsAt: stamp });
+const plan = plain({
+  hub: fc.constantFrom(..."abcdef"),
+  at: stamp,
+  windows: fc.array(plain({ startsAt: stamp, endsAt: stamp, isAbsolute: fc.boolean() }), { maxLength: 2 }),
+});
+/** The result of consecutive writes at any hubs. */
+const planned = fc
+  .array(plan, { maxLength: 6 })
+  .map((writes) =>
+    writes.reduce((known, { hub, at, windows }) => writeWindows(known, windows, hub, known.at + at + 1), EMPTY.window),
+  );
 const registers = plain({
   claim: fc.option(
     plain({
@@ -19,7 +32,7 @@ const registers = plain({
   ),
   drain: plain({ at: stamp, isOn: fc.boolean() }),
   instanceDrain: plain({ registration: stamp, at: stamp, isOn: fc.boolean() }),
-  window: plain({ at: stamp, period: fc.option(plain({ startsAt: stamp, endsAt: stamp })) }),
+  window: fc.oneof(plain({ at: stamp, period: fc.option(period) }), planned),
   heldSince: stamp,
   hasLost: fc.boolean(),
 }) as unknown as fc.Arbitrary<Registers>;

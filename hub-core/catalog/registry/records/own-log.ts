@@ -310,7 +310,7 @@ function limitedKindOf({ body, expiresAt }: Rumor, now: Millis): RecordBody["kin
  * A build cannot read `newest` in a later version than its own, and then falls back to `bytes`. After a rollback, the
  * previous build must find all fields that it knows in one of the two.
  */
-function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Uint8Array<ArrayBuffer> } {
+export function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Uint8Array<ArrayBuffer> } {
   const { body } = rumor;
   const { storage, since } = rulesOf(body);
   // Nearly every cluster and tombstone has this field, and each version that is tried costs two encodings.

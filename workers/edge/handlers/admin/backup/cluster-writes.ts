@@ -1,6 +1,8 @@
 /** Registers the clusters of a backup. They travel to their regions in batches, because a call costs more than a registration. */
+
 import { answered, type Reply } from "../../../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId } from "../../../../../hub-core/base/types.ts";
+import type { Period } from "../../../../../hub-core/base/wire/decisions.ts";
 import { registrationOf } from "../../../../../hub-core/catalog/registry/index.ts";
 import type { RequestOf } from "../../../../../hub-core/hub/index.ts";
 import { jsonBytes, MAX_BODY_BYTES } from "../../../filters/http/index.ts";
@@ -64,11 +66,20 @@ async function sendBatch(c: HubContext, hub: HubId, entries: readonly ClusterBac
   return (await relay(c, hub, 0, options)).ok;
 }
 
-export function restoring({ registration, draining, maintenance }: ClusterBackup): RequestOf<"cluster-register"> {
-  const window = maintenance && {
-    startsAt: Date.parse(maintenance.starts_at),
-    endsAt: Date.parse(maintenance.ends_at),
+export function restoring({
+  registration,
+  draining,
+  maintenance,
+  windows,
+}: ClusterBackup): RequestOf<"cluster-register"> {
+  const periodOf = ({ starts_at, ends_at }: NonNullable<typeof maintenance>): Period => ({
+    startsAt: Date.parse(starts_at),
+    endsAt: Date.parse(ends_at),
+  });
+  const restored = {
+    draining,
+    maintenance: maintenance && periodOf(maintenance),
+    ...(windows && { windows: windows.map((window) => ({ ...periodOf(window), isAbsolute: window.force })) }),
   };
-  const restored = { draining, maintenance: window };
   return { kind: "cluster-register", cluster: registrationOf(registration), restored };
 }

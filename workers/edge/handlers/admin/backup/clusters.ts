@@ -28,12 +28,11 @@ export const clusters: Section<ClusterBackup> = {
     return answered({ entries: page.value.clusters.map(clusterBackup), next_cursor: page.value.next_cursor });
   },
   isSaved: (entry) => !returnsByItself(entry) || entry.draining || entry.maintenance !== null,
-  current: (saved) =>
-    saved.maintenance && Date.parse(saved.maintenance.ends_at) <= Date.now() ? { ...saved, maintenance: null } : saved,
+  current: withoutEndedWindows,
   outcome,
   applicable: withoutOutdatedDrains,
   isHeld: (entry) => entry.draining || clusters.current(entry).maintenance !== null,
-  isSame: (a, b) => isSameRegistration(a, b) && a.draining === b.draining && isSameWindow(a, b),
+  isSame: (a, b) => isSameRegistration(a, b) && a.draining === b.draining && hasWindowsOf(a, b) && hasWindowsOf(b, a),
   write: writeClusters,
   remove(c, clusterId) {
     const options = instead(c, "DELETE", `/api/clusters/${encodeURIComponent(clusterId)}`);
@@ -41,6 +40,18 @@ export const clusters: Section<ClusterBackup> = {
     return { send: () => ask(c, question, options), asGood: "cluster_unknown" };
   },
 };
+
+function withoutEndedWindows(saved: ClusterBackup): ClusterBackup {
+  const isPending = ({ ends_at }: { readonly ends_at: string }): boolean => Date.parse(ends_at) > Date.now();
+  if (!saved.maintenance || (saved.windows ?? [saved.maintenance]).every(isPending)) return saved;
+  const windows = saved.windows?.filter(isPending) ?? [];
+  const [next] = windows;
+  return {
+    ...saved,
+    maintenance: next ? { starts_at: next.starts_at, ends_at: next.ends_at } : null,
+    windows: next && windows,
+  };
+}
 
 /** Leaves out the saved drains that, together with later ones, would take all clusters of a service. */
 async function withoutOutdatedDrains(
@@ -85,10 +96,16 @@ function clusterBackup(cluster: Cluster): ClusterBackup {
     ...fieldsOf(registrationSchema.shape, shown),
     services: cluster.services.map((service) => fieldsOf(services.element.shape, service)),
   };
-  const { maintenance, declared } = cluster;
+  const { maintenance, windows, declared } = cluster;
   // An instance's own drain ends with its registration. A hub of an earlier release does not say who has drained.
   const draining = cluster.draining && cluster.drained_by !== "instance";
-  return { registration: registration as Registration, draining, maintenance, ...(declared && { declared }) };
+  return {
+    registration: registration as Registration,
+    draining,
+    maintenance,
+    ...(declared && { declared }),
+    ...(windows && { windows: [...windows] }),
+  };
 }
 
 /**
@@ -112,15 +129,15 @@ function outcome(
   // Only a person ends a drain or a window.
   const draining = saved.draining || present.draining;
   if (replace) {
-    const maintenance = clusters.current(present).maintenance ?? saved.maintenance;
+    const { maintenance, windows } = clusters.current(present).maintenance ? present : saved;
     // A cluster that registers itself or is declared never gets an older registration.
-    return { ...saved, draining, maintenance, ...(returnsByItself(present) && { registration }) };
+    return { ...saved, draining, maintenance, windows, ...(returnsByItself(present) && { registration }) };
   }
   // Agents often register before the restore, and know the cluster better than the backup does.
-  const losesWindow = saved.maintenance && present.maintenance && !isSameWindow(saved, present);
+  const losesWindow = saved.maintenance && present.maintenance && !hasWindowsOf(present, saved);
   if (losesWindow || saved.registration.namespace !== registration.namespace) return CONFLICT;
-  const maintenance = saved.maintenance ?? present.maintenance;
-  return { registration, draining, maintenance };
+  const { maintenance, windows } = present.maintenance ? present : saved;
+  return { registration, draining, maintenance, windows };
 }
 
 function returnsByItself({ registration, declared }: ClusterBackup): boolean {
@@ -134,6 +151,8 @@ function isSameRegistration(a: ClusterBackup, b: ClusterBackup): boolean {
   return textOf(a) === textOf(b);
 }
 
-function isSameWindow({ maintenance: a }: ClusterBackup, { maintenance: b }: ClusterBackup): boolean {
-  return a?.starts_at === b?.starts_at && a?.ends_at === b?.ends_at;
+function hasWindowsOf(entry: ClusterBackup, other: ClusterBackup): boolean {
+  const periodsOf = ({ maintenance, windows }: ClusterBackup): string[] =>
+    (windows ?? (maintenance ? [maintenance] : [])).map(({ starts_at, ends_at }) => `${starts_at} ${ends_at}`);
+  return periodsOf(other).every((period) => periodsOf(entry).includes(period));
 }

@@ -18,6 +18,7 @@ import {
 import { SECTIONS } from "./section-list.ts";
 import { restorePage } from "./sections.ts";
 import { restoreKeys } from "./strong-keys.ts";
+import { joinWindows } from "./windows.ts";
 
 const UNSUPPORTED = refused(
   501,
@@ -33,14 +34,17 @@ export async function restoreBackup(c: HubContext, backup: Backup, options: Rest
   }
   if (!(await isIntact(backup)))
     return refused(422, "backup_damaged", "The backup's checksum does not match its contents. Nothing was written.");
+  const joined = joinWindows(backup);
   // Check everything before writing anything.
-  const checked = await restoreParts(c, backup, { ...options, check: true });
-  return options.check || !checked.ok ? checked : restoreParts(c, backup, options);
+  const checked = await restoreParts(c, joined, { ...options, check: true });
+  return options.check || !checked.ok ? checked : restoreParts(c, joined, options);
 }
 
 async function isIntact(backup: Backup): Promise<boolean> {
   for (const page of SECTION_NAMES.map((name) => backup[name]))
     if (page && (await checksumOfPage(page)) !== page.checksum) return false;
+  const { cluster_windows: windows } = backup;
+  if (windows && (await checksumOf(windows.entries)) !== windows.checksum) return false;
   return (await checksumOf(backup.groups)) === backup.checksum;
 }
 

@@ -3,11 +3,12 @@
 import { z } from "@hono/zod-openapi";
 import { checkFields } from "../../../../../hub-core/base/input/http-schemas.ts";
 import type { Reply } from "../../../../../hub-core/base/problem.ts";
+import { MAX_PLANS, MAX_WINDOWS } from "../../../../../hub-core/base/wire/decisions.ts";
 import { PROPOSAL_KINDS } from "../../../../../hub-core/base/wire/log.ts";
 import { registrationSchema } from "../../../../../hub-core/catalog/registry/index.ts";
 import { httpUrlSchema, idSchema } from "../../../filters/http/index.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
-import { maintenanceSchema } from "../../catalog/clusters/index.ts";
+import { maintenanceSchema, windowSchema } from "../../catalog/clusters/index.ts";
 import { keySchema } from "../../keys/state/index.ts";
 import { voteSchema } from "../consensus/index.ts";
 import type { Write } from "./retries.ts";
@@ -98,6 +99,8 @@ export type GroupBackup = z.output<typeof groupBackupSchema>;
 // A page's checksum depends on the order of the fields, which must therefore be that of a cluster's answer.
 const { interval_ms: _interval, timeout_ms: _timeout, ...checkOptions } = checkFields;
 
+const windows = z.array(windowSchema).max(MAX_PLANS * MAX_WINDOWS);
+
 export const clusterBackupSchema = z
   .object({
     registration: registrationSchema.extend({
@@ -113,6 +116,9 @@ export const clusterBackupSchema = z
       .literal(true)
       .optional()
       .openapi({ description: "A sites file declares the cluster, so only its drain and window are restored" }),
+    windows: windows
+      .optional()
+      .openapi({ description: "The entry of `cluster_windows`. Without it, `maintenance` is absolute" }),
   })
   .openapi("ClusterBackup");
 export type ClusterBackup = z.output<typeof clusterBackupSchema>;
@@ -171,6 +177,13 @@ export const backupSchema = z
     checksum: z.string().openapi({ description: "SHA-256 of `groups` as JSON without spaces" }),
     log_ends: logEnds.openapi({ description: "How far the hubs of `groups` have written clusters and eventual keys" }),
     clusters: pageSchema(clusterBackupSchema).optional(),
+    cluster_windows: z
+      .object({
+        entries: z.array(z.object({ cluster_id: z.string(), windows })),
+        checksum: z.string().openapi({ description: "SHA-256 of `entries` as JSON without spaces" }),
+      })
+      .optional()
+      .openapi({ description: "All maintenance windows of the entries in `clusters`" }),
     eventual_keys: pageSchema(eventualKeyBackupSchema).optional(),
     declared_clusters: z.array(clusterBackupSchema).optional().openapi({
       description:

@@ -23,6 +23,7 @@ import {
 import { SECTIONS } from "./section-list.ts";
 import { askComplete, takePage } from "./sections.ts";
 import { snapshotOf } from "./snapshot.ts";
+import { separateWindows } from "./windows.ts";
 
 /** The size after which a page of a section ends. It bounds the memory and the time of a backup or restore call. */
 const PAGE_BYTES = 1_024 * 1_024;
@@ -63,7 +64,7 @@ export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPa
     bytes += jsonBytes(page.value);
     if (bytes > MAX_BACKUP_BYTES || (!isPaged && page.value.next_cursor !== null)) return tooLarge(known);
   }
-  return answered({
+  const backup = await separateWindows({
     format: FORMAT,
     version: isPaged ? 2 : 1,
     federation: c.env.deployment.federation.name,
@@ -74,6 +75,7 @@ export async function takeBackup(c: HubContext, asked: Asked, feature?: BackupPa
     ...(groups.length > 0 && { log_ends: ends }),
     ...pages,
   });
+  return answered(backup);
 }
 
 function latestOf(all: readonly LogEnds[]): LogEnds {

@@ -1,0 +1,44 @@
+/** Copies of the catalog are stored in the previous release's version, so that a rollback finds them readable. */
+import { CLUSTER_DEFAULTS } from "../../base/wire/catalog.ts";
+import { NEWEST_VERSION, RELEASED_VERSION } from "../../base/wire/versions.ts";
+import { decodeItems, encodeItems, type Item } from "./items.ts";
+import { binaryOf, bytesOf, piecesOf, type SliceUpdate } from "./slice-updates.ts";
+
+/** Repeats the clusters that lose fields in the stored version. The previous release ignores it. */
+export interface Supplement {
+  readonly protocol_version: number;
+  readonly items: string;
+}
+
+type StoredSlice = SliceUpdate & { readonly supplement?: Supplement | undefined };
+
+export function supplementFor(items: readonly Item[]): Supplement {
+  const extended = items.filter(
+    (item) => item.kind === "cluster" && item.record.extension !== CLUSTER_DEFAULTS.extension,
+  );
+  return { protocol_version: NEWEST_VERSION, items: btoa(binaryOf(encodeItems(extended, NEWEST_VERSION))) };
+}
+
+export function readSupplement(supplement: Supplement | undefined): Iterable<Item> {
+  if (!supplement || supplement.protocol_version > NEWEST_VERSION) return [];
+  return decodeItems(bytesOf(supplement.items), supplement.protocol_version);
+}
+
+/** `slice` must be complete. */
+export function toStoredSlice<Slice extends SliceUpdate>(slice: Slice): Slice & StoredSlice {
+  if (slice.protocol_version <= RELEASED_VERSION) return slice;
+  const items = piecesOf(slice).map(({ item }) => item);
+  return { ...withItems(slice, items, RELEASED_VERSION), supplement: supplementFor(items) };
+}
+
+export function fromStoredSlice<Slice extends StoredSlice>(stored: Slice): Slice {
+  if (!stored.supplement) return stored;
+  const items = [...piecesOf(stored).map(({ item }) => item), ...readSupplement(stored.supplement)];
+  const latest = new Map(items.map((item) => [item.kind === "cluster" ? item.record.clusterId : item, item]));
+  return { ...withItems(stored, latest.values(), NEWEST_VERSION), supplement: undefined };
+}
+
+function withItems<Slice extends SliceUpdate>(slice: Slice, items: Iterable<Item>, protocol_version: number): Slice {
+  const section = { digest: `stored-${protocol_version}`, items: btoa(binaryOf(encodeItems(items, protocol_version))) };
+  return { ...slice, protocol_version, sections: [section] };
+}

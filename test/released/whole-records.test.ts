@@ -1,0 +1,72 @@
+/** The compiler demands every field in the samples, so these tests notice a place that loses a new one. */
+import { describe, expect, test } from "vitest";
+import type { CatalogView } from "../../hub-core/base/machine/catalog-view.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import {
+  CLUSTER_DEFAULTS,
+  type RecordBody,
+  type Rumor,
+  rumor as rumorCodec,
+} from "../../hub-core/base/wire/catalog.ts";
+import { decode, encode } from "../../hub-core/base/wire/codec.ts";
+import type { Message, MessageOf } from "../../hub-core/base/wire/messages.ts";
+import { NEWEST_VERSION, RELEASED_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { Kinds } from "../../hub-core/catalog/registry/records/kinds.ts";
+import {
+  readStored,
+  readStoredLog,
+  spareBytes,
+  spareForm,
+  storedForm,
+} from "../../hub-core/catalog/registry/records/own-log.ts";
+import { Relay } from "../../hub-core/protocols/links/relay.ts";
+import { MESSAGES, RECORDS } from "./wire-samples.ts";
+
+test("the sample of a cluster has no default value that would hide the loss of its field", () => {
+  const { sample } = RECORDS.cluster;
+  const defaults = new Map<string, unknown>(Object.entries({ ...CLUSTER_DEFAULTS, ...CLUSTER_DEFAULTS.extension }));
+  const unset = Object.entries({ ...sample, ...sample.extension }).filter(
+    ([name, value]) => JSON.stringify(value) === JSON.stringify(defaults.get(name)),
+  );
+  // The bytes of these two are released.
+  expect(unset.map(([name]) => name)).toEqual(["incarnation", "draining"]);
+});
+
+describe.each(["cluster", "tombstone", "decision"] as const)("WIRE-14: a %s keeps every field", (kind) => {
+  const body = { kind, ...RECORDS[kind].sample } as RecordBody;
+  const rumor: Rumor = { origin: "a", seq: 1, key: "cluster/a", priority: "normal", expiresAt: null, body };
+  const released = decode(rumorCodec, encode(rumorCodec, rumor, RELEASED_VERSION), RELEASED_VERSION);
+  const readAfterRollback = (...forms: (Uint8Array | undefined)[]): unknown =>
+    readStored(forms.find((form) => Number(form?.[0]) <= RELEASED_VERSION) ?? new Uint8Array(), []);
+
+  test("in storage", () => {
+    const row = storedForm(rumor);
+    expect(readStoredLog(new Map([[rumor.key, row]]), "a", new Kinds([]))).toEqual([[rumor], []]);
+    expect(readAfterRollback(row.newest, row.bytes)).toEqual(released);
+  });
+
+  test("as a spare", () => {
+    const row = spareForm("b", "spare/1", rumor);
+    expect(readStored(spareBytes(row), [])).toEqual(rumor);
+    expect(readAfterRollback(row.newest)).toEqual(released);
+  });
+
+  test("in a relayed assignment", () => {
+    const catalog = {
+      hub: () => ({ record: { protocol: NEWEST_VERSION } }),
+      links: () => [],
+    } as unknown as CatalogView;
+    const relayAt = (self: string): Relay =>
+      new Relay({ self, catalog, metrics: new Metrics(), neighbours: () => ["b"], backbone: () => new Map() });
+    const sent: Message[] = [];
+    const ctx = {
+      now: 0,
+      connected: (to: string) => to === "b",
+      silent: () => false,
+      send: (_: string, message: Message) => sent.push(message) > 0,
+    };
+    const message: Message = { kind: "assign", ...MESSAGES.assign.sample, clusters: [body] };
+    relayAt("a").send("global", "c", message, ctx);
+    expect(relayAt("c").receive("b", sent[0] as MessageOf<"group-relay">, ctx)).toEqual({ from: "a", message });
+  });
+});
