@@ -188,6 +188,7 @@ export class Steps {
     if (hub.catchUp.done(now)) hub.registry.synced(ctx);
     hub.features.run("review", ctx);
     this.#settle(ctx);
+    hub.waits.noteSplits(hub.features.splits);
     if (hub.links.nextDeadline() <= now) hub.links.tick(this.#linkEvents, ctx);
     this.#settle(ctx);
     for (const { gossip } of hub.groups) if (gossip.nextDeadline() <= now) gossip.tick(ctx);

@@ -6,6 +6,7 @@ export {
   failure,
   fixedRecords,
   hostRecords,
+  lacksIpv4,
   type Question,
   RCODE,
   type Resolution,

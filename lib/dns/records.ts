@@ -22,6 +22,8 @@ export interface DnsEndpoint {
   /** 1 for the clusters that routing uses now. Higher numbers are fallbacks. */
   readonly priority: number;
   readonly weight: number;
+  /** Set for a backup or a last resort that routing does not use now. */
+  readonly reserve?: true | undefined;
   /** Set for the active cluster of a `single_active` service. */
   readonly epoch?: number | undefined;
 }
@@ -78,6 +80,11 @@ export function hostRecords(question: Question, addresses: readonly string[]): R
   return { rcode, answers: addressRecords(question, addresses, TTL_S), authorities: [], additionals: [] };
 }
 
+/** True if the question needs other clusters than those that routing has chosen. */
+export function lacksIpv4({ type }: Question, endpoints: readonly DnsEndpoint[]): boolean {
+  return type === "A" && endpoints.length > 0 && endpoints.every(({ host }) => host.includes(":"));
+}
+
 export function serviceRecords(question: Question, service: ServiceData, random: () => number): Resolution {
   const { name, type } = question;
   const { zone, hosts, ttl } = service;
@@ -86,6 +93,8 @@ export function serviceRecords(question: Question, service: ServiceData, random:
   if (best === undefined) return inZone(zone, [], RCODE.nxDomain);
   const addressesOf = (host: string): readonly string[] => (isAddress(host) ? [host] : (hosts?.get(host) ?? []));
   const targetOf = (host: string): string => (isAddress(host) ? nameOfAddress(host, zone) : host);
+  // Only SRV records have priorities. Clients use all other records alike.
+  const inUse = endpoints.filter(({ reserve }) => !reserve);
   switch (type) {
     case "SRV": {
       const answers = distinct(endpoints, ({ host, port }) => `${host} ${port}`).map(
@@ -104,20 +113,26 @@ export function serviceRecords(question: Question, service: ServiceData, random:
     case "TXT":
       return inZone(
         zone,
-        endpoints.map((endpoint) => ({ name, ttl, type, data: attributesOf(endpoint) })),
+        inUse.map((endpoint) => ({ name, ttl, type, data: attributesOf(endpoint) })),
       );
     case "A":
     case "AAAA":
-    case "ANY":
+    case "ANY": {
       if (hosts === null && !isAddress(best.host)) return inZone(zone, [{ name, ttl, type: "CNAME", data: best.host }]);
+      // Clients prefer IPv6 but can do without it, so its absence must not lead them to a reserve.
+      const isUsable = ({ host }: DnsEndpoint): boolean =>
+        addressesOf(host).some((each) => type !== "A" || !each.includes(":"));
+      const next = endpoints.find(isUsable);
+      const named = next?.reserve ? endpoints.filter(({ priority }) => priority === next.priority) : inUse;
       return inZone(
         zone,
         addressRecords(
           question,
-          endpoints.flatMap(({ host }) => addressesOf(host)),
+          named.flatMap(({ host }) => addressesOf(host)),
           ttl,
         ),
       );
+    }
     default:
       return inZone(zone, []);
   }

@@ -44,6 +44,9 @@ const AMERICA = ["1 5000 us.example.com:443", "1 5000 us.example.com:9000"];
 test.each([
   ["shop.service.mpreg", [...EUROPE, "2 5000 us.example.com:443", "2 5000 us.example.com:9000"]],
   ["shop.nearest.mpreg", EUROPE],
+  ["shop.service.consul&home=eu-west", EUROPE],
+  ["shop.service.consul&home=us-east", AMERICA],
+  ["shop.service.consul&home=ap-south", EUROPE],
   ["gpu.shop.service.consul", ["1 10000 10.0.0.2:90"]],
   ["shop.service.eu-west.mpreg", EUROPE],
   ["shop.nearest.us-east.mpreg", AMERICA],

@@ -70,3 +70,12 @@ test("ROUTE-80: 1,000 long polls receive a change at 250 a second", () => {
   }
   expect(told.every(([, { changes }]) => changes.length > 0)).toBe(true);
 });
+
+test("ROUTE-56: a change of the splits ends a poll, and an equal copy of them does not", () => {
+  ask("e", 0);
+  waits.noteSplits({});
+  expect(waits.nextDeadline()).toBe(WAIT_MS);
+  waits.noteSplits({ web: [{ version: "2", tags: [], share: 0, canary: "stopped" }] });
+  waits.tick({ now: GATHER_MS });
+  expect(told).toHaveLength(1);
+});

@@ -1,4 +1,6 @@
 /** Long polls from edges that serve watchers. Each poll is answered when the catalog changes or its wait expires. */
+import type { Splits } from "../../base/config/hub-config.ts";
+import { isSame } from "../../base/json/shared-values.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import type { MirrorAnswer, MirrorRequest, MirrorSource } from "./mirror-source.ts";
@@ -6,7 +8,7 @@ import type { Pacer } from "./pacer.ts";
 
 interface Waiting<Context> {
   readonly request: MirrorRequest;
-  readonly until: Millis;
+  until: Millis;
   readonly finish: (answer: MirrorAnswer, ctx: Context) => void;
   /** Earliest time at which a change may be sent. */
   due: Millis;
@@ -24,6 +26,7 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
   readonly #source: MirrorSource;
   readonly #pacer: Pacer;
   #waiting: Waiting<Context>[] = [];
+  #splits: Splits = {};
 
   constructor(catalog: CatalogView, source: MirrorSource, pacer: Pacer) {
     this.#catalog = catalog;
@@ -44,6 +47,12 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
       due: ctx.now + Math.max(GATHER_MS, slotMs),
       checkedVersion: hasChanges(answer) ? null : answer.version,
     });
+  }
+
+  /** Answers carry the splits, which are not part of the catalog. A change ends each poll in its slot. */
+  noteSplits(splits: Splits): void {
+    if (!isSame(splits, this.#splits)) for (const one of this.#waiting) one.until = Math.min(one.until, one.due);
+    this.#splits = splits;
   }
 
   nextDeadline(): Millis {

@@ -58,3 +58,11 @@ test("DNS-3: a name stands alone, and stays while it works", () => {
   expect(wanted([A], at(A, "--"), at("b.example", "++"))).toEqual(["b.example"]);
   expect(wanted(["b.example"], at(A, "++"), at("b.example", "++"))).toEqual([A]);
 });
+
+test("ROUTE-9: a working address in a window is published only if no other works", () => {
+  const inWindow = { drain: "has a maintenance window", isLastResort: true };
+  expect(wanted([A], at(A, "++", inWindow), at(B, "++", STANDBY))).toEqual([B]);
+  expect(wanted([B], at(A, "++", inWindow), at(B, "--"))).toEqual([A]);
+  expect(wanted([B], at(A, "--", inWindow), at(B, "--"))).toEqual([B]);
+  expect(wanted([B], at(A, "++", { ...inWindow, isLastResort: false }), at(B, "--"))).toEqual([B]);
+});

@@ -9,6 +9,7 @@ import {
   failure,
   fixedRecords,
   hostRecords,
+  lacksIpv4,
   parseName,
   type Question,
   RCODE,
@@ -23,6 +24,8 @@ import { StaleCache } from "./stale-cache.ts";
 const EDGE_TIMEOUT_MS = 2_000;
 /** Timeout for resolving one endpoint's host name, so that a slow lookup does not delay the other addresses. */
 const HOST_TIMEOUT_MS = 1_000;
+/** Ends the cache key of a look-up without IPv6 addresses. Every name ends in its zone instead. */
+const IPV4_ONLY = " (IPv4)";
 const LOG_FAILURE_EVERY_MS = 10_000;
 
 export class Resolver {
@@ -34,6 +37,8 @@ export class Resolver {
     (endpoints) => endpoints.every(({ epoch }) => epoch === undefined),
   );
   readonly #hosts = new StaleCache(addressesOf);
+  /** The first edge that answers assigns the region. It then stays the same, whichever edge the agent uses. */
+  #home: string | undefined;
   #failureLoggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(context: AgentContext) {
@@ -53,9 +58,11 @@ export class Resolver {
   }
 
   async #resolveService(question: Question, zone: string): Promise<Resolution> {
-    const cached = await this.#services.get(canonical(question.name));
+    const name = canonical(question.name);
+    const cached = await this.#services.get(name);
     if (cached === null) return failure(RCODE.servFail);
-    const { value: endpoints, ttl } = cached;
+    const narrowed = lacksIpv4(question, cached.value) ? await this.#services.get(name + IPV4_ONLY) : null;
+    const { value: endpoints, ttl } = narrowed?.value.length ? narrowed : cached;
     const names = new Set(endpoints.map(({ host }) => host).filter((host) => isIP(host) === 0));
     const hosts = new Map<string, readonly string[]>();
     await Promise.all(
@@ -72,14 +79,17 @@ export class Resolver {
   async #fetchEndpoints(name: string): Promise<readonly DnsEndpoint[]> {
     const { coordinates, namespace } = this.#context;
     const query = new URLSearchParams({
-      name,
+      ...(name.endsWith(IPV4_ONLY) ? { name: name.slice(0, -IPV4_ONLY.length), family: "ipv4" } : { name }),
+      ...(this.#home && { home: this.#home }),
       ...(coordinates && { lat: String(coordinates.latitude), lon: String(coordinates.longitude) }),
       ...(namespace !== null && { namespace }),
     });
     try {
       const response = await this.#edges.send(`/api/dns?${query}`);
       if (!response.ok) throw new ProblemError(await problemOf(response));
-      return ((await response.json()) as { readonly endpoints: readonly DnsEndpoint[] }).endpoints;
+      const { endpoints, home } = (await response.json()) as { endpoints: readonly DnsEndpoint[]; home?: string };
+      this.#home ??= home;
+      return endpoints;
     } catch (error) {
       // An expired token is usually an oversight, which the cache bridges. A revocation is meant to end the agent's access.
       if (error instanceof ProblemError && error.code === "token_revoked") this.#services.clear();

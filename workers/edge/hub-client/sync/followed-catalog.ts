@@ -2,6 +2,8 @@
  * A mirror that several callers bring up to date at the same time: the periodic sync, the long poll of watchers, and
  * reads that must be current. Their answers can arrive in any order.
  */
+import type { Splits } from "../../../../hub-core/base/config/index.ts";
+import { isSame } from "../../../../hub-core/base/json/shared-values.ts";
 import type { HubId, Millis } from "../../../../hub-core/base/types.ts";
 import { DecodeError } from "../../../../hub-core/base/wire/codec.ts";
 import {
@@ -47,6 +49,8 @@ export class FollowedCatalog {
   #revocations = 0;
   #cutOffSince: Millis | null = null;
   #sites: AnswerTo<"mirror">["sites"];
+  /** The same object until a split changes. */
+  splits: Splits = {};
   /** The hubs whose clusters come from an earlier mirror, because the followed hub has restarted without them. */
   inherited: readonly HubId[] = [];
   /** The hubs whose records the followed hub lacks, although it has stopped waiting (ROUTE-95). */
@@ -163,7 +167,8 @@ export class FollowedCatalog {
       follower.forget();
       return true;
     }
-    const { lacks = [] } = answer;
+    const { lacks = [], splits = {} } = answer;
+    if (!isSame(splits, this.splits)) this.splits = splits;
     if (follower.mirror !== former)
       this.inherited = (this.#inherits && former && lacks.length > 0 && follower.mirror?.inherit(former, lacks)) || [];
     this.#needsSnapshot = this.inherited.some((hub) => !lacks.includes(hub));

@@ -33,13 +33,14 @@ export class HeldCatalog {
   get held(): Held | null {
     const held = this.#held;
     // A watch may have updated the catalog since the last sync.
-    const { mirror, synced } = this.#catalog;
-    if (held && (held.mirror !== mirror || held.synced !== synced)) this.noteSync(held.heardAt, held.splits);
+    const { mirror, synced, splits } = this.#catalog;
+    if (held && (held.mirror !== mirror || held.synced !== synced || held.splits !== splits))
+      this.noteSync(held.heardAt);
     return this.#held;
   }
 
-  noteSync(heardAt: Millis, splits: Splits): void {
-    const { mirror, synced, hasConsul } = this.#catalog;
+  noteSync(heardAt: Millis): void {
+    const { mirror, synced, hasConsul, splits } = this.#catalog;
     const known = this.#held?.mirror === mirror ? this.#held.router : null;
     known?.review();
     this.#held = mirror && { mirror, router: known ?? this.#routerOver(mirror), heardAt, synced, hasConsul, splits };

@@ -74,8 +74,7 @@ export class Replica {
     if (!isBehind || !this.held) this.feature?.receive(answer);
     this.fingerprint = catalog?.revocations;
     if (catalog && !apply(catalog)) return false;
-    // Hubs of older builds do not send splits.
-    if (catalog) this.#routing.noteSync(askedAt, catalog.splits ?? {});
+    if (catalog) this.#routing.noteSync(askedAt);
     return true;
   }
 

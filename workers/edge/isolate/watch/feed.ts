@@ -66,6 +66,10 @@ export class CatalogFeed implements CatalogObserver {
     return this.#catalog.hubId ?? this.home;
   }
 
+  get splits(): FollowedCatalog["splits"] {
+    return this.#catalog.splits;
+  }
+
   get revocations(): number {
     return this.#catalog.revocations;
   }
@@ -113,8 +117,10 @@ export class CatalogFeed implements CatalogObserver {
     if (!mirror || !changes || !touched) return null;
     const things = changes.flatMap(({ before, after }) => [before, after]);
     // Skip clusters that report a load, because every load update rewrites their record and would look like a new
-    // registration.
-    const rewritten = touched.flatMap((id) => mirror.cluster(id)?.record ?? []).filter(({ load }) => load === 0);
+    // registration. A full one loses its clients, so it counts.
+    const rewritten = touched
+      .flatMap((id) => mirror.cluster(id)?.record ?? [])
+      .filter(({ load, services }) => load === 0 || load >= 1 || services.some((each) => each.load >= 1));
     return [
       ...things.flatMap((thing) => (thing !== "unknown" && thing?.kind === "clusters" ? thing.view.record : [])),
       ...rewritten,

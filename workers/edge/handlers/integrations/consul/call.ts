@@ -2,7 +2,6 @@
 import { idSchema } from "../../../../../hub-core/base/input/schemas.ts";
 import type { HubView } from "../../../../../hub-core/base/machine/catalog-view.ts";
 import { impliedNamespace } from "../../../../../hub-core/base/namespaces.ts";
-import { greatCircleKm } from "../../../../../hub-core/base/network/great-circle.ts";
 import { type Coordinates, DEFAULT_NAMESPACE } from "../../../../../hub-core/base/types.ts";
 import {
   type Blocking,
@@ -17,6 +16,7 @@ import {
 import { coordinatesOf } from "../../../../base/position/index.ts";
 import type { Call as ApiCall } from "../../../filters/edge-env.ts";
 import { getRegistryStatus } from "../../catalog/clusters/index.ts";
+import { findDatacenter } from "../datacenter.ts";
 import { mirrorFor, STALE_MS } from "./catalog/mirrored.ts";
 import { NativeApi } from "./native-api.ts";
 
@@ -69,11 +69,6 @@ async function placedHubs(c: ApiCall, api: NativeApi): Promise<readonly PlacedHu
   return mirror ? [...mirror.hubs()] : (await api.run(getRegistryStatus)).hubs;
 }
 
-export function nearestFirst<T>(items: readonly T[], from: Coordinates, placeOf: (item: T) => Coordinates): T[] {
-  const measured = items.map((item) => ({ item, km: greatCircleKm(from, placeOf(item)) }));
-  return measured.sort((a, b) => a.km - b.km).map(({ item }) => item);
-}
-
 /** The position of the node's datacenter. It does not depend on the edge, so an agent's failover changes no answer. */
 export function homeOf({ c, node }: Call): Coordinates {
   const { federation, region } = c.env.deployment;
@@ -88,11 +83,11 @@ function edgeNode({ env }: ApiCall, host: string): ConsulNode {
 async function agentNode(c: ApiCall, api: NativeApi, agent: URLSearchParams, edge: ConsulNode): Promise<ConsulNode> {
   // A new agent sends its position to learn its datacenter.
   const position = coordinatesOf(agent.get("latitude"), agent.get("longitude"));
-  const [nearest] = position ? nearestFirst(await placedHubs(c, api), position, (hub) => hub.coordinates) : [];
+  const hubs = position ? await placedHubs(c, api) : [];
   return {
     name: agent.get("name") ?? edge.name,
     address: agent.get("address") ?? edge.address,
-    datacenter: agent.get("datacenter") ?? nearest?.region ?? edge.datacenter,
+    datacenter: agent.get("datacenter") ?? findDatacenter(c, position, hubs),
   };
 }
 

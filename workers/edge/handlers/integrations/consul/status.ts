@@ -5,7 +5,8 @@ import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
 import { type ConsulNode, type Endpoints, nodeId } from "../../../../../lib/consul/index.ts";
 import { getConsensusStatus } from "../../admin/consensus/index.ts";
 import { getRegistryStatus } from "../../catalog/clusters/index.ts";
-import { type Call, type Handler, homeOf, nearestFirst } from "./call.ts";
+import { nearestFirst } from "../datacenter.ts";
+import { type Call, type Handler, homeOf } from "./call.ts";
 import { nodesOf } from "./catalog/instances.ts";
 
 /** Some clients choose features by the version. This is the lowest on which Nomad places a job with a service. */

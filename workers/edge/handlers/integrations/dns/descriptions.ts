@@ -1,14 +1,14 @@
 import { createRoute, z } from "@hono/zod-openapi";
 import { isDomainName } from "../../../../../lib/dns/index.ts";
 import { opens } from "../../../filters/auth/index.ts";
-import { json, problems } from "../../../filters/http/index.ts";
+import { idSchema, json, problems } from "../../../filters/http/index.ts";
 import { routeQuerySchema } from "../../routing/route/index.ts";
 
 export const DNS_MESSAGE = "application/dns-message";
 export const DNS_JSON = "application/dns-json";
 
 const { lat, lon, from, namespace } = routeQuerySchema.shape;
-export const clientSchema = z
+const clientSchema = z
   .object({ lat, lon, from, namespace })
   .refine((query) => (query.lat === undefined) === (query.lon === undefined), {
     path: ["lat"],
@@ -46,6 +46,10 @@ const endpoint = z.object({
   port: z.int(),
   priority: z.int().meta({ description: "1 for the clusters that routing uses now. Higher numbers are fallbacks" }),
   weight: z.int().meta({ description: "Share of the traffic within the priority, out of 10,000" }),
+  reserve: z
+    .literal(true)
+    .optional()
+    .meta({ description: "Set for an idle backup or last resort. Only SRV records name it" }),
   epoch: z.int().optional().meta({ description: "Set for the active cluster of a single_active service" }),
 });
 
@@ -60,10 +64,26 @@ export const getEndpoints = createRoute({
   path: "/api/dns",
   operationId: "getDnsEndpoints",
   summary: "The healthy endpoints behind a DNS name, best first",
-  request: { query: clientSchema.safeExtend({ name }) },
+  request: {
+    query: clientSchema.safeExtend({
+      name,
+      home: idSchema
+        .optional()
+        .meta({ description: "The client's region, in which a name under .consul stays while it can" }),
+      family: z
+        .literal("ipv4")
+        .optional()
+        .meta({ description: "Leaves out IPv6 addresses before clusters are chosen" }),
+    }),
+  },
   responses: {
     200: json(
-      z.object({ endpoints: z.array(endpoint) }).openapi("DnsEndpoints"),
+      z
+        .object({
+          endpoints: z.array(endpoint),
+          home: z.string().optional().meta({ description: "The client's region, for a name under .consul" }),
+        })
+        .openapi("DnsEndpoints"),
       "Empty if no healthy cluster matches",
     ),
     ...problems,

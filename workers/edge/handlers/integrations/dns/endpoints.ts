@@ -4,21 +4,32 @@ import { usableEndpoints } from "../../../../../hub-core/base/checks/endpoints.t
 import type { Splits } from "../../../../../hub-core/base/config/index.ts";
 import type { CatalogView } from "../../../../../hub-core/base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../../../../../hub-core/base/namespaces.ts";
-import { addressOf } from "../../../../../hub-core/base/network/endpoint-address.ts";
+import {
+  addressOf,
+  type EndpointAddress,
+  isNodeEndpoint,
+  isTunnel,
+} from "../../../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE, type Millis } from "../../../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../../../hub-core/base/wire/catalog.ts";
 import {
+  armsOf,
   askedOf,
+  type Candidate,
+  findObstacles,
+  listCandidates,
   onItsSide,
   type Position,
   partOf,
   type RouteQuestion,
   type Router,
+  rankOf,
   routeLevels,
   routeShares,
 } from "../../../../../hub-core/catalog/routing/index.ts";
 import { canonical, type DnsEndpoint, isDomainName, type ServiceName } from "../../../../../lib/dns/index.ts";
 import { randomUuid } from "../../../../../lib/http/random-ids.ts";
+import { nearestFirst } from "../datacenter.ts";
 
 /** The SRV records of this many addresses fit into one message. */
 const MAX_ENDPOINTS = 1_000;
@@ -31,6 +42,13 @@ interface Routing {
   readonly splits: Splits;
   /** When the mirror was last known to be current. */
   readonly heardAt?: Millis;
+}
+
+/** The restrictions of a look-up that its name does not state. */
+interface Needs {
+  /** The region in which a name under `.consul` stays while it can. */
+  readonly home?: string | undefined;
+  readonly needsIpv4?: boolean;
 }
 
 export interface Client {
@@ -95,8 +113,33 @@ export function questionFor(name: ServiceName, client: Client, catalog: CatalogV
   };
 }
 
-export function rankedEndpoints(name: ServiceName, asked: RouteQuestion, routing: Routing, now: Millis): DnsEndpoint[] {
-  const question = onItsSide(askedOf(asked, routing.heardAt ?? now, now), routing.splits);
+export function rankedEndpoints(
+  name: ServiceName,
+  asked: RouteQuestion,
+  routing: Routing,
+  now: Millis,
+  { home, needsIpv4 = false }: Needs = {},
+): DnsEndpoint[] {
+  const { mirror, splits, heardAt = now } = routing;
+  const { service, tags, active } = asked;
+  const namespace = asked.namespace ?? DEFAULT_NAMESPACE;
+  const candidates = listCandidates(mirror, { namespace, service });
+  const hasAddress = ({ cluster }: Candidate): boolean =>
+    usableEndpoints(cluster.record, service).some(({ url }) => canName(url, needsIpv4));
+  const exclude = candidates.flatMap((each) => (hasAddress(each) ? [] : each.cluster.record.clusterId));
+  let region = asked.region ?? null;
+  if (name.zone === "consul" && !name.isNearestOnly && region === null) {
+    const canUse = (each: Candidate): boolean =>
+      hasAddress(each) && tags.every((tag) => each.offered.tags.includes(tag));
+    const arms = armsOf(splits, namespace, service) ?? [];
+    const obstacles = findObstacles(candidates, { arms, active, now, canUse, areSelective: tags.length > 0 });
+    region = chooseRegion(
+      candidates.filter((_, row) => obstacles[row] === null),
+      home,
+      asked.position,
+    );
+  }
+  const question = onItsSide(askedOf({ ...asked, exclude, region }, heardAt, now), splits);
   const shares = routeShares(routing.router, question, now).sort((a, b) => b.part - a.part);
   const used = new Set(shares.map(({ to }) => to));
   const fallbacks = (name.isNearestOnly ? [] : routeLevels(routing.router, question, MAX_ENDPOINTS, now))
@@ -105,17 +148,18 @@ export function rankedEndpoints(name: ServiceName, asked: RouteQuestion, routing
   const clusters = [shares, ...fallbacks].flatMap((level, index) =>
     byWeight(level, ({ part }) => part).map(([{ to }, share]) => ({ id: to, share, priority: index + 1 })),
   );
+  const byId = new Map(candidates.map((each) => [each.cluster.record.clusterId, each]));
+  const bestRank = shares.reduce((least, { to }) => Math.min(least, rankOf(byId.get(to) as Candidate)), Infinity);
   const endpoints = clusters.slice(0, MAX_ENDPOINTS).flatMap(({ id, share, priority }) => {
-    const record = routing.mirror.cluster(id)?.record;
-    if (record === undefined) return [];
+    const candidate = byId.get(id) as Candidate;
+    const { record } = candidate.cluster;
     const cluster = {
       cluster_id: id,
       region: record.region,
-      version: offerOf(record, question.service)?.version ?? null,
+      version: candidate.offered.version,
+      ...(priority > 1 && rankOf(candidate) > bestRank && { reserve: true as const }),
     };
-    const addresses = usableEndpoints(record, question.service)
-      .map((endpoint) => ({ ...endpoint, ...addressOf(endpoint.url) }))
-      .filter(({ host }) => isDomainName(host));
+    const addresses = listAddresses(record, service, needsIpv4);
     const usable = preferring(addresses, ({ scheme }) => scheme === name.scheme);
     return byWeight(usable, ({ weight }) => weight).map(([{ url, host, port }, part]) => {
       const weight = Math.max(1, Math.round(TOTAL_WEIGHT * share * part));
@@ -123,6 +167,27 @@ export function rankedEndpoints(name: ServiceName, asked: RouteQuestion, routing
     });
   });
   return endpoints.slice(0, MAX_ENDPOINTS);
+}
+
+/** As in Consul's HTTP API here, another region than the client's own is used only if that has no cluster to offer. */
+function chooseRegion(serving: readonly Candidate[], home: string | undefined, from: Position): string | null {
+  const records = serving.map(({ cluster }) => cluster.record);
+  const local = records.find(({ region }) => region.toLowerCase() === home?.toLowerCase());
+  return (local ?? nearestFirst(records, from, ({ coordinates }) => coordinates)[0])?.region.toLowerCase() ?? null;
+}
+
+type Address = ClusterRecord["endpoints"][number] & EndpointAddress;
+
+function listAddresses(record: ClusterRecord, service: string, needsIpv4: boolean): Address[] {
+  return usableEndpoints(record, service)
+    .filter(({ url }) => canName(url, needsIpv4))
+    .map((endpoint) => ({ ...endpoint, ...addressOf(endpoint.url) }))
+    .filter(({ host }) => isDomainName(host));
+}
+
+/** Only a proxy reaches a tunnel or a node's loopback. Parsing the URLs of a whole service would take too long. */
+function canName(url: string, needsIpv4: boolean): boolean {
+  return !isTunnel(url) && !isNodeEndpoint(url) && !(needsIpv4 && /^\w+:\/\/\[/.test(url));
 }
 
 /** Pairs each item with its fraction of the total. As in routing, items of weight 0 are used only when there is no other. */

@@ -8,6 +8,7 @@ import {
   type DnsEndpoint,
   failure,
   fixedRecords,
+  lacksIpv4,
   MAX_MESSAGE_BYTES,
   parseName,
   type Question,
@@ -25,11 +26,17 @@ import type { EdgeEnv } from "../../../filters/edge-env.ts";
 import { invalid, refuseInvalid, sendProblem } from "../../../filters/http/index.ts";
 import { refusePartial } from "../../../hub-client/index.ts";
 import { outsideNamespaces } from "../../routing/route/index.ts";
-import { type clientSchema, DNS_JSON, DNS_MESSAGE, getDnsQuery, getEndpoints, postDnsQuery } from "./descriptions.ts";
+import { findDatacenter } from "../datacenter.ts";
+import { DNS_JSON, DNS_MESSAGE, getDnsQuery, getEndpoints, postDnsQuery } from "./descriptions.ts";
 import { questionFor, rankedEndpoints } from "./endpoints.ts";
 import { jsonForm, recordType } from "./json-form.ts";
 
-type ClientQuery = z.output<typeof clientSchema>;
+type ClientQuery = Omit<z.output<typeof getEndpoints.request.query>, "name">;
+
+interface Found {
+  readonly endpoints: DnsEndpoint[];
+  readonly home?: string;
+}
 
 export const dnsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getEndpoints, async (c) => {
@@ -37,7 +44,7 @@ export const dnsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }
     const name = parseName(query.name);
     if (name.kind !== "service") return expected(c, "query.name", "a name such as checkout.service.mpreg");
     const reply = await endpointsOf(c, name, query);
-    return reply.ok ? c.json({ endpoints: reply.value }, 200) : sendProblem(c, reply.problem);
+    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(getDnsQuery, async (c) => {
     const { dns, name, type: typed, ...client } = c.req.valid("query");
@@ -74,15 +81,23 @@ async function answerMessage(
 async function resolve(c: Context<EdgeEnv>, question: Question, client: ClientQuery): Promise<Reply<Resolution>> {
   const name = parseName(question.name);
   if (name.kind !== "service") return answered(fixedRecords(question, name));
-  const reply = await endpointsOf(c, name, client);
+  let reply = await endpointsOf(c, name, client);
+  if (reply.ok && lacksIpv4(question, reply.value.endpoints)) {
+    const narrowed = await endpointsOf(c, name, { ...client, family: "ipv4" });
+    if (narrowed.ok && narrowed.value.endpoints.length > 0) reply = narrowed;
+  }
   // Report a server error as SERVFAIL in an HTTP 200 response (RFC 8484 §4.2.1).
   if (!reply.ok) return reply.problem.status >= 500 ? answered(failure(RCODE.servFail)) : reply;
   return answered(
-    serviceRecords(question, { zone: name.zone, endpoints: reply.value, hosts: null, ttl: TTL_S }, Math.random),
+    serviceRecords(
+      question,
+      { zone: name.zone, endpoints: reply.value.endpoints, hosts: null, ttl: TTL_S },
+      Math.random,
+    ),
   );
 }
 
-async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: ClientQuery): Promise<Reply<DnsEndpoint[]>> {
+async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: ClientQuery): Promise<Reply<Found>> {
   const { caller, network, findPlace } = c.env;
   const found = clientPosition(query, () => network, findPlace);
   if (!found.ok) return found;
@@ -101,15 +116,22 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
   if (question && c.env.feature?.rules?.isSingleActive(question.namespace, question.service)) {
     const lease = await c.env.feature.leases(c.env.client).wait(question);
     // Without a lease, the answer is empty. After an error, resolvers would go on serving the cluster that they know.
-    if (!lease) return answered([]);
+    if (!lease) return answered({ endpoints: [] });
     const active = rankedEndpoints(name, { ...question, active: lease.cluster_id }, routing, Date.now());
-    return answered(active.map((endpoint) => ({ ...endpoint, epoch: lease.epoch })));
+    return answered({ endpoints: active.map((endpoint) => ({ ...endpoint, epoch: lease.epoch })) });
   }
-  const endpoints = question === null ? [] : rankedEndpoints(name, c.env.paths.informed(question), routing, Date.now());
+  const isPlaced = query.lat !== undefined || query.from !== undefined;
+  const home =
+    name.zone === "consul"
+      ? (query.home ?? findDatacenter(c, isPlaced ? found.position : null, routing.mirror.hubs()))
+      : undefined;
+  const needs = { home, needsIpv4: query.family === "ipv4" };
+  const endpoints =
+    question === null ? [] : rankedEndpoints(name, c.env.paths.informed(question), routing, Date.now(), needs);
   // An empty answer would replace the good one that an agent has cached.
   const { mayLackRecords, missingHubs } = c.env.sync.catalog;
   if (endpoints.length === 0 && mayLackRecords) return refusePartial(missingHubs);
-  return answered(endpoints);
+  return answered({ endpoints, ...(home && { home }) });
 }
 
 /** `private`, because the answer depends on the client's position. */

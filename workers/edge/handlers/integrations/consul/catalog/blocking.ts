@@ -13,16 +13,19 @@ import { type CatalogFeed, WAIT_MS } from "../../../../isolate/watch/feed.ts";
 import { CountedHubs } from "../../../watch/watch-catalog.ts";
 import { type Call, NAMESPACE_HEADER } from "../call.ts";
 import { NativeError } from "../native-error.ts";
+import { Admissions } from "./admissions.ts";
 import { Indexes, isIndexOf } from "./indexes.ts";
 import { isSelected, type Selection } from "./instances.ts";
 import { KeptResults, mirrorFor, type Result, STALE_MS } from "./mirrored.ts";
-import type { Standbys } from "./standbys.ts";
 
 /**
  * Builds the body of an answer from the mirror, or from hubs if it is null. The index also follows everything that is
  * passed to `dependOn`, in any order.
  */
-type Read = (mirror: Mirror | null, dependOn: (unseen: unknown) => void) => Promise<unknown>;
+type Read = (
+  mirror: Mirror | null,
+  reading: { readonly admissions: Admissions; dependOn(unseen: unknown): void },
+) => Promise<unknown>;
 
 /**
  * Maximum catalog reads per blocking query, to stay within the platform's subrequest limit. The query then returns, and
@@ -39,7 +42,7 @@ const STALE_LOOK_UP = /\/v1\/(health|catalog)\/.*[?&](stale|cached)/;
 
 const indexes = new Indexes();
 
-/** `read` is repeated when a cluster of the selection changes, or the active one. */
+/** `read` is repeated when a cluster of the selection changes, or routing's answer about it may have. */
 export async function blockingQuery(...[call, selection, read]: Parameters<typeof awaitResult>): Promise<ConsulAnswer> {
   const answer = withContact(call.c, await awaitResult(call, selection, unlessPartial(call, selection, read)));
   return call.api.missingHubs ? { cutOffMs: 0, ...answer } : answer;
@@ -50,10 +53,10 @@ export async function blockingQuery(...[call, selection, read]: Parameters<typeo
  * only the known instances of a service, and the lists of a region whose hubs are all there.
  */
 function unlessPartial({ c, api }: Call, { service, region }: Selection, read: Read): Read {
-  return async (mirror, dependOn) => {
+  return async (mirror, reading) => {
     const { catalog } = c.env.sync;
     if (mirror && catalog.mayLackRecords) api.missingHubs = catalog.missingHubs;
-    const body = await read(mirror, dependOn);
+    const body = await read(mirror, reading);
     const missing = api.missingHubs;
     if (missing === null || (service !== undefined && Array.isArray(body) && body.length > 0)) return body;
     const mayConcern = (hub: HubId): boolean => {
@@ -72,15 +75,11 @@ function withContact({ env }: ApiCall, answer: ConsulAnswer): ConsulAnswer {
   return cutOffSince === null ? answer : { ...answer, cutOffMs: Date.now() - cutOffSince };
 }
 
-async function awaitResult(
-  call: Call,
-  { standbys, ...selection }: Selection & { readonly standbys?: Standbys | null },
-  read: Read,
-): Promise<ConsulAnswer> {
+async function awaitResult(call: Call, selection: Selection, read: Read): Promise<ConsulAnswer> {
   const { index, waitMs } = call.blocking;
   const key = keyOf(call);
   const mayBeStale = call.query.has("stale") || (call.query.has("cached") && !call.query.has("consistent"));
-  if (index === 0) return answerOf(await resultOf(call, key, read, mayBeStale ? STALE_MS : 0, !standbys), index);
+  if (index === 0) return answerOf(await resultOf(call, key, read, mayBeStale ? STALE_MS : 0), index);
   const deadline = Date.now() + waitMs;
   const changed = await watch(call, selection);
   const { held, isSilent, wasAnswered } = call.c.env.sync;
@@ -90,12 +89,15 @@ async function awaitResult(
   for (let reads = 1; ; reads++) {
     // The first read is not stale, because the client's index may come from an edge that knows more. Later ones
     // follow a change of the mirror.
-    let result: Result | null = await resultOf(call, key, read, reads === 1 && !isLastResort ? 0 : STALE_MS, !standbys);
+    let result: Result | null = await resultOf(call, key, read, reads === 1 && !isLastResort ? 0 : STALE_MS);
     first ??= result.hash;
     if (result.hash !== first || !isIndexOf(result.hash, index)) return answerOf(result, index);
     if (reads === MAX_READS || isOver) return { json: result.json, index };
+    const until = Math.min(deadline, result.validUntil);
+    const leaseChanged = result.leased?.leaseChanged(until);
     if (!call.api.reads.endTurn()) result = null;
-    isOver = !(await (standbys ? Promise.race([changed(deadline), standbys.changed(deadline)]) : changed(deadline)));
+    isOver = !(await (leaseChanged ? Promise.race([changed(until), leaseChanged]) : changed(until)));
+    if (until < deadline && Date.now() >= until) isOver = false;
     if (isOver && result) return { json: result.json, index };
   }
 }
@@ -107,7 +109,7 @@ async function awaitResult(
 export function repeatedQuery(c: ApiCall): Awaitable<ConsulAnswer | null> {
   if (c.req.method !== "GET" || !STALE_LOOK_UP.test(c.req.url)) return null;
   return andThen(mirrorFor(c, STALE_MS), (mirror) => {
-    const result = mirror && KeptResults.of(mirror).get(wordsOf(c));
+    const result = mirror && KeptResults.of(mirror, c).get(wordsOf(c));
     return result ? withContact(c, answerOf(result, 0)) : null;
   });
 }
@@ -119,7 +121,7 @@ function answerOf({ key, json, hash }: Result, after: number): ConsulAnswer {
 /** Everything from which `callOf` derives a call. No part can contain a line break. */
 function wordsOf({ req, env }: ApiCall): string {
   const namespaces = JSON.stringify(env.caller.namespaces);
-  return `${env.feature?.rules?.digest}\n${req.url}\n${req.header(NODE_HEADER) ?? ""}\n${req.header(NAMESPACE_HEADER) ?? ""}\n${namespaces}`;
+  return `${req.url}\n${req.header(NODE_HEADER) ?? ""}\n${req.header(NAMESPACE_HEADER) ?? ""}\n${namespaces}`;
 }
 
 /** Everything on which a result depends, except the catalog. */
@@ -131,12 +133,11 @@ function keyOf({ path, query, namespace, datacenter, node }: Call): string {
   return JSON.stringify(parts);
 }
 
-/** `mayKeep` is false if the result depends on more than the mirror. */
-async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationMs, mayKeep: boolean): Promise<Result> {
+async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationMs): Promise<Result> {
   const { c, api, namespace } = call;
   // All callers share the kept results, so hubs answer for a namespace that the token may not see.
   const mirror = covers(c.env.caller.namespaces ?? null, namespace) ? await mirrorFor(c, maxAgeMs) : null;
-  const kept = mirror && mayKeep && !c.env.sync.catalog.mayLackRecords ? KeptResults.of(mirror) : null;
+  const kept = mirror && !c.env.sync.catalog.mayLackRecords ? KeptResults.of(mirror, c) : null;
   api.missingHubs = null;
   let result = kept?.get(key);
   if (!result) {
@@ -144,9 +145,16 @@ async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationM
     const dependOn = (part: unknown): void => {
       unseen ^= hash32(JSON.stringify(part));
     };
-    const json = jsonOf(await read(mirror, dependOn), call.query);
+    const admissions = new Admissions(call, mirror !== null);
+    const json = jsonOf(await read(mirror, { admissions, dependOn }), call.query);
     await api.reads.expect(json.length);
-    result = { key, json, hash: (hash32(json) ^ unseen) >>> 0 };
+    result = {
+      key,
+      json,
+      hash: (hash32(json) ^ unseen) >>> 0,
+      validUntil: admissions.validUntil,
+      leased: admissions.hasLeases ? admissions : null,
+    };
     kept?.add(key, result);
   }
   if (maxAgeMs > 0 && call.blocking.index === 0) kept?.add(wordsOf(c), result);
@@ -159,10 +167,16 @@ async function watch({ c, namespace }: Call, selection: Selection): Promise<(dea
   const hubs = new CountedHubs(c);
   const feed = await feedFor(c);
   await feed.current(hubs);
-  let seen = feed.standing;
+  let { standing: seen, splits } = feed;
   const wasCutOff = feed.cutOffSince !== null;
   return async (deadline) => {
     while (Date.now() < deadline && wasCutOff === (feed.cutOffSince !== null)) {
+      if (splits !== feed.splits) {
+        splits = feed.splits;
+        // The next read takes the splits from the routing mirror, which may follow another hub.
+        if (splits !== c.env.sync.held?.splits) await sleep(POLL_MS);
+        return true;
+      }
       const records = seen === null ? [] : feed.recordsChangedSince(seen);
       const isNewFeed = seen === null && feed.standing !== null;
       seen = feed.standing;

@@ -17,6 +17,7 @@ import { PARTIAL } from "../../../../hub-client/index.ts";
 import { listClusters } from "../../../catalog/clusters/index.ts";
 import { type Call, homeOf } from "../call.ts";
 import { NativeError } from "../native-error.ts";
+import type { Admissions } from "./admissions.ts";
 
 export interface Selection {
   readonly service?: string;
@@ -118,8 +119,13 @@ export function sortedBy<T>(items: readonly T[], keyOf: (item: T) => string): T[
 }
 
 /** Lists the datacenter's nodes that run at least one service, plus the caller's own node. */
-export async function nodesOf(call: Call, mirror: Mirror | null): Promise<CatalogNode[]> {
-  const all = await listInstances(call, mirror, { region: call.datacenter });
+export async function nodesOf(
+  call: Call,
+  mirror: Mirror | null,
+  admissions: Admissions | null = null,
+): Promise<CatalogNode[]> {
+  const listed = await listInstances(call, mirror, { region: call.datacenter });
+  const all = admissions ? await admissions.mark(listed) : listed;
   const byNode = Map.groupBy(all, ({ node }) => node.name);
   const nodes = [...byNode.values()].map((instances): CatalogNode => {
     // Hubs track liveness per service, not per node. Treat the node as alive if any of its services is.

@@ -1,11 +1,12 @@
 /** Decides when the isolate's mirror may answer a look-up, and keeps the answers until the mirror changes. */
-import type { DurationMs } from "../../../../../../hub-core/base/types.ts";
+import type { DurationMs, Millis } from "../../../../../../hub-core/base/types.ts";
 import type { Mirror } from "../../../../../../hub-core/catalog/mirror/index.ts";
 import { TOKEN_REVOKED } from "../../../../../../hub-core/hub/index.ts";
 import { type Awaitable, andThen } from "../../../../../base/awaitable.ts";
 import type { Call as ApiCall } from "../../../../filters/edge-env.ts";
 import { LARGE_LENGTH } from "../large-reads.ts";
 import { NativeError } from "../native-error.ts";
+import type { Admissions } from "./admissions.ts";
 
 /** The greatest age of an answer with `stale`. It is two syncs of a busy isolate, and keeps revocations within 1 s. */
 export const STALE_MS: DurationMs = 500;
@@ -34,35 +35,40 @@ export interface Result {
   readonly key: string;
   readonly json: string;
   readonly hash: number;
+  readonly validUntil: Millis;
+  /** Set if the result depends on the leases of active clusters. It is then not kept. */
+  readonly leased: Admissions | null;
 }
 
-/** The results that were read from one version of a mirror. */
+/** The results that were read from one version of a mirror, its splits and the rules of services. */
 export class KeptResults {
   static readonly #ofMirror = new WeakMap<Mirror, KeptResults>();
   readonly #results = new Map<string, Result>();
-  readonly #version: number;
+  readonly #inputs: readonly unknown[];
   #length = 0;
 
-  private constructor(version: number) {
-    this.#version = version;
+  private constructor(inputs: readonly unknown[]) {
+    this.#inputs = inputs;
   }
 
-  static of(mirror: Mirror): KeptResults {
+  static of(mirror: Mirror, { env }: ApiCall): KeptResults {
+    const inputs = [mirror.version, env.sync.held?.splits, env.feature?.rules?.digest];
     const known = KeptResults.#ofMirror.get(mirror);
-    if (known && known.#version === mirror.version) return known;
-    const kept = new KeptResults(mirror.version);
+    if (known && inputs.every((input, i) => input === known.#inputs[i])) return known;
+    const kept = new KeptResults(inputs);
     KeptResults.#ofMirror.set(mirror, kept);
     return kept;
   }
 
   get(key: string): Result | undefined {
-    return this.#results.get(key);
+    const result = this.#results.get(key);
+    return result && Date.now() < result.validUntil ? result : undefined;
   }
 
   /** Large results are not kept, because their requests must take turns. */
   add(key: string, result: Result): void {
     const length = key.length + result.json.length;
-    if (length > LARGE_LENGTH) return;
+    if (length > LARGE_LENGTH || result.leased) return;
     if (this.#length + length > MAX_KEPT_LENGTH) {
       this.#results.clear();
       this.#length = 0;

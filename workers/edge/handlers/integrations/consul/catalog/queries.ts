@@ -2,6 +2,7 @@
 import { idSchema } from "../../../../../../hub-core/base/input/schemas.ts";
 import type { Coordinates } from "../../../../../../hub-core/base/types.ts";
 import type { Mirror } from "../../../../../../hub-core/catalog/mirror/index.ts";
+import { armsOf } from "../../../../../../hub-core/catalog/routing/index.ts";
 import {
   booleanParameter,
   type ConsulAnswer,
@@ -17,11 +18,12 @@ import {
   nodeId,
   nodeView,
 } from "../../../../../../lib/consul/index.ts";
-import { type Call, type Handler, homeOf, nearestFirst } from "../call.ts";
+import { nearestFirst } from "../../datacenter.ts";
+import { type Call, type Handler, homeOf } from "../call.ts";
+import { isCritical, isStandby } from "./admissions.ts";
 import { blockingQuery } from "./blocking.ts";
 import { indexAt } from "./indexes.ts";
 import { type CatalogNode, eachInstance, listInstances, nodesOf, type Selection, sortedBy } from "./instances.ts";
-import { isStandby, Standbys } from "./standbys.ts";
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -37,7 +39,7 @@ export const CATALOG_ENDPOINTS: Endpoints<Handler> = {
     const onlyPassing = booleanParameter(call.query, "passing");
     return queryService(call, name, (instance) => (onlyPassing && !isPassing(instance) ? [] : [healthRow(instance)]));
   },
-  "GET catalog/nodes": (call) => queryNodes(call, ({ node }) => [nodeRow(node)]),
+  "GET catalog/nodes": (call) => queryNodes(call, ({ node }) => [nodeRow(node)], false),
   "GET catalog/node/*": (call, name) => showNode(call, name, "map"),
   "GET catalog/node-services/*": (call, name) => showNode(call, name, "list"),
   "GET health/node/*": (call, name) => {
@@ -53,7 +55,7 @@ export const CATALOG_ENDPOINTS: Endpoints<Handler> = {
 function listServices(call: Call): Promise<ConsulAnswer> {
   const matches = rowFilter(call);
   const selection = regionsOf(call);
-  return blockingQuery(call, selection, async (mirror, dependOn) => {
+  return blockingQuery(call, selection, async (mirror, { dependOn }) => {
     const tags = new Map<string, Set<string>>();
     for await (const instance of eachInstance(call, mirror, selection)) {
       if (!matches(call.query.has("filter") ? catalogRow(instance) : {})) continue;
@@ -68,18 +70,21 @@ function listServices(call: Call): Promise<ConsulAnswer> {
   });
 }
 
-async function queryService(call: Call, service: string, rowsOf: (instance: Instance) => Row[]): Promise<ConsulAnswer> {
+function queryService(call: Call, service: string, rowsOf: (instance: Instance) => Row[]): Promise<ConsulAnswer> {
   if (service === "") throw new ConsulError(400, "Missing service name");
   const matches = rowFilter(call);
   const tags = call.query.getAll("tag").filter((tag) => tag !== "");
   const hasTags = (instance: Instance): boolean =>
     tags.every((tag) => instance.service.tags.some((own) => own.toLowerCase() === tag.toLowerCase()));
   const selection = { ...regionsOf(call), service };
-  const standbys = await Standbys.of(call, service);
-  return blockingQuery(call, { ...selection, standbys }, async (mirror) => {
+  // A filter on health must see the marks, so it cannot decide about them.
+  const canUse = /Check|Status/.test(call.query.get("filter") ?? "")
+    ? (instance: Instance): boolean => rowsOf(instance).length > 0
+    : (instance: Instance): boolean => rowsOf(instance).some(matches);
+  return blockingQuery(call, selection, async (mirror, { admissions }) => {
     const listed = idSchema.safeParse(service).success ? await listInstances(call, mirror, selection) : [];
-    const all = standbys ? await standbys.mark(listed) : listed;
-    const instances = withFailover(all.filter(hasTags), call);
+    const all = await admissions.mark(listed.filter(hasTags), { canUse, areSelective: tags.length > 0 });
+    const instances = withFailover(all, call, (instance) => isPassing(instance) && canUse(instance));
     const sorted = await sortNear(call, mirror, instances, ({ cluster }) => cluster.coordinates);
     return sorted.flatMap(rowsOf).filter(matches);
   });
@@ -91,18 +96,23 @@ function regionsOf({ query, datacenter }: Call): Selection {
 }
 
 /** The datacenter's instances. If none of them passes, also those of the nearest datacenter in which one does. */
-function withFailover(instances: readonly Instance[], call: Call): Instance[] {
+function withFailover(instances: readonly Instance[], call: Call, serves: (instance: Instance) => boolean): Instance[] {
   const local = instances.filter(({ node }) => node.datacenter === call.datacenter);
-  if (local.some(isPassing)) return local;
+  if (local.some(serves)) return local;
   const sorted = nearestFirst(instances, homeOf(call), ({ cluster }) => cluster.coordinates);
-  const fallback = sorted.find(isPassing) ?? local[0] ?? sorted[0];
+  const fallback =
+    sorted.find(serves) ?? [...local, ...sorted].find((each) => !isCritical(each)) ?? local[0] ?? sorted[0];
   return instances.filter(({ node }) => [call.datacenter, fallback?.node.datacenter].includes(node.datacenter));
 }
 
-function queryNodes(call: Call, rowsOf: (node: CatalogNode) => Row[]): Promise<ConsulAnswer> {
+function queryNodes(call: Call, rowsOf: (node: CatalogNode) => Row[], showsHealth = true): Promise<ConsulAnswer> {
   const matches = rowFilter(call);
-  return blockingQuery(call, { region: call.datacenter }, async (mirror) => {
-    const nodes = await sortNear(call, mirror, await nodesOf(call, mirror), ({ coordinates }) => coordinates);
+  return blockingQuery(call, { region: call.datacenter }, async (mirror, { admissions, dependOn }) => {
+    const all = await nodesOf(call, mirror, showsHealth ? admissions : null);
+    // Traefik watches only these checks, and a canary can move its clients to another region without changing them.
+    for (const name of new Set(all.flatMap(({ instances }) => instances.map(({ service }) => service.name))))
+      if (showsHealth) dependOn([name, armsOf(call.c.env.sync.held?.splits ?? {}, call.namespace, name)]);
+    const nodes = await sortNear(call, mirror, all, ({ coordinates }) => coordinates);
     return nodes.flatMap(rowsOf).filter(matches);
   });
 }
