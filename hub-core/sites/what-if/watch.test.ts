@@ -193,3 +193,9 @@ test("WHATIF-5: the hub reads about a thousand clusters a second, however large 
   const read = [1, 2, 2].map((seconds) => lab.run(seconds / 60, {}, 50) && calls.length);
   expect(read).toEqual([1, 2, 3]);
 });
+
+test("INC-2: a maintenance window is no weak spot", () => {
+  const lab = new Lab(declared()).run(5);
+  const window = { state: "maintenance", maintenance: { startsAt: 0, endsAt: 7_200_000 } } as const;
+  expect(lab.put(at("virginia", {}, window)).run(60).said).toEqual([]);
+});

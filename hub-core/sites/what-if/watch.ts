@@ -14,6 +14,7 @@ import { packedCluster } from "../../base/wire/catalog.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
 import { isHealthy } from "../../catalog/view/service-health.ts";
 import { serviceKey } from "../active/lease.ts";
+import { isInConsulMaintenance } from "../serving/consul-maintenance.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
 import { WEAK_SPOTS_SINCE } from "../versions.ts";
 import { Losses, type Subject, type Verdict, type WeakSpot } from "./losses.ts";
@@ -245,14 +246,19 @@ function saysAnything({ spare, isOverloadable }: Standing): boolean {
   return spare > 0 || isOverloadable;
 }
 
-/** Returns the same object unless the cluster or its hub has failed, or the cluster is drained for a release. */
+/** Returns the same object unless the cluster or its hub has failed, or the cluster is out of service for planned work. */
 function recovered(cluster: ClusterView, { service }: Subject, now: Millis): ClusterView {
   const { owner, vouched, record } = cluster;
-  const isLeftDrained = record.state === "draining" && now - record.stateSince >= RELEASE_MS;
-  if (isLeftDrained || record.state === "maintenance") return cluster;
+  const isDrained = record.state === "draining" || (record.state === "critical" && isInConsulMaintenance(record));
+  // A drain can be forgotten, whereas a window ends by itself.
+  if (isDrained && now - record.stateSince >= RELEASE_MS) return cluster;
   if (vouched && isHealthy(cluster, service)) return cluster;
   const services = record.services.map((offered) => ({ ...offered, healthy: true }));
-  return { owner, vouched: true, record: packedCluster.pack(record, { state: "passing", draining: false, services }) };
+  return {
+    owner,
+    vouched: true,
+    record: packedCluster.pack(record, { state: "passing", draining: false, maintenance: null, services }),
+  };
 }
 
 function announcementOf([{ spot, standing }, ...others]: readonly [Decline, ...Decline[]]): Announcement {
