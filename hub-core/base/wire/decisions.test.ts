@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { decode, encode } from "./codec.ts";
 import { decisions, NO_DECISIONS } from "./decisions.ts";
-import { DECISIONS_SINCE } from "./versions.ts";
+import { DECISIONS_SINCE, RECEIPTS_SINCE } from "./versions.ts";
 
 const { others: _, ...undecided } = NO_DECISIONS;
 const lab = {
@@ -26,4 +26,11 @@ test.each([
   const bytes = encode(decisions, { ...undecided, others }, DECISIONS_SINCE);
   expect(Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")).toBe(hex);
   expect(decode(decisions, bytes, DECISIONS_SINCE)).toEqual({ ...undecided, others });
+});
+
+test("REG-170: receipts travel with the plans of windows, and older hubs get neither", () => {
+  const window = { ...NO_DECISIONS.window, plans: { floor: 1, byHub: [] } };
+  const value = { ...NO_DECISIONS, window, receipts: [{ request: 2 ** 52, at: 1, isCreation: true }] };
+  expect(decode(decisions, encode(decisions, value, RECEIPTS_SINCE), RECEIPTS_SINCE)).toEqual(value);
+  expect(decode(decisions, encode(decisions, value, DECISIONS_SINCE), DECISIONS_SINCE)).toEqual(NO_DECISIONS);
 });

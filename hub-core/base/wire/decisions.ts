@@ -1,10 +1,11 @@
 /** Wire format of the decisions that merge apart from a cluster's definition. `registry/model` merges them. */
 import { bool, type Codec, type Decoded, list, nullable, oneOf, struct, text, uint } from "./codec.ts";
-import { WINDOW_PLANS_SINCE } from "./versions.ts";
+import { RECEIPTS_SINCE, WINDOW_PLANS_SINCE } from "./versions.ts";
 
 export const MAX_OTHER_NAMESPACES = 8;
 export const MAX_WINDOWS = 8;
 export const MAX_PLANS = 4;
+export const MAX_RECEIPTS = 16;
 const NAME_BYTES = 128;
 
 export const period = struct({ startsAt: uint, endsAt: uint });
@@ -25,6 +26,11 @@ const window = struct({ at: uint, period: nullable(period) });
 const instanceDrain = struct({ registration: uint, at: uint, isOn: bool });
 const NO_INSTANCE_DRAIN: Decoded<typeof instanceDrain> = { registration: 0, at: 0, isOn: false };
 
+/** A write that was applied. `request` is a hash of the write and its Idempotency-Key. */
+const receipt = struct({ request: uint, at: uint, isCreation: bool });
+export type Receipt = Decoded<typeof receipt>;
+const additions = struct({ plans: nullable(plans), receipts: list(receipt, MAX_RECEIPTS) });
+
 /** Another namespace that has used the id. Its registrations up to `upTo` were removed. */
 const other = { namespace: text(NAME_BYTES), upTo: uint, hasLost: bool, keptUntil: uint, drain, window };
 /** `kind` says how the last of them has ended. Only an expiry has an `incarnation`. */
@@ -38,11 +44,14 @@ const LAYOUTS = {
   usual: layoutWith({ instanceDrain: omitted(NO_INSTANCE_DRAIN), kind: omitted("removed"), incarnation: omitted(0) }),
   whole: layoutWith(rare),
 };
-const layout = oneOf(["none", "usual", "whole", "planned"]);
+const layout = oneOf(["none", "usual", "whole", "planned", "receipted"]);
 
 /** Without `plans`, `period` is the only window, and it is absolute. With them, it is the window that older hubs apply. */
 export type WindowRegister = Decoded<typeof window> & { readonly plans?: Decoded<typeof plans> };
-export type Decisions = Omit<Decoded<typeof LAYOUTS.whole>, "window"> & { readonly window: WindowRegister };
+export type Decisions = Omit<Decoded<typeof LAYOUTS.whole>, "window"> & {
+  readonly window: WindowRegister;
+  readonly receipts?: readonly Receipt[];
+};
 
 export const NO_DECISIONS: Decisions = {
   drain: { at: 0, isOn: false },
@@ -51,13 +60,18 @@ export const NO_DECISIONS: Decisions = {
   others: [],
 };
 
-export function isUndecided({ drain, instanceDrain, window, others }: Decisions): boolean {
-  return drain.at + instanceDrain.at + window.at + others.length === 0;
+export function isUndecided({ drain, instanceDrain, window, others, receipts }: Decisions): boolean {
+  return drain.at + instanceDrain.at + window.at + others.length === 0 && !receipts;
 }
 
 /** Most clusters have no decisions. They take one byte, and share one object. */
 export const decisions: Codec<Decisions> = {
   write: (w, value) => {
+    if (value.receipts && w.version >= RECEIPTS_SINCE) {
+      layout.write(w, "receipted");
+      LAYOUTS.whole.write(w, value);
+      return additions.write(w, { plans: value.window.plans ?? null, receipts: value.receipts });
+    }
     if (value.window.plans && w.version >= WINDOW_PLANS_SINCE) {
       layout.write(w, "planned");
       LAYOUTS.whole.write(w, value);
@@ -70,8 +84,14 @@ export const decisions: Codec<Decisions> = {
   },
   read: (r) => {
     const name = layout.read(r);
-    if (name !== "planned") return name === "none" ? NO_DECISIONS : LAYOUTS[name].read(r);
+    if (name !== "planned" && name !== "receipted") return name === "none" ? NO_DECISIONS : LAYOUTS[name].read(r);
     const value = LAYOUTS.whole.read(r);
-    return { ...value, window: { ...value.window, plans: plans.read(r) } };
+    if (name === "planned") return { ...value, window: { ...value.window, plans: plans.read(r) } };
+    const added = additions.read(r);
+    return {
+      ...value,
+      window: { ...value.window, ...(added.plans && { plans: added.plans }) },
+      receipts: added.receipts,
+    };
   },
 };

@@ -26,7 +26,8 @@
  *    Adds a cluster's `cause`, `checkFailure` and `agent`, and the `cause` and `ejected` of its failing endpoints.
  * 15: Adds the record `occupancy`, the `usedSince` of clusters and tombstones, and the `lastContact` of confirmations.
  *    Adds a hub's `keepsVote`, and the `isRemoved` of a hub's state.
- * 16: Adds the `extension` of records, the `plans` of a cluster's windows, and relayed messages that name their version.
+ * 16: Adds the `extension` of records, the `plans` of a cluster's windows, the `receipts` of its writes, and relayed
+ *    messages that name their version.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.
@@ -55,6 +56,7 @@ export const DECISIONS_SINCE = 14;
 export const OCCUPANCY_SINCE = 15;
 export const KEPT_VOTES_SINCE = 15;
 export const EXTENSIONS_SINCE = 16;
+export const RECEIPTS_SINCE = 16;
 export const WINDOW_PLANS_SINCE = 16;
 /** The newest version of the previous release, which must read the stored records and slices after a rollback. */
 export const RELEASED_VERSION = 15;

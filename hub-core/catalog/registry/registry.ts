@@ -75,6 +75,7 @@ import { incomplete, type LogEnds, lacksLogs, lacksMoving, logsAnswer } from "./
 import { IdempotentWrites } from "./requests/idempotency.ts";
 import { idTaken } from "./requests/identity.ts";
 import { getService, listClusters, listServices } from "./requests/listing.ts";
+import { answerFromReceipt } from "./requests/receipts.ts";
 import type { RegistryRequest, WriteOptions } from "./requests/registry-requests.ts";
 
 export class Registry {
@@ -191,6 +192,7 @@ export class Registry {
       options.storedOutcomes,
       (hub) => catalog.directory.isGone(hub),
       metrics,
+      (write, now) => answerFromReceipt(write, this.#o, now),
     );
   }
 

@@ -33,6 +33,10 @@ const registers = plain({
   drain: plain({ at: stamp, isOn: fc.boolean() }),
   instanceDrain: plain({ registration: stamp, at: stamp, isOn: fc.boolean() }),
   window: fc.oneof(plain({ at: stamp, period: fc.option(period) }), planned),
+  receipts: fc.subarray(
+    Array.from({ length: 24 }, (_, i) => ({ request: 24 - i, at: 12 - (i >> 1), isCreation: false })),
+    { minLength: 1, maxLength: 16 },
+  ),
   heldSince: stamp,
   hasLost: fc.boolean(),
 }) as unknown as fc.Arbitrary<Registers>;

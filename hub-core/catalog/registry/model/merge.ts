@@ -1,7 +1,14 @@
 /** The model of the catalog: what hubs know about one cluster id, and how they merge it. README.md explains it. */
 import { canonical } from "../../../base/json/canonical-json.ts";
 import type { HubId, Json, Millis } from "../../../base/types.ts";
-import { type Decisions, MAX_OTHER_NAMESPACES, NO_DECISIONS } from "../../../base/wire/decisions.ts";
+import {
+  type Decisions,
+  MAX_OTHER_NAMESPACES,
+  MAX_RECEIPTS,
+  NO_DECISIONS,
+  type Receipt,
+} from "../../../base/wire/decisions.ts";
+import { IDEMPOTENCY_TTL_MS } from "../limits.ts";
 import { mergeWindows } from "./windows.ts";
 
 /** A reading of the hybrid clock. */
@@ -66,9 +73,35 @@ export function merge(a: Entry, b: Entry): Entry {
       window: mergeWindows(ours.window, theirs.window, higher(ours.window, theirs.window, RANKS.window)),
       heldSince: Math.min(ours.heldSince, theirs.heldSince),
       hasLost: ours.hasLost || theirs.hasLost,
+      ...mergeReceipts(ours.receipts, theirs.receipts),
     });
   }
   return merged;
+}
+
+/** Keeps the latest receipts, up to a day before the last one. */
+function mergeReceipts(a: readonly Receipt[] = [], b: readonly Receipt[] = []): Pick<Decisions, "receipts"> {
+  if (a.length + b.length === 0) return {};
+  const all = [...a, ...b].sort(
+    (x, y) => y.at - x.at || y.request - x.request || Number(y.isCreation) - Number(x.isCreation),
+  );
+  const oldest = (all[0] as Receipt).at - IDEMPOTENCY_TTL_MS;
+  const kept = all.filter(
+    ({ at, request }, i) => at > oldest && (at !== all[i - 1]?.at || request !== all[i - 1]?.request),
+  );
+  return { receipts: kept.slice(0, MAX_RECEIPTS) };
+}
+
+/** `request` is undefined for a write without an Idempotency-Key, which leaves no receipt. */
+export function addReceipt(
+  decisions: Decisions,
+  request: number | undefined,
+  at: Stamp,
+  isCreation: boolean = false,
+): Decisions {
+  return request === undefined
+    ? decisions
+    : { ...decisions, ...mergeReceipts(decisions.receipts, [{ request, at, isCreation }]) };
 }
 
 /** Returns the namespace that has the id. Of several, it is the one that came first. If all have gone, it is the last. */
@@ -111,9 +144,9 @@ export function lapsed(decisions: Decisions, upTo: Stamp = Number.POSITIVE_INFIN
 
 /** Returns what a record of this namespace carries. A hub has one record for each id, so that includes the others' ends. */
 export function decisionsIn(entry: Entry, namespace: string): Decisions {
-  const { drain, instanceDrain, window } = entry.get(namespace) ?? EMPTY;
+  const { drain, instanceDrain, window, receipts } = entry.get(namespace) ?? EMPTY;
   const others = [...entry]
-    .flatMap(([other, { claim, hasLost, heldSince: _, ...decided }]) => {
+    .flatMap(([other, { claim, hasLost, heldSince: _, receipts: _receipts, ...decided }]) => {
       if (!claim || other === namespace) return [];
       // A rival is not ended here, because this namespace's record may itself turn out to have been removed.
       const [kind, upTo] = claim.kind === "owned" ? (["removed", 0] as const) : [claim.kind, claim.registration];
@@ -123,7 +156,7 @@ export function decisionsIn(entry: Entry, namespace: string): Decisions {
       return [{ namespace: other, ...end, hasLost: hasLost || claim.kind === "owned", ...decided, window }];
     })
     .sort((a, b) => b.upTo - a.upTo || (a.namespace < b.namespace ? -1 : 1));
-  return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES) };
+  return { drain, instanceDrain, window, others: others.slice(0, MAX_OTHER_NAMESPACES), ...(receipts && { receipts }) };
 }
 
 /** The inverse of `decisionsIn`. */
@@ -137,6 +170,7 @@ export function entryOf(namespace: string, { others, ...decided }: Decisions, ow
   return entry.set(namespace, { ...EMPTY, ...decided, ...own });
 }
 
+/** Receipts do not count, because an older owner could never absorb them. */
 export function isSame(a: Decisions, b: Decisions): boolean {
   const textOf = ({ drain, instanceDrain, window, others }: Decisions): string =>
     canonical([

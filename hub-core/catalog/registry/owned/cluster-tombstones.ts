@@ -13,7 +13,7 @@ import { isEndOfLifetime } from "../../../base/wire/lifetime.ts";
 import { decisionsOf, heldUntil, type Removal, tombstoneOf } from "../conversion/records.ts";
 import { BRIEFLY_MS, MANY_UNCONFIRMED, MAX_CONFIRMED, MAX_UNCONFIRMED, maxTombstones } from "../limits.ts";
 import { ends } from "../merged/cluster-index.ts";
-import { decisionsIn, lapsed, type Stamp, stampAfter } from "../model/merge.ts";
+import { addReceipt, decisionsIn, lapsed, type Stamp, stampAfter } from "../model/merge.ts";
 import type { StoredDeletions } from "../records/stored-deletions.ts";
 import type { Uses } from "./parts.ts";
 
@@ -59,20 +59,20 @@ export class ClusterTombstones implements TombstoneHolder {
   }
 
   /** An operator's removal ends every registration so far, with the drain and the window. */
-  remove(id: ClusterId, namespace: string, ctx: Context): void {
+  remove(id: ClusterId, namespace: string, ctx: Context, request?: number): void {
     const entry = this.#o.catalog.claims.entry(id);
     const at = stampAfter(entry, ctx.now);
     const decisions = { ...decisionsIn(entry, namespace), drain: { at, isOn: false }, window: { at, period: null } };
-    this.end(id, { namespace, registration: at, keptUntil: 0, decisions }, ctx);
+    this.end(id, { namespace, registration: at, keptUntil: 0, decisions: addReceipt(decisions, request, at) }, ctx);
   }
 
   /** Ends one registration. The operator's drain and window wait for the next one, unless the cluster was declared. */
-  leave(record: ClusterRecord, registration: Stamp, ctx: Context): void {
+  leave(record: ClusterRecord, registration: Stamp, ctx: Context, request?: number): void {
     const { clusterId, namespace, declaredIn } = record;
     const keptMs = record.deregisterAfterMs ?? this.#o.config.registry.deregisterAfterMs;
     const keptUntil = declaredIn > 0 ? 0 : keptMs === 0 ? Number.MAX_SAFE_INTEGER : Math.floor(ctx.now + keptMs);
     const entry = this.#o.catalog.claims.entry(clusterId);
-    const known = decisionsIn(entry, namespace);
+    const known = addReceipt(decisionsIn(entry, namespace), request, stampAfter(entry, ctx.now));
     const decisions = declaredIn > 0 ? lapsed(known) : known;
     const upTo = registration || stampAfter(entry, ctx.now);
     this.end(clusterId, { namespace, registration: upTo, keptUntil, decisions }, ctx);

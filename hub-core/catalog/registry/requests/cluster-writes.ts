@@ -10,13 +10,14 @@ import { WINDOW_PLANS_SINCE } from "../../../base/wire/versions.ts";
 import { decisionsOf, heldUntil, predatesDecisions } from "../conversion/records.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { formAt } from "../merged/store-view.ts";
-import { decisionsIn, entryOf, merge, type Stamp, stampAfter } from "../model/merge.ts";
+import { addReceipt, decisionsIn, entryOf, merge, type Stamp, stampAfter } from "../model/merge.ts";
 import { overwriteWindows, pendingWindows, writeWindows } from "../model/windows.ts";
 import { adopterOf } from "../owned/capacity.ts";
 import { CATCH_UP_MS } from "../owned/decision-publisher.ts";
 import { assessWindow } from "../owned/maintenance-safety.ts";
 import type { Uses } from "../owned/parts.ts";
 import { clusterAnswer } from "./answers.ts";
+import { hashRequest } from "./idempotency.ts";
 import { contested, isOfInstance, MAX_CLOCK_ERROR_MS, replacedIn, unknown } from "./identity.ts";
 import { RecentRedirects, redirect, redirectedTo } from "./redirect.ts";
 import { noRoom, type Register, type Registrar, type Restored, register, restoredIn } from "./register.ts";
@@ -120,11 +121,12 @@ export class ClusterWrites {
         owned.suspect(clusterId, ctx);
         return answered(null, 202);
       case "cluster-remove":
-        if (isOfInstance(write)) tombstones.leave(record, write.ifRegistration ?? record.registeredAt, ctx);
-        else tombstones.remove(clusterId, namespace, ctx);
+        if (isOfInstance(write))
+          tombstones.leave(record, write.ifRegistration ?? record.registeredAt, ctx, hashRequest(write));
+        else tombstones.remove(clusterId, namespace, ctx, hashRequest(write));
         return answered(null, 204);
       default: {
-        const refusal = this.#decide(clusterId, namespace, decide, ctx);
+        const refusal = this.#decide(clusterId, namespace, decide, ctx, hashRequest(write));
         // Once the decision is published, the answer must not be a refusal.
         const view = catalog.cluster(clusterId) ?? before;
         const answer = clusterAnswer(view, ctx.now, formAt(self, catalog.hub(view.owner)));
@@ -144,20 +146,20 @@ export class ClusterWrites {
     if (namespace !== undefined && (kind === "cluster-undrain" || isOfWindow)) {
       const draft = this.#draft(write, namespace, 0, ctx.now);
       if ("problem" in draft) return draft;
-      return this.#decide(clusterId, namespace, draft.decide, ctx) ?? answered(null, 204);
+      return this.#decide(clusterId, namespace, draft.decide, ctx, hashRequest(write)) ?? answered(null, 204);
     }
     if (kind !== "cluster-remove") return this.#missing(write);
     if (namespace !== undefined) {
-      tombstones.remove(clusterId, namespace, ctx);
+      tombstones.remove(clusterId, namespace, ctx, hashRequest(write));
       return answered(null, 204);
     }
-    // Another hub, or this hub before a restart, may have performed the first attempt.
+    // An older hub may have performed the first attempt, and has left no receipt.
     const last = catalog.claims.winner(clusterId)?.body;
     if (write.idempotencyKey === undefined || last?.kind !== "tombstone") return this.#missing(write);
     // The request may also be new, and mean a registration that this hub has not received.
     const { removal } = last;
     if (removal && (write.ifRegistration ?? 0) > removal.registration) return unknown(write);
-    if (removal && !isOfInstance(write)) tombstones.remove(clusterId, removal.namespace, ctx);
+    if (removal && !isOfInstance(write)) tombstones.remove(clusterId, removal.namespace, ctx, hashRequest(write));
     return answered(null, 204);
   }
 
@@ -188,11 +190,18 @@ export class ClusterWrites {
     return refused(503, "hub_starting", detail, { hub_id: hubId, synced: false });
   }
 
-  #decide(id: ClusterId, namespace: string, change: (at: Stamp) => Partial<Decisions>, ctx: Context): Refusal | null {
+  #decide(
+    id: ClusterId,
+    namespace: string,
+    change: (at: Stamp) => Partial<Decisions>,
+    ctx: Context,
+    request?: number,
+  ): Refusal | null {
     const refusal = this.#o.decisions.refusal(id);
     if (refusal) return refusal;
     const entry = this.#o.catalog.claims.entry(id);
-    const decided = entryOf(namespace, { ...NO_DECISIONS, ...change(stampAfter(entry, ctx.now)) });
+    const at = stampAfter(entry, ctx.now);
+    const decided = entryOf(namespace, addReceipt({ ...NO_DECISIONS, ...change(at) }, request, at));
     this.#o.decisions.publish(id, namespace, decisionsIn(merge(entry, decided), namespace), ctx);
     return null;
   }

@@ -16,16 +16,26 @@ import type { WriteOptions } from "./registry-requests.ts";
 /** The edge repeats a request within this time if its 404 has `may_be_new` (REG-76). */
 const PROVISIONAL_MS: DurationMs = 2_000;
 
+/** Returns the reply to a write that another hub has applied, if this hub knows of that. */
+type Replay = (write: WriteOptions, now: Millis) => Reply | undefined;
+
 export class IdempotentWrites {
   /** Outcomes in insertion order, oldest first. */
   readonly #outcomes: Map<string, StoredOutcome>;
   readonly #drops: Drops;
+  readonly #replay: Replay;
   readonly #isGone: (hub: HubId) => boolean;
   /** The keys of stored outcomes that `strictlyOnce` must recognise after their eviction. */
   readonly #strict = new Set<string>();
   readonly #evicted = new EvictedKeys();
 
-  constructor(stored: ReadonlyMap<string, StoredOutcome>, isGone: (hub: HubId) => boolean, drops: Drops) {
+  constructor(
+    stored: ReadonlyMap<string, StoredOutcome>,
+    isGone: (hub: HubId) => boolean,
+    drops: Drops,
+    replay: Replay,
+  ) {
+    this.#replay = replay;
     this.#drops = drops;
     this.#isGone = isGone;
     this.#outcomes = new Map([...stored].sort(([, a], [, b]) => a.at - b.at));
@@ -43,6 +53,8 @@ export class IdempotentWrites {
     const first = this.#recall(write, ctx.now);
     const to = first ? redirectedTo(first) : null;
     if (first && (to === null || !this.#isGone(to))) return first;
+    const replayed = this.#replay(write, ctx.now);
+    if (replayed) return replayed;
     const reply = act();
     this.#record(write, reply, ctx);
     return reply;
@@ -64,7 +76,7 @@ export class IdempotentWrites {
 
   /** True if the write has succeeded before, so that it gets the stored reply and changes nothing. */
   isRepeated(write: WriteOptions, now: Millis): boolean {
-    return this.#recall(write, now)?.ok === true;
+    return this.#recall(write, now)?.ok === true || this.#replay(write, now) !== undefined;
   }
 
   /** Returns the original reply, an error if the key was used for a different request, or undefined for a new key. */
@@ -121,4 +133,11 @@ function fingerprint(write: WriteOptions): string {
   const body = Object.entries(write).filter(([name]) => !DELIVERY.includes(name));
   const text = JSON.stringify(Object.fromEntries(body));
   return `${text.length}-${hash32(text).toString(36)}-${hash32(text, 1).toString(36)}`;
+}
+
+/** Returns 53 bits that are the same for all retries of a write, or undefined if it has no key. */
+export function hashRequest(write: WriteOptions): number | undefined {
+  if (write.idempotencyKey === undefined) return undefined;
+  const text = `${write.idempotencyKey} ${fingerprint(write)}`;
+  return (hash32(text, 1) & 0x1f_ffff) * 0x1_0000_0000 + hash32(text, 2);
 }

@@ -6,8 +6,9 @@ import type { HubId } from "../../../base/types.ts";
 import { DEFAULT_NAMESPACE } from "../../../base/types.ts";
 import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Decisions } from "../../../base/wire/decisions.ts";
+import { withDecisions } from "../conversion/records.ts";
 import { formAt } from "../merged/store-view.ts";
-import { type Stamp, stampAfter } from "../model/merge.ts";
+import { addReceipt, type Stamp, stampAfter } from "../model/merge.ts";
 import { pendingWindows, windowsOf, writeWindows } from "../model/windows.ts";
 import { type Applicant, noSpace, tooManyRemovals } from "../owned/capacity.ts";
 import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
@@ -17,6 +18,7 @@ import type { Uses } from "../owned/parts.ts";
 import { nearestIn, shortageOf, slotAt, withBestSlot } from "../owned/placement.ts";
 import { checkSize, inheritedDecisions, recordOf, validateRegistration } from "../owned/registration.ts";
 import type { RegistryAnswers } from "./answers.ts";
+import { hashRequest } from "./idempotency.ts";
 import { contested, MAX_CLOCK_ERROR_MS, replacedIn } from "./identity.ts";
 import { redirect } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
@@ -50,7 +52,7 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
   if (owned.hasRivalOf(former ?? { clusterId, namespace })) return contested(clusterId);
   const at = Math.max(stampAfter(catalog.claims.entry(clusterId), now), tombstones.removedAt(clusterId) + 1);
   const inherited = inheritedDecisions(catalog, clusterId, former?.namespace ?? namespace, now);
-  const { others: foreign, ...decided } = inherited;
+  const { others: foreign, receipts, ...decided } = inherited;
   const others = foreign.filter((other) => other.namespace !== namespace);
   // An unlimited token can move the id to another namespace.
   const moved = { kind: "removed", upTo: at, incarnation: 0, hasLost: false, keptUntil: 0, ...decided } as const;
@@ -73,9 +75,19 @@ export function register(write: Register, hub: Registrar, ctx: Context): Reply<R
     return full;
   }
   if (!owned.has(clusterId)) owned.makeRoom(applicant, ctx);
+  // Receipts are added last, so that they never make a registration too large.
+  const receipted = addReceipt(
+    { ...decisions, ...(receipts && { receipts }) },
+    hashRequest(write),
+    record.registeredAt,
+    !former,
+  );
   // A hub that is away may hold the registration that a reconnection continues, even if no other hub does.
   owned.register(
-    { ...record, usedSince: Math.min(record.usedSince, write.ifRegistration ?? Number.POSITIVE_INFINITY) },
+    {
+      ...withDecisions(record, receipted),
+      usedSince: Math.min(record.usedSince, write.ifRegistration ?? Number.POSITIVE_INFINITY),
+    },
     ctx,
   );
   metrics.count("registry_registrations_total");

@@ -49,7 +49,7 @@ test("REG-30: a retry follows the first redirect, unless it is sent back or that
   expect(world.registry("r1-l1").catalog.cluster("a")?.record.state).toBe("passing");
   world.kill("r1-l1");
   world.run(10_000);
-  expect(ask("r2-l1", drain)).toMatchObject({ problem: { code: "redirect", extra: { hub_id: "r1-l2" } } });
+  expect(ask("r2-l1", drain)).toMatchObject({ value: { hub_id: "r1-l2", draining: false } });
 });
 
 test("REG-30: a hub that a request is sent back to answers it, and the table keeps the newest", () => {
@@ -62,7 +62,7 @@ test("REG-30: a hub that a request is sent back to answers it, and the table kee
   }
   expect(world.registry("r1-l1").status().limits.idempotency_keys).toEqual({ used: 1_000, max: 1_000 });
   expect(world.node("r1-l1").outcomes.size).toBe(1_000);
-  expect(register("r1-l1", "a", at(2, 41), write)).toMatchObject({ status: 200 });
+  expect(register("r1-l1", "a", at(2, 42), write)).toMatchObject({ status: 200 });
 });
 
 test("REG-30: a retry after a restart is not applied again", () => {
