@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
+import { PASSES_IN_WINDOW } from "../../hub-core/base/checks/window.ts";
 import { REQUESTS_PER_REPORT } from "../../hub-core/base/time/freshness.ts";
 import { errorsOf, requestsOf, sumOf } from "../../hub-core/sites/traffic/figures.ts";
 import { Follower } from "./follower.ts";
@@ -198,6 +199,23 @@ test("the stored copy hides secrets, and opens with the previous key during a ro
   world.env = { ...world.env, MPREG_PEER_KEY_PREVIOUS: "" };
   world.restart();
   expect((await world.visit()).status).toBe(200);
+});
+
+test("REG-160: a cluster that recovers in its window is a last resort, also from the stored copy", async () => {
+  const world = new World();
+  const { catalog } = world.region;
+  const maintenance = { startsAt: 0, endsAt: Date.now() + MONTH_MS };
+  for (const healthInWindow of [null, PASSES_IN_WINDOW]) {
+    const extension = { allowsLastResort: true, healthInWindow, unknown: "" };
+    for (const view of [...catalog.clusters()])
+      catalog.putCluster({ ...view, record: { ...view.record, state: "maintenance", maintenance, extension } });
+    world.hubsDo(undefined);
+    world.restart();
+    await world.update();
+    world.hubsDo(refuses);
+    world.restart();
+    expect((await world.visit()).status).toBe(healthInWindow ? 200 : 503);
+  }
 });
 
 test("a damaged, empty or foreign copy is ignored and replaced", async () => {

@@ -1,6 +1,8 @@
 /** Public API of the registry. */
 
+export { decisionsOf } from "./conversion/records.ts";
 export { CATALOG_BYTES } from "./limits.ts";
+export { windowsOf } from "./model/windows.ts";
 export type { DeclaredSet } from "./owned/declared-clusters.ts";
 export { definitionOf } from "./owned/definition.ts";
 export { footprintOf } from "./owned/footprint.ts";

@@ -147,7 +147,7 @@ test("REG-161: windows that two hubs accept at once both hold, and either hub ca
     world.run(2_000);
     expect([record().state, windows()]).toEqual(["passing", left]);
   }
-  expect(world.registry("g").catalog.claims.of("a")).toHaveLength(1);
+  expect(world.registry("g").storeFor(null).newest("r2-l1", "cluster/a")?.body.kind).toBe("withdrawn");
 });
 
 test("REG-161: a window beyond the limit is refused until another has ended", () => {

@@ -5,6 +5,7 @@ import type { CatalogView, ClusterView, HubView } from "../../base/machine/catal
 import { addressOf, isHttp, nodeAddressOf } from "../../base/network/endpoint-address.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type ClusterRecord, isGone } from "../../base/wire/catalog.ts";
+import { decisionsOf, windowsOf } from "../../catalog/registry/index.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import { isEjected, isHelpless } from "../passive-health/sick-endpoint.ts";
@@ -397,10 +398,11 @@ function afterJoin({ endpoints, stateSince }: ClusterRecord, catalog: CatalogVie
 
 /** A cluster that is critical from the end of its drain or window may only have failed a check while it restarted. */
 function afterReturn(record: ClusterRecord, { stateBeganAt, maintenanceEndedAt }: Scene): Millis {
-  const { stateSince, directedAt, registeredAt, maintenance, ttlMs } = record;
+  const { stateSince, directedAt, registeredAt, ttlMs } = record;
   const undrainedAt = directedAt > registeredAt ? directedAt : (record.decisions?.drain.at ?? 0);
   const isUndrained = stateSince <= undrainedAt && undrainedAt - stateSince < 1_000;
-  const hasReturned = isUndrained || (maintenance !== null && Math.abs(stateSince - maintenance.endsAt) < 1_000);
+  const hasReturned =
+    isUndrained || windowsOf(decisionsOf(record).window).some(({ endsAt }) => Math.abs(stateSince - endsAt) < 1_000);
   const graceMs = Math.min(START_GRACE_MS, RETURN_GRACE_MS + (ttlMs ?? 0));
   const returnedAt = hasReturned ? stateBeganAt(record) : maintenanceEndedAt(record.clusterId);
   return returnedAt === undefined ? 0 : returnedAt + graceMs;

@@ -7,7 +7,7 @@ import type { HubContext } from "./context.ts";
 import type { ForwardOptions } from "./forward.ts";
 import { changesRevocation, GROUP, inGroup } from "./group-plans.ts";
 import { hasCode, isIncomplete, outcomeOf } from "./outcome.ts";
-import { type AskedKind, policyOf } from "./policies.ts";
+import { type AskedKind, LISTINGS, policyOf } from "./policies.ts";
 import { type Effect, type Plan, Round } from "./round.ts";
 import { answeredBy } from "./send.ts";
 
@@ -51,7 +51,6 @@ const WAIT_MS = {
   "new-cluster": 1_000,
 } satisfies Record<string, DurationMs>;
 type Cause = keyof typeof WAIT_MS;
-const LISTINGS: readonly HubRequest["kind"][] = ["cluster-list", "service-list", "service-get"];
 const ALL_WAITS_MS: DurationMs = 10_000;
 
 /** All heartbeats for a dead region pause, just when the hubs are busy with adopting its clusters. */
@@ -66,7 +65,9 @@ async function inRounds(
 ): Promise<Reply> {
   const { addressed, hubs } = c.env;
   const idempotencyKey = "idempotencyKey" in question ? question.idempotencyKey : undefined;
-  const run = (): Promise<Reply> => new Round(c, question, effect, { idempotencyKey, ...options }).run(plan);
+  const mayBePartial = (LISTINGS[question.kind]?.partial ?? "never") !== "never";
+  const run = (): Promise<Reply> =>
+    new Round(c, question, effect, { idempotencyKey, ...options }, mayBePartial).run(plan);
   const deadlines: Partial<Record<Cause, Millis>> = {};
   const latest = Date.now() + ALL_WAITS_MS;
   for (let pauses = 0; ; pauses++) {
@@ -87,7 +88,7 @@ async function inRounds(
 }
 
 function causeToWait(reply: Reply, { kind }: HubRequest, effect: Effect): Cause | null {
-  if (reply.ok) return reply.synced === false && LISTINGS.includes(kind) ? "partial" : null;
+  if (reply.ok) return reply.synced === false && LISTINGS[kind]?.partial === "after-wait" ? "partial" : null;
   if (isIncomplete(reply)) return "starting";
   if (reply.problem.extra?.changing_owner === true) return "new-owner";
   if (reply.problem.extra?.may_be_new === true) return "new-cluster";

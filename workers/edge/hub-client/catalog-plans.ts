@@ -2,7 +2,6 @@
 import { isShed } from "../../../hub-core/base/load/priorities.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
-import type { RequestKind } from "../../../hub-core/hub/index.ts";
 import { isForwarded } from "./handover.ts";
 import { broadestFirst } from "./members.ts";
 import { hasCode, isIncomplete } from "./outcome.ts";
@@ -11,18 +10,6 @@ import { answeredBy, sendHere } from "./send.ts";
 
 /** How long a route waits for hubs that are probably catching up, before it also goes to another region. */
 const DETOUR_AFTER_MS: DurationMs = 1_000;
-
-const LISTINGS: readonly RequestKind[] = [
-  "cluster-list",
-  "service-list",
-  "service-get",
-  "registry-status",
-  "topology",
-  "state-eventual-get",
-  "state-eventual-list",
-  "state-conflicts",
-  "incident-list",
-];
 
 export const NEAREST: Plan = { attempts: (round) => [here(round)], failure };
 
@@ -134,8 +121,8 @@ function isDown(reply: Reply): boolean {
 }
 
 /** Returns the first listing of an unsynced hub. The mark goes into the body, so that clients and other edges get it. */
-function partialListing({ c, question, failures }: Round): Reply | null {
-  const partial = LISTINGS.includes(question.kind) ? failures.find(({ reply }) => reply.ok) : undefined;
+function partialListing({ c, mayBePartial, failures }: Round): Reply | null {
+  const partial = mayBePartial ? failures.find(({ reply }) => reply.ok) : undefined;
   const reply: Reply | undefined = partial && answeredBy(c, partial);
   return reply?.ok ? { ...reply, value: { ...(reply.value as object), synced: false } } : null;
 }

@@ -5,6 +5,7 @@
 import type { Refusal } from "../../../hub-core/base/problem.ts";
 import type { Caller, Request as HubRequest } from "../../../hub-core/hub/index.ts";
 import { Turns } from "../../base/turns.ts";
+import { LISTINGS } from "./policies.ts";
 
 /** Runs `ask` when the answer to `request` may be built. */
 export type Pace = <T>(request: HubRequest, ask: () => Promise<T>) => Promise<T | Refusal>;
@@ -27,25 +28,8 @@ export function listingsInTurn<T>(request: HubRequest, ask: () => Promise<T>, ca
 }
 
 function turnsOf(request: HubRequest): Turns | null {
-  switch (request.kind) {
-    case "state-list":
-      if (request.limit === 1) return null;
-      return request.consistency === "linearizable" ? linearizableListings : localListings;
-    case "state-eventual-list":
-    case "state-eventual-export":
-    case "state-conflicts":
-    case "lease-list":
-    case "proposal-list":
-    case "cluster-list":
-    case "service-list":
-    case "service-get":
-    case "audit-list":
-      return localListings;
-    // An operator must see an overload, so these do not wait behind the listings that cause it.
-    case "log-read":
-    case "metrics":
-      return reports;
-    default:
-      return null;
-  }
+  if (request.kind === "state-list" && request.limit === 1) return null;
+  if (request.kind === "state-list" && request.consistency === "linearizable") return linearizableListings;
+  const queue = LISTINGS[request.kind]?.queue;
+  return queue ? { listings: localListings, reports }[queue] : null;
 }

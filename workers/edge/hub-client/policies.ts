@@ -54,6 +54,33 @@ const POLICIES = [
   [GLOBAL_HERE, "write", ["state-eventual-restore", "active-restore", "canary-restore"]],
 ] as const satisfies readonly (readonly [...Policy, readonly RequestKind[]])[];
 
+interface Listing {
+  /** The queue in which the request waits, because its answer is large. */
+  readonly queue: "listings" | "reports" | null;
+  /** Whether the client may get the answer of a hub that is not synced, and whether the edge first waits for a better one. */
+  readonly partial: "never" | "at-once" | "after-wait";
+}
+
+export const LISTINGS: Readonly<Partial<Record<RequestKind, Listing>>> = {
+  "cluster-list": { queue: "listings", partial: "after-wait" },
+  "service-list": { queue: "listings", partial: "after-wait" },
+  "service-get": { queue: "listings", partial: "after-wait" },
+  "state-eventual-list": { queue: "listings", partial: "at-once" },
+  "state-conflicts": { queue: "listings", partial: "at-once" },
+  "registry-status": { queue: null, partial: "at-once" },
+  topology: { queue: null, partial: "at-once" },
+  "state-eventual-get": { queue: null, partial: "at-once" },
+  "incident-list": { queue: null, partial: "at-once" },
+  "state-list": { queue: "listings", partial: "never" },
+  "state-eventual-export": { queue: "listings", partial: "never" },
+  "lease-list": { queue: "listings", partial: "never" },
+  "proposal-list": { queue: "listings", partial: "never" },
+  "audit-list": { queue: "listings", partial: "never" },
+  // An operator must see an overload, so these do not wait behind the listings that cause it.
+  "log-read": { queue: "reports", partial: "never" },
+  metrics: { queue: "reports", partial: "never" },
+};
+
 /** `ask` does not compile with a kind that the table lacks. */
 export type AskedKind = (typeof POLICIES)[number][2][number];
 

@@ -47,6 +47,8 @@ export class Round<Question = HubRequest> {
   readonly question: Question;
   readonly effect: Effect;
   readonly options: ForwardOptions;
+  /** Whether the client may get the answer of a hub that is not synced. */
+  readonly mayBePartial: boolean;
   readonly attempts: Attempt[] = [];
   /** The replies that were not final, in the order of their arrival. */
   readonly failures: Asked[] = [];
@@ -54,11 +56,12 @@ export class Round<Question = HubRequest> {
   readonly open = new Set<Attempt>();
   final: { readonly attempt: Attempt; readonly asked: Asked } | null = null;
 
-  constructor(c: HubContext, question: Question, effect: Effect, options: ForwardOptions) {
+  constructor(c: HubContext, question: Question, effect: Effect, options: ForwardOptions, mayBePartial = false) {
     this.c = c;
     this.question = question;
     this.effect = effect;
     this.options = options;
+    this.mayBePartial = mayBePartial;
   }
 
   async run(plan: Plan<Question>): Promise<Reply> {

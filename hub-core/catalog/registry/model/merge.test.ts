@@ -8,10 +8,10 @@ const stamp = fc.nat(3);
 const plain = <T extends Record<string, fc.Arbitrary<unknown>>>(fields: T) =>
   fc.record(fields, { noNullPrototype: true });
 const period = plain({ startsAt: stamp, endsAt: stamp });
-const plan = plain({
+const plan = fc.record({
   hub: fc.constantFrom(..."abcdef"),
   at: stamp,
-  windows: fc.array(plain({ startsAt: stamp, endsAt: stamp, isAbsolute: fc.boolean() }), { maxLength: 2 }),
+  windows: fc.array(fc.record({ startsAt: stamp, endsAt: stamp, isAbsolute: fc.boolean() }), { maxLength: 2 }),
 });
 /** The result of consecutive writes at any hubs. */
 const planned = fc

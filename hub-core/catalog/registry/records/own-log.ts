@@ -341,9 +341,9 @@ export function spareForm(self: HubId, key: string, rumor: Rumor): ReturnType<ty
 }
 
 /** Returns the most complete form of a `spareForm` that this build can read. */
-export function spareBytes({ bytes, newest = new Uint8Array() }: StoredRecord): Uint8Array {
+export function spareBytes({ bytes, newest }: StoredRecord): Uint8Array {
   const [version = 0] = bytes;
-  return version > STORED_VERSION && version <= NEWEST_VERSION ? bytes : newest;
+  return version > STORED_VERSION && version <= NEWEST_VERSION ? bytes : (newest ?? new Uint8Array());
 }
 
 /** Returns the oldest version that has all that a restart needs of version `newest`. The next check renews `checkViews`. */

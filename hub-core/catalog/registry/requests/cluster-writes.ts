@@ -312,6 +312,7 @@ function tooLate(): Refusal {
 }
 
 function drainOf(write: Change, at: Stamp, present: Stamp): Partial<Decisions> {
+  if (write.kind !== "cluster-drain" && write.kind !== "cluster-undrain") return {};
   const isOn = write.kind === "cluster-drain";
   if (!isOfInstance(write)) return { drain: { at, isOn } };
   // The request follows the registration that it names, even if this hub has not seen that, and its clock is behind.
