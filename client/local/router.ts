@@ -174,11 +174,12 @@ export class LocalRouter {
       protocol_version: NEWEST_VERSION,
       services: this.#services.all,
       places: this.#places.all,
+      accepts_partial: true,
     };
     let slice: Slice | undefined;
     let held = this.#catalog?.held ?? null;
     for (;;) {
-      const body = JSON.stringify({ ...request, accepts_partial: true, ...holdingOf(held, slice) });
+      const body = JSON.stringify({ ...request, ...holdingOf(held, slice) });
       // The call only reads. The key lets `Edges` repeat it at another edge.
       const headers = { "content-type": "application/json", "idempotency-key": randomUuid() };
       const init = { method: "POST", headers, body, signal: this.#signal };

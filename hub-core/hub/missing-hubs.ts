@@ -50,7 +50,7 @@ export class MissingHubs {
 
   #review(): void {
     const { catchUp, config, decisions, now, registry, self, startedAt } = this.#hub;
-    const { directory } = registry.catalog;
+    const directory = registry.hubReports;
     // Logs change all the time, but matter only while one is awaited.
     const version = `${directory.version} ${this.#withUnseen.length > 0 && registry.logsVersion}`;
     if ((version === this.#seen?.version && decisions.removed === this.#seen.removed) || !catchUp.done(now)) return;
@@ -69,7 +69,7 @@ export class MissingHubs {
 
   #isGivenUp(id: HubId): boolean {
     const { config, decisions, registry } = this.#hub;
-    const { directory } = registry.catalog;
+    const directory = registry.hubReports;
     if (directory.stateOf(id) === "left") return true;
     const region = this.#hub.find(id)?.region ?? config.namedRegions?.[config.named.indexOf(id)];
     if (region !== undefined) return decisions.removed.has(region);

@@ -185,7 +185,7 @@ test("a restore checks the token before it reads or measures the body", async ()
   expect(sent.status).toBe(401);
 });
 
-test("a backup skips removed regions", async () => {
+test("DECIDE-9: a removed region takes no backup", async () => {
   expect((await backup()).federation_groups).toEqual(["global", "us-east"]);
   // A ballot would never remove the federation's only region.
   const removed = {
@@ -196,7 +196,8 @@ test("a backup skips removed regions", async () => {
     lease: null,
   };
   edge.hub.agreement.of("global")?.propose({ kind: "put", ...removed }, Date.UTC(2026, 0, 2), () => undefined);
-  await expect.poll(async () => (await backup()).federation_groups).toEqual(["global"]);
+  const take = () => edge.send("/admin/backup", { method: "POST", role: "admin", body: "{}" });
+  await expect.poll(async () => (await take()).json()).toMatchObject({ code: "region_removed" });
 });
 
 test("leased keys are counted but not backed up", async () => {

@@ -205,6 +205,14 @@ export class Registry {
     return this.#catalog;
   }
 
+  /** What is known about hubs, including those that the catalog does not list. */
+  get hubReports(): Pick<
+    Catalog["directory"],
+    "census" | "goneSince" | "reportersOf" | "stateOf" | "version" | "view"
+  > {
+    return this.#catalog.directory;
+  }
+
   /** Returns the view of the store for gossip in `group`. */
   storeFor(group: GroupId | null): RumorStore {
     return storeFor(group, this.#o.self, this.#store, this.#catalog, this.#o.config.hasLeanHubs);

@@ -121,7 +121,7 @@ export interface StateAnswers {
   "state-conflicts": Listing & { readonly conflicts: readonly Conflict[]; readonly next_cursor: string | null };
 }
 
-export interface EventualValue {
+export interface EventualValue extends Listing {
   readonly key: string;
   readonly type: KeyType;
   readonly value: Json;

@@ -520,7 +520,7 @@ test("DECIDE-9: a removed region sends no notifications", () => {
   const removal = { key: "mpreg/regions/south", value: { state: "removed" } };
   lab.api.ask("g", { kind: "proposal-create", proposalKind: "ballot", ...removal });
   lab.world.run(MINUTE);
-  for (const hub of ["g", "r-south"]) lab.announce(hub, hub, "started");
+  for (const hub of ["g", "r-south"]) lab.announce(hub, hub, "opened");
   lab.world.run(2 * MINUTE);
   expect(lab.attempts.map(({ from }) => from)).toEqual(["g"]);
 });

@@ -3,6 +3,7 @@
 import type { KeyPage, Merged } from "../../../client/answers.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { quoted } from "../../base/quoted.ts";
+import { warnIfPartial } from "../catalog.ts";
 import { print, terminalWidth } from "../output.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions } from "../target.ts";
@@ -31,6 +32,7 @@ export async function listKeys(prefix: string | undefined, options: ListOptions)
   const read = async (scope: string | undefined, consistency = options.consistency): Promise<Page> => {
     const query = { prefix, consistency, scope, limit, cursor };
     const page = await callOk(target, ({ api }) => api.state.$get({ query }), { timeoutMs: TIMEOUT_MS });
+    if (page.next_cursor === null && "synced" in page) warnIfPartial([page]);
     return { ...page, scope: consistency === EVENTUAL ? EVENTUAL : (scope ?? "global") };
   };
   const first = await read(await scopeOf(target, options.scope));

@@ -112,7 +112,7 @@ export function decisionText(found: Decision, from: string | undefined, now = Da
     ...(found.split ? [`  ${sideOf(found.split)}`] : []),
     `  path between hubs: ${found.path.join(" → ")}${found.path_latency_ms === null ? "" : `, ${ms(found.path_latency_ms)} ms`}`,
     `  catalog ${found.catalog_version}, data ${ms(found.data_age_ms)} ms old`,
-    ...(found.synced === false ? ["  the hubs of this region have just started, and may not know everything yet"] : []),
+    ...(found.synced === false ? ["  some hubs are starting or away, so this region may not know all clusters"] : []),
     `  decision ${found.decision_id}`,
   ];
   const parts = lines.map((line) => wrapped(line, terminalWidth(), "    "));

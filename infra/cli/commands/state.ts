@@ -1,4 +1,5 @@
 /** `mpreg state`: reads and writes strong and eventual keys. */
+
 import { type Command, Option } from "commander";
 import type { Key } from "../../../client/answers.ts";
 import { type KeyMethods, keyMethods, type PutOptions } from "../../../client/state.ts";
@@ -6,6 +7,7 @@ import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
 import { call, callOk, checkKey, problemError, type Target } from "../../base/api.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
+import { warnIfPartial } from "../catalog.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../key-value.ts";
 import { print, progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
@@ -89,6 +91,7 @@ async function get(key: string, options: ReadOptions): Promise<void> {
   checkKey(key);
   const target = await resolveTarget(options, "viewer");
   const found = (await keysAt(target).get(key, { ...options, scope: await scopeOf(target, options.scope) })) as Key;
+  warnIfPartial([found as object]);
   print(options.json, found, () => {
     const values = found.siblings ?? [found.value];
     return [standing(found), ...values.map((value) => JSON.stringify(value, null, 2))].join("\n");

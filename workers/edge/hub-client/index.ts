@@ -21,7 +21,7 @@ export {
 } from "./members.ts";
 export { nearestFirst, widestFirst } from "./nearest.ts";
 export { OtherRegions } from "./other-regions.ts";
-export { isIncomplete, PARTIAL, refusePartial } from "./outcome.ts";
+export { isIncomplete, refusePartial } from "./outcome.ts";
 export { listingsInTurn, type Pace } from "./pace.ts";
 export { agreementWithin, forwardedWithin } from "./patience.ts";
 export type { AskedKind } from "./policies.ts";

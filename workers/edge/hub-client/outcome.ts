@@ -53,7 +53,7 @@ export function refusePartial(missing: readonly HubId[] = []): Refusal {
   return missing.length > 0 ? recordsMissing(missing) : PARTIAL;
 }
 
-export const PARTIAL: Refusal = refused(
+const PARTIAL: Refusal = refused(
   503,
   "hub_starting",
   "The hubs have just started and may not know all clusters yet. Retry in a moment.",

@@ -162,6 +162,7 @@ export interface RegistryStatus {
   readonly summaries: readonly RegionAnswer[];
   readonly groups: readonly GroupAnswer[];
   /** Absent in the answer of an older hub. */
+  readonly missing_hubs?: readonly HubId[];
   readonly removed_regions?: readonly RegionId[];
   readonly catalog_version: number;
 }

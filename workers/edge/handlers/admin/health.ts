@@ -127,7 +127,11 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const health = reply.value;
     // workerd adds no date, and `mpreg join` compares the clocks of servers by it.
     c.header("date", new Date().toUTCString());
-    return c.json(health, health.status === "unhealthy" || health.draining || health.removed ? 503 : 200);
+    // The type of a loose schema admits no optional field.
+    return c.json(
+      health as Omit<typeof health, "removed">,
+      health.status === "unhealthy" || health.draining || health.removed ? 503 : 200,
+    );
   })
   .openapi(getStatus, async (c) => {
     const reply = await ask(c, { kind: "status" });

@@ -114,6 +114,8 @@ test.each(["returns", "is removed"])(
       await planet.pass(20_000);
     } else await decide(planet, "removed");
     await expectAll(edge, ofFar, end === "returns" ? "finds" : "omits", "far");
+    const { federation_groups } = (await edge("/admin/backup", { body: {} })).json;
+    expect(federation_groups).toEqual(["global", "east", ...(end === "returns" ? ["south"] : []), "west"]);
     const { value, synced } = (await edge(COUNTER)).json;
     expect([value, synced]).toEqual([end === "returns" ? 8 : 1, undefined]);
   },

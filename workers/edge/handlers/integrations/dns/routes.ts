@@ -129,8 +129,8 @@ async function endpointsOf(c: Context<EdgeEnv>, name: ServiceName, query: Client
   const endpoints =
     question === null ? [] : rankedEndpoints(name, c.env.paths.informed(question), routing, Date.now(), needs);
   // An empty answer would replace the good one that an agent has cached.
-  const { mayLackRecords, missingHubs } = c.env.sync.catalog;
-  if (endpoints.length === 0 && mayLackRecords) return refusePartial(missingHubs);
+  const { missingHubs } = c.env.sync.catalog;
+  if (endpoints.length === 0 && (!routing.synced || missingHubs.length > 0)) return refusePartial(missingHubs);
   return answered({ endpoints, ...(home && { home }) });
 }
 

@@ -7,7 +7,7 @@ import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
 import { refusalOfRevoked, requires } from "../../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../../filters/edge-env.ts";
 import { choice, problems, refuseInvalid, sendProblem } from "../../../filters/http/index.ts";
-import { ask, type HubContext, NEAREST, PARTIAL } from "../../../hub-client/index.ts";
+import { ask, type HubContext, NEAREST, refusePartial } from "../../../hub-client/index.ts";
 
 const TARGET_KINDS = ["edge", "hub", "cluster"] as const;
 type TargetKind = (typeof TARGET_KINDS)[number];
@@ -79,8 +79,10 @@ async function findHubs(c: HubContext): Promise<Reply<FoundHub[]>> {
   // A node's file names no other node. Prometheus keeps its targets after an error, but not after a shorter list.
   const isOnNode = federation.hubs.some(({ id, url }) => url && hosted.includes(id));
   if (!reply.ok && (isOnNode || !["hub_unreachable", "hub_left"].includes(reply.problem.code))) return reply;
-  if (reply.ok && reply.synced === false && isOnNode) return PARTIAL;
+  if (reply.ok && reply.synced === false && isOnNode) return refusePartial();
+  const missing = reply.ok && isOnNode ? (reply.value.missing_hubs ?? []) : [];
   const { hubs: known = [], removed_regions: removed = [] } = reply.ok ? reply.value : {};
+  if (missing.some((id) => !known.some(({ hub_id }) => hub_id === id))) return refusePartial(missing);
   // A region without a URL is reached through this edge, whose target must keep its own region.
   const ownFirst = federation.hubs.toSorted((a, b) => Number(hosted.includes(b.id)) - Number(hosted.includes(a.id)));
   const found = ownFirst.map(({ id, tier, region, url }): FoundHub => {
@@ -121,8 +123,8 @@ async function clusters(c: HubContext): Promise<Reply<TargetGroup[]>> {
     const question = { kind: "cluster-list", limit: MOST_IN_A_PAGE, ...(cursor !== undefined && { cursor }) } as const;
     const reply = await ask(c, question, { to: NEAREST });
     if (!reply.ok) return reply;
-    if (reply.synced === false) return PARTIAL;
     const page = reply.value;
+    if (reply.synced === false || page.missing_hubs) return refusePartial(page.missing_hubs);
     for (const { cluster_id, hub_id, region, endpoints } of page.clusters) {
       const labels = { region, hub: hub_id, cluster: cluster_id };
       value.push(...endpoints.filter(({ url }) => isHttp(url)).map(({ url }) => targetAt(url, "cluster", labels)));

@@ -41,7 +41,9 @@ export const getKey = operation(described.getKey, async (c, { params: { key }, q
   const strong = await ask(c, question);
   if (consistency === "linearizable" || !isUnknown(strong)) return withEtag(c, strong);
   const eventual = await getEventual(c, key);
-  return isUnknown(eventual) ? strong : eventual;
+  // A region's keys must not depend on another region that may never return.
+  const isOfRegion = group !== GLOBAL_GROUP && !eventual.ok && eventual.problem.code === "records_missing";
+  return isUnknown(eventual) || isOfRegion ? strong : eventual;
 });
 
 export const putKey = operation(described.putKey, async (c, { params: { key }, query, headers, exact: value }) => {

@@ -65,6 +65,7 @@ export const eventualKeySchema = z
     version: z.string().openapi({ description: "A fingerprint that is the same on all hubs with the same state" }),
     revision: z.number(),
     consistency: z.literal("eventual"),
+    synced: syncedSchema,
     siblings: z.array(z.unknown()).optional().openapi({ description: "Concurrent values that have not been resolved" }),
     context: z
       .string()

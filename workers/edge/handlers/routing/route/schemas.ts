@@ -111,7 +111,7 @@ export const decisionSchema = z
     catalog_version: z.int(),
     data_age_ms: z.number(),
     synced: z.boolean().openapi({
-      description: "False if this region's hubs have just started and their catalog may be incomplete",
+      description: "False if the catalog may be incomplete or old, because hubs are starting or away",
     }),
     position: coordinatesSchema.extend({
       source: z.enum(POSITION_SOURCES),

@@ -13,10 +13,8 @@ import {
   NODE_ALIVE,
 } from "../../../../../../lib/consul/index.ts";
 import { nextTurn } from "../../../../../../lib/waits.ts";
-import { PARTIAL } from "../../../../hub-client/index.ts";
 import { listClusters } from "../../../catalog/clusters/index.ts";
 import { type Call, homeOf } from "../call.ts";
-import { NativeError } from "../native-error.ts";
 import type { Admissions } from "./admissions.ts";
 
 export interface Selection {
@@ -91,14 +89,9 @@ async function* pagesOfHub(call: Call, selection: Selection): AsyncGenerator<rea
   const { service, ...anyService } = selection;
   const query = { ...selection, namespace, limit: String(PAGE_CLUSTERS) };
   for (let cursor: string | undefined; ; ) {
-    const { clusters, next_cursor, synced } = await api.page(listClusters, { query: { ...query, cursor } });
+    const { clusters, next_cursor } = await api.page(listClusters, { query: { ...query, cursor } });
     if (service !== undefined && cursor === undefined && clusters.length === 0 && next_cursor === null) {
-      let isFound = false;
-      for await (const page of pagesOfHub(call, anyService)) {
-        isFound ||= page.some(({ services }) => services.some(({ name }) => isNamed(name, service)));
-        yield page;
-      }
-      if (synced === false && !isFound) throw new NativeError(PARTIAL.problem);
+      yield* pagesOfHub(call, anyService);
       return;
     }
     yield clusters;
