@@ -5,7 +5,10 @@ import { join } from "node:path";
 
 const ROOT = join(import.meta.dirname, "../..");
 
-/** Returns a new folder with the sources of a released version. */
+/**
+ * Returns a new folder with the sources of a released version. They use this checkout's packages, so package.json keeps
+ * `eventsource-parser`, which only the releases import.
+ */
 export function checkOut(commit: string): string {
   const directory = mkdtempSync(join(tmpdir(), "mpreg-released-"));
   const archive = join(directory, "sources.tar");
