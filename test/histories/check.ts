@@ -39,9 +39,11 @@ export function check(calls: readonly Call[], views: readonly View[], clocks: Cl
   }
   if (new Set(clusters.map((each) => JSON.stringify(each && { ...each, metadata: null }))).size > 1)
     wrong.add("hubs disagree");
-  for (const { cluster, routed } of views) {
+  for (const { cluster, routed, isServiceOut } of views) {
     const due = cluster && !cluster.draining && !cluster.isInWindow ? cluster.address : "";
-    if (routed.join() !== due) wrong.add("route does not follow");
+    // The last resort is not demanded, because a window that has passed through an older hub is absolute.
+    const isLastResort = isServiceOut && cluster?.draining === false && routed.join() === cluster.address;
+    if (routed.join() !== due && !isLastResort) wrong.add("route does not follow");
   }
   return KINDS.filter((kind) => wrong.has(kind));
 }

@@ -226,10 +226,16 @@ export class Workload {
         (choice) => choice.cluster_id,
       ),
     );
-    return this.subjects.flatMap(({ id, calls }) => {
+    return this.subjects.flatMap(({ id, service, calls }) => {
       const views = readings.map(({ hub, clusters }, index): View => {
         const addresses = routed[index]?.get(id)?.map(({ url }) => url) ?? [];
-        return { hub, cluster: this.#shown(clusters.get(id)), routed: addresses };
+        const cluster = this.#shown(clusters.get(id));
+        const serves = (other: Subject): boolean => {
+          const shown = other.service === service && this.#shown(clusters.get(other.id));
+          return !!shown && shown.namespace === cluster?.namespace && !shown.draining && !shown.isInWindow;
+        };
+        const isServiceOut = cluster?.isInWindow === true && !this.subjects.some(serves);
+        return { hub, cluster, routed: addresses, ...(isServiceOut && { isServiceOut }) };
       });
       const kinds = check(calls, views, clocks);
       if (kinds.length === 0) return [];

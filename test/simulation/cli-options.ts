@@ -80,7 +80,6 @@ const OTHER_MODES = [
   "dns",
   "outages",
   "canaries",
-  "nodes",
   "snapshots",
   "programs",
   "demand",

@@ -44,7 +44,7 @@ export class LostDisks {
     const stored = decodeRow(hub.storage.records.get(recordKeys.cluster(clusterId)));
     const receipt = { ...topic, stamp: stampIn([...stored, ...this.#readMemory(hub, topic)], topic), mayBeLost: false };
     this.#receipts.push(receipt);
-    this.#world.marks.reach("decision:acknowledged");
+    this.#world.marks.reach("receipt:acknowledged");
     return receipt;
   }
 
@@ -56,7 +56,7 @@ export class LostDisks {
     const isStored = searchDisks(world.hubs);
     const running = world.hubs.filter((each) => each.alive && !world.inspect(each)?.hasOutlineOf(hub.id));
     for (const receipt of this.#receipts.filter((each) => !each.mayBeLost && wasOnDisk(each))) {
-      world.marks.reach("decision:on-lost-disk");
+      world.marks.reach("receipt:on-lost-disk");
       if (isStored(receipt)) continue;
       const isKnown = running.every((each) => stampIn(this.#readMemory(each, receipt), receipt) >= receipt.stamp);
       if (isKnown && running.length > 0) this.#unstored.set(receipt, hub);
@@ -77,7 +77,7 @@ export class LostDisks {
 
   #excuse(receipt: Receipt): void {
     receipt.mayBeLost = true;
-    this.#world.marks.reach("decision:excused");
+    this.#world.marks.reach("receipt:excused");
   }
 
   #readMemory(hub: SimHub, { clusterId }: Topic): Rumor[] {

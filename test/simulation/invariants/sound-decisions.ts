@@ -20,6 +20,8 @@ interface Answer {
   readonly catalog_version: number;
 }
 
+const IN_WINDOW = "in maintenance";
+
 export function soundDecisions(): Invariant {
   return {
     name: "sound-decisions",
@@ -44,12 +46,22 @@ function judge(request: Route, answer: Answer, insight: Insight, now: number): v
   for (const { cluster_id } of [answer.chosen, ...answer.alternatives]) {
     const cluster = insight.catalog.cluster(cluster_id);
     const fault = cluster ? whyNot(request, cluster, now) : "removed";
+    if (cluster && fault === IN_WINDOW && isLastResort(request, cluster, insight, now)) continue;
     if (fault)
       throw new Violation(
         "decision-eligible",
         `${cluster_id} was chosen for ${request.question.service}, but it is ${fault}`,
       );
   }
+}
+
+/** ROUTE-9. */
+function isLastResort(request: Route, { record }: ClusterView, { catalog }: Insight, now: number): boolean {
+  const { allowsLastResort, healthInWindow } = record.extension;
+  if (record.draining || !allowsLastResort || healthInWindow?.state === "critical") return false;
+  return [...catalog.clusters()].every(
+    (other) => other.record.namespace !== record.namespace || whyNot(request, other, now) !== null,
+  );
 }
 
 function judgePath({ path }: Answer): void {
@@ -61,8 +73,8 @@ function whyNot({ question }: Route, { record }: ClusterView, now: number): stri
   const offered = record.services.find(({ name }) => name === question.service);
   if (!offered) return "not offering it";
   if (!offered.healthy) return "unhealthy in that service";
-  if (record.state === "critical" || record.state === "draining" || record.state === "maintenance") return record.state;
-  if (record.maintenance && record.maintenance.startsAt <= now && now < record.maintenance.endsAt)
-    return "in maintenance";
+  if (record.state === "critical" || record.state === "draining") return record.state;
+  if (record.state === "maintenance") return IN_WINDOW;
+  if (record.maintenance && record.maintenance.startsAt <= now && now < record.maintenance.endsAt) return IN_WINDOW;
   return null;
 }

@@ -70,7 +70,7 @@ export class Registrations {
     if (!one) return this.#register(hub);
     const { clusterId } = one;
     const now = this.#world.hubNow(hub);
-    const window = { startsAt: Math.max(0, now - FOR_YEARS_MS), endsAt: now + FOR_YEARS_MS };
+    const window = { startsAt: Math.max(0, now - FOR_YEARS_MS), endsAt: now + FOR_YEARS_MS, isAbsolute: now % 2 === 0 };
     const choice = this.#random.below(6);
     if (choice === 0) this.#ask(hub, one, { kind: "cluster-drain", clusterId }, "switched off");
     else if (choice === 1) this.#ask(hub, one, { kind: "cluster-maintenance", clusterId, ...window }, "switched off");
