@@ -1,4 +1,5 @@
 /** Checks that every kind of request succeeds in time, once the faults have ended and a quorum of each group runs. */
+import { RECORDS_MISSING } from "../../../hub-core/base/missing-records.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { AnswerTo, Request, RequestOf } from "../../../hub-core/hub/index.ts";
@@ -64,9 +65,18 @@ export class Liveness {
       get: <K extends Request["kind"]>(request: RequestOf<K>) =>
         this.#insist<AnswerTo<K>>(hub, request, boundMs, (reply) => reply.ok && reply.synced !== false),
       commit: (request) => this.#insist(hub, request, boundMs, (reply) => reply.ok || reply.problem.status === 412),
-      miss: (request) => this.#insist(hub, request, boundMs, (reply) => !reply.ok && reply.problem.status === 404),
+      miss: (request) => this.#insist(hub, request, boundMs, (reply) => this.#isMiss(reply)),
     });
     this.#ended += 1;
+  }
+
+  /** A hub does not deny what absent hubs may have (ROUTE-95). It must not name a running hub as the reason. */
+  #isMiss(reply: Reply): boolean {
+    if (reply.ok) return false;
+    const { status, code, extra } = reply.problem;
+    if (code !== RECORDS_MISSING) return status === 404;
+    const named = (extra?.missing_hubs ?? []) as readonly string[];
+    return named.length > 0 && named.every((id) => this.#world.hub(id)?.alive === false);
   }
 
   *#insist<T>(hub: SimHub, request: Request, boundMs: DurationMs, isRight: (reply: Reply) => boolean): Script<T> {
