@@ -663,6 +663,7 @@ export class Registry {
     const { tier, parent } = this.#o.self;
     if (body?.kind === "compaction" && body.upTo === 0 && origin === parent && tier === "local")
       this.#recovery.parentRecovers(body.from, now);
+    if (body?.kind === "compaction") this.#spares.compacted(origin);
     if (isClusterKey(key) || isStateKey(key)) this.#spares.changed(origin, key);
     if (!isClusterKey(key)) return;
     const rumor = this.#store.newest(origin, key);

@@ -1,6 +1,7 @@
 /**
  * Stores spares of the other hubs' records that nothing could create again (REG-104). Gossip never sees a spare. After a
  * start, the hub publishes as its own those that have not come back, as it would have done at their origin's failure.
+ * It does the same with a spare whose origin has lost the record with its storage (REG-108).
  */
 
 import { isNode } from "../../../base/config/hub-config.ts";
@@ -18,8 +19,8 @@ import { decisionsOf, heldUntil, namespaceOf } from "../conversion/records.ts";
 import { withoutLoad } from "../health/stored-load.ts";
 import { MAX_RECORDS, MAX_STATE_RECORDS } from "../limits.ts";
 import { formAt } from "../merged/store-view.ts";
-import { decisionsIn, isSame } from "../model/merge.ts";
-import { pendingWindows } from "../model/windows.ts";
+import { decisionsIn, EMPTY, isSame, type Registers } from "../model/merge.ts";
+import { pendingWindows, windowsOf } from "../model/windows.ts";
 import { readStored, SPARE_PREFIX, spareBytes, spareForm } from "../records/own-log.ts";
 import type { Uses } from "./parts.ts";
 
@@ -45,6 +46,8 @@ interface Spare {
 type Place = Pick<Rumor, "origin" | "key">;
 
 const MAX_SPARES = MAX_RECORDS + MAX_STATE_RECORDS;
+/** Each lost disk adds one for a cluster, and only until its recovery begins. */
+const MAX_OVERWRITTEN = 3;
 /** A compaction that is due at a start ends within this time. */
 const OVERDUE_COMPACTION_MS: DurationMs = 60_000;
 /** As long as a starting hub waits for an absent one (ROUTE-50). */
@@ -59,6 +62,8 @@ export class SpareRecords {
   readonly #earlier = new Map<string, Spare[]>();
   /** The earlier spares with a drain or a window. */
   readonly #held = new Set<Rumor>();
+  /** The spares whose origin has replaced the record with one that lacks their content. Its next compaction shows why. */
+  readonly #overwritten = new Map<string, Spare[]>();
   readonly #changed = new Map<string, Place>();
   readonly #unreadable: string[] = [];
   #lastRow = 0;
@@ -93,6 +98,13 @@ export class SpareRecords {
       this.#changed.set(nameOf({ origin, key }), { origin, key });
   }
 
+  /** Call when a hub's compaction record arrives, which says where its present storage begins. */
+  compacted(origin: HubId): void {
+    for (const { rumor } of this.#current.values())
+      if (rumor.origin === origin && this.#isLost(rumor)) this.changed(origin, rumor.key);
+    for (const name of this.#overwritten.keys()) this.changed(origin, name);
+  }
+
   /** Returns true if the hub may have published records. */
   synced(ctx: Context): boolean {
     if (this.#isSynced) return false;
@@ -105,8 +117,13 @@ export class SpareRecords {
   }
 
   review(ctx: Context): void {
-    for (const [name, place] of this.#changed) this.#store(name, place, ctx);
-    this.#changed.clear();
+    for (const [name, place] of this.#changed) {
+      // A rescue changes the record again.
+      this.#changed.delete(name);
+      if (this.#o.earlyWithdrawals.has(place.key)) continue;
+      this.#reviewOverwritten(name, ctx);
+      this.#store(name, place, ctx);
+    }
     // An origin with a new disk is about to register its declared clusters without their drains.
     for (const rumor of this.#held) {
       if (!this.#o.hasLogOf(rumor.origin) && !this.#hasReturned(rumor, ctx.now)) continue;
@@ -129,13 +146,55 @@ export class SpareRecords {
   decide(name: string, ctx: Context): void {
     for (const { row, rumor } of this.#earlier.get(name) ?? []) {
       this.#o.log.forget([row], ctx);
-      if (this.#isObsolete(rumor)) continue;
-      const { key, body } = rumor;
-      if (body.kind === "state" && body.contribution) this.#o.states.rescue(key, body.contribution, ctx);
-      else if (body.kind === "tombstone") this.#rescueRemoval(body, ctx);
-      else if (body.kind === "cluster") this.#rescueCluster(body, ctx);
+      if (!this.#isObsolete(rumor)) this.#rescue(rumor, ctx);
     }
     this.#earlier.delete(name);
+  }
+
+  /** Keeps a cluster's spare while the catalog lacks its content, and publishes it once its origin is known to have lost it. */
+  #reviewOverwritten(name: string, ctx: Context): void {
+    const { store, log } = this.#o;
+    const [current, spares] = [this.#current.get(name), this.#overwritten.get(name) ?? []];
+    this.#overwritten.delete(name);
+    if (current && this.#isOverwritten(current.rumor)) {
+      this.#current.delete(name);
+      spares.push(current);
+    }
+    const waiting: Spare[] = [];
+    for (const spare of spares) {
+      const { rumor, row } = spare;
+      const [isLacking, isLost] = [this.#isOverwritten(rumor), this.#isLost(rumor)];
+      const isCompacted = rumor.seq <= (store.compactionOf(rumor.origin)?.upTo ?? 0);
+      if (isLacking && !isLost && !isCompacted && waiting.length < MAX_OVERWRITTEN) waiting.push(spare);
+      else log.forget([row], ctx);
+      if (isLacking && isLost) this.#rescue(rumor, ctx);
+    }
+    if (waiting.length > 0) this.#overwritten.set(name, waiting);
+  }
+
+  #isOverwritten(rumor: Rumor): boolean {
+    const { origin, key, seq, body } = rumor;
+    if (body.kind !== "cluster" && body.kind !== "tombstone") return false;
+    const present = this.#o.store.newest(origin, key);
+    if (present?.seq === seq) return false;
+    // An origin with its storage has a reason to withdraw or to forget a record.
+    if ((!present || present.body.kind === "withdrawn") && !this.#isLost(rumor)) return false;
+    const { claims } = this.#o.catalog;
+    const namespace = namespaceOf(body) ?? "";
+    const [known, merged] = [undefined, body].map((more) => claims.entry(body.clusterId, more).get(namespace));
+    return stampsOf(known) !== stampsOf(merged);
+  }
+
+  /** True if the origin wrote the record before it lost its storage. */
+  #isLost({ origin, seq }: Rumor): boolean {
+    const compaction = this.#o.store.newest(origin, recordKeys.compaction)?.body;
+    return compaction?.kind === "compaction" && seq < compaction.from;
+  }
+
+  #rescue({ key, body }: Rumor, ctx: Context): void {
+    if (body.kind === "state" && body.contribution) this.#o.states.rescue(key, body.contribution, ctx);
+    else if (body.kind === "tombstone") this.#rescueRemoval(body, ctx);
+    else if (body.kind === "cluster") this.#rescueCluster(body, ctx);
   }
 
   /** An earlier copy of a disk has spares whose deletion this hub has since confirmed, so no tombstone is left. */
@@ -156,11 +215,11 @@ export class SpareRecords {
   }
 
   #store(name: string, place: Place, ctx: Context): void {
-    const { log, store, isStorageFull, earlyWithdrawals } = this.#o;
-    if (earlyWithdrawals.has(place.key)) return;
+    const { log, store, isStorageFull } = this.#o;
     const before = this.#current.get(name);
     const rumor = this.#worthKeeping(place, ctx.now);
-    if (rumor && before && isAlike(rumor, before.rumor)) return;
+    // The new number tells a recovered record from a lost one.
+    if (rumor && before && isAlike(rumor, before.rumor)) return void this.#current.set(name, { ...before, rumor });
     const earlier = this.#earlier.get(name) ?? [];
     const alike = rumor && !before ? earlier.findIndex((spare) => isAlike(spare.rumor, rumor)) : -1;
     if (rumor && alike >= 0) {
@@ -198,17 +257,12 @@ export class SpareRecords {
   }
 
   #rescueCluster(spare: ClusterRecord, ctx: Context): void {
-    const { catalog, owned, declared, decisions } = this.#o;
+    const { catalog, owned, declared } = this.#o;
     const { claims } = catalog;
-    const { clusterId, declaredIn, namespace } = spare;
+    const { clusterId, declaredIn } = spare;
     const best = claims.winner(clusterId)?.body;
     if (owned.hasRivalOf(spare)) return;
-    if (!claims.wouldWin({ ...spare, incarnation: 0 })) {
-      const merged = decisionsIn(claims.entry(clusterId, spare), namespace);
-      const isLacking =
-        best && namespaceOf(best) === namespace && !isSame(merged, decisionsIn(claims.entry(clusterId), namespace));
-      return isLacking ? decisions.publish(clusterId, namespace, merged, ctx) : undefined;
-    }
+    if (!claims.wouldWin({ ...spare, incarnation: 0 })) return this.#rescueDecisions(spare, ctx);
     if (best?.kind === "withdrawn" && best.incarnation >= spare.incarnation) return;
     if (declaredIn > 0 && declaredIn < declared.stamp && !declared.refusal(clusterId)) return;
     if (!owned.has(clusterId) && !owned.canHoldMore) return this.#o.metrics.dropped("spares");
@@ -222,12 +276,29 @@ export class SpareRecords {
   #rescueRemoval(body: ClusterTombstone, ctx: Context): void {
     const { catalog, declared, tombstones } = this.#o;
     if (!declared.refusal(body.clusterId) && !catalog.claims.isCovered(body, () => true)) tombstones.repeat(body, ctx);
+    else if (heldUntil(body) > ctx.now) this.#rescueDecisions(body, ctx);
+  }
+
+  #rescueDecisions(spare: ClusterRecord | ClusterTombstone, ctx: Context): void {
+    const { catalog, owned, decisions } = this.#o;
+    const [{ claims }, { clusterId }] = [catalog, spare];
+    const [best, namespace] = [claims.winner(clusterId)?.body, namespaceOf(spare)];
+    if (!best || !namespace || namespaceOf(best) !== namespace || owned.hasRivalOf({ clusterId, namespace })) return;
+    const merged = decisionsIn(claims.entry(clusterId, spare), namespace);
+    if (!isSame(merged, decisionsIn(claims.entry(clusterId), namespace)))
+      decisions.publish(clusterId, namespace, merged, ctx);
   }
 }
 
 /** A cluster has one spare, whichever hub owns it. */
 function nameOf({ origin, key }: Place): string {
   return isStateKey(key) ? `${key} ${origin}` : key;
+}
+
+/** Identifies the decisions in the registers, whichever hub owns the cluster. */
+function stampsOf({ claim, drain, instanceDrain, window }: Registers = EMPTY): string {
+  const planned = windowsOf(window).map(({ endsAt }) => endsAt);
+  return [claim?.registration, claim?.kind === "removed", drain.at, instanceDrain.at, window.at, planned].join();
 }
 
 function isHeld(record: ClusterRecord, now: Millis): boolean {
