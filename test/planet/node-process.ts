@@ -52,8 +52,9 @@ export class NodeProcesses {
     args: readonly string[],
     env: Readonly<Record<string, string>> = {},
     openFiles?: number,
+    command: string = COMMAND,
   ): Node {
-    const all = [COMMAND, "start-node", "--json", "--state-dir", join(this.directory, machine), ...args];
+    const all = [command, "start-node", "--json", "--state-dir", join(this.directory, machine), ...args];
     const options = { env: { ...process.env, JWT_SECRET_KEY: KEY, ...env } };
     const child = openFiles
       ? spawn("sh", ["-c", `ulimit -n ${openFiles} && exec "$@"`, "sh", process.execPath, ...all], options)
