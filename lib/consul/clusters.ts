@@ -6,7 +6,7 @@
 import { z } from "zod";
 import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
 import { jsonBytes } from "../../hub-core/base/json/json-value.ts";
-import { addressOf, isNodeEndpoint, isTunnelled, urlOf } from "../../hub-core/base/network/endpoint-address.ts";
+import { addressOf, isDirect, urlOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Json } from "../../hub-core/base/types.ts";
 import { METADATA_BYTES } from "../../hub-core/base/wire/catalog.ts";
@@ -192,8 +192,8 @@ export function instancesOf(answer: Cluster): Instance[] {
  * endpoint.
  */
 function nativeInstances(cluster: Cluster): Instance[] {
-  // A client of Consul connects to the address itself, and only a proxy reaches a tunnel or a node's loopback.
-  if (isTunnelled(cluster) || cluster.endpoints.every(({ url }) => isNodeEndpoint(url))) return [];
+  // A client of Consul connects to the address itself.
+  if (!cluster.endpoints.some(({ url }) => isDirect(url))) return [];
   const endpoints = cluster.endpoints.map(({ url, weight }) => ({ ...addressOf(url), url, weight }));
   const node = { name: cluster.cluster_id, address: endpoints[0]?.host ?? "", datacenter: cluster.region };
   const nodeChecks = nodeChecksOf(cluster, hubFault(cluster));

@@ -291,3 +291,19 @@ test("ROUTE-2: a jurisdiction matches in any letter case", async () => {
   for (const [asked, id] of Object.entries({ eu: "a", EU: "a", US: "b" }))
     expect(namedIn(await read(`/api/route?service=web&jurisdiction=${asked}`))).toBe(id);
 });
+
+test("a watch of a region's checks returns when its backup must replace a primary elsewhere", async () => {
+  vi.spyOn(hub.hub.registry.catalog, "regions").mockReturnValue(["us-east", "eu-west"]);
+  await backsUp("a")();
+  await register("b", {}, { region: "eu-west" });
+  const ways = () =>
+    Promise.all(["Consul passing", "DNS .consul at an agent"].map(async (way) => namedIn(await WAYS[way]?.())));
+  expect(await ways()).toEqual(["b", "b"]);
+  const index = (await send("/v1/health/state/any")).headers.get("x-consul-index");
+  const asked = vi.spyOn(hub, "ask");
+  const blocked = send(`/v1/health/state/any?index=${index}`);
+  await vi.waitFor(() => expect(asked.mock.calls.some(([question]) => "waitMs" in question)).toBe(true));
+  await fails("b")();
+  expect((await blocked).headers.get("x-consul-index")).not.toBe(index);
+  expect(await ways()).toEqual(["a", "a"]);
+});

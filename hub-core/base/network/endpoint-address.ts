@@ -76,6 +76,11 @@ export function isNodeEndpoint(url: string): boolean {
   return NODE_ENDPOINT.test(url);
 }
 
+/** Whether a client can connect by itself. Only a proxy reaches a tunnel or a node's loopback. */
+export function isDirect(url: string, needsIpv4 = false): boolean {
+  return !isTunnel(url) && !isNodeEndpoint(url) && !(needsIpv4 && /^\w+:\/\/\[/.test(url));
+}
+
 /** The address in a `nodeEndpoint`, in the form of `addressOf`. Null for any other URL. */
 export function nodeAddressOf(url: string): string | null {
   const name = NODE_ENDPOINT.exec(url)?.[1]?.toLowerCase();

@@ -49,7 +49,7 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
     });
   }
 
-  /** Answers carry the splits, which are not part of the catalog. A change ends each poll in its slot. */
+  /** Answers carry the splits, which are not part of the catalog. A change ends the waiting polls as soon as each is due. */
   noteSplits(splits: Splits): void {
     if (!isSame(splits, this.#splits)) for (const one of this.#waiting) one.until = Math.min(one.until, one.due);
     this.#splits = splits;

@@ -2,8 +2,10 @@
  * The filters by which a request restricts its clusters. Tables and cache keys are derived from `FILTERS`, so a new
  * filter needs only a field of `Filters`, a field of `Traits` and an entry there.
  */
+
+import { usableEndpoints } from "../../base/checks/endpoints.ts";
 import { versionMatcher } from "../../base/input/version-range.ts";
-import { isTunnelled } from "../../base/network/endpoint-address.ts";
+import { isDirect, isTunnelled } from "../../base/network/endpoint-address.ts";
 import type { RuleName } from "./admission.ts";
 import type { Candidate } from "./candidate-table.ts";
 
@@ -18,6 +20,8 @@ export interface Filters {
   readonly region?: string | null;
   /** True if the asker forwards the request itself, and may use tunnels. A client cannot reach a tunnelled cluster. */
   readonly tunnels?: boolean;
+  /** Set by a name server, which needs an address of this family. */
+  readonly family?: "any" | "ipv4";
 }
 
 /** The attribute of a candidate that each filter examines. */
@@ -27,6 +31,7 @@ export interface Traits {
   readonly jurisdiction: string | undefined;
   readonly region: string;
   readonly tunnels: boolean;
+  readonly family: "ipv4" | "ipv6" | null;
 }
 
 interface Filter<Name extends keyof Filters> {
@@ -62,6 +67,15 @@ const FILTERS: { readonly [Name in keyof Required<Filters>]: Filter<Name> } = {
     rule: "tunnel",
     read: ({ cluster }) => isTunnelled(cluster.record),
     accept: (hasTunnels) => (needsTunnel) => hasTunnels || !needsTunnel,
+  },
+  family: {
+    rule: "excluded",
+    read({ cluster, offered }) {
+      const direct = usableEndpoints(cluster.record, offered.name).filter(({ url }) => isDirect(url));
+      if (direct.length === 0) return null;
+      return direct.some(({ url }) => isDirect(url, true)) ? "ipv4" : "ipv6";
+    },
+    accept: (wanted) => (family) => !wanted || (wanted === "any" ? family !== null : family === wanted),
   },
 };
 

@@ -17,14 +17,14 @@ interface Clients {
   readonly now: Millis | null;
   /** True if the clients ask for a version or tags, so that no split assigns them a side. */
   readonly areSelective?: boolean;
-  readonly canUse?: (candidate: Candidate, row: number) => boolean;
+  readonly canUse?: (row: number) => boolean;
 }
 
 export function listCandidates(catalog: Pick<ClusterSource, "clustersOffering">, name: TableName): Candidate[] {
   return [...catalog.clustersOffering(name.service)].flatMap((cluster) => candidateOf(cluster, name) ?? []);
 }
 
-/** Takes all clusters of a service, and returns null in the places of the first choices. */
+/** Takes all clusters of a service, and returns the obstacle of each. A first choice has none. */
 export function findObstacles(candidates: Candidate[], clients: Clients): (Obstacle | null)[] {
   const { arms, active, now, areSelective, canUse = () => true } = clients;
   const service = {
@@ -32,7 +32,7 @@ export function findObstacles(candidates: Candidate[], clients: Clients): (Obsta
     stateRule: Uint8Array.from(candidates, (each) => (now === null ? lastingRule(each) : stateRule(each))),
     windowed: candidates.flatMap(({ cluster }, row) => (cluster.record.maintenance ? row : [])),
   };
-  const usable = candidates.map(canUse);
+  const usable = candidates.map((_, row) => canUse(row));
   const states = admit(service, { active, canUse: (row) => usable[row] === true }, now ?? -Infinity);
   const eligible = candidates.filter((_, row) => usable[row] && states[row] === ELIGIBLE);
   const obstacles = new Map<Candidate, Obstacle | null>(eligible.map((each) => [each, "split"]));

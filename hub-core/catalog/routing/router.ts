@@ -33,7 +33,7 @@ import { removedBy } from "./rules.ts";
 import { idAt, type Selection, selectionOf } from "./selection.ts";
 import { SharedOutcomes } from "./shared-outcomes.ts";
 import { fractionsOf, furtherLevels, partsOf, type SpillReason, sharesOf } from "./shares.ts";
-import { type SplitAnswer, splitOf } from "./splits.ts";
+import { hasShare, type SplitAnswer, splitOf } from "./splits.ts";
 import { hasOneTarget, type RouteTarget, targetOf } from "./targets.ts";
 
 export interface RouteAnswer {
@@ -223,7 +223,7 @@ export class Router {
       selection,
     };
     if (spilled) answer.spilled = spilled;
-    if (question.side)
+    if (question.side && hasShare(question.side))
       answer.split = splitOf(
         question.side,
         basis === asked && !removedBy(basis.table, basis.verdicts, decision.ranked[0] as number),

@@ -92,6 +92,11 @@ export function unheldSide(arms: readonly Arm[]): Side {
   return { arms, arm: UNHELD };
 }
 
+/** False if a request has a side only in order to avoid the stopped and replaced versions. */
+export function hasShare({ arm }: Side): boolean {
+  return arm !== UNHELD;
+}
+
 /** The decision of a rollout that keeps clients from the clusters of `arm`, or from those of no arm. */
 export function holdOf(arm: Arm | undefined, arms: readonly Arm[]): "stopped" | "replaced" | null {
   if (arm?.canary === "stopped") return "stopped";
@@ -151,7 +156,6 @@ export interface SplitAnswer {
 }
 
 export function splitOf({ arms, arm }: Side, kept: boolean): SplitAnswer {
-  if (arm === UNHELD) return { share: 1, kept };
   const own = arm === null ? undefined : arms[arm];
   if (!own) return { share: Math.round((1 - arms.reduce((sum, { share }) => sum + share, 0)) * PARTS) / PARTS, kept };
   const { version, tags, share } = own;

@@ -24,7 +24,7 @@ import { StaleCache } from "./stale-cache.ts";
 const EDGE_TIMEOUT_MS = 2_000;
 /** Timeout for resolving one endpoint's host name, so that a slow lookup does not delay the other addresses. */
 const HOST_TIMEOUT_MS = 1_000;
-/** Ends the cache key of a look-up without IPv6 addresses. Every name ends in its zone instead. */
+/** Suffix of the cache key for a look-up without IPv6 addresses. No name of a service can end in it. */
 const IPV4_ONLY = " (IPv4)";
 const LOG_FAILURE_EVERY_MS = 10_000;
 

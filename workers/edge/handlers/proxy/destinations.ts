@@ -127,9 +127,9 @@ function recordWithSiblings(mirror: Mirror, id: ClusterId): ClusterRecord | null
   return records.get(id) ?? null;
 }
 
-/** Whether the decision lists every eligible cluster. With a traffic split, it lists only one side's. */
-function namesAll({ alternatives, split }: RouteAnswer, { limit }: RouteQuestion): boolean {
-  return split === undefined && 1 + alternatives.length < limit;
+/** Whether the decision lists every eligible cluster. A split hides the other sides, and a version or tag may hide a stopped version. */
+function namesAll({ alternatives, split }: RouteAnswer, { limit, version, tags }: RouteQuestion): boolean {
+  return split === undefined && version === null && tags.length === 0 && 1 + alternatives.length < limit;
 }
 
 /** The decision's clusters whose address this edge is allowed to fetch, in order. */

@@ -117,10 +117,13 @@ export class CatalogFeed implements CatalogObserver {
     if (!mirror || !changes || !touched) return null;
     const things = changes.flatMap(({ before, after }) => [before, after]);
     // Skip clusters that report a load, because every load update rewrites their record and would look like a new
-    // registration. A full one loses its clients, so it counts.
+    // registration. They still count when they are full or in a window, where any update can move clients.
     const rewritten = touched
       .flatMap((id) => mirror.cluster(id)?.record ?? [])
-      .filter(({ load, services }) => load === 0 || load >= 1 || services.some((each) => each.load >= 1));
+      .filter(
+        ({ load, services, state }) =>
+          load === 0 || load >= 1 || state === "maintenance" || services.some((each) => each.load >= 1),
+      );
     return [
       ...things.flatMap((thing) => (thing !== "unknown" && thing?.kind === "clusters" ? thing.view.record : [])),
       ...rewritten,

@@ -4,20 +4,15 @@ import { usableEndpoints } from "../../../../../hub-core/base/checks/endpoints.t
 import type { Splits } from "../../../../../hub-core/base/config/index.ts";
 import type { CatalogView } from "../../../../../hub-core/base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../../../../../hub-core/base/namespaces.ts";
-import {
-  addressOf,
-  type EndpointAddress,
-  isNodeEndpoint,
-  isTunnel,
-} from "../../../../../hub-core/base/network/endpoint-address.ts";
+import { addressOf, type EndpointAddress, isDirect } from "../../../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE, type Millis } from "../../../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../../../hub-core/base/wire/catalog.ts";
 import {
   armsOf,
   askedOf,
   type Candidate,
+  ELIGIBLE,
   findObstacles,
-  listCandidates,
   onItsSide,
   type Position,
   partOf,
@@ -26,6 +21,7 @@ import {
   rankOf,
   routeLevels,
   routeShares,
+  rowOf,
 } from "../../../../../hub-core/catalog/routing/index.ts";
 import { canonical, type DnsEndpoint, isDomainName, type ServiceName } from "../../../../../lib/dns/index.ts";
 import { randomUuid } from "../../../../../lib/http/random-ids.ts";
@@ -37,7 +33,6 @@ const MAX_ENDPOINTS = 1_000;
 const TOTAL_WEIGHT = 10_000;
 
 interface Routing {
-  readonly mirror: CatalogView;
   readonly router: Router;
   readonly splits: Splits;
   /** When the mirror was last known to be current. */
@@ -120,38 +115,33 @@ export function rankedEndpoints(
   now: Millis,
   { home, needsIpv4 = false }: Needs = {},
 ): DnsEndpoint[] {
-  const { mirror, splits, heardAt = now } = routing;
+  const { splits, router, heardAt = now } = routing;
   const { service, tags, active } = asked;
-  const namespace = asked.namespace ?? DEFAULT_NAMESPACE;
-  const candidates = listCandidates(mirror, { namespace, service });
-  const hasAddress = ({ cluster }: Candidate): boolean =>
-    usableEndpoints(cluster.record, service).some(({ url }) => canName(url, needsIpv4));
-  const exclude = candidates.flatMap((each) => (hasAddress(each) ? [] : each.cluster.record.clusterId));
-  let region = asked.region ?? null;
+  const anywhere = askedOf({ ...asked, family: needsIpv4 ? "ipv4" : "any" }, heardAt, now);
+  const basis = router.basis(anywhere, now);
+  if (basis === null) return [];
+  const { table, verdicts } = basis;
+  let { region = null } = asked;
   if (name.zone === "consul" && !name.isNearestOnly && region === null) {
-    const canUse = (each: Candidate): boolean =>
-      hasAddress(each) && tags.every((tag) => each.offered.tags.includes(tag));
-    const arms = armsOf(splits, namespace, service) ?? [];
-    const obstacles = findObstacles(candidates, { arms, active, now, canUse, areSelective: tags.length > 0 });
-    region = chooseRegion(
-      candidates.filter((_, row) => obstacles[row] === null),
-      home,
-      asked.position,
-    );
+    const canUse = (row: number): boolean => verdicts.byTraits[table.traitsOf[row] as number] === ELIGIBLE;
+    const arms = armsOf(splits, table.name.namespace, service) ?? [];
+    const obstacles = findObstacles(table.candidates, { arms, active, now, canUse, areSelective: tags.length > 0 });
+    const serving = table.candidates.filter((_, row) => obstacles[row] === null);
+    region = chooseRegion(serving, home, asked.position);
   }
-  const question = onItsSide(askedOf({ ...asked, exclude, region }, heardAt, now), splits);
-  const shares = routeShares(routing.router, question, now).sort((a, b) => b.part - a.part);
+  const question = onItsSide({ ...anywhere, region }, splits);
+  const shares = routeShares(router, question, now).sort((a, b) => b.part - a.part);
   const used = new Set(shares.map(({ to }) => to));
-  const fallbacks = (name.isNearestOnly ? [] : routeLevels(routing.router, question, MAX_ENDPOINTS, now))
+  const fallbacks = (name.isNearestOnly ? [] : routeLevels(router, question, MAX_ENDPOINTS, now))
     .map((level) => level.filter(({ to }) => !used.has(to)))
     .filter((level) => level.length > 0);
   const clusters = [shares, ...fallbacks].flatMap((level, index) =>
     byWeight(level, ({ part }) => part).map(([{ to }, share]) => ({ id: to, share, priority: index + 1 })),
   );
-  const byId = new Map(candidates.map((each) => [each.cluster.record.clusterId, each]));
-  const bestRank = shares.reduce((least, { to }) => Math.min(least, rankOf(byId.get(to) as Candidate)), Infinity);
+  const find = (id: string): Candidate => table.candidates[rowOf(table, id) as number] as Candidate;
+  const bestRank = shares.reduce((least, { to }) => Math.min(least, rankOf(find(to))), Infinity);
   const endpoints = clusters.slice(0, MAX_ENDPOINTS).flatMap(({ id, share, priority }) => {
-    const candidate = byId.get(id) as Candidate;
+    const candidate = find(id);
     const { record } = candidate.cluster;
     const cluster = {
       cluster_id: id,
@@ -180,14 +170,9 @@ type Address = ClusterRecord["endpoints"][number] & EndpointAddress;
 
 function listAddresses(record: ClusterRecord, service: string, needsIpv4: boolean): Address[] {
   return usableEndpoints(record, service)
-    .filter(({ url }) => canName(url, needsIpv4))
+    .filter(({ url }) => isDirect(url, needsIpv4))
     .map((endpoint) => ({ ...endpoint, ...addressOf(endpoint.url) }))
     .filter(({ host }) => isDomainName(host));
-}
-
-/** Only a proxy reaches a tunnel or a node's loopback. Parsing the URLs of a whole service would take too long. */
-function canName(url: string, needsIpv4: boolean): boolean {
-  return !isTunnel(url) && !isNodeEndpoint(url) && !(needsIpv4 && /^\w+:\/\/\[/.test(url));
 }
 
 /** Pairs each item with its fraction of the total. As in routing, items of weight 0 are used only when there is no other. */

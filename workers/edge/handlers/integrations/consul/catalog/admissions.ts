@@ -2,13 +2,12 @@
  * Shows routing's answer as the health of instances, because Consul's clients use every instance that passes. One from
  * which routing withholds clients gets a critical check, and a last resort passes while it is needed.
  */
-import type { DurationMs, Millis } from "../../../../../../hub-core/base/types.ts";
+import type { ClusterId, DurationMs, Millis } from "../../../../../../hub-core/base/types.ts";
 import {
   armsOf,
   type Candidate,
   findObstacles,
   isFull,
-  isWindowOpen,
   listCandidates,
   type Obstacle,
 } from "../../../../../../hub-core/catalog/routing/index.ts";
@@ -28,7 +27,7 @@ const OUTPUTS: Partial<Record<Obstacle, string>> = {
   capacity: "It is full",
 };
 const POLL_MS: DurationMs = 250;
-/** A query does not watch loads, nor the other regions on which a cluster in a window depends. */
+/** The feed does not report that a full cluster has room again. */
 const RECHECK_MS: DurationMs = 2_000;
 
 interface Wishes {
@@ -42,6 +41,8 @@ export class Admissions {
   readonly #isFromMirror: boolean;
   /** By `single_active` service. */
   readonly #leases = new Map<string, ValidLease | null>();
+  /** The services whose clients depend on clusters outside the query, with the clusters that get those clients. */
+  readonly distant = new Map<string, ClusterId[]>();
   validUntil: Millis = Infinity;
 
   constructor(call: Call, isFromMirror: boolean) {
@@ -53,7 +54,7 @@ export class Admissions {
     return this.#leases.size > 0;
   }
 
-  /** `instances` are all that the caller can get. */
+  /** Chooses among `instances`, so pass all that the query could return. */
   async mark(instances: readonly Instance[], wishes: Wishes = {}): Promise<Instance[]> {
     if (instances.length === 0) return [];
     const { c, namespace } = this.#call;
@@ -66,9 +67,9 @@ export class Admissions {
     return instances.map((instance) => marked.get(instance) as Instance);
   }
 
-  /** Resolves with true when an active cluster changes, and with false at the deadline. The catalog does not show it. */
-  async leaseChanged(deadline: Millis): Promise<boolean> {
-    while (Date.now() < deadline) {
+  /** Resolves with true when an active cluster changes, and with false once it has ended. The catalog does not show it. */
+  async leaseChanged(ended: AbortSignal): Promise<boolean> {
+    while (!ended.aborted) {
       await sleep(POLL_MS);
       for (const [service, lease] of this.#leases)
         if ((await this.#currentLease(service))?.epoch !== lease?.epoch) return true;
@@ -87,13 +88,17 @@ export class Admissions {
     const candidates = held ? listCandidates(held.mirror, { namespace, service }) : [];
     const rows = new Map(candidates.map(({ cluster }, row) => [cluster.record.clusterId, row]));
     const admitted = candidates.map((each) => showAdmitted(byCluster.get(each.cluster.record.clusterId) ?? [], each));
-    const obstacles = findObstacles(candidates, {
-      arms: armsOf(held?.splits ?? {}, namespace, service) ?? [],
-      active: lease === null ? null : lease?.cluster_id,
-      now,
-      areSelective,
-      canUse: (_, row) => admitted[row]?.some((each) => !isCritical(each) && canUse(each)) === true,
-    });
+    const arms = armsOf(held?.splits ?? {}, namespace, service) ?? [];
+    const clients = { arms, active: lease === null ? null : lease?.cluster_id, now, areSelective };
+    const isUsable = (row: number): boolean =>
+      admitted[row]?.some((each) => !isCritical(each) && canUse(each)) === true;
+    const obstacles = findObstacles(candidates, { ...clients, canUse: isUsable });
+    if (candidates.length > byCluster.size) {
+      const overall = findObstacles(candidates, clients);
+      const serving = [...rows.keys()].filter((_, row) => overall[row] === null);
+      const isInWindow = instances.some(({ cluster }) => cluster.state === "maintenance");
+      if (isInWindow || !serving.some((id) => byCluster.has(id))) this.distant.set(service, serving.sort());
+    }
     return [...byCluster].flatMap(([id, own]) => {
       const row = rows.get(id) ?? -1;
       const [candidate, obstacle] = [candidates[row], obstacles[row]];
@@ -117,7 +122,7 @@ export function isStandby({ service }: Instance): boolean {
   return service.checks.some(({ id }) => id === STANDBY.id);
 }
 
-/** Returns a cluster's instances as they appear while routing uses it, be it as a last resort. */
+/** Returns a cluster's instances as they appear while routing uses it. A last resort then passes. */
 function showAdmitted(
   instances: readonly Instance[],
   { cluster: { record }, offered }: Candidate,
@@ -139,9 +144,9 @@ function showAdmitted(
 }
 
 function findNextChange(candidate: Candidate, now: Millis): Millis {
-  const { record } = candidate.cluster;
-  if (isWindowOpen(record, now) || (isFull(candidate) && candidate.offered.capacity !== 0)) return now + RECHECK_MS;
-  return record.maintenance && record.maintenance.startsAt > now ? record.maintenance.startsAt : Infinity;
+  if (isFull(candidate)) return now + RECHECK_MS;
+  const { startsAt = 0, endsAt = 0 } = candidate.cluster.record.maintenance ?? {};
+  return [startsAt, endsAt].find((at) => at > now) ?? Infinity;
 }
 
 export function isCritical({ nodeChecks, service }: Instance): boolean {

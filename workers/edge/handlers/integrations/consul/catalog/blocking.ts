@@ -94,9 +94,11 @@ async function awaitResult(call: Call, selection: Selection, read: Read): Promis
     if (result.hash !== first || !isIndexOf(result.hash, index)) return answerOf(result, index);
     if (reads === MAX_READS || isOver) return { json: result.json, index };
     const until = Math.min(deadline, result.validUntil);
-    const leaseChanged = result.leased?.leaseChanged(until);
+    const { leased, distant } = result;
     if (!call.api.reads.endTurn()) result = null;
-    isOver = !(await (leaseChanged ? Promise.race([changed(until), leaseChanged]) : changed(until)));
+    const ended = new AbortController();
+    isOver = !(await Promise.race([changed(until, distant), ...(leased ? [leased.leaseChanged(ended.signal)] : [])]));
+    ended.abort();
     if (until < deadline && Date.now() >= until) isOver = false;
     if (isOver && result) return { json: result.json, index };
   }
@@ -153,6 +155,7 @@ async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationM
       json,
       hash: (hash32(json) ^ unseen) >>> 0,
       validUntil: admissions.validUntil,
+      distant: new Set(admissions.distant.keys()),
       leased: admissions.hasLeases ? admissions : null,
     };
     kept?.add(key, result);
@@ -162,14 +165,18 @@ async function resultOf(call: Call, key: string, read: Read, maxAgeMs: DurationM
 }
 
 /** Returns a function that waits for the next change. All queries of an isolate share one long poll to a hub. */
-async function watch({ c, namespace }: Call, selection: Selection): Promise<(deadline: Millis) => Promise<boolean>> {
-  const isRelevant = (record: ClusterRecord): boolean => isSelected(record, namespace, selection);
+async function watch(
+  { c, namespace }: Call,
+  selection: Selection,
+): Promise<(deadline: Millis, distant: Result["distant"]) => Promise<boolean>> {
   const hubs = new CountedHubs(c);
   const feed = await feedFor(c);
   await feed.current(hubs);
   let { standing: seen, splits } = feed;
   const wasCutOff = feed.cutOffSince !== null;
-  return async (deadline) => {
+  return async (deadline, distant) => {
+    const isRelevant = (record: ClusterRecord): boolean =>
+      isSelected(record, namespace, selection) || record.services.some(({ name }) => distant.has(name));
     while (Date.now() < deadline && wasCutOff === (feed.cutOffSince !== null)) {
       if (splits !== feed.splits) {
         splits = feed.splits;

@@ -36,6 +36,8 @@ export interface Result {
   readonly json: string;
   readonly hash: number;
   readonly validUntil: Millis;
+  /** The services whose clusters matter in all regions. */
+  readonly distant: ReadonlySet<string>;
   /** Set if the result depends on the leases of active clusters. It is then not kept. */
   readonly leased: Admissions | null;
 }

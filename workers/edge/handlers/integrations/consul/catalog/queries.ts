@@ -2,7 +2,6 @@
 import { idSchema } from "../../../../../../hub-core/base/input/schemas.ts";
 import type { Coordinates } from "../../../../../../hub-core/base/types.ts";
 import type { Mirror } from "../../../../../../hub-core/catalog/mirror/index.ts";
-import { armsOf } from "../../../../../../hub-core/catalog/routing/index.ts";
 import {
   booleanParameter,
   type ConsulAnswer,
@@ -77,8 +76,8 @@ function queryService(call: Call, service: string, rowsOf: (instance: Instance) 
   const hasTags = (instance: Instance): boolean =>
     tags.every((tag) => instance.service.tags.some((own) => own.toLowerCase() === tag.toLowerCase()));
   const selection = { ...regionsOf(call), service };
-  // A filter on health must see the marks, so it cannot decide about them.
-  const canUse = /Check|Status/.test(call.query.get("filter") ?? "")
+  // The choice changes the checks, so a filter that tests them applies only afterwards.
+  const canUse = /\b(Checks|CheckID|Status)\b/.test(call.query.get("filter")?.replace(/"[^"]*"/g, "") ?? "")
     ? (instance: Instance): boolean => rowsOf(instance).length > 0
     : (instance: Instance): boolean => rowsOf(instance).some(matches);
   return blockingQuery(call, selection, async (mirror, { admissions }) => {
@@ -109,9 +108,8 @@ function queryNodes(call: Call, rowsOf: (node: CatalogNode) => Row[], showsHealt
   const matches = rowFilter(call);
   return blockingQuery(call, { region: call.datacenter }, async (mirror, { admissions, dependOn }) => {
     const all = await nodesOf(call, mirror, showsHealth ? admissions : null);
-    // Traefik watches only these checks, and a canary can move its clients to another region without changing them.
-    for (const name of new Set(all.flatMap(({ instances }) => instances.map(({ service }) => service.name))))
-      if (showsHealth) dependOn([name, armsOf(call.c.env.sync.held?.splits ?? {}, call.namespace, name)]);
+    // Traefik watches only these checks, and then reads lists that may have failed over to another region.
+    for (const serving of admissions.distant) dependOn(serving);
     const nodes = await sortNear(call, mirror, all, ({ coordinates }) => coordinates);
     return nodes.flatMap(rowsOf).filter(matches);
   });
