@@ -8,6 +8,7 @@ export { definitionOf } from "./owned/definition.ts";
 export { footprintOf } from "./owned/footprint.ts";
 export type { Readiness } from "./owned/owned-cluster.ts";
 export { type ClusterRegistration, recordOf } from "./owned/registration.ts";
+export { type LastRun, readLastRun, storeLastRun } from "./records/last-run.ts";
 export { readStored } from "./records/own-log.ts";
 export { sharedCluster } from "./records/shared-rumors.ts";
 export { Registry } from "./registry.ts";

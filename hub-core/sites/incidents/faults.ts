@@ -9,7 +9,7 @@ import { decisionsOf, windowsOf } from "../../catalog/registry/index.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
 import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import { isEjected, isHelpless } from "../passive-health/sick-endpoint.ts";
-import { isFromConsul, isInConsulMaintenance } from "../serving/consul-maintenance.ts";
+import { isFromConsul, isInConsulMaintenance, isOnlyDamped } from "../serving/consul-maintenance.ts";
 import { isServed, type Server, serversOf } from "../serving/serving.ts";
 import { failedClustersOf } from "./lost-clusters.ts";
 import { outsideFaults, outsideOutcome } from "./outside-faults.ts";
@@ -26,6 +26,8 @@ const MAX_SERVICES_NAMED = 8;
 const HOUR_MS: DurationMs = 3_600_000;
 /** Time for the checks to see that a cluster was restarted during its drain. */
 const RETURN_GRACE_MS: DurationMs = 10_000;
+/** Repeated maintenance through Consul's API counts as flapping, which delays the cluster's return. */
+const DAMPED_GRACE_MS: DurationMs = 300_000;
 /** Time for the other hubs to report that visitors are still served. */
 const EVIDENCE_MS: DurationMs = 1_000;
 const OUTSIDE_KINDS: readonly Fault["kind"][] = ["site", "address", "certificate", "disk"];
@@ -405,7 +407,7 @@ function afterReturn(record: ClusterRecord, { stateBeganAt, maintenanceEndedAt }
     isUndrained || windowsOf(decisionsOf(record).window).some(({ endsAt }) => Math.abs(stateSince - endsAt) < 1_000);
   const graceMs = Math.min(START_GRACE_MS, RETURN_GRACE_MS + (ttlMs ?? 0));
   const returnedAt = hasReturned ? stateBeganAt(record) : maintenanceEndedAt(record.clusterId);
-  return returnedAt === undefined ? 0 : returnedAt + graceMs;
+  return returnedAt === undefined ? 0 : returnedAt + (isOnlyDamped(record) ? DAMPED_GRACE_MS : graceMs);
 }
 
 /** An application outlives its agent, unless the agent carries its traffic. */

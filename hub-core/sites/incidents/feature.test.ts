@@ -960,7 +960,10 @@ class ApiLab extends Lab {
   /** Registers `api-1` and reports its health, as Consul's API does for each change of a check. */
   publish(healthy: boolean, type = "http", clusterId = "api-1"): void {
     const more = { services: [{ name: "api", healthy }], healthCheck: undefined };
-    this.register("west", clusterId, { ...more, metadata: { consul: { checks: [{ type }] } } });
+    this.register("west", clusterId, {
+      ...more,
+      metadata: { consul: { checks: [{ type, status: healthy ? "passing" : "critical" }] } },
+    });
     this.do("west", { kind: "cluster-heartbeat", clusterId, services: { api: { healthy } } });
   }
 
@@ -1059,6 +1062,18 @@ test("INC-2: Consul's maintenance raises no alert, and its end gets the time of 
   expect([lab.outage, lab.gauges()]).toMatchObject(DOWN);
 });
 
+test("INC-2: repeated maintenance through Consul's API raises no alert while flap damping delays the return", () => {
+  const lab = new ApiLab();
+  for (let n = 0; n < 4; n++) {
+    lab.publish(false, "maintenance");
+    lab.publish(true);
+  }
+  lab.world.run(11_000);
+  expect(lab.gauges()).toEqual(["default api api-1 0"]);
+  lab.world.run(120_000);
+  expect([lab.texts, lab.gauges()]).toEqual([[], ["default api api-1 1"]]);
+});
+
 test("INC-2: a change of a Consul check neither begins nor ends the time for a start", () => {
   const lab = new ApiLab();
   for (const _ of [1, 2]) {
@@ -1079,4 +1094,16 @@ test("INC-2: the metrics tell a shutdown from a failure, and a hub that has left
   lab.world.run(10_000);
   expect(lab.gauges("federation_planned_stop", "east")).toEqual(["south south 1", "south  1"]);
   for (const name of ["traffic_cluster_up", "consensus_has_quorum"]) expect(lab.gauges(name, "south")).toEqual([]);
+});
+
+test("INC-14: abandoned services leave room for the incident of a new outage", () => {
+  const lab = new Lab(THREE);
+  for (let n = 0; n < 200; n++) {
+    lab.dead.add(`job-${n}`);
+    lab.register(THREE[n % 3]?.id as string, `job-${n}`, { namespace: `team-${n}`, deregisterAfterMs: 10_000 });
+  }
+  lab.world.run(25_000);
+  expect(answerOf(lab.api.ask("east", { kind: "incident-list", state: "open", limit: 500 })).incidents).toHaveLength(
+    192,
+  );
 });

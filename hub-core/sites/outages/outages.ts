@@ -7,10 +7,10 @@ import type { Context } from "../../base/machine/outbox.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
+import { type LastRun, readLastRun, storeLastRun } from "../../catalog/registry/index.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
 import type { StoredState } from "../../hub/contract.ts";
 import type { Host, States } from "../../hub/feature.ts";
-import { type LastRun, readLastRun, storeLastRun } from "./last-run.ts";
 import type { Absence } from "./records.ts";
 
 export interface OutageOptions {
@@ -42,7 +42,7 @@ export class Outages {
   constructor(hub: Host & States<"declarations">, options: OutageOptions | undefined, stored: StoredState) {
     this.#hub = hub;
     this.#options = options;
-    this.#lastRun = readLastRun(hub.self.hubId, stored);
+    this.#lastRun = readLastRun(hub.self.hubId, stored.records);
     this.#startedUnmarked = this.#lastRun === null;
   }
 

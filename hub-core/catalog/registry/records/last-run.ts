@@ -1,10 +1,9 @@
 /** A hub stores when it last ran, in the form in which it stores other hubs' absences. Older builds ignore that row. */
-import type { Outbox } from "../../base/machine/outbox.ts";
-import type { HubId, Millis } from "../../base/types.ts";
-import { type RecordBody, recordKeys } from "../../base/wire/catalog.ts";
-import { DecodeError } from "../../base/wire/codec.ts";
-import { ABSENCE_PREFIX, readStored, spareForm } from "../../catalog/registry/records/own-log.ts";
-import type { StoredState } from "../../hub/contract.ts";
+import type { Outbox, StoredRecord } from "../../../base/machine/outbox.ts";
+import type { HubId, Millis } from "../../../base/types.ts";
+import { type RecordBody, recordKeys } from "../../../base/wire/catalog.ts";
+import { DecodeError } from "../../../base/wire/codec.ts";
+import { ABSENCE_PREFIX, readStored, spareForm } from "./own-log.ts";
 
 export interface LastRun {
   readonly at: Millis;
@@ -12,7 +11,7 @@ export interface LastRun {
   readonly isPlanned: boolean;
 }
 
-export function readLastRun(self: HubId, { records }: StoredState): LastRun | null {
+export function readLastRun(self: HubId, records: ReadonlyMap<string, StoredRecord>): LastRun | null {
   const read = (bytes: Uint8Array | null | undefined): RecordBody | null => {
     const rumor = bytes && readStored(bytes, []);
     return rumor && !(rumor instanceof DecodeError) ? rumor.body : null;
