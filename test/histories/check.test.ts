@@ -122,3 +122,21 @@ test("a history has five acknowledged requests, of which two went to different s
   expect(isHistory(calls, [{ ...fault, start: 5 }])).toBe(false);
   expect(isHistory(calls, [{ ...fault, start: 5, kind: "kill" }])).toBe(true);
 });
+
+test("a lost disk excuses only the requests that it may have taken", () => {
+  const steps = [register(1), DRAIN, { ...WINDOW, mayBeLost: true }];
+  expect(judge(steps, drained(1))).toEqual([]);
+  expect(judge(steps, shown(1, { window: 7 }))).toEqual(["drain lost"]);
+  expect(judge(steps, null)).toEqual(["lost cluster"]);
+});
+
+test("a cluster in a window may be routed to only without a drain, and if its whole service is out", () => {
+  const judgeRoute = (draining: boolean, isServiceOut: boolean): Kind[] => {
+    const cluster = shown(1, { window: 7, isInWindow: true, draining });
+    const calls = callsOf([register(1), WINDOW, draining ? DRAIN : UNDRAIN]);
+    return check(calls, [{ hub: "us", cluster, routed: ["a1"], isServiceOut }], EXACT);
+  };
+  expect(judgeRoute(false, true)).toEqual([]);
+  expect(judgeRoute(false, false)).toEqual(["route does not follow"]);
+  expect(judgeRoute(true, true)).toEqual(["route does not follow"]);
+});

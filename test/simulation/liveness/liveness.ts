@@ -15,6 +15,8 @@ import { CATALOG_ERRANDS, type Errand, errandsIn, siteChanges, siteReports } fro
 /** The time for a request that is first sent near its limit, because it needed an earlier answer. */
 const ANSWER_MS: DurationMs = 2_000;
 const RETRY_MS: DurationMs = 250;
+/** A log crosses up to three groups. */
+const REPAIR_ROUNDS = 3;
 const ASKED_HUBS = 5;
 
 export type Occasion = "healing" | "restart";
@@ -65,18 +67,21 @@ export class Liveness {
       get: <K extends Request["kind"]>(request: RequestOf<K>) =>
         this.#insist<AnswerTo<K>>(hub, request, boundMs, (reply) => reply.ok && reply.synced !== false),
       commit: (request) => this.#insist(hub, request, boundMs, (reply) => reply.ok || reply.problem.status === 412),
-      miss: (request) => this.#insist(hub, request, boundMs, (reply) => this.#isMiss(reply)),
+      miss: (request) => this.#miss(hub, request, boundMs),
     });
     this.#ended += 1;
   }
 
-  /** A hub does not deny what absent hubs may have (ROUTE-95). It must not name a running hub as the reason. */
-  #isMiss(reply: Reply): boolean {
-    if (reply.ok) return false;
-    const { status, code, extra } = reply.problem;
-    if (code !== RECORDS_MISSING) return status === 404;
-    const named = (extra?.missing_hubs ?? []) as readonly string[];
-    return named.length > 0 && named.every((id) => this.#world.hub(id)?.alive === false);
+  /** A hub does not deny what missing logs may have (ROUTE-95). Anti-entropy must soon bring those of running hubs. */
+  *#miss(hub: SimHub, request: Request, boundMs: DurationMs): Script {
+    const isMiss = (reply: Reply, mayLack: (id: string) => boolean): boolean => {
+      if (reply.ok) return false;
+      const { status, code, extra } = reply.problem;
+      return code === RECORDS_MISSING ? ((extra?.missing_hubs ?? []) as string[]).every(mayLack) : status === 404;
+    };
+    yield* this.#insist(hub, request, boundMs, (reply) => isMiss(reply, () => true));
+    const repairedMs = boundMs + REPAIR_ROUNDS * hub.config.gossip.antiEntropyIntervalMs;
+    yield* this.#insist(hub, request, repairedMs, (reply) => isMiss(reply, (id) => !this.#world.hub(id)?.alive));
   }
 
   *#insist<T>(hub: SimHub, request: Request, boundMs: DurationMs, isRight: (reply: Reply) => boolean): Script<T> {

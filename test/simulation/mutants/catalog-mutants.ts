@@ -2,6 +2,8 @@
 import type { Mutant } from "./mutant.ts";
 
 const MERGE = "hub-core/catalog/registry/model/merge.ts";
+const RECOVERY = "hub-core/catalog/registry/owned/log-recovery.ts";
+const LOST_DISKS = ["--hubs", "4", "--regions", "1", "--exactly", "--every", "20", "--faults", "storage-loss"];
 
 export const CATALOG_MUTANTS: readonly Mutant[] = [
   {
@@ -51,5 +53,22 @@ export const CATALOG_MUTANTS: readonly Mutant[] = [
     replace: "own === undefined || own <= record.registeredAt ||",
     scenario: ["--histories"],
     withinSeeds: 2,
+  },
+  {
+    name: "gives up the clusters of a lost disk",
+    file: RECOVERY,
+    find: 'body.kind === "cluster" && owned.canHoldMore',
+    replace: "false",
+    scenario: ["--histories", "--clusters", "40", ...LOST_DISKS],
+    withinSeeds: 12,
+  },
+  {
+    name: "reverses the drains that it recovers after a lost disk",
+    file: RECOVERY,
+    find: "owned.register(body, ctx)",
+    replace:
+      "owned.register({ ...body, decisions: { ...body.decisions, drain: { at: ctx.now, isOn: !body.draining } } }, ctx)",
+    scenario: ["--minutes", "1", "--clients", "0", ...LOST_DISKS],
+    withinSeeds: 30,
   },
 ];

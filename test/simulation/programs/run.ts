@@ -23,7 +23,7 @@ import { World } from "../world.ts";
 import { EventLoop } from "./event-loop.ts";
 import { Internet } from "./internet.ts";
 
-/** A lease assumes that clocks do not leap, and the oldest protocol has no transactions. */
+/** A lease assumes that clocks do not leap, and the first release's protocol has no transactions. */
 const LEFT_OUT: readonly Fault[] = [clockJump, oldVersion, ...MONTH_FAULTS];
 const RECOVERY_MS: DurationMs = 180_000;
 const FORMATION_MS: DurationMs = 20_000;
