@@ -99,7 +99,7 @@ test.each(["returns", "is removed"])(
     const slice = { protocol_version: NEWEST_VERSION, services: ["far"] };
     expect((await edge("/api/catalog/slice", { body: slice })).status).toBe(503);
     expect((await edge("/api/catalog/slice", { body: { ...slice, accepts_partial: true } })).json.synced).toBe(false);
-    expect((await edge("/admin/backup", { body: {} })).status).toBe(503);
+    expect((await edge("/admin/backup", { body: {} })).json).toMatchObject({ status: 503, region: "south" });
     for (const path of [
       "/v1/kv/other",
       "/api/state/other?consistency=linearizable",
@@ -114,8 +114,13 @@ test.each(["returns", "is removed"])(
       await planet.pass(20_000);
     } else await decide(planet, "removed");
     await expectAll(edge, ofFar, end === "returns" ? "finds" : "omits", "far");
-    const { federation_groups } = (await edge("/admin/backup", { body: {} })).json;
-    expect(federation_groups).toEqual(["global", "east", ...(end === "returns" ? ["south"] : []), "west"]);
+    const backup = await edge("/admin/backup", { body: {} });
+    expect(backup.json.federation_groups, backup.text).toEqual([
+      "global",
+      "east",
+      ...(end === "returns" ? ["south"] : []),
+      "west",
+    ]);
     const { value, synced } = (await edge(COUNTER)).json;
     expect([value, synced]).toEqual([end === "returns" ? 8 : 1, undefined]);
   },

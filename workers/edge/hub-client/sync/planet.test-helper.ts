@@ -51,7 +51,7 @@ export class Planet {
     this.hubs = new Region(HUBS.length, 0, settings, { hubs: HUBS, file: FILE });
     const relays = new Map(REGIONS.map((region) => [`${region}.test`, this.envOf(region)]));
     vi.spyOn(globalThis, "fetch").mockImplementation(async (url, init) => {
-      const request = new Request(url as string, init);
+      const request = new Request(url as string, { ...init, duplex: "half" } as RequestInit);
       const { host } = new URL(request.url);
       const env = relays.get(host);
       const aborted = new Promise<never>((_, reject) => init?.signal?.addEventListener("abort", reject));
