@@ -189,7 +189,9 @@ function dieAndReturn(theatre: Theatre, kind: DeathKind, loseStorage: boolean): 
   hub.trouble();
   theatre.world.kill(hub, kind);
   if (loseStorage) theatre.world.lostDisks.erase(hub);
-  theatre.endAfter(theatre.between(1_000, 2 * MINUTE_MS), () => {
+  // A hub recovers its clusters only if it returns before they are adopted.
+  const longestMs = loseStorage && theatre.random.below(3) > 0 ? 10_000 : 2 * MINUTE_MS;
+  theatre.endAfter(theatre.between(1_000, longestMs), () => {
     // Another fault may have brought it back meanwhile.
     if (!hub.alive) theatre.world.start(hub);
     hub.relieve(theatre.world.clock.now);

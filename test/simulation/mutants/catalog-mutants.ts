@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.ts";
 
 const MERGE = "hub-core/catalog/registry/model/merge.ts";
 const RECOVERY = "hub-core/catalog/registry/owned/log-recovery.ts";
-const LOST_DISKS = ["--hubs", "4", "--regions", "1", "--exactly", "--every", "20", "--faults", "storage-loss"];
+const LOST_DISKS = ["--hubs", "4", "--regions", "1", "--exactly", "--every", "6", "--faults", "storage-loss"];
 
 export const CATALOG_MUTANTS: readonly Mutant[] = [
   {
@@ -68,7 +68,7 @@ export const CATALOG_MUTANTS: readonly Mutant[] = [
     find: "owned.register(body, ctx)",
     replace:
       "owned.register({ ...body, decisions: { ...body.decisions, drain: { at: ctx.now, isOn: !body.draining } } }, ctx)",
-    scenario: ["--minutes", "1", "--clients", "0", ...LOST_DISKS],
+    scenario: ["--minutes", "1", "--clients", "0", "--clusters", "8", ...LOST_DISKS],
     withinSeeds: 30,
   },
 ];
