@@ -199,6 +199,7 @@ export class Registry {
   get catalog(): CatalogView & {
     readonly clusterCount: number;
     readonly offerCount: number;
+    readonly claims: Pick<Catalog["claims"], "entry">;
     readonly contested: ReadonlyMap<ClusterId, Contest>;
     readonly changes: Readonly<Catalog["changes"]>;
   } {
