@@ -6,6 +6,7 @@ import type { ClusterId, Millis } from "../../base/types.ts";
 import {
   armsOf,
   expectedMs,
+  isWindowOpen,
   type RouteQuestion,
   routeShares,
   type Share,
@@ -65,13 +66,18 @@ export function sharesOf(view: CatalogCopy, policy: Policy, group: ClientGroup, 
   }
   const question = questionOf(group);
   const arms = armsOf(policy.splits, group.namespace, group.service);
-  if (!arms) return routeShares(router, question, now);
+  // A change must not look safe because of a last resort whose application may be stopped at any moment.
+  const isInService = ({ to }: Share): boolean => {
+    const record = view.cluster(to)?.record;
+    return !record || (record.state !== "maintenance" && !isWindowOpen(record, now));
+  };
+  if (!arms) return routeShares(router, question, now).filter(isInService);
   const merged = new Map<ClusterId, Share>();
   for (const { side, share: size } of sidesOf(arms)) {
     for (const share of routeShares(router, { ...question, side }, now))
       merged.set(share.to, { ...share, part: (merged.get(share.to)?.part ?? 0) + size * share.part });
   }
-  return [...merged.values()];
+  return [...merged.values()].filter(isInService);
 }
 
 function questionOf({ position, service, namespace }: ClientGroup): RouteQuestion {

@@ -222,3 +222,12 @@ test("ROUTE-67: the current traffic of too many places is merged, and not refuse
   while (!step.done) step = steps.next();
   expect(step.value).toMatchObject({ value: { merged_within_km: 25, moves: { length: 3_100 } } });
 });
+
+test("a drain is unsafe if it leaves only a cluster in a window", () => {
+  const extension = { allowsLastResort: true, healthInWindow: null, unknown: "" };
+  const record = { region: "ap", maintenance: { startsAt: 0, endsAt: 2 * NOW }, extension };
+  const view = catalog(0.1).putCluster(clusterView("tokyo", { owner: "h0", at: TOKYO, record }));
+  expect(asked(view, { drain: ["paris", "lyon"] }).reply).toMatchObject({
+    value: { warnings: [{ code: "no_cluster_left" }] },
+  });
+});
