@@ -69,7 +69,7 @@ test("REG-160: heartbeats count during a window", () => {
   expect(serves()).toBe(true);
 });
 
-test.each(["restart", "adoption", "registration"])("REG-160: a failure in a window outlasts a %s", (event) => {
+test.each(["restart", "adoption", "registration"])("REG-160: a failure in a window outlasts the next %s", (event) => {
   const { world, register, plan, serves } = setUp();
   plan(0, 600);
   world.outcome = () => ({ ...UP, status: 500 });

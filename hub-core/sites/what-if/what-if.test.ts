@@ -6,7 +6,7 @@ const PARIS = { latitude: 48.85, longitude: 2.35 };
 const LYON = { latitude: 45.76, longitude: 4.84 };
 const TOKYO = { latitude: 35.68, longitude: 139.69 };
 const NOW = 1_000_000;
-const NOTHING = { fail: [], drain: [], add: [] };
+const NOTHING = { fail: [], drain: [] as string[], add: [] };
 
 /** Two regions; a service of 100 requests in flight in each of three cities. */
 function catalog(load: number): MemoryCatalog {
