@@ -173,10 +173,10 @@ export class SpareRecords {
   }
 
   #isOverwritten(rumor: Rumor): boolean {
-    const { origin, key, seq, body } = rumor;
+    const { origin, key, body } = rumor;
     if (body.kind !== "cluster" && body.kind !== "tombstone") return false;
     const present = this.#o.store.newest(origin, key);
-    if (present?.seq === seq) return false;
+    if (present && isAlike(present, rumor)) return false;
     // An origin with its storage has a reason to withdraw or to forget a record.
     if ((!present || present.body.kind === "withdrawn") && !this.#isLost(rumor)) return false;
     const { claims } = this.#o.catalog;
