@@ -13,8 +13,8 @@ import type { Hub } from "./hub.ts";
 type Parts = Pick<Hub, "catchUp" | "config" | "decisions" | "find" | "now" | "registry" | "self" | "startedAt">;
 
 const NONE: readonly HubId[] = [];
-/** The answers that the records of another hub could disprove. */
-const DENIALS: readonly string[] = ["cluster_unknown", "incident_unknown", "key_unknown", "service_unknown"];
+/** The answers that the records of another hub could disprove, whichever request gets them. */
+const DENIALS: readonly string[] = ["cluster_unknown", "key_unknown", "service_unknown"];
 
 export class MissingHubs {
   readonly #hub: Parts;
@@ -86,7 +86,8 @@ export class MissingHubs {
     const mark = { synced: false, missing_hubs: [...all] };
     if (reply.ok) return isGathered ? { ...reply, value: { ...(reply.value as object), ...mark } } : reply;
     const { status, code, detail, extra } = reply.problem;
-    if (!DENIALS.includes(code)) return extra?.synced ? refused(status, code, detail, { ...extra, ...mark }) : reply;
+    const isDenial = status === 404 && (isGathered || DENIALS.includes(code));
+    if (!isDenial) return extra?.synced ? refused(status, code, detail, { ...extra, ...mark }) : reply;
     return needsDenial(asked, reply)
       ? refused(status, code, detail, { ...extra, ...mark })
       : recordsMissing(all, reply);

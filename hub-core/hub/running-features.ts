@@ -88,7 +88,7 @@ export class RunningFeatures {
     return Object.assign(update, ...this.#all.map((feature) => feature.describeCatalog?.(this.view)));
   }
 
-  /** A removed region sees all others as failed, so it would send alerts and change DNS records (DECIDE-9). */
+  /** A removed region has an outdated view, on which it must not act outside the federation (DECIDE-9). */
   get #isSuspended(): boolean {
     return this.view.decisions.exclusion() !== null;
   }

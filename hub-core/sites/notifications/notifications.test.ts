@@ -520,7 +520,10 @@ test("DECIDE-9: a removed region sends no notifications", () => {
   const removal = { key: "mpreg/regions/south", value: { state: "removed" } };
   lab.api.ask("g", { kind: "proposal-create", proposalKind: "ballot", ...removal });
   lab.world.run(MINUTE);
+  // After a restart, the hub knows no older one that would send instead.
+  lab.world.restart("r-south");
+  lab.world.run(MINUTE);
   for (const hub of ["g", "r-south"]) lab.announce(hub, hub, "opened");
-  lab.world.run(2 * MINUTE);
-  expect(lab.attempts.map(({ from }) => from)).toEqual(["g"]);
+  lab.world.run(5 * MINUTE);
+  expect(new Set(lab.attempts.map(({ from }) => from))).toEqual(new Set(["g"]));
 });
