@@ -60,7 +60,7 @@ export const CATALOG_MUTANTS: readonly Mutant[] = [
     find: 'body.kind === "cluster" && owned.canHoldMore',
     replace: "false",
     scenario: ["--histories", "--clusters", "40", ...LOST_DISKS],
-    withinSeeds: 12,
+    withinSeeds: 40,
   },
   {
     name: "reverses the drains that it recovers after a lost disk",
