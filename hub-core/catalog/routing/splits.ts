@@ -100,7 +100,7 @@ export function hasShare({ arm }: Side): boolean {
 /** The decision of a rollout that keeps clients from the clusters of `arm`, or from those of no arm. */
 export function holdOf(arm: Arm | undefined, arms: readonly Arm[]): "stopped" | "replaced" | null {
   if (arm?.canary === "stopped") return "stopped";
-  // A canary that has not recorded which versions it replaced has replaced all others.
+  // A rollout that has not recorded which versions it replaced has replaced all others.
   const hasLost = arm ? isReplaced(arm) : arms[0]?.canary === "promoted" && !arms.some(isReplaced);
   return hasLost ? "replaced" : null;
 }
