@@ -53,7 +53,13 @@ beforeAll(async () => {
     return answers.every(({ status }) => status === 503);
   });
   const pages = await Promise.all([us, eu].map((region) => call(region, "/metrics", { role: "viewer" })));
-  exposed = pages.map(({ body }) => String(body));
+  await call(us, "/api/clusters/osaka-1/drain", { method: "POST", role: "operator" });
+  await call(eu, "/admin/shutdown", { method: "POST", role: "admin", body: { timeout_ms: 1_000 } });
+  await until("the metrics show the planned work", SOON, async () => {
+    const page = await call(us, "/metrics", { role: "viewer" });
+    exposed = [...pages, page].map(({ body }) => String(body));
+    return String(page.body).includes("\nfederation_planned_stop{");
+  });
 });
 
 afterAll(() => regions?.planet.stop());
