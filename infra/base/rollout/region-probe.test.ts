@@ -53,3 +53,9 @@ test("a service whose clusters are all down, or gone, is no fault of the build",
   says = { "/api/route": [503, '{"code":"stale"}'] };
   expect(await probed()).toContain("503");
 });
+
+test("ROUTE-95: an update goes on while the records of an absent hub are missing", async () => {
+  const missing = [503, '{"code":"records_missing"}'] as const;
+  says = { "/proxy/": missing, "/api/route": missing };
+  expect(await probed()).toBeNull();
+});

@@ -25,7 +25,7 @@ const QUESTIONS: readonly Question[] = [
   { path: "/health", isWell: isOk },
   { path: "/api/services", isWell: isOk },
   { path: "/api/state?limit=1", isWell: isOk },
-  { path: `/proxy/${NOBODY}/`, isWell: (status) => status === 404 },
+  { path: `/proxy/${NOBODY}/`, isWell: (status, text) => status === 404 || NO_FAULT.test(text) },
 ];
 /** Number of services for which routing is tested. */
 const MOST_ROUTED = 5;
@@ -44,8 +44,8 @@ export async function probe(access: Access, forMs: number): Promise<string | nul
   return null;
 }
 
-/** These errors are caused by the clusters, not by the new build. */
-const NO_FAULT = /"(no_eligible_cluster|service_unknown)"/;
+/** These errors are caused by the clusters or an absent hub, not by the new build. */
+const NO_FAULT = /"(no_eligible_cluster|service_unknown|records_missing)"/;
 
 function routeTo(service: string): Question {
   const path = `/api/route?service=${encodeURIComponent(service)}`;
