@@ -200,13 +200,10 @@ function syncEdge(hub: Hub, request: SyncRequest, ctx: Context): Reply<SyncAnswe
   const log = global?.lineage ? { id: global.lineage, revision: global.state.keyValues.revision } : null;
   // A restarted hub applies its last entries only when it has found a leader.
   const isSynced = hub.catchUp.isSynced(now) && !global?.raft.state.unsettled;
-  // Without flags in the answer, the edge keeps its values and reads the keys at a hub.
-  const mayLackFlag =
-    hub.missingHubs.mayHaveKeys && request.flags?.some(([key]) => !global?.state.keyValues.get(key).ok);
-  const flags = global && log && hub.catchUp.done(now) && !mayLackFlag && request.flags;
+  const flags = global && log && hub.catchUp.done(now) && request.flags;
   return answered({
     catalog,
-    ...(flags && { flags: changedFlags(flags, global.state.keyValues, hub.eventual, ctx) }),
+    ...(flags && { flags: changedFlags(flags, global.state.keyValues, hub, ctx) }),
     progress: { is_current: isSynced && hub.majority.lostSince === null, log },
     revoked: checksTokens && request.revokedDigest !== listed.digest ? listed : null,
     ...(checksTokens && grantsLeases(hub, now) && { leased: true }),

@@ -1,6 +1,7 @@
 /** Reads a key from the edge's own copy, so that a visitor neither waits for a hub nor fails with it. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
+import { RECORDS_MISSING } from "../../../../hub-core/base/missing-records.ts";
 import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
@@ -59,7 +60,8 @@ const getFlag = operation(described, async (c, { params: { key } }): Promise<Rep
   if (usable && !reply.ok && reply.problem.status >= 500) {
     const { json, heardAt } = usable;
     const data_age_ms = Math.max(0, Math.round(Date.now() - heardAt));
-    return answered({ key, exists: json !== null, value: parseExactly(json ?? "null"), data_age_ms });
+    const mark = reply.problem.code === RECORDS_MISSING && { synced: false };
+    return answered({ key, exists: json !== null, value: parseExactly(json ?? "null"), data_age_ms, ...mark });
   }
   return verdict === "named" && !reply.ok ? TOKEN_REVOKED : reply;
 });

@@ -170,3 +170,49 @@ test("DECIDE-9: the edge of a removed region refuses writes, and routes only wit
   expect((await edge("/health")).status).toBe(200);
   await expectAll(edge, waysTo("far"), "finds", "far");
 });
+
+test("ROUTE-95: flags follow changes and deletions, and keep what only the absent region has", async () => {
+  const planet = await start();
+  const edge = planet.isolate("west");
+  const set = { method: "PUT", body: { type: "lww", op: "set", value: "old" } };
+  await planet.isolate("south")("/api/state/far?consistency=eventual", set);
+  await edge("/api/state/near?consistency=eventual", set);
+  for (const key of ["changed", "deleted"]) await edge(`/api/state/${key}`, { method: "PUT", body: "old" });
+  const readLater = async (): Promise<unknown[]> => {
+    await planet.pass(50_000);
+    const values = [];
+    for (const key of ["far", "near", "changed", "deleted"]) values.push((await edge(`/api/flags/${key}`)).json.value);
+    return values;
+  };
+  await readLater();
+  restartWithoutSouth(planet);
+  expect(await readLater()).toEqual(["old", "old", "old", "old"]);
+  expect.soft((await edge("/api/flags/far")).json.synced).toBe(false);
+  await edge("/api/state/changed", { method: "PUT", body: "new" });
+  for (const key of ["deleted", "near?consistency=eventual"]) await edge(`/api/state/${key}`, { method: "DELETE" });
+  expect.soft(await readLater()).toEqual(["old", null, "new", null]);
+  planet.outages.set("east", "fail").set("west", "fail");
+  expect(await readLater()).toEqual(["old", null, "new", null]);
+});
+
+test("ROUTE-95: keys, leases and registrations can be created while a region is absent", async () => {
+  const planet = await start();
+  restartWithoutSouth(planet);
+  await planet.pass(60_000);
+  const edge = planet.isolate("west");
+  const service = { Name: "db", Address: "db.example", Port: 80 };
+  for (const [method, path, body] of [
+    ["PUT", "/api/state/new", 1],
+    ["PUT", "/api/state/count?consistency=eventual", increment(1).body],
+    ["POST", "/api/leases", { ttl_ms: 30_000 }],
+    ["POST", "/api/clusters", { ...offer("far").body, region: "west" }],
+    ["PUT", "/v1/agent/service/register", service],
+    ["PUT", "/v1/agent/service/deregister/db", undefined],
+  ] as const) {
+    const { status, text } = await edge(path, { method, body });
+    expect.soft(status, `${path} ${text}`).toBeLessThan(300);
+  }
+  const session = await edge("/v1/session/create", { method: "PUT", body: { TTL: "30s" } });
+  for (const path of ["/v1/kv/first?cas=0", `/v1/kv/lock?acquire=${session.json.ID}`])
+    expect.soft((await edge(path, { method: "PUT", body: 1 })).text.trim(), path).toBe("true");
+});

@@ -22,7 +22,7 @@ export interface Flag {
   readonly usedAt: Millis;
   /** The start of the last answered sync that named the key, even if its hub could not send the value. */
   readonly askedAt: Millis;
-  /** True if that hub was local, older or starting. */
+  /** True if that hub was local, older or starting, or lacked records that may have the key. */
   readonly isUnconfirmed?: boolean;
   readonly version: string | null;
   readonly value: FlagValue | null;
@@ -69,12 +69,13 @@ export class HeldFlags {
       asked: before.map(({ key, version }) => [key, version]),
       apply: ({ flags: changed }, isBehind) => {
         const updated = before.map((flag): Flag => {
-          if (!changed) return { ...flag, askedAt, isUnconfirmed: true };
-          const { version, json } = changed.find(({ key }) => key === flag.key) ?? { ...flag, json: flag.value?.json };
+          const sent = changed?.find(({ key }) => key === flag.key);
+          if (!changed || sent?.version === flag.version) return { ...flag, askedAt, isUnconfirmed: true };
+          const { version, json } = sent ?? { ...flag, json: flag.value?.json };
           return {
             ...flag,
             askedAt,
-            isUnconfirmed: false,
+            isUnconfirmed: sent?.isUnconfirmed ?? false,
             version,
             value: json === undefined ? null : { json, heardAt: askedAt },
           };
