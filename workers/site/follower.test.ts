@@ -508,3 +508,34 @@ test.each([
   world.region.put("a", "https://new.example", ["web"]);
   expect(await world.read()).toBe("new");
 });
+
+test("ROUTE-95: the clusters of a missing hub remain last resorts, until the hub returns or is removed", async () => {
+  const world = new World();
+  const { region } = world;
+  const putAway = (id: string, spec = {}): void =>
+    void region.catalog.putCluster({ ...region.put(id, `https://${id}.example`, ["web"], spec), owner: "away" });
+  const readAfterRemoving = async (...ids: string[]): Promise<string> => {
+    for (const id of ids) region.catalog.removeCluster(id);
+    for (const _ of ["changed", "unchanged"]) await world.update();
+    return world.read();
+  };
+  putAway("a", { record: { state: "draining", draining: true } });
+  putAway("c");
+  world.put("b", { at: FAR });
+  expect(await world.read()).toBe("c");
+  region.missingHubs = ["away"];
+  expect(await readAfterRemoving("a", "c")).toBe("b");
+  expect(await readAfterRemoving("b")).toBe("c");
+  await world.pass(600_000);
+  await world.update();
+  world.cache.clear();
+  world.restart();
+  expect(await readAfterRemoving()).toBe("c");
+  world.put("c", { record: { state: "draining", draining: true } });
+  expect(await readAfterRemoving()).toContain("Back soon");
+  putAway("c");
+  await world.update();
+  expect(await readAfterRemoving("c")).toBe("c");
+  region.missingHubs = undefined;
+  expect(await readAfterRemoving()).toContain("Back soon");
+});

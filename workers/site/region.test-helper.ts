@@ -37,6 +37,7 @@ export class TestRegion {
   readonly catalog = new MemoryCatalog().putHub(hubView({ hubId: "hub", at: HERE }));
   rules: readonly SiteRules[] = [];
   splits: Splits = {};
+  missingHubs: string[] | undefined;
   pace: Pick<FeedAnswer, "wait_ms" | "freshness_ms"> = { wait_ms: 0 };
   /** The active cluster of all `single_active` services. Leases are renewed until `endsAt`, which announces a change. */
   active: { cluster_id: string; epoch: number; endsAt?: number; is_planned?: boolean } | null = null;
@@ -95,6 +96,7 @@ export class TestRegion {
       rules_digest: this.#digest,
       rules: rules_digest === this.#digest ? undefined : this.rules,
       splits: this.splits,
+      missing_hubs: this.missingHubs,
       cautions: this.judge?.health.cautions(Date.now()),
       proxy: { max_attempts: 3, retry_budget: 0.1, private_endpoints: true },
       ...this.pace,

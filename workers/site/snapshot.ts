@@ -1,6 +1,6 @@
 /** Everything that a site Worker has received, in a form that needs no earlier update. */
 import type { Millis } from "../../hub-core/base/types.ts";
-import { completeSlice } from "../../hub-core/catalog/mirror/index.ts";
+import { completeSlice, keepLastResorts } from "../../hub-core/catalog/mirror/index.ts";
 import { siteFreshnessMs } from "../../hub-core/sites/edges/feed-pace.ts";
 import type { FeedAnswer, SiteRules } from "../../hub-core/sites/store/feed.ts";
 import type { Timing } from "../base/following/pace.ts";
@@ -17,11 +17,13 @@ export function timingOf({ asked_at: askedAt = 0, freshness_ms, wait_ms: waitMs 
   return { askedAt, freshnessMs: siteFreshnessMs(freshness_ms, waitMs, isSelfHosted), waitMs, mayShare: !isSelfHosted };
 }
 
-/** Fills in the rules and sections that the region left out because `held` has them. */
+/** Fills in the rules and sections that the region left out because `held` has them, and the clusters that it lacks. */
 export function completed(answer: FeedAnswer, held: Snapshot | null): Snapshot {
   const rules = answer.rules ?? held?.rules;
   if (!rules) throw new Error("the first update has no rules");
-  return { ...completeSlice(answer, held), rules };
+  const snapshot = { ...completeSlice(answer, held), rules };
+  // A node's edge restarts with its hub and stores no catalog, so only this Worker still knows those clusters.
+  return held && answer.missing_hubs ? keepLastResorts(snapshot, held, answer.missing_hubs) : snapshot;
 }
 
 /**

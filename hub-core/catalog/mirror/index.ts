@@ -18,5 +18,13 @@ export { Pacer } from "./pacer.ts";
 export { CELL_BYTES, MAX_CELLS } from "./sketch.ts";
 export { MAX_SLICE_NAMES, SliceCopy } from "./slice-copy.ts";
 export { SliceSource } from "./slice-source.ts";
-export { binaryOf, bytesOf, completeSlice, type Holding, holdingOf, type SliceUpdate } from "./slice-updates.ts";
+export {
+  binaryOf,
+  bytesOf,
+  completeSlice,
+  type Holding,
+  holdingOf,
+  keepLastResorts,
+  type SliceUpdate,
+} from "./slice-updates.ts";
 export { fromStoredSlice, type Supplement, toStoredSlice } from "./stored-form.ts";

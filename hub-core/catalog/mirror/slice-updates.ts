@@ -1,7 +1,7 @@
 /** The updates of a slice, and how a caller asks for one and combines it with the sections that it has. */
-import type { Millis } from "../../base/types.ts";
+import type { HubId, Millis } from "../../base/types.ts";
 import { DecodeError } from "../../base/wire/codec.ts";
-import { type Item, splitItems } from "./items.ts";
+import { encodeItems, type Item, splitItems } from "./items.ts";
 import { CELL_BYTES, digestOf, type Fingerprint, fingerprintOf, LEAST_CELLS, MAX_CELLS, toggle } from "./sketch.ts";
 
 interface SentSection {
@@ -87,6 +87,27 @@ export function completeSlice<Update extends SliceUpdate>(update: Update, held: 
   const kept = (): Piece[] => piecesOf(held).filter(({ print }) => !removed.has(print));
   const sections = removed.size + added.length === 0 ? held.sections : [joined(kept().concat(added))];
   return { ...update, sections, difference: undefined };
+}
+
+/**
+ * Adds the clusters of `owners` that only `held` has. Nobody checks them, so they count as critical, and displace no
+ * other cluster. Both slices must be complete.
+ */
+export function keepLastResorts<Slice extends SliceUpdate>(
+  slice: Slice,
+  held: SliceUpdate,
+  owners: readonly HubId[],
+): Slice {
+  const listClusters = (from: SliceUpdate): Extract<Item, { kind: "cluster" }>[] =>
+    piecesOf(from).flatMap(({ item }) => (item.kind === "cluster" ? item : []));
+  const known = new Set(listClusters(slice).map(({ record }) => record.clusterId));
+  const kept = listClusters(held)
+    .filter(({ owner, record }) => owners.includes(owner) && !known.has(record.clusterId))
+    .filter(({ record }) => record.state !== "draining" && record.state !== "maintenance")
+    .map((item): Item => ({ ...item, vouched: false, record: { ...item.record, state: "critical" } }));
+  if (kept.length === 0) return slice;
+  const { sections, protocol_version: protocol } = slice;
+  return { ...slice, sections: [...sections, joined(split(btoa(binaryOf(encodeItems(kept, protocol))), protocol))] };
 }
 
 function joined(pieces: readonly Piece[]): SentSection {

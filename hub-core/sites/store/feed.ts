@@ -42,6 +42,8 @@ export interface FeedAnswer extends SliceUpdate {
   /** Absent if the caller has them. */
   readonly rules?: readonly SiteRules[] | undefined;
   readonly splits: Splits;
+  /** Present while the sections may lack the clusters of these hubs (ROUTE-95). */
+  readonly missing_hubs?: readonly string[] | undefined;
   /** Absent if there are none. */
   readonly cautions?: readonly Caution[] | undefined;
   readonly proxy: {

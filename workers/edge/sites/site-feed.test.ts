@@ -200,3 +200,9 @@ test("only peers get leases, and an older site Worker gets rules that lead to no
   expect([current, older].map(({ rules }) => rules?.[0]?.services[0]?.name)).toEqual(["web", "web (single_active)"]);
   expect(older.rules_digest).not.toBe(current.rules_digest);
 });
+
+test("ROUTE-95: the feed names the hubs whose clusters it may lack", async () => {
+  api.apply(HUB, declaration([service("web", [cluster("a", "east")])]));
+  tamper = (catalog) => Object.assign(catalog, { missing_hubs: ["away"] });
+  expect(await (await feed()).json()).toMatchObject({ missing_hubs: ["away"] });
+});

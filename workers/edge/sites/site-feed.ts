@@ -179,6 +179,7 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
   if (!held || !sites) return sendProblem(c, INCOMPLETE);
   if (!isTakenFirst) relay();
   const { mirror, splits } = held;
+  const { missingHubs } = sync.catalog;
   const protocol = Math.min(asked.protocol_version, NEWEST_VERSION);
   const { proxy, gossip } = deployment.federation.settings;
   const isTooOld = protocol < ACTIVE_SINCE && sites.singleActive.size > 0;
@@ -194,6 +195,7 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
     rules_digest: digest,
     ...(asked.rules_digest !== digest && { rules: isTooOld ? withoutSingleActive(rules) : rules }),
     splits,
+    ...(missingHubs.length > 0 && { missing_hubs: missingHubs }),
     cautions: state.cautions,
     proxy: {
       max_attempts: proxy.maxAttempts,
