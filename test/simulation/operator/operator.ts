@@ -60,7 +60,6 @@ export const OPERATOR_MARKS: readonly string[] = [
 interface Drain {
   readonly clusterId: string;
   readonly server: Server;
-  /** The number of disks that had been lost before the request. */
   readonly receipt: Receipt;
 }
 

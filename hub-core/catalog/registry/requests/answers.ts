@@ -161,8 +161,8 @@ export interface RegistryStatus {
   readonly services: number;
   readonly summaries: readonly RegionAnswer[];
   readonly groups: readonly GroupAnswer[];
-  /** Absent in the answer of an older hub. */
   readonly missing_hubs?: readonly HubId[];
+  /** Absent in the answer of an older hub. */
   readonly removed_regions?: readonly RegionId[];
   readonly catalog_version: number;
 }
