@@ -40,7 +40,12 @@ test("the reason for an unreachable edge is the network's error", async () => {
   expect(await upstreamIn(null).identity().catch(reasonOf)).toBe("ECONNREFUSED");
 });
 
-async function startLab() {
+function describeService(url: string) {
+  const registration = { cluster_id: "web", endpoints: [{ url }], services: [{ name: "web" }], ttl_ms: 15_000 };
+  return { registration, heartbeat: {} };
+}
+
+async function startLab({ hasHeartbeats = true } = {}) {
   const edge = await startEdge();
   const noSockets = vi.spyOn(HubSocket, "open").mockResolvedValue(null);
   onTestFinished(() => noSockets.mockRestore());
@@ -58,10 +63,10 @@ async function startLab() {
   const startAgent = async (url: string): Promise<Publisher> => {
     const stop = new AbortController();
     onTestFinished(() => stop.abort());
+    if (!hasHeartbeats) stop.abort();
     const context = { edges: [EDGE], token: () => signed(OPERATOR), coordinates: null, namespace: null, log: () => {} };
     const publisher = new Publisher("web", upstreamIn(null), { ...context, stop: stop.signal });
-    const registration = { cluster_id: "web", endpoints: [{ url }], services: [{ name: "web" }], ttl_ms: 15_000 };
-    expect(await publisher.set({ registration, heartbeat: {} })).toBeNull();
+    expect(await publisher.set(describeService(url))).toBeNull();
     return publisher;
   };
   return { send, startAgent };
@@ -84,6 +89,17 @@ test("a replaced agent does not remove its successor", async () => {
   await first.set(null);
   expect((await send("GET", "/api/clusters/web")).endpoints).toMatchObject([{ url: "https://b.test" }]);
   await second.set(null);
+});
+
+test("a change at an agent that has not noticed its replacement does not take the service back", async () => {
+  const { send, startAgent } = await startLab({ hasHeartbeats: false });
+  const first = await startAgent("https://a.test");
+  await first.set(describeService("https://changed.test"));
+  expect((await send("GET", "/api/clusters/web")).endpoints).toMatchObject([{ url: "https://changed.test" }]);
+  const second = await startAgent("https://b.test");
+  await first.set(describeService("https://a.test"));
+  expect((await send("GET", "/api/clusters/web")).endpoints).toMatchObject([{ url: "https://b.test" }]);
+  for (const agent of [first, second]) await agent.set(null);
 });
 
 test("an operator's drain outlasts a deregistration at an edge", async () => {

@@ -4,6 +4,7 @@
  */
 import { reasonOf } from "../../../client/errors.ts";
 import {
+  type ClusterView,
   type Instance,
   type InstanceEvent,
   identityOf,
@@ -23,6 +24,7 @@ import type { Upstream } from "./upstream.ts";
 export const TTL_MS = 15_000;
 const HEARTBEAT_MS = TTL_MS / 3;
 const RETRY_MS = 1_000;
+const LOOKUP_WITHIN_MS = 1_000;
 
 export class Publisher {
   readonly #upstream: Upstream;
@@ -121,7 +123,7 @@ export class Publisher {
     if (this.#standby) this.#advance(await this.#standby.observe());
     if (this.#instance.phase === "standing_by") return;
     // A change gets a new identity. If its answer is lost, the old one would make this agent stand by for itself.
-    if (wanted !== this.#registered && !this.#standby) this.#instance = STARTING;
+    if (wanted !== this.#registered && !this.#standby && (await this.#holdsService())) this.#instance = STARTING;
     try {
       const response = await this.#send("publish", JSON.stringify(wanted));
       const { hub_id, registration } = (await response.json()) as { hub_id: string; registration?: number };
@@ -133,6 +135,17 @@ export class Publisher {
     }
     this.#spare.confirmed(steadyNow());
     this.#confirm(wanted);
+  }
+
+  /** A registration without an identity would replace a successor that this agent has not noticed. False if in doubt. */
+  async #holdsService(): Promise<boolean> {
+    const identity = identityOf(this.#instance);
+    if (identity === null) return false;
+    const cluster = await this.#upstream
+      .call(`/api/clusters/${encodeURIComponent(this.#clusterId)}`, { signal: AbortSignal.timeout(LOOKUP_WITHIN_MS) })
+      .then((response) => response.json() as Promise<ClusterView>)
+      .catch(() => null);
+    return cluster?.registration === identity;
   }
 
   async #withdraw(): Promise<void> {
