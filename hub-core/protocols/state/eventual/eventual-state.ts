@@ -158,7 +158,7 @@ export class EventualState {
     this.#conflicts.review(name, key.state, contribution.entries, now);
     const isOwnCopy = isOnBehalf(source) && origin === this.#options.self;
     const isAway = this.#presence.goneSince(source) !== null;
-    const isUntidy = findPrunable(key.state, this.#options).length + findOutdated(key, this.#options).length > 0;
+    const isUntidy = findPrunable(key.state, this.#options, null).length + findOutdated(key, this.#options).length > 0;
     if (key.isDead || isAway || isOwnCopy || regressed || tombstone || isUntidy)
       this.#orphanKeeper.scheduleReview(name, now);
   }

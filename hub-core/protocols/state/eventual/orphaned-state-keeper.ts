@@ -15,6 +15,7 @@ import type { KeyTable } from "./key-table.ts";
 import { KEYS_PER_ROUND, ROUND_MS } from "./limits.ts";
 import type { EventualOptions } from "./options.ts";
 import type { Presence } from "./presence.ts";
+import { findPrunable, RECOVERED_AFTER_MS } from "./pruning.ts";
 import { rememberDeletion, tombstoneFor } from "./revivals.ts";
 import type { Writer } from "./writer.ts";
 
@@ -76,6 +77,8 @@ export class OrphanedStateKeeper {
       this.#keepDeleted(found, ctx);
       if (!this.#tombstones.isConfirmed(found)) {
         if (!found.isForgotten) this.#writer.tidy(found, ctx);
+        if (findPrunable(found.state, this.#options, null).length > 0)
+          this.scheduleReview(key, now + RECOVERED_AFTER_MS);
         this.#republishOrphans(found, ctx);
       }
       if (found.isDead) this.#collect(found, ctx);

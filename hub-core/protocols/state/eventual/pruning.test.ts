@@ -68,10 +68,32 @@ test.each(["an idle hub", "a lost disk", "a backup"])("STATE-41: the removed cou
     world.echo("a");
   }
   for (const field of jobs(0, 60)) remove(world, "b", field);
+  if (writer === "a lost disk") world.run(600_000, 10_000);
   world.run(5_000);
   expect(world.values("jobs")).toEqual([{ total: 1 }, { total: 1 }]);
   // Seven removed counters stay below the threshold.
   expect(new Set(listStored(world)).size).toBeLessThanOrEqual(8);
+});
+
+test("STATE-41: the counts of a lost disk survive if only an absent hub has them", () => {
+  const world = new StateWorld(["a", "b", "c"]);
+  for (const field of ["total", ...jobs(0, 20)]) count(world, "a", field);
+  world.spread();
+  world.island = new Set(["b"]);
+  count(world, "a", "late");
+  world.spread();
+  world.island = new Set(["c"]);
+  world.relays = false;
+  world.stands("c", "failed");
+  world.restart("a", "lost");
+  world.sayAgain("a", world.node("b").records.get(`a|${recordKeys.state("1", "jobs")}`));
+  for (const field of jobs(0, 20)) remove(world, "b", field);
+  world.run(600_000, 10_000);
+  world.island.clear();
+  world.stands("c", "alive");
+  world.run(700_000, 10_000);
+  expect(world.values("jobs")).toEqual(Array(3).fill({ total: 1, late: 1 }));
+  expect(listStored(world)).not.toContain(job(0));
 });
 
 test("STATE-41: a map that an older build has filled works again, and keeps what is counted after a rollback", () => {

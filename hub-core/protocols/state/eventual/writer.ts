@@ -51,7 +51,7 @@ export class Writer {
     const isNew = read(key, state, config.state) === undefined;
     const delta = deltaOf({ key, state, config: config.state, dot: this.#dotsAfter(key, state, ctx.now) }, wanted);
     if (isRefusal(delta)) return delta;
-    const piece = this.#pieceWith(key, delta);
+    const piece = this.#pieceWith(key, delta, ctx.now);
     const refusal = isRefusal(piece) ? piece : this.#publish(key, [piece], "write", ctx);
     if (refusal) return refusal;
     const after = this.#table.get(key)?.state ?? EMPTY;
@@ -64,7 +64,7 @@ export class Writer {
     if (mistake) return mistake;
     const found = this.#table.get(key);
     if (!found || found.isDead) return keyUnknown(key);
-    const piece = this.#pieceWith(key, removeAll(found.state, this.#dotsAfter(key, found.state, ctx.now)()));
+    const piece = this.#pieceWith(key, removeAll(found.state, this.#dotsAfter(key, found.state, ctx.now)()), ctx.now);
     const refusal = isRefusal(piece) ? piece : this.#publish(key, [piece], "delete", ctx);
     return refusal ?? answered({ key, value: null, ...stamped(key, found.state) });
   }
@@ -85,7 +85,7 @@ export class Writer {
     const pieces = piecesOf(content, seed, () => dot().stamp);
     if (pieces.some(({ contribution }) => (sizeOf(contribution) ?? Infinity) > MAX_CONTRIBUTION_BYTES))
       return refused(413, "value_too_large", `A value or field name of ${key} is too large for an eventual key.`);
-    const removal = found?.isDead === false ? this.#pieceWith(key, removeAll(state, dot())) : null;
+    const removal = found?.isDead === false ? this.#pieceWith(key, removeAll(state, dot()), ctx.now) : null;
     if (removal && isRefusal(removal)) return removal;
     return this.#publish(key, removal ? [removal, ...pieces] : pieces, "restore", ctx) ?? answered(null);
   }
@@ -93,7 +93,7 @@ export class Writer {
   /** Frees the space of counters that other hubs have removed or pruned, even if this hub never writes the key again. */
   tidy(found: EventualKey, ctx: Context): void {
     const { key, state } = found;
-    const writers = findPrunable(state, this.#options);
+    const writers = findPrunable(state, this.#options, ctx.now);
     if (writers.length > 0) {
       const piece = this.#smallestPiece(key, prune(state, writers, this.#dotsAfter(key, state, ctx.now)().stamp));
       if (!isRefusal(piece)) this.#publish(key, [piece], "delete", ctx);
@@ -116,12 +116,12 @@ export class Writer {
   }
 
   /** Returns this hub's contribution after a write. It prunes removed counters if they are many, or are in the way. */
-  #pieceWith(key: string, delta: KeyState): Piece | Refusal {
+  #pieceWith(key: string, delta: KeyState, now: Millis): Piece | Refusal {
     const whole = join(this.#table.get(key)?.state ?? EMPTY, delta);
     const pruning = (writers: readonly Actor[]): Piece | Refusal =>
       this.#smallestPiece(key, join(delta, prune(whole, writers, delta.context.newest + 1)));
-    const piece = pruning(findPrunable(whole, this.#options));
-    return isRefusal(piece) ? pruning(findPrunable(whole, this.#options, 1)) : piece;
+    const piece = pruning(findPrunable(whole, this.#options, now));
+    return isRefusal(piece) ? pruning(findPrunable(whole, this.#options, now, 1)) : piece;
   }
 
   /**
