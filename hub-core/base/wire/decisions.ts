@@ -11,8 +11,10 @@ const NAME_BYTES = 128;
 export const period = struct({ startsAt: uint, endsAt: uint });
 export type Period = Decoded<typeof period>;
 
-const plannedWindow = struct({ startsAt: uint, endsAt: uint, isAbsolute: bool });
-export type Window = Decoded<typeof plannedWindow>;
+/** `at` is the stamp of the request that has planned the window. An ended window stays as a tombstone. */
+const plannedWindow = struct({ startsAt: uint, endsAt: uint, isAbsolute: bool, at: uint, isEnded: bool });
+export type PlannedWindow = Decoded<typeof plannedWindow>;
+export type Window = Omit<PlannedWindow, "at" | "isEnded">;
 
 /** All windows of a cluster, as one hub has last written them. Plans with a stamp below `floor` are void. */
 const plan = struct({ hub: text(NAME_BYTES), at: uint, windows: list(plannedWindow, MAX_PLANS * MAX_WINDOWS) });

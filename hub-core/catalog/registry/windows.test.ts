@@ -150,6 +150,35 @@ test("REG-161: windows that two hubs accept at once both hold, and either hub ca
   expect(world.registry("g").storeFor(null).newest("r2-l1", "cluster/a")?.body.kind).toBe("withdrawn");
 });
 
+test.each([
+  ["ended", false, null, "200-260"],
+  ["ended before a planned one", true, null, "100-160 200-260"],
+  ["shortened", false, { from: 0, replaces: false }, "0-30 200-260"],
+  ["replaced", true, { from: 20, replaces: true }, "20-30 200-260"],
+])("REG-161: a window that was %s does not return with another hub's concurrent plan", (_, hasNext, change, left) => {
+  const { world, ask, plan, windows, timeOf } = setUp();
+  plan(0, 60);
+  if (hasNext) plan(100, 160);
+  const write = { kind: "cluster-maintenance", clusterId: "a", withoutOwner: true } as const;
+  if (change) ask("r2-l1", { ...write, startsAt: timeOf(change.from), endsAt: timeOf(30), replaces: change.replaces });
+  else ask("r2-l1", { ...write, kind: "cluster-maintenance-end" });
+  plan(200, 260);
+  world.run(2_000);
+  expect(windows()).toBe(left);
+  plan(0, 60);
+  expect(windows()).toContain("0-60");
+});
+
+test("REG-161: an end that comes after its window names the planned window that it cancels", () => {
+  const { ask, plan, runUntil, timeOf } = setUp();
+  plan(0, 5);
+  plan(100, 160);
+  runUntil(6);
+  expect(ask(OWNER, { kind: "cluster-maintenance-end", clusterId: "a" })).toMatchObject({
+    value: { warnings: [expect.stringContaining(isoTime(timeOf(100)))] },
+  });
+});
+
 test("REG-161: a window beyond the limit is refused until another has ended", () => {
   const { plan, runUntil } = setUp();
   for (let i = 1; i <= MAX_WINDOWS; i++) plan(10 * i, 10 * i + 5);

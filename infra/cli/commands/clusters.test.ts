@@ -79,6 +79,11 @@ test("maintenance extends the window of a cluster whose instance has left", asyn
   expect(edge.asked.at(-1)).toMatchObject({ method: "POST", url: "/api/clusters/a/maintenance" });
 });
 
+test("maintenance --end says that it may cancel planned windows of a cluster whose instance has left", async () => {
+  edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [204, {}]);
+  expect((await edge.run("clusters", "maintenance", "a", "--end")).out).toContain("planned windows are cancelled");
+});
+
 test("list warns if the hubs are not synced", async () => {
   const written = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   edge.says = () => [200, { clusters: [], next_cursor: null, synced: false }];

@@ -175,7 +175,8 @@ async function drain(id: string, options: WaitOptions): Promise<void> {
 
 async function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
   const end: Write = (cluster, input) => cluster.maintenance.$delete(input);
-  if (options.end) return (await changesWhileAbsent(id, options, end)) ? undefined : change(id, options, end);
+  const ended = "Its open window has ended. If none was open, all its planned windows are cancelled.";
+  if (options.end) return (await changesWhileAbsent(id, options, end, ended)) ? undefined : change(id, options, end);
   const { force, replace } = options;
   const json = { ...windowOf(options, Date.now()), ...(force && { force }), ...(replace && { replace }) };
   const plan: Write = (cluster, input) => cluster.maintenance.$post({ ...input, json });

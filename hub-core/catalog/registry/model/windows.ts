@@ -6,17 +6,27 @@ import {
   MAX_WINDOWS,
   type Period,
   type Plan,
+  type PlannedWindow,
   type Window,
   type WindowRegister,
 } from "../../../base/wire/decisions.ts";
 
-/** Returns all windows in the order of their starts. Some may have ended. */
-export function windowsOf({ period, plans }: WindowRegister): Window[] {
-  if (!plans) return period ? [{ ...period, isAbsolute: true }] : [];
-  return plans.byHub
-    .flatMap(({ windows }) => windows)
-    .sort((a, b) => a.startsAt - b.startsAt || a.endsAt - b.endsAt || Number(b.isAbsolute) - Number(a.isAbsolute))
+/** Returns all windows in the order of their starts. Some may be over. */
+export function windowsOf(register: WindowRegister): PlannedWindow[] {
+  const entries = entriesOf(register);
+  const ended = entries.filter(({ isEnded }) => isEnded);
+  return entries
+    .filter((window) => !ended.some((end) => isSamePeriod(end, window) && end.at >= window.at))
+    .sort(
+      (a, b) =>
+        a.startsAt - b.startsAt || a.endsAt - b.endsAt || Number(b.isAbsolute) - Number(a.isAbsolute) || b.at - a.at,
+    )
     .filter((window, i, all) => !isSamePeriod(window, all[i - 1]));
+}
+
+function entriesOf({ at, period, plans }: WindowRegister): PlannedWindow[] {
+  if (plans) return plans.byHub.flatMap(({ windows }) => windows);
+  return period ? [{ ...period, isAbsolute: true, at, isEnded: false }] : [];
 }
 
 /** Returns the windows that have not ended. */
@@ -41,29 +51,46 @@ export function isSamePeriod(a: Period | null | undefined, b: Period | null | un
   return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
 }
 
-/** Replaces the windows of `known`. Those that another hub writes concurrently stay, unless `windows` is empty. */
+/**
+ * Replaces the windows of `known`. Those that another hub plans concurrently stay, but if `windows` is empty, only the
+ * later ones. A window that comes from `known` keeps its stamp.
+ */
 export function writeWindows(
   known: WindowRegister,
-  windows: readonly Window[],
+  windows: readonly (Window | PlannedWindow)[],
   hub: HubId,
   at: number,
+  floor: number = windows.length === 0 ? at : floorOf(known),
 ): WindowRegister {
-  if (windows.length === 0) return { at, period: null };
-  const emptied = (known.plans?.byHub ?? []).map((plan) => ({ ...plan, windows: [] }));
-  const own = { hub, at, windows: windows.slice(0, MAX_PLANS * MAX_WINDOWS) };
-  const plans = { floor: floorOf(known), byHub: keepNewest([own, ...emptied]) };
+  const kept = windows.map((window) => ({ at, isEnded: false, ...window }));
+  const entries = [...kept, ...listEnded(known, kept, at)].slice(0, MAX_PLANS * MAX_WINDOWS);
+  if (entries.length === 0) return { at, period: null };
+  const emptied = (known.plans?.byHub ?? []).flatMap((plan) => (plan.at < floor ? [] : { ...plan, windows: [] }));
+  const plans = { floor, byHub: keepNewest([{ hub, at, windows: entries }, ...emptied]) };
   return advance({ at, period: null, plans }, at);
 }
 
+/** Returns tombstones for the windows that are not kept, because a concurrent plan may have copied them. */
+function listEnded(known: WindowRegister, kept: readonly PlannedWindow[], now: Millis): PlannedWindow[] {
+  return entriesOf(known)
+    .filter((old) => now < old.endsAt && !kept.some((window) => isSamePeriod(window, old) && window.at <= old.at))
+    .sort((a, b) => Number(a.isEnded) - Number(b.isEnded))
+    .filter((old, _, all) => !all.some((other) => isSamePeriod(other, old) && other.at > old.at))
+    .filter((old, i, all) => all.findIndex((other) => isSamePeriod(other, old)) === i)
+    .slice(0, MAX_WINDOWS)
+    .map((old) => ({ ...old, isEnded: true }));
+}
+
 /** Replaces all earlier windows, known or not. Such writes share a hub's name, so that one of two with equal stamps wins. */
-export function overwriteWindows(window: Window, at: number): WindowRegister {
-  return writeWindows({ at, period: null }, [window], "", at);
+export function overwriteWindows(known: WindowRegister, window: Window, at: number): WindowRegister {
+  return writeWindows(known, [window], "", at, at);
 }
 
 /** Shows older hubs the window that matters at this time. */
 export function advance(register: WindowRegister, now: Millis): WindowRegister {
-  const window = register.plans && currentWindow(register, now);
-  return window ? { ...register, period: { startsAt: window.startsAt, endsAt: window.endsAt } } : register;
+  if (!register.plans) return register;
+  const window = currentWindow(register, now);
+  return { ...register, period: window ? { startsAt: window.startsAt, endsAt: window.endsAt } : null };
 }
 
 /** `later` is the higher of the two. A register without plans voids all earlier plans, as it does at an older hub. */

@@ -259,7 +259,9 @@ export class ClusterWrites {
     const { windows, warnings } = change;
     const only = write.kind === "cluster-maintenance" && write.replaces && windows[0];
     return {
-      decide: (at) => ({ window: only ? overwriteWindows(only, at) : writeWindows(known, windows, self.hubId, at) }),
+      decide: (at) => ({
+        window: only ? overwriteWindows(known, only, at) : writeWindows(known, windows, self.hubId, at),
+      }),
       warnings,
     };
   }

@@ -40,7 +40,7 @@ export function addWindow(pending: readonly Window[], write: Maintain, now: Mill
 export function endWindows(pending: readonly Window[], now: Millis): WindowChange {
   const later = pending.filter(({ startsAt }) => startsAt > now + SOON_MS);
   if (later.length < pending.length) return { windows: later, warnings: [] };
-  return { windows: [], warnings: later.length > 1 ? later.map((old) => `This cancels the ${describe(old)}.`) : [] };
+  return { windows: [], warnings: later.map((old) => `This cancels the ${describe(old)}.`) };
 }
 
 function describe({ startsAt, endsAt, isAbsolute }: Window): string {
