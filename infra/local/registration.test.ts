@@ -57,3 +57,18 @@ test("every call of a cluster carries a token of its own: it may register again 
   edge.close();
   vi.restoreAllMocks();
 });
+
+test("ROUTE-95: a cluster registers again if only a missing hub may know it", async () => {
+  const methods: unknown[] = [];
+  const edge = createServer(({ method }, response) => {
+    response.writeHead([201, 503][methods.length] ?? 403, { connection: "close" }).end('{"code":"records_missing"}');
+    methods.push(method);
+  });
+  const edgeUrl = `http://127.0.0.1:${await listen(edge, 0)}`;
+  vi.spyOn(console, "error").mockReturnValue();
+  const agent = { cluster, edgeUrl, token: async () => "t", url: "http://cluster", inFlight: () => 0 };
+  await expect(keepRegistered(agent)).rejects.toThrow("refused with 403");
+  expect(methods).toEqual(["POST", "GET", "POST"]);
+  edge.close();
+  vi.restoreAllMocks();
+}, 20_000);

@@ -120,6 +120,8 @@ async function call(agent: ClusterAgent, method: string, path: string, body?: un
       "user-agent": USER_AGENT,
     };
     const { status, answer } = await send(`${agent.edgeUrl}${path}`, { method, headers }, JSON.stringify(body));
+    // The cluster must not wait for a hub that may never return.
+    if (status === 503 && answer.includes('"records_missing"')) return 404;
     if (status >= 300 && status !== 404)
       console.error(`${agent.cluster.id}: ${method} ${path} gave ${status} ${answer.slice(0, 500)}`);
     return status;
