@@ -58,7 +58,7 @@ export const notificationRecord = recordKind({
   // All copies expire together, so that no pending one outlives the record of its delivery.
   expiry: { timeOf: ({ notification }) => notification.at + KEPT_FOR_MS },
   priority: "urgent",
-  // It may still await its delivery, or prevent a second one. It expires anyway.
+  // It may still be undelivered, or prevent a second delivery. It expires anyway.
   isVoidIfLost: false,
   fields: { slot: uint, notification },
 });
