@@ -156,9 +156,10 @@ export class ClusterTombstones implements TombstoneHolder {
     this.#unreviewed.clear();
   }
 
-  /** A new registration must be dated after this time, even if the clock was set back. */
-  removedAt(id: ClusterId): Millis {
-    return this.#o.past?.removalOf(id)?.deletedAt ?? 0;
+  /** A new registration must be dated after this time, even if the clock was set back. By default, all namespaces count. */
+  removedAt(id: ClusterId, namespace?: string): Millis {
+    const { deletedAt = 0, removal } = this.#o.past?.removalOf(id) ?? {};
+    return removal && namespace !== undefined && removal.namespace !== namespace ? 0 : deletedAt;
   }
 
   *settled(now: Millis): Iterable<Settled> {

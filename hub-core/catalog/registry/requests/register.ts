@@ -110,7 +110,7 @@ function continuedBy(write: Register, started: ClusterRecord, { self, catalog, t
     write.ifRegistration ?? (write.restored && view?.record.namespace === namespace ? view.record.registeredAt : 0);
   const last = catalog.claims.entry(clusterId).get(namespace)?.claim;
   const endedUpTo = Math.max(
-    tombstones.removedAt(clusterId),
+    tombstones.removedAt(clusterId, namespace),
     (last?.registration ?? 0) - Number(last?.kind !== "removed"),
   );
   if (own <= endedUpTo || own > registeredAt + MAX_CLOCK_ERROR_MS) return null;
