@@ -35,7 +35,6 @@ export { rankIn, rankOf, tierOf } from "./score.ts";
 export { SELECTED_BY } from "./selection.ts";
 export {
   armsOf,
-  fallbacksOf,
   hasRunningSplit,
   hasVersion,
   holdOf,

@@ -218,7 +218,10 @@ tests:
       - { series: 'up{job="mpreg", region="us-east", hub="b"}', values: 1 0+0x10 }
       - { series: 'up{job="mpreg", region="us-east", hub="c"}', values: 1 0+0x10 }
       - { series: 'federation_planned_stop{region="us-east", hub="a", of_region="eu-west"}', values: _ 1+0x10 }
-      - { series: 'federation_planned_stop{region="us-east", hub="a", of_region="us-east", of_hub="b"}', values: _ 1+0x10 }
+      - {
+          series: 'federation_planned_stop{region="us-east", hub="a", of_region="us-east", of_hub="b"}',
+          values: _ 1+0x10,
+        }
     alert_rule_test:
       - eval_time: 10m
         alertname: EdgeDown
@@ -232,7 +235,10 @@ tests:
     interval: 1m
     input_series:
       - { series: 'edge_requests_total{region="eu-west", route="/api/route", status="2xx"}', values: 0+0x20 100+100x40 }
-      - { series: 'edge_requests_total{region="eu-west", route="/api/route", status="5xx"}', values: 0+100x20 2000+0x40 }
+      - {
+          series: 'edge_requests_total{region="eu-west", route="/api/route", status="5xx"}',
+          values: 0+100x20 2000+0x40,
+        }
       - { series: 'federation_draining{region="eu-west", hub="a"}', values: 1+0x20 0+0x40 }
       - { series: 'traffic_requests_total{namespace="a", service="web", status="5xx"}', values: 0+100x20 2000+0x40 }
       - { series: 'traffic_service_in_maintenance{namespace="a", service="web"}', values: 1+0x20 stale }

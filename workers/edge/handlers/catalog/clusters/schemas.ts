@@ -99,12 +99,9 @@ export const clusterSchema = z
       .array(windowSchema)
       .optional()
       .openapi({ description: "The maintenance windows that have not ended, if any" }),
-    warnings: z
-      .array(z.string())
-      .optional()
-      .openapi({
-        description: "After a change of the windows, what it has replaced and which clients would get no cluster",
-      }),
+    warnings: z.array(z.string()).optional().openapi({
+      description: "After a change of the windows, what it has replaced and which clients would get no cluster",
+    }),
     deregister_after_ms: z.int().nullish().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
     services: z.array(
       z.looseObject({
