@@ -35,7 +35,31 @@ export interface NodeCommand {
   /** If `serviceId` or `checkId` is set, `run` needs only the matching service instead of all services of the node. */
   readonly serviceId?: string;
   readonly checkId?: string;
+  /** Selects the services whose health the command reports to a load balancer. */
+  readonly reportsOn?: (service: Service) => boolean;
   run(local: LocalNode): NodeEffect;
+}
+
+/** A drain, a window or a choice of routing that keeps clients from an instance. */
+export interface Hold {
+  readonly serviceId: string;
+  readonly check: Check;
+}
+
+export function addHolds(
+  services: readonly Service[],
+  { reportsOn }: NodeCommand,
+  findHolds: (name: string) => Promise<readonly Hold[]>,
+): Promise<Service[]> {
+  const found = new Map<string, Promise<readonly Hold[]>>();
+  return Promise.all(
+    services.map(async (service) => {
+      if (!reportsOn?.(service)) return service;
+      if (!found.has(service.name)) found.set(service.name, findHolds(service.name));
+      const hold = (await found.get(service.name))?.find(({ serviceId }) => serviceId === service.id);
+      return hold ? { ...service, checks: [...service.checks, hold.check] } : service;
+    }),
+  );
 }
 
 const updateSchema = z.lazy(() => fields({ Status: z.enum(STATUSES), Output: z.string().default("") }));
@@ -96,7 +120,15 @@ function listing(
 
 function health(by: "name" | "id", wanted: string, { query }: ConsulRequest): NodeCommand {
   if (wanted === "") throw new ConsulError(400, `Missing service ${by}`);
-  return { run: (local) => ({ kind: "answer", ...localHealth(local, by, wanted, query) }) };
+  const reportsOn = ({ id, name }: Service): boolean =>
+    by === "id" ? id === wanted : name.toLowerCase() === wanted.toLowerCase();
+  return {
+    reportsOn,
+    run: (local) => ({
+      kind: "answer",
+      ...localHealth({ ...local, services: local.services.filter(reportsOn) }, by, wanted, query),
+    }),
+  };
 }
 
 /** Clients send `default` if their user has named no namespace. */
@@ -200,9 +232,7 @@ type Health = keyof typeof STATUS_CODES;
  * answer for an id is one object.
  */
 function localHealth(local: LocalNode, by: "name" | "id", wanted: string, query: URLSearchParams): ConsulAnswer {
-  const services = local.services.filter(({ id, name }) =>
-    by === "id" ? id === wanted : name.toLowerCase() === wanted.toLowerCase(),
-  );
+  const { services } = local;
   const checksOf = ({ checks }: Service): Check[] => [...checks, ...local.nodeChecks];
   const health = worstOf(services.flatMap(checksOf));
   const status = services.length === 0 ? 404 : STATUS_CODES[health];

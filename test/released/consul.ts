@@ -56,6 +56,7 @@ export const CALLS: readonly (readonly [string, unknown?])[] = [
   ["PUT /v1/agent/service/maintenance/web-1?enable=true"],
   ["PUT /v1/agent/service/deregister/web-1"],
   ["PUT /v1/mpreg/publish", PUBLICATION],
+  ["GET /v1/mpreg/holds/web"],
   ["PUT /v1/mpreg/withdraw/db-1"],
 
   ["PUT /v1/session/create", { Name: "leader", TTL: "60s" }],

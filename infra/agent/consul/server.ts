@@ -10,6 +10,7 @@ import { isLoopback } from "../../../hub-core/base/config/index.ts";
 import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import {
   AGENT_SESSION_MS,
+  addHolds,
   authorizationOf,
   BY_AGENT,
   type ConsulAnswer,
@@ -18,15 +19,18 @@ import {
   cleanPath,
   consulRequest,
   durationMs,
+  type Hold,
   isUnavailable,
   type NodeCommand,
   nodeCommand,
   responseOf,
   tooLarge,
 } from "../../../lib/consul/index.ts";
+import { within } from "../../../lib/waits.ts";
 import { messageOf } from "../../base/errors.ts";
 import { createLimitedServer } from "../../base/http/limited-server.ts";
 import { type AgentContext, type AgentPart, type ListenAddress, stopped } from "../part.ts";
+import { StaleCache } from "../stale-cache.ts";
 import { isLocalProgram, Tokens } from "./access.ts";
 import { LocalServices } from "./local-services.ts";
 import { SessionKeeper } from "./session-keeper.ts";
@@ -43,6 +47,8 @@ const MAX_BODY_BYTES = 768 * 1_024;
 const RETRY_MS = 1_000;
 /** How long a request waits for an agent that has not reached an edge since its start. */
 const START_WITHIN_MS = 10_000;
+/** A load balancer's check must not time out because no edge answers. */
+const HOLDS_WITHIN_MS = 700;
 const RETURNED_HEADERS = /^(x-consul-|x-content-type-options|x-request-id|content-type|retry-after|allow)/;
 
 export class ConsulServer implements AgentPart {
@@ -53,6 +59,14 @@ export class ConsulServer implements AgentPart {
   readonly #tokens: Tokens;
   readonly #sessions: SessionKeeper;
   readonly #server = createLimitedServer((request, response) => void this.#serve(request, response));
+  readonly #holds = new StaleCache(async (name): Promise<readonly Hold[]> => {
+    const response = await this.#upstream.send(`/v1/mpreg/holds/${encodeURIComponent(name)}`, {});
+    const text = await response.text();
+    // An edge of 0.4.0 lacks this endpoint.
+    if (response.status === 501) return [];
+    if (!response.ok) throw new ConsulError(response.status, text);
+    return JSON.parse(text);
+  });
   #starting: Promise<void> | undefined;
   #services: LocalServices | null = null;
 
@@ -188,10 +202,13 @@ export class ConsulServer implements AgentPart {
         `This agent's services are in the namespace ${namespace}. Start another one with --namespace.`,
       );
     this.#context.stop.throwIfAborted();
+    const findHolds = async (name: string): Promise<readonly Hold[]> =>
+      (await within(HOLDS_WITHIN_MS, this.#holds.get(name)))?.value ?? [];
     const effect = command.run({
       node,
       namespace,
-      services: this.#services.all,
+      // A write must not wait between reading the services and saving its change.
+      services: command.reportsOn ? await addHolds(this.#services.all, command, findHolds) : this.#services.all,
       nodeChecks: this.#services.nodeChecks,
     });
     if (effect.kind === "answer") return effect;

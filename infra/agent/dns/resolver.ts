@@ -18,7 +18,7 @@ import {
 } from "../../../lib/dns/index.ts";
 import { within } from "../../../lib/waits.ts";
 import type { AgentContext } from "../part.ts";
-import { StaleCache } from "./stale-cache.ts";
+import { StaleCache } from "../stale-cache.ts";
 
 /** Timeout per edge. It leaves time to try a second edge within the five seconds that DNS clients wait. */
 const EDGE_TIMEOUT_MS = 2_000;

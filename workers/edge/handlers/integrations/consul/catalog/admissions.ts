@@ -118,6 +118,10 @@ export class Admissions {
   }
 }
 
+export function isMark({ id }: Check): boolean {
+  return id === STANDBY.id || id === WITHHELD.id;
+}
+
 export function isStandby({ service }: Instance): boolean {
   return service.checks.some(({ id }) => id === STANDBY.id);
 }

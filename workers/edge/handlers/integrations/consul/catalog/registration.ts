@@ -5,6 +5,7 @@ import { idSchema } from "../../../../../../hub-core/base/input/schemas.ts";
 import { type Backoff, delayOf } from "../../../../../../hub-core/base/time/backoff.ts";
 import type { ClusterId, DurationMs } from "../../../../../../hub-core/base/types.ts";
 import {
+  addHolds,
   type ConsulAnswer,
   ConsulError,
   clusterIdOf,
@@ -24,6 +25,7 @@ import { sleep } from "../../../../../../lib/waits.ts";
 import { getCluster, registerCluster, removeCluster, sendHeartbeat } from "../../../catalog/clusters/index.ts";
 import type { Call, Handler } from "../call.ts";
 import { ignoring } from "../native-error.ts";
+import { findHolds } from "./holds.ts";
 import { listInstances } from "./instances.ts";
 import { mirrorFor } from "./mirrored.ts";
 
@@ -40,6 +42,7 @@ const publicationSchema = z.lazy(() =>
 
 /** Used by `mpreg agent --consul`. They are not part of Consul's API. */
 export const PUBLICATION_ENDPOINTS: Endpoints<Handler> = {
+  "GET mpreg/holds/*": async (call, name) => ({ body: await findHolds(call, name) }),
   "PUT mpreg/publish": async (call) => ({ body: await publish(call, parseBody(call.body, publicationSchema)) }),
   "PUT mpreg/withdraw/*": async (call, clusterId) => {
     await withdraw(call, clusterId);
@@ -51,7 +54,7 @@ export const PUBLICATION_ENDPOINTS: Endpoints<Handler> = {
 export async function runAtEdge(call: Call, command: NodeCommand): Promise<ConsulAnswer> {
   const { api, node, namespace } = call;
   const origin: Origin = { node, namespace, checkedBy: "hub" };
-  const services = await servicesFor(call, origin, command);
+  const services = await addHolds(await servicesFor(call, origin, command), command, (name) => findHolds(call, name));
   const effect = command.run({ node, namespace, services, nodeChecks: [] });
   if (effect.kind === "answer") return effect;
   if (effect.kind === "set-node-checks") {
