@@ -137,7 +137,7 @@ export const KEY_RULES: RulesByKind<Hub, KeyRequest, StepContext> = {
   "vote-statistics": { ...STRONG_READ, access: "shared" },
 
   "state-eventual-put": { ...eventualWrite("state.put"), reads: "all-hubs", needsRoom: true },
-  "state-eventual-delete": eventualWrite("state.delete"),
+  "state-eventual-delete": { ...eventualWrite("state.delete"), reads: "all-hubs" },
   "state-eventual-restore": {
     ...WRITE,
     audit: ({ key }) => ({ action: "state.put", target: key }),

@@ -127,11 +127,12 @@ async function remove(key: string, options: WriteOptions): Promise<void> {
   // An eventual key belongs to all regions, so a deletion in one region's scope must not reach it.
   const mayBeEventual = !namesKind(options) && (write.scope ?? "global") === "global";
   const deleted = (await keys.delete(key, write).catch((error: unknown) => {
-    if (!mayBeEventual || !isUnknownKey(error)) throw error;
+    if (!mayBeEventual || !hasCode(error, "key_unknown")) throw error;
     return keys.delete(key, { ...write, consistency: "eventual" }).catch((second: unknown) => {
-      throw isUnknownKey(second) ? error : second;
+      throw hasCode(second, "key_unknown") ? error : second;
     });
   })) as Key;
+  warnIfPartial([deleted as object]);
   print(options.json, deleted, () => `deleted: ${standing(deleted)}`);
 }
 
@@ -140,16 +141,17 @@ function namesKind({ consistency, ifVersion, lease, fence }: WriteOptions): bool
   return (consistency ?? ifVersion ?? lease ?? fence) !== undefined;
 }
 
-function isUnknownKey(error: unknown): boolean {
-  return (
-    error instanceof CommandError && (error.body as { readonly code?: string } | undefined)?.code === "key_unknown"
-  );
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof CommandError && (error.body as { readonly code?: string } | undefined)?.code === code;
 }
 
 /** Returns the key that readers get, without needing a quorum. A failure is left for the write to report. */
 async function peek(target: Target, key: string, scope: PutOptions["scope"]): Promise<Key | undefined> {
   const keys = keyMethods((made) => callOk(target, made, { timeoutMs: PEEK_TIMEOUT_MS }));
-  return (await keys.get(key, { consistency: "stale", scope }).catch(() => undefined)) as Key | undefined;
+  return (await keys.get(key, { consistency: "stale", scope }).catch((error: unknown) => {
+    if (hasCode(error, "records_missing"))
+      progress(`warning: A missing hub may have an eventual key ${key}, which a strong key hides from readers.`);
+  })) as Key | undefined;
 }
 
 async function writeOf(key: string, options: WriteOptions): Promise<PutOptions & { readonly target: Target }> {

@@ -76,7 +76,7 @@ async function inRounds(
     // The sender of an addressed request, such as another edge, decides how to retry.
     const cause = plan.waits && addressed === null ? causeToWait(reply, question, effect) : null;
     // The answer to a write shows the key's whole value, of which a starting hub may lack a part.
-    if (question.kind === "state-eventual-put" && reply.ok && reply.synced === false)
+    if (reply.ok && reply.synced === false && ["state-eventual-put", "state-eventual-delete"].includes(question.kind))
       return { ...reply, value: { ...(reply.value as object), synced: false } };
     if (cause === null) return reply;
     // A slow round must not use up the wait for a new owner, because the client would get a wrong 404.

@@ -75,6 +75,7 @@ test("ROUTE-95: while hubs wait for a region, counters are marked and Consul's l
   const edge = planet.isolate("west");
   expect((await edge(COUNTER)).json).toMatchObject({ value: 1, synced: false });
   expect((await edge(COUNTER, increment(1))).json).toMatchObject({ value: 2, synced: false });
+  expect((await edge(COUNTER, { method: "DELETE" })).json).toMatchObject({ synced: false });
   await expectAll(edge, LISTS, "fails", "far");
 });
 
