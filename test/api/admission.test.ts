@@ -5,7 +5,7 @@ import { type Env, readDeployment } from "../../durable-objects/deployment/index
 import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
 import type { HubConfig } from "../../hub-core/base/config/index.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import { Resolver } from "../../infra/agent/dns/resolver.ts";
 import { handle } from "../../workers/edge/app.test-helper.ts";
 import type { SiteEnv } from "../../workers/site/env.ts";
@@ -62,7 +62,7 @@ function send(path: string, body?: object): Promise<Response> {
   const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
   return fetch(EDGE + path, {
     headers,
-    ...(body && { method: path.endsWith("heartbeat") ? "PUT" : "POST", body: JSON.stringify(body) }),
+    ...(body && { method: /heartbeat|^.v1/.test(path) ? "PUT" : "POST", body: JSON.stringify(body) }),
   });
 }
 const read = async <T>(path: string) => (await (await send(path)).json()) as T;
@@ -306,4 +306,39 @@ test("a watch of a region's checks returns when its backup must replace a primar
   await fails("b")();
   expect((await blocked).headers.get("x-consul-index")).not.toBe(index);
   expect(await ways()).toEqual(["a", "a"]);
+});
+
+test.each([
+  ["a stop", isStopped, 200],
+  ["a drain", () => post("/api/clusters/a@edge-us-east/drain"), 503],
+])("a load balancer's check of one Consul instance follows %s", async (_, decide, alone) => {
+  const check = async () => (await send("/v1/agent/health/service/id/a")).status;
+  await register("b");
+  await post("/v1/agent/service/register", { ID: "a", Name: "web", Address: ADDRESSES.a, Meta: { version: "2.5.0" } });
+  expect(await check()).toBe(200);
+  await decide();
+  env = { ...env };
+  expect(await check()).toBe(503);
+  await fails("b")();
+  env = { ...env };
+  expect(await check()).toBe(alone);
+});
+
+test.each([
+  [false, "a"],
+  [true, ""],
+])("ROUTE-9: in a window with force: %s, an active cluster that nobody replaces leaves '%s'", async (force, ids) => {
+  const isActive = () => declare({ failover: "single_active", automatic_failover: false }).then(() => hub.rest(60_000));
+  expect(await askEveryWay([backsUp("b"), isActive, hasWindow({ force })])).toEqual(everywhere(ids));
+});
+
+test("a sites file can be applied while a cluster serves in its window", async () => {
+  const apply = (version: string) => {
+    const a = cluster("cluster-a", "us-east", { coordinates: HERE, version });
+    return post("/api/sites/apply", { declaration: declaration([service("web", [a])]) });
+  };
+  for (const step of [() => apply("1.0.0"), () => register("b"), hasWindow(), fails("b")]) await step();
+  await apply("1.0.1");
+  env = { ...env };
+  expect(namedIn(await WAYS.route?.())).toBe("a");
 });

@@ -10,6 +10,7 @@ import {
   askedOf,
   choicesOf,
   ELIGIBLE,
+  isInAbsoluteWindow,
   isStopped,
   isWindowOpen,
   onItsSide,
@@ -155,7 +156,7 @@ export class SiteCatalog {
    * may be wrong, or they may have recovered since the last update.
    */
   lastResorts(service: Service, { position, active }: Asker, exclude: readonly ClusterId[], now: Millis): Target[] {
-    if (active !== undefined) return exclude.includes(active) ? [] : this.#activeTargets(service, active);
+    if (active !== undefined) return exclude.includes(active) ? [] : this.#activeTargets(service, active, now);
     const km = ({ record }: ClusterView): number => arcKm(unitVector(position), unitVector(record.coordinates));
     const stopped = ({ record }: ClusterView): number => Number(this.isStopped(service, record.clusterId));
     return this.#clustersOf(service)
@@ -240,10 +241,10 @@ export class SiteCatalog {
     }
   }
 
-  /** The active cluster gets requests in any state, because only the hubs may choose another. */
-  #activeTargets(service: Service, active: ClusterId): Target[] {
+  /** The active cluster gets requests even while it fails, because only the hubs may choose another. */
+  #activeTargets(service: Service, active: ClusterId, now: Millis): Target[] {
     const cluster = this.#clustersOf(service).find(({ record }) => record.clusterId === active);
-    return cluster ? this.#targetsOf(cluster).slice(0, 1) : [];
+    return cluster && !isInAbsoluteWindow(cluster.record, now) ? this.#targetsOf(cluster).slice(0, 1) : [];
   }
 
   #clustersOf({ namespace, rules }: Service): ClusterView[] {

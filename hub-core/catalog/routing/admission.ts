@@ -49,7 +49,7 @@ interface Asker {
 export function admit(service: Service, { active, canUse }: Asker, now: Millis): Uint8Array {
   const { candidates, stateRule: stored } = service;
   const decide = (states: Uint8Array): Uint8Array =>
-    active === undefined ? applyWindows(states, service, now) : keepOnlyActive(states, candidates, active);
+    active === undefined ? applyWindows(states, service, now) : keepOnlyActive(states, candidates, active, now);
   const states = decide(stored);
   if (!canUse || states.some((rule, row) => rule === ELIGIBLE && canUse(row))) return states;
   // An ejection means that a peer does better, which does not help an asker who cannot use that peer.
@@ -76,6 +76,10 @@ export function isWindowOpen({ maintenance }: ClusterRecord, now: Millis): boole
   return maintenance !== null && maintenance.startsAt <= now && now < maintenance.endsAt;
 }
 
+export function isInAbsoluteWindow(record: ClusterRecord, now: Millis): boolean {
+  return (record.state === "maintenance" || isWindowOpen(record, now)) && !record.extension.allowsLastResort;
+}
+
 /** A service without a declared capacity is never full. */
 export function isFull({ cluster, offered }: Candidate): boolean {
   return offered.capacity === 0 || (offered.capacity !== null && effectiveLoad(cluster, offered) >= 1);
@@ -100,10 +104,17 @@ function applyWindows(given: Uint8Array, { candidates, windowed }: Service, now:
   return states;
 }
 
-/** Only the hubs may move clients, so the active cluster keeps them while it drains or is full. */
-function keepOnlyActive(states: Uint8Array, candidates: readonly Candidate[], active: ClusterId | null): Uint8Array {
+/** Only the hubs may move clients, so the active cluster keeps them until it fails or an absolute window begins. */
+function keepOnlyActive(
+  states: Uint8Array,
+  candidates: readonly Candidate[],
+  active: ClusterId | null,
+  now: Millis,
+): Uint8Array {
   return states.map((rule, row) => {
-    if (candidates[row]?.cluster.record.clusterId !== active) return STANDBY;
-    return rule === HEALTH ? HEALTH : ELIGIBLE;
+    const { record } = (candidates[row] as Candidate).cluster;
+    if (record.clusterId !== active) return STANDBY;
+    if (rule === HEALTH) return HEALTH;
+    return isInAbsoluteWindow(record, now) ? MAINTENANCE : ELIGIBLE;
   });
 }

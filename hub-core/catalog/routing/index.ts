@@ -1,6 +1,6 @@
 /** Public API of routing. Other modules import only this file. */
 export { NO_ACTIVE_CLUSTER, noActiveCluster } from "./active.ts";
-export { admit, ELIGIBLE, isFull, isWindowOpen } from "./admission.ts";
+export { admit, ELIGIBLE, isFull, isInAbsoluteWindow, isWindowOpen } from "./admission.ts";
 export { type CallerReport, CallerVotes } from "./caller-votes.ts";
 export { type Candidate, rowOf } from "./candidate-table.ts";
 export { choicesOf } from "./choices.ts";

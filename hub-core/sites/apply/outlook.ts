@@ -52,7 +52,8 @@ export function catalogWith(
     const present = catalog.cluster(record.clusterId);
     if (!present || isUntried(record, catalog))
       return { owner: record.homeHub, vouched: true, record: { ...record, state: untried } };
-    return { ...present, record: { ...record, state: present.record.state, reason: present.record.reason } };
+    const { state, reason, draining, maintenance, extension } = present.record;
+    return { ...present, record: { ...record, state, reason, draining, maintenance, extension } };
   });
   const declared = Map.groupBy(views, ({ record }) => record.services[0]?.name);
   const stays = ({ record }: ClusterView): boolean => record.declaredIn === 0 && !ids.has(record.clusterId);

@@ -16,6 +16,7 @@ export interface WindowChange {
 
 /** A start this soon means "now", because the caller's clock may be ahead. */
 const SOON_MS: DurationMs = 5_000;
+const NO_LONGER_ABSOLUTE = " Without force, the cluster can now get requests as a last resort.";
 
 /** If the answer cannot carry a warning, a planned window is replaced only by one with the same start. */
 export function addWindow(pending: readonly Window[], write: Maintain, now: Millis, canWarn: boolean): WindowChange {
@@ -32,7 +33,9 @@ export function addWindow(pending: readonly Window[], write: Maintain, now: Mill
   );
   return {
     windows: [{ startsAt, endsAt, isAbsolute }, ...pending.filter((old) => !replaced.includes(old))],
-    warnings: reduced.map((old) => `This replaces the ${describe(old)}.`),
+    warnings: reduced.map(
+      (old) => `This replaces the ${describe(old)}.${old.isAbsolute && !isAbsolute ? NO_LONGER_ABSOLUTE : ""}`,
+    ),
   };
 }
 
