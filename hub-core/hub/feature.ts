@@ -51,6 +51,7 @@ export interface Host {
   readonly decisions: Pick<Decisions, "exclusion" | "removed">;
   readonly departure: Pick<Departure, "state">;
   readonly links: Pick<Links, "greeted">;
+  readonly missingHubs: { readonly all: readonly HubId[] };
   readonly storage: { readonly shortage: string | null };
   readonly peers: {
     linked(): ReturnType<Membership["linked"]>;

@@ -110,6 +110,7 @@ function hostOf(hub: Hub): Host {
   const { self, config, metrics, startedAt, registry, agreement, catchUp, decisions, departure, links, storage } = hub;
   return {
     ...{ self, config, metrics, startedAt, registry, agreement, catchUp, decisions, departure, links, storage },
+    missingHubs: hub.missingHubs,
     get now() {
       return hub.now;
     },

@@ -18,6 +18,7 @@ class Traffic {
     catalog: this.#catalog,
     splits: {},
     sick: [],
+    lacksRecords: false,
     activeOf: () => this.active,
   }));
   readonly #random: Random;

@@ -16,7 +16,8 @@ import { type ServingState, serversOf } from "../serving/serving.ts";
 import { type AffectedService, DETAIL_BYTES, FALLBACK_OF, type Fault, type PriorChange } from "./records.ts";
 import type { Serving } from "./scene.ts";
 
-export type Sources = Pick<Host, "registry"> & States<"active" | "canaries" | "declarations" | "dns" | "passiveHealth">;
+export type Sources = Pick<Host, "missingHubs" | "registry"> &
+  States<"active" | "canaries" | "declarations" | "dns" | "passiveHealth">;
 
 type Service = Pick<AffectedService, "namespace" | "name">;
 
@@ -67,12 +68,13 @@ function lacksQuorum(faults: readonly Fault[]): boolean {
 }
 
 /** A change of the active cluster counts as done unless its promotion fails, because requests wait for it. */
-export function servingIn({ registry, canaries, active, passiveHealth }: Sources): Serving {
+export function servingIn({ registry, canaries, active, passiveHealth, missingHubs }: Sources): Serving {
   const activeOf: ServingState["activeOf"] = (namespace, service) => {
     const { change, cluster_id } = active.of(namespace, service) ?? {};
     return change?.error === null ? change.to : cluster_id;
   };
-  return { catalog: registry.catalog, splits: canaries.splits, activeOf, sick: passiveHealth.sick };
+  const lacksRecords = missingHubs.all.length > 0;
+  return { catalog: registry.catalog, splits: canaries.splits, activeOf, sick: passiveHealth.sick, lacksRecords };
 }
 
 /** Reads the clusters of each service only when it is asked for, because few services fit into a report. */

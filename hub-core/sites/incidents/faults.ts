@@ -13,7 +13,7 @@ import { isFromConsul, isInConsulMaintenance, isOnlyDamped } from "../serving/co
 import { isServed, type Server, serversOf } from "../serving/serving.ts";
 import { failedClustersOf } from "./lost-clusters.ts";
 import { outsideFaults, outsideOutcome } from "./outside-faults.ts";
-import { type ErrorAlarm, FAULT_KINDS, type Fault, type QuorumAlarm } from "./records.ts";
+import { type ErrorAlarm, FAULT_KINDS, type Fault, NO_RECORDS, type QuorumAlarm } from "./records.ts";
 import { type Found, NOWHERE, type Outcome, type Scene, type Serving, seenBy } from "./scene.ts";
 
 /** Time for a new cluster to pass its first check, and for the other hubs to start after this one. */
@@ -72,12 +72,13 @@ export function isUnexplained(
   if (clusterId !== null) {
     const cluster = catalog.cluster(clusterId);
     if (servers.some(({ id, hold, serves }) => id === clusterId && hold !== null && !serves)) return false;
-    return cluster !== undefined && isHealthy(cluster, service) && !isEjected(cluster, service, serving.sick);
+    if (!cluster) return serving.lacksRecords;
+    return isHealthy(cluster, service) && !isEjected(cluster, service, serving.sick);
   }
   if (servers.length === 0) return true;
   // Without a troubled cluster, the service gets no fault of its own, and only its errors show the outage.
   const hasFault = !isServed(servers) && hasTrouble;
-  return !hasFault && servers.some((server) => server.isHealthy);
+  return !hasFault && (serving.lacksRecords || servers.some((server) => server.isHealthy));
 }
 
 function isInWindow({ cluster }: Server): boolean {
@@ -183,6 +184,7 @@ function outcomeInCatalog(fault: Fault, { catalog, serving }: Scene): Outcome | 
       ? clustersServing(catalog, fault.namespace ?? "", fault.name)
       : [catalog.cluster(fault.clusterId)].filter((cluster) => cluster !== undefined);
   if (clusters.length === 0) {
+    if (fault.kind === "errors" && serving.lacksRecords && fault.region === null) return "recovered";
     // Hubs store only their own records, so after a restart those of a hub that is still down are missing.
     const owner = catalog.hub(fault.seen[0]?.hubId ?? "");
     const holders = owner ? [owner] : hubs.filter(({ region }) => region === fault.region);
@@ -209,7 +211,9 @@ function* lostRegions(scene: Scene): Iterable<Found> {
       name: region,
       region,
       since: Math.max(...failed.map(({ hubId }) => catalog.hubSince(hubId))),
-      seen: [seenBy(self.hubId, `no answer from ${failed.map(({ hubId }) => hubId).join(", ")}`, catalog)],
+      seen: [
+        seenBy(self.hubId, `${lackOf(failed)}no answer from ${failed.map(({ hubId }) => hubId).join(", ")}`, catalog),
+      ],
       // A failed hub can return only with a higher incarnation.
       occurrence: failed[0].incarnation,
       notBefore: afterStart(failed, scene),
@@ -341,7 +345,7 @@ function lostQuorum(hubId: HubId, { group, term, have, need, missing }: QuorumAl
   const { catalog } = scene;
   const failed = missing.flatMap((id) => catalog.hub(id) ?? []).filter(hasFailed);
   if (failed.length === 0) return [];
-  const detail = `${have} of the ${need} required votes, no answer from ${missing.join(", ")}`;
+  const detail = `${have} of the ${need} required votes, ${lackOf(failed)}no answer from ${missing.join(", ")}`;
   const since = Math.max(...failed.map((hub) => catalog.hubSince(hub.hubId)));
   const seen = [seenBy(hubId, detail, catalog)];
   return [
@@ -364,6 +368,10 @@ function risingErrors(hubId: HubId, alarm: ErrorAlarm, catalog: CatalogView): Fo
     // Each hub sees the errors begin at a slightly different time.
     occurrence: Math.floor(since / HOUR_MS),
   };
+}
+
+function lackOf(failed: readonly HubView[]): string {
+  return failed.some(({ record }) => record === null) ? NO_RECORDS : "";
 }
 
 /** A hub that stops after a drain was stopped on purpose. */

@@ -581,6 +581,8 @@ test("INC-14: an outage outlasts the removal of its last cluster and a restart, 
   expect(lab.list("east")).toMatchObject([{ state: "open", severity: "critical" }]);
   lab.register("east", "web-new");
   lab.world.run(4_000);
+  expect(lab.texts).toHaveLength(1);
+  lab.world.run(7_000);
   expect(lab.texts.slice(1)).toEqual([expect.stringMatching(/^Service web recovered after/)]);
 });
 
@@ -1106,4 +1108,73 @@ test("INC-14: abandoned services leave room for the incident of a new outage", (
   expect(answerOf(lab.api.ask("east", { kind: "incident-list", state: "open", limit: 500 })).incidents).toHaveLength(
     192,
   );
+});
+
+test.each(["refused", "timeout", "silent"] as const)("INC-14: registering a dead cluster ends nothing (%s)", (kind) => {
+  const lab = new ApiLab();
+  const { answerCheck } = lab.world;
+  const more = { services: [{ name: "api" }], ...(kind === "silent" && { healthCheck: undefined, ttlMs: 5_000 }) };
+  lab.fail("api-1", 30_000);
+  if (kind === "timeout")
+    lab.world.answerCheck = (id, ...rest) => (id === "api-1" ? { kind } : answerCheck(id, ...rest));
+  // The third registration finds the second one still in the catalog.
+  for (const pauseMs of [40_000, 10_000, 40_000]) {
+    lab.register("west", "api-1", { ...more, deregisterAfterMs: 15_000 });
+    lab.world.run(100);
+    expect(lab.gauges()).toEqual(DOWN[1]);
+    lab.world.run(pauseMs);
+  }
+  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened"]);
+  lab.dead.clear();
+  lab.world.answerCheck = answerCheck;
+  lab.register("west", "api-1", more);
+  for (let n = 0; n < 6; n++) {
+    lab.world.run(2_000);
+    lab.do("west", { kind: "cluster-heartbeat", clusterId: "api-1" });
+  }
+  expect([lab.outage?.state, lab.gauges()]).toEqual(["ended", ["default api api-1 1"]]);
+});
+
+test("INC-13: neither an alert nor a metric plays down the clusters of a hub that is away", () => {
+  const lab = new ApiLab();
+  lab.register("east", "api-2", { services: [{ name: "api" }] });
+  lab.do("east", { kind: "cluster-drain", clusterId: "api-2" });
+  lab.world.kill("west");
+  lab.world.restart("east");
+  lab.world.run(70_000);
+  expect.soft(lab.list("east")[0]?.impact).toMatch(/^MPREG cannot tell which clusters are affected/);
+  expect(lab.gauges("traffic_service_in_maintenance", "east")).toEqual([]);
+});
+
+test.each(["", "web-west"])("INC-3: errors at the cluster '%s' are critical while records are missing", (id) => {
+  const lab = new Lab();
+  lab.do("east", { kind: "cluster-drain", clusterId: "web-east" });
+  lab.world.kill("west");
+  lab.world.restart("east");
+  lab.world.run(70_000);
+  lab.serve(5, "east", { [id]: 10 });
+  expect(lab.list("east")[0]).toMatchObject({ kind: "errors", severity: "critical" });
+  lab.serve(90, "east", { "web-west": 0 });
+  expect(lab.list("east")[0]?.resolution).toMatch(/^The errors of the service web ended after [^,]*$/);
+});
+
+test("INC-14: another dead cluster does not make an outage a warning", () => {
+  const lab = new ApiLab();
+  lab.add("api-1", { deregisterAfterMs: DAY });
+  lab.fail("api-1", 20_000);
+  lab.dead.add("api-2");
+  lab.add("api-2");
+  lab.world.run(10_000);
+  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened"]);
+});
+
+test("INC-2: a service is not in maintenance while it has a healthy cluster that no hub vouches for", () => {
+  const lab = new ApiLab();
+  lab.register("east", "api-2", { services: [{ name: "api" }] });
+  lab.do("east", { kind: "cluster-drain", clusterId: "api-2" });
+  lab.add("api-1", { healthCheck: undefined, ttlMs: 60_000 });
+  lab.world.kill("west");
+  lab.fail("api-1", 10_000);
+  for (const name of ["traffic_cluster_up", "traffic_service_in_maintenance"])
+    expect(lab.gauges(name, "east")).toEqual([]);
 });

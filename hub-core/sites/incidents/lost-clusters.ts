@@ -2,6 +2,7 @@
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId } from "../../base/types.ts";
 import type { Fault } from "./records.ts";
+import { isOnTrial } from "./trial.ts";
 
 export interface LostCluster {
   readonly namespace: string;
@@ -22,13 +23,16 @@ export function failedClustersOf(outage: Fault, faults: readonly Fault[]): { id:
   return id === undefined ? [] : [{ id, endedAt: Number.POSITIVE_INFINITY }];
 }
 
-/** The clusters that have left the catalog during an outage that still lasts. */
+/** The clusters that have left the catalog during an outage that still lasts, or have only registered again. */
 export function lostClustersOf(faults: readonly Fault[], catalog: Pick<CatalogView, "cluster">): LostCluster[] {
   return faults.flatMap((fault) => {
     const { kind, namespace, name: service, end } = fault;
     if (kind !== "service" || namespace === null || end !== null) return [];
     return failedClustersOf(fault, faults)
-      .filter(({ id }) => catalog.cluster(id)?.record.namespace !== namespace)
+      .filter(({ id }) => {
+        const record = catalog.cluster(id)?.record;
+        return record?.namespace !== namespace || isOnTrial(record, fault);
+      })
       .map(({ id: clusterId }) => ({ namespace, service, clusterId }));
   });
 }

@@ -11,12 +11,13 @@ import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import type { Host } from "../../hub/feature.ts";
 import { returnNear } from "./absence.ts";
 import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemainingOf } from "./evidence.ts";
-import { causesFirst, findFaults, hurtsVisitors, outcomeOf, subjectOf } from "./faults.ts";
+import { causesFirst, findFaults, hurtsVisitors, isAnswering, outcomeOf, subjectOf } from "./faults.ts";
 import { incidentFor } from "./grouping.ts";
 import { keepDecisions } from "./kept-decisions.ts";
 import type { Ledger } from "./ledger.ts";
 import { affectedService, type Fault, fault as faultCodec, priorChange, type Report } from "./records.ts";
 import type { Found, Scene } from "./scene.ts";
+import { trialEndOf } from "./trial.ts";
 
 /** A report that was written in this step. `before` is null if it opened the incident. */
 export interface Revision {
@@ -204,6 +205,13 @@ export class Recorder {
     const all = draft.faults.map((fault): Fault => {
       if (fault.end || current.has(subjectOf(fault))) return fault;
       const outcome = lasting.has(subjectOf(fault)) ? "merged" : outcomeOf(fault, draft.faults, scene, mustMakeRoom);
+      if (outcome === "recovered" && fault.kind === "service" && !isAnswering(fault, scene)) {
+        const trialEnd = trialEndOf(fault, scene, sources.config.registry.unhealthyThreshold);
+        if (now < trialEnd) {
+          this.#wakeAt(trialEnd);
+          return fault;
+        }
+      }
       return outcome ? { ...fault, end: { at, outcome } } : fault;
     });
     const faults = fitting(all.toSorted(weightiestFirst(all)), faultCodec, BYTES.faults);

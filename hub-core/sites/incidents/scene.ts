@@ -19,6 +19,8 @@ export interface Found extends Fault {
 
 export interface Serving extends ServingState {
   readonly sick: readonly SickEndpoint[];
+  /** True while the records of a hub are missing. Edges may still send requests to its clusters. */
+  readonly lacksRecords: boolean;
 }
 
 export interface Scene {

@@ -2,7 +2,7 @@
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { missedOf } from "./absence.ts";
 import { causesFirst, hurtsVisitors } from "./faults.ts";
-import { type AffectedService, FALLBACK_OF, type Fault, type Report, type TallyRow } from "./records.ts";
+import { type AffectedService, FALLBACK_OF, type Fault, NO_RECORDS, type Report, type TallyRow } from "./records.ts";
 
 const MOST_NAMED = 3;
 const UNITS = [
@@ -117,9 +117,15 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
   const refusal = lacksQuorum ? ", but changes that need a quorum are refused" : "";
   const hasDeadServer = onOwnServers && (lacksQuorum || current("region").length > 0);
   const reservation = hasDeadServer ? " Visitors whom DNS sends to a dead server do not get through." : "";
+  if (faults.some(lacksRecords))
+    return `MPREG cannot tell which clusters are affected${refusal}. It lacks the records of a hub that does not answer.${reservation}`;
   if (services.length === 0) return `No cluster is affected${refusal}.${reservation}`;
   const others = services.length === 1 ? listed(services[0]?.remaining ?? [], "or") : "other clusters";
   return `Visitors of ${names(services)} can be served by ${others}${refusal}.${reservation}`;
+}
+
+function lacksRecords({ namespace, end, seen }: Fault): boolean {
+  return namespace === null && !end && seen.some(({ detail }) => detail.includes(NO_RECORDS));
 }
 
 const isFallback = (server: string): boolean => server.startsWith(FALLBACK_OF);

@@ -74,8 +74,8 @@ export const traffic: Feature<"traffic", "declarations"> = {
     },
     metrics: {
       answer: (hub, request, next, _, asked) => {
-        const spans = reportsUptime(hub) ? hub.traffic.uptime.current() : [];
-        const own = trafficMetrics(hub.traffic.ledger, spans, forCaller(request, asked).within ?? null);
+        const uptime = reportsUptime(hub) ? hub.traffic.uptime : null;
+        const own = trafficMetrics(hub.traffic.ledger, uptime, forCaller(request, asked).within ?? null);
         return extended(next(request), ({ counters, gauges, histograms }) => ({
           counters: [...counters, ...own.counters],
           gauges: [...gauges, ...own.gauges],

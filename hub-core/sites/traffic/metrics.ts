@@ -9,15 +9,16 @@ import type { Ledger } from "./ledger.ts";
 import { grouped, offerKey } from "./parts.ts";
 import type { Span, TrafficRow } from "./rows.ts";
 import { MAX_SERIES } from "./table.ts";
+import type { UptimeWatch } from "./uptime-watch.ts";
 
 /** The catalog of a hub that has left or was removed no longer changes, so it would hide failures and recoveries. */
 export function reportsUptime({ self, departure, decisions }: Pick<Host, "decisions" | "departure" | "self">): boolean {
   return self.tier !== "local" && departure.state !== "left" && decisions.exclusion() === null;
 }
 
-export function trafficMetrics(ledger: Ledger, current: readonly Span[], within: Namespaces): MetricsSnapshot {
+export function trafficMetrics(ledger: Ledger, uptime: UptimeWatch | null, within: Namespaces): MetricsSnapshot {
   const rows = ledger.totals.all().filter(({ namespace }) => covers(within, namespace));
-  const spans = current.filter(({ namespace }) => covers(within, namespace));
+  const spans = (uptime?.current() ?? []).filter(({ namespace }) => covers(within, namespace));
   return {
     counters: rows.flatMap(countersOf),
     gauges: spans
@@ -28,7 +29,7 @@ export function trafficMetrics(ledger: Ledger, current: readonly Span[], within:
       .map(({ namespace, service, cluster, state }) =>
         upSample({ namespace, service, clusterId: cluster }, state === "up"),
       )
-      .concat(plannedServices(spans)),
+      .concat(uptime ? plannedServices(spans, uptime) : []),
     histograms: grouped(rows, offerKey).map(histogramOf),
   };
 }
@@ -39,7 +40,7 @@ interface Offer {
   readonly clusterId: string;
 }
 
-/** Adds clusters that the catalog no longer has. Their services are down, whatever is planned for other clusters. */
+/** Adds clusters whose failure the catalog no longer shows. Their services are down, whatever is planned for other clusters. */
 export function withClustersDown(gauges: readonly Sample[], lost: readonly Offer[]): readonly Sample[] {
   if (lost.length === 0) return gauges;
   const keyOf = ({ name, labels }: Sample): string => name + JSON.stringify(labels);
@@ -57,9 +58,9 @@ function plannedSample({ namespace, service }: Omit<Offer, "clusterId">): Sample
   return { name: "traffic_service_in_maintenance", labels: { namespace, service }, value: 1 };
 }
 
-function plannedServices(spans: readonly Span[]): Sample[] {
+function plannedServices(spans: readonly Span[], uptime: UptimeWatch): Sample[] {
   return grouped(spans, ({ namespace, service }) => `${namespace}/${service}`)
-    .filter((all) => all.every(({ state }) => state === "planned"))
+    .filter(([span]) => span.state === "planned" && uptime.isInMaintenance(span))
     .slice(0, MAX_SERIES)
     .map(([span]) => plannedSample(span));
 }

@@ -5,7 +5,7 @@
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { Context } from "../../base/machine/outbox.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
-import { isHealthy } from "../../catalog/view/service-health.ts";
+import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
 import type { Host } from "../../hub/feature.ts";
 import { isInConsulMaintenance } from "../serving/consul-maintenance.ts";
 import type { Span, UptimeState } from "./rows.ts";
@@ -15,7 +15,7 @@ const MAX_WATCHED = 10_000;
 /** Bounds the duration of a step. After a start, all clusters are new. */
 const CLUSTERS_AT_ONCE = 100;
 
-type WatchParts = Pick<Host, "catchUp" | "metrics" | "registry" | "self" | "storage"> & {
+type WatchParts = Pick<Host, "catchUp" | "metrics" | "missingHubs" | "registry" | "self" | "storage"> & {
   readonly declarations: { readonly closed: ReadonlySet<string> };
 };
 
@@ -34,6 +34,14 @@ export class UptimeWatch {
   /** The spans that still last. */
   current(): Span[] {
     return [...this.#open.values()].flat();
+  }
+
+  /** The spans cannot tell this, because a cluster has none while no hub vouches for it or its record is missing. */
+  isInMaintenance({ namespace, service }: Pick<Span, "namespace" | "service">): boolean {
+    const { missingHubs, registry } = this.#hub;
+    if (this.#closed.has(`${namespace}/${service}`)) return true;
+    const clusters = clustersServing(registry.catalog, namespace, service);
+    return missingHubs.all.length === 0 && clusters.every((cluster) => stateOf(cluster, service) === "planned");
   }
 
   tick(ctx: Context): void {
