@@ -339,6 +339,7 @@ test("a sites file can be applied while a cluster serves in its window", async (
   };
   for (const step of [() => apply("1.0.0"), () => register("b"), hasWindow(), fails("b")]) await step();
   await apply("1.0.1");
+  expect(await read("/api/sites")).toMatchObject({ sites: [{ state: "degraded" }] });
   env = { ...env };
   expect(namedIn(await WAYS.route?.())).toBe("a");
 });

@@ -92,11 +92,14 @@ export function verdict(rule: RuleName): Verdict {
 /** Closes the clusters in a window, except as the last resorts of a service that has no other cluster (ROUTE-9). */
 function applyWindows(given: Uint8Array, { candidates, windowed }: Service, now: Millis): Uint8Array {
   if (windowed.length === 0) return given;
-  const hasOther = candidates.some((each) => !isWindowOpen(each.cluster.record, now) && lastingRule(each) === ELIGIBLE);
+  const others = candidates.filter((each) => !isWindowOpen(each.cluster.record, now) && lastingRule(each) === ELIGIBLE);
+  // A cluster that no hub checks may have died with its region, so it does not replace one that is known to work.
+  const hasChecked = others.some(({ cluster }) => cluster.vouched);
   const states = given.slice();
   for (const row of windowed) {
     const candidate = candidates[row] as Candidate;
-    const { record } = candidate.cluster;
+    const { record, vouched } = candidate.cluster;
+    const hasOther = vouched ? hasChecked : others.length > 0;
     const rule = states[row] as Verdict;
     const isInWindow = rule === MAINTENANCE || (isWindowOpen(record, now) && (rule === ELIGIBLE || rule === CAPACITY));
     if (isInWindow) states[row] = !hasOther && mayServeInWindow(record) && !isFull(candidate) ? ELIGIBLE : MAINTENANCE;
@@ -112,9 +115,15 @@ function keepOnlyActive(
   now: Millis,
 ): Uint8Array {
   return states.map((rule, row) => {
-    const { record } = (candidates[row] as Candidate).cluster;
+    const {
+      cluster: { record },
+      offered,
+    } = candidates[row] as Candidate;
     if (record.clusterId !== active) return STANDBY;
-    if (rule === HEALTH) return HEALTH;
+    // The state of a window or a drain hides the health.
+    const isFailing =
+      record.extension.healthInWindow?.state === "critical" || standingOf(record, offered, true) === "failing";
+    if (rule === HEALTH || isFailing) return HEALTH;
     return isInAbsoluteWindow(record, now) ? MAINTENANCE : ELIGIBLE;
   });
 }

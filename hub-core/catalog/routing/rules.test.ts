@@ -160,3 +160,31 @@ test("ROUTE-1: with an active cluster, all others are standbys, and only a failu
   expect(reason({ record: { state: "critical" } }, { active: "c" })).toBe("health");
   expect(reason({}, { active: "c", exclude: ["c"] })).toBe("excluded");
 });
+
+const inWindow = (state: "passing" | "critical"): ClusterSpec => ({
+  record: {
+    state: "maintenance",
+    maintenance: { startsAt: 0, endsAt: 100 },
+    extension: {
+      allowsLastResort: true,
+      healthInWindow: { state, reason: "", cause: null, failure: null },
+      unknown: "",
+    },
+  },
+});
+
+test("ROUTE-9: a cluster that no hub checks does not keep a window closed", () => {
+  const beside = (vouched: boolean) => {
+    const catalog = new MemoryCatalog()
+      .putCluster(clusterView("c", inWindow("passing")))
+      .putCluster(clusterView("d", { vouched }));
+    const table = buildCandidateTable(catalog, { namespace: "default", service: "api" }) as CandidateTable;
+    return removedBy(table, evaluateRules(table, ANY, 0), 0);
+  };
+  expect([beside(true), beside(false)]).toEqual(["maintenance", null]);
+});
+
+test("ROUTE-3: a window does not hide the failure of an active cluster", () => {
+  expect(reason(inWindow("passing"), { active: "c" })).toBeNull();
+  expect(reason(inWindow("critical"), { active: "c" })).toBe("health");
+});

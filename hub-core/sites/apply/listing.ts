@@ -89,7 +89,9 @@ function listService(service: DeclaredService, namespace: string, health: Health
     clusters.every((one) => one.healthy && !one.failing_endpoints) &&
     service.clusters.every(({ id }) => catalog.cluster(id));
   const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
-  const isDown = isServed(servers) ? isHelpless(servers, name, sick) : !visits.isAnswering(namespace, name);
+  // A last resort in a window works, although its state is not a healthy one.
+  const working = servers.map((each) => (each.serves ? { ...each, isHealthy: true } : each));
+  const isDown = isServed(servers) ? isHelpless(working, name, sick) : !visits.isAnswering(namespace, name);
   const state = isDown ? "down" : isWhole && !isLastResort ? "up" : "degraded";
   return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };
 }

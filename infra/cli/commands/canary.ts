@@ -131,7 +131,8 @@ function planOf({ steps, every_ms }: Canary): string {
 
 function adviseOnStop({ service, stop_effect }: Canary): string {
   const until = `until you start a canary again, or run mpreg canary clear ${service}.`;
-  if (stop_effect === "no_clients") return `It gets no clients ${until}`;
+  if (stop_effect === "no_clients")
+    return `It gets no clients ${until}\nThe exception is a request that no other cluster fits, for example by its tag or region.`;
   const other = ` To stop another version, run mpreg canary stop ${service} --to VERSION.`;
   return `The stop is recorded, and lasts ${until}${stop_effect === "unmatched" ? other : ""}`;
 }

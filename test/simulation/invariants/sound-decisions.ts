@@ -56,11 +56,14 @@ function judge(request: Route, answer: Answer, insight: Insight, now: number): v
 }
 
 /** ROUTE-9. */
-function isLastResort(request: Route, { record }: ClusterView, { catalog }: Insight, now: number): boolean {
+function isLastResort(request: Route, { record, vouched }: ClusterView, { catalog }: Insight, now: number): boolean {
   const { allowsLastResort, healthInWindow } = record.extension;
   if (record.draining || !allowsLastResort || healthInWindow?.state === "critical") return false;
   return [...catalog.clusters()].every(
-    (other) => other.record.namespace !== record.namespace || whyNot(request, other, now) !== null,
+    (other) =>
+      other.record.namespace !== record.namespace ||
+      (vouched && !other.vouched) ||
+      whyNot(request, other, now) !== null,
   );
 }
 

@@ -286,7 +286,7 @@ export class ClusterWrites {
     );
     if (shortfalls.length > 0) {
       const names = shortfalls.map(({ service }) => service).join(", ");
-      const detail = `Without ${clusterId} the other clusters could not carry the load of: ${names}.`;
+      const detail = `Without ${clusterId} the other clusters could not carry the load of: ${names}. To take it out anyway, drain it.`;
       return refused(409, "capacity_unsafe", detail, { services: shortfalls });
     }
     const older = [...catalog.hubs()].find(
