@@ -1178,3 +1178,15 @@ test("INC-2: a service is not in maintenance while it has a healthy cluster that
   for (const name of ["traffic_cluster_up", "traffic_service_in_maintenance"])
     expect(lab.gauges(name, "east")).toEqual([]);
 });
+
+test("INC-14: an active cluster that stops in its window is an outage if its standby has died", () => {
+  const lab = new ApiLab();
+  lab.declare({}, [service("web", [], { failover: "single_active" })]);
+  lab.world.run(15_000);
+  const active = lab.world.hubs.get("east")?.features.view.active.of("default", "web")?.cluster_id ?? "";
+  const startsAt = lab.world.now + 60_000;
+  lab.do("east", { kind: "cluster-maintenance", clusterId: active, startsAt, endsAt: startsAt + DAY });
+  lab.fail(active === "web-east" ? "web-west" : "web-east", 65_000);
+  lab.fail(active, 10_000);
+  expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
+});
