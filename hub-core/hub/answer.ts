@@ -125,6 +125,8 @@ function accept(hub: Hub, rules: KnownRules, asked: Asked, ctx: StepContext): Re
   const isSynced = isLastResort ? hub.catchUp.done(ctx.now) : hub.catchUp.isSynced(ctx.now);
   if (rules.reads === "this-hub") return reply;
   if (isSynced) return hub.missingHubs.qualify(reply, asked, rules.reads === "all-hubs");
+  if (!reply.ok && hub.missingHubs.mayDisproveRegion(reply))
+    return starting(hub.self.hubId, `So far: ${reply.problem.detail}`);
   return reply.ok && rules.reads === "all-hubs" ? { ...reply, synced: false } : asFarAsKnown(hub.self.hubId, reply);
 }
 

@@ -48,6 +48,11 @@ export class MissingHubs {
     return !isNode(this.#hub.config) && this.all.length > 0;
   }
 
+  /** No file tells a node the other regions, so it learns them only from the records of their hubs (REG-71). */
+  mayDisproveRegion({ problem }: Refusal): boolean {
+    return problem.code === "region_unknown" && isNode(this.#hub.config);
+  }
+
   #review(): void {
     const { catchUp, config, decisions, now, registry, self, startedAt } = this.#hub;
     const directory = registry.hubReports;
@@ -85,6 +90,7 @@ export class MissingHubs {
     if (request.kind.startsWith("state-") && !this.mayHaveKeys) return reply;
     const mark = { synced: false, missing_hubs: [...all] };
     if (reply.ok) return isGathered ? { ...reply, value: { ...(reply.value as object), ...mark } } : reply;
+    if (this.mayDisproveRegion(reply)) return recordsMissing(all, reply);
     const { status, code, detail, extra } = reply.problem;
     const isDenial = status === 404 && (isGathered || DENIALS.includes(code));
     if (!isDenial) return extra?.synced ? refused(status, code, detail, { ...extra, ...mark }) : reply;

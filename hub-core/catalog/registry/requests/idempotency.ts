@@ -101,6 +101,8 @@ export class IdempotentWrites {
     if (write.idempotencyKey === undefined || (!reply.ok && reply.problem.status >= 500)) return;
     // The edge repeats this request with the same key (REG-98).
     if (!reply.ok && reply.problem.extra?.changing_owner === true) return;
+    // The caller may get this as a 503, and then retries until the hub has learned of the region (REG-71).
+    if (!reply.ok && reply.problem.code === "region_unknown") return;
     this.#forget(write.idempotencyKey, ctx);
     this.cleanUp(ctx, MAX_IDEMPOTENCY_KEYS - 1);
     const value = { request: fingerprint(write), reply, at: ctx.now };
