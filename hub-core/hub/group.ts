@@ -1,5 +1,5 @@
 /** The membership and gossip state machines for one of this hub's groups. */
-import type { HubConfig } from "../base/config/hub-config.ts";
+import { type HubConfig, isNode } from "../base/config/hub-config.ts";
 import type { Random } from "../base/random.ts";
 import type { Metrics } from "../base/telemetry/metrics.ts";
 import { Beat } from "../base/time/beat.ts";
@@ -76,7 +76,8 @@ export function openGroup(
       config: config.membership,
       beat,
       maxNeighbours: Math.floor((config.network.maxConnections - SPARE_LINKS) / 2),
-      isNeeded: (peer) => parts.isVoter(peer, id),
+      // A local node can replace its parent only if it knows the parent's place in the federation (COORD-15).
+      isNeeded: (peer) => parts.isVoter(peer, id) || (peer === self.parent && self.tier === "local" && isNode(config)),
       raiseIncarnation: parts.raiseIncarnation,
       random,
       metrics,

@@ -17,3 +17,8 @@ test("COORD-15: a local node forgets a hub that was shut down", () => {
   const { world } = started().shutDown("c").meet(3_000).stop("b1").boot("b1");
   expect(world.hubs.get("b1")?.directory.all()).toMatchObject(["a", "b", "b2"].map((hubId) => ({ hubId })));
 });
+
+test("COORD-15: a region finds the others after a restart, although its parent has given up its vote", () => {
+  const { world } = started().shutDown("b").meet(3_000).stop("b1", "b2", "a", "c").start("a", "c", "b1", "b2");
+  expect(world.hubs.get("c")?.registry.catalog.hub("b1")?.state).toBe("alive");
+});
