@@ -37,7 +37,7 @@ export class Liveness {
     const random = world.random(`errands after the ${occasion}`);
     const running = world.hubs.filter(({ alive }) => alive);
     const groups = new Groups(world).all();
-    const hasNewDisk = running.some(({ storage }) => storage.epoch > 0);
+    const mayRecover = running.some((hub) => mayRecoverLog(hub, world));
     for (const [at, hub] of random.sample(running, ASKED_HUBS).entries()) {
       const { ownGroupMs, anythingMs } = servingBounds(hub.config, world.hubs.length, occasion);
       const own = groups.filter(({ members }) => members.includes(hub));
@@ -47,7 +47,7 @@ export class Liveness {
       if (hasSites) errands.push(siteReports);
       // Two applies at the same time would conflict, and a workload may still have one under way after the healing.
       if (hasSites && at === 0 && occasion === "restart") errands.push(siteChanges);
-      const recoveryMs = hasNewDisk ? newDiskBound(hub.config) : 0;
+      const recoveryMs = mayRecover ? newDiskBound(hub.config) : 0;
       for (const errand of errands) perform(this.#run(errand, hub, anythingMs + recoveryMs));
       for (const errand of own.flatMap(({ id }) => errandsIn(id))) perform(this.#run(errand, hub, ownGroupMs));
     }
@@ -104,6 +104,11 @@ export class Liveness {
       yield (resume) => clock.after(RETRY_MS, resume);
     }
   }
+}
+
+/** REG-12: a local hub also asks for its log after its parent has lost a disk, and goes on while the parent is down. */
+function mayRecoverLog({ storage, identity: { tier, parent } }: SimHub, world: World): boolean {
+  return storage.epoch > 0 || (tier === "local" && (world.hub(parent ?? "")?.storage.epoch ?? 0) > 0);
 }
 
 function describe(reply: Reply | null): string {
