@@ -127,7 +127,9 @@ export class ClusterIndex {
 
   /** Returns what the winning record lacks. It has a `registration` if another namespace's record carries its removal. */
   unabsorbed(clusterId: ClusterId): Lacking | undefined {
-    const best = this.winner(clusterId)?.body;
+    const first = this.winner(clusterId)?.body;
+    // A decision can carry the removal of the record that it hides, which must then not be claimed again.
+    const best = first?.kind === "decision" ? winnerFirst(this.of(clusterId).filter(isClaim))[0]?.body : first;
     const kept = best?.kind === "tombstone" ? best.removal : undefined;
     const namespace = best?.kind === "cluster" ? best.namespace : kept?.namespace;
     if (namespace === undefined) return undefined;
@@ -139,7 +141,7 @@ export class ClusterIndex {
     if (kind === "removed" && !hub && registration && !isReplaced)
       return { namespace, decisions, registration, keptUntil };
     const hasAll = best?.kind === "cluster" ? hasDecisions(best, decisions) : kept && isSame(kept.decisions, decisions);
-    return hasAll ? undefined : { namespace, decisions };
+    return hasAll || best !== first ? undefined : { namespace, decisions };
   }
 
   /** Returns what each hub must do, so that one record remains which has all decisions (REG-17). */
