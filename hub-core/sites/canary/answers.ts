@@ -33,7 +33,7 @@ export interface Canary {
   readonly compared: Compared;
   readonly summary: string;
   /** Only for a stopped run. Hubs of 0.4.0 omit it. */
-  readonly stop_effect?: StopEffect;
+  readonly stop_effect?: StopEffect | undefined;
 }
 
 /** The state of a running canary's current step. */
