@@ -67,7 +67,7 @@ async function inRounds(
   const idempotencyKey = "idempotencyKey" in question ? question.idempotencyKey : undefined;
   const mayBePartial = (LISTINGS[question.kind]?.partial ?? "never") !== "never";
   const run = (): Promise<Reply> =>
-    new Round(c, question, effect, { idempotencyKey, ...options }, mayBePartial).run(plan);
+    new Round(c, question, effect, { idempotencyKey, isRead: effect === "read", ...options }, mayBePartial).run(plan);
   const deadlines: Partial<Record<Cause, Millis>> = {};
   const latest = Date.now() + ALL_WAITS_MS;
   for (let pauses = 0; ; pauses++) {

@@ -264,3 +264,27 @@ test("REG-76: a decision waits briefly for a registration at another hub", async
   expect(await drain()).toMatchObject({ status: 404 });
   expect(world.asked.length).toBeLessThanOrEqual(6);
 });
+
+const noKey = refused(404, "key_unknown", "no such key");
+
+test.each([
+  ["is starting", starting],
+  ["is dead", "dead"],
+  ["names another region", refused(421, "redirect", "ask there", { hub_id: "regional-eu", region: "eu-west" })],
+] as const)(
+  "STATE-42: a deletion is applied once, although the hub asked for the eventual key %s",
+  async (_, reply) => {
+    world.says = (hub, { kind }) => (kind === "state-delete" || EU.includes(hub) ? noKey : reply);
+    expect(await answerOf("/api/state/k", { method: "DELETE" })).toMatchObject({ status: 404, code: "key_unknown" });
+    expect(world.asked.filter(({ question }) => question.kind === "state-delete")).toHaveLength(1);
+    expect(world.asked.filter(({ hub }) => hub === "local-us")).toHaveLength(1);
+  },
+);
+
+test("a replay reaches the region that made the decision, although it is a read with the method POST", async () => {
+  world.says = elsewhere(answered({ question: {} }));
+  expect(await answerOf("/api/decisions/d/replay", { method: "POST", role: "admin" })).toMatchObject({
+    status: 200,
+    by: "regional-eu",
+  });
+});

@@ -38,6 +38,8 @@ export interface ForwardOptions {
   readonly expires?: boolean;
   /** The HTTP request to forward instead of the client's own. */
   readonly instead?: Instead;
+  /** Forbids forwarding the client's own write, which a lookup without `instead` would otherwise apply again. */
+  readonly isRead?: boolean;
 }
 
 export interface Instead {
@@ -76,6 +78,7 @@ export async function handOn(
   const to = redirects > MAX_REDIRECTS ? null : await locateHub(hub, deployment, hubs);
   if (!to) return unsettled(hub);
   const { method, url, body } = options.instead ?? (await ownRequest(c));
+  if (options.isRead && !options.instead && method !== "GET") return unsettled(hub);
   const headers = new Headers(c.req.header());
   if (options.instead) describeBody(headers, body);
   if (options.idempotencyKey !== undefined) headers.set("idempotency-key", options.idempotencyKey);

@@ -9,7 +9,7 @@ import { keysOutside, prefixOutside, requires } from "../../../filters/auth/inde
 import type { Call } from "../../../filters/edge-env.ts";
 import { invalid, invalidInput, jsonFault } from "../../../filters/http/index.ts";
 import { operation, refusal, routesOf } from "../../../filters/operation.ts";
-import { ask, type HubContext, writeKey } from "../../../hub-client/index.ts";
+import { ask, type HubContext, NEAREST, writeKey } from "../../../hub-client/index.ts";
 import * as described from "./descriptions.ts";
 import { oversizedValue } from "./keys.ts";
 import { leaseOutside } from "./lease-outside.ts";
@@ -79,7 +79,8 @@ export const deleteKey = operation(described.deleteKey, async (c, { params: { ke
   const question = { kind: "state-delete", ...conditions, group, key, idempotencyKey } as const;
   const reply = await ask(c, question);
   if (reply.ok || !isUnknown(reply) || expect || fence) return reply;
-  const eventual = await ask(c, { kind: "state-eventual-get", key }, { withinMs: HINT_WITHIN_MS });
+  // A hint is not worth a wait for starting hubs, or a call to another region.
+  const eventual = await ask(c, { kind: "state-eventual-get", key }, { to: NEAREST, withinMs: HINT_WITHIN_MS });
   if (!eventual.ok) return reply;
   const detail = `"${key}" is an eventual key (${eventual.value.type}), not a strong one. Delete it with consistency=eventual.`;
   return refusal({ ...reply.problem, detail });
