@@ -88,3 +88,24 @@ test("ROUTE-95: nodes miss a server's clusters, but have spares of its eventual 
   servers.api.ask("a", { kind: "hub-remove", hubId: "c" });
   expect(codesIn(servers.meet(2_000).world)).toEqual(["service_unknown"]);
 });
+
+test("ROUTE-95: the deletion of a missing hub's key is refused, and its retry works once that hub is back", () => {
+  const world = new HubWorld(PLANET);
+  world.run(10_000);
+  world.ask("l-south", "put", { kind: "state-eventual-put", key: "k", op: { type: "lww", op: "set", value: 1 } });
+  world.run(5_000);
+  for (const id of SOUTH) world.kill(id);
+  restartAll(world);
+  const deletion: Question = { kind: "state-eventual-delete", key: "k", idempotencyKey: "once" };
+  expect(codesIn(world, deletion)).toEqual(["records_missing"]);
+  expect(codesIn(world, { kind: "state-eventual-delete", key: "k" })).toEqual(["key_unknown"]);
+  world.kill("l-west");
+  world.restart("l-west");
+  expect(codesIn(world, deletion)).toContain("hub_starting");
+  for (const id of SOUTH) world.restart(id);
+  world.run(45_000);
+  world.ask("l-west", "retry", deletion);
+  world.run(10_000);
+  expect(world.replies.get("retry")).toMatchObject({ ok: true });
+  expect(codesIn(world, { kind: "state-eventual-get", key: "k" })).toEqual(["key_unknown"]);
+});

@@ -104,6 +104,8 @@ export class MissingHubs {
 function needsDenial({ request, caller }: Asked, { problem }: Refusal): boolean {
   if (request.kind === "cluster-get") return request.handover !== undefined || caller?.role === "agent";
   if (request.kind === "state-eventual-get") return request.key.startsWith(RESERVED);
+  // Edges give an idempotency key to every deletion except those of a restore.
+  if (request.kind === "state-eventual-delete") return request.idempotencyKey === undefined;
   // Only an operator's change of a cluster has `may_be_new`.
   return problem.code === "key_unknown" || (problem.code === "cluster_unknown" && !problem.extra?.may_be_new);
 }

@@ -12,6 +12,7 @@ import { type ConsensusRequest, isWrite, type Recheck } from "../../protocols/co
 import { RESERVED, revocation, schemaError } from "../../protocols/reserved-keys/keys.ts";
 import { isRevocation, MAX_REVOCATIONS } from "../../protocols/reserved-keys/revocations.ts";
 import { MAX_EVENTUAL_PAGE_BYTES, MAX_READ_BYTES, type StateRequest } from "../../protocols/state/index.ts";
+import { asFarAsKnown } from "../catch-up.ts";
 import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 import type { RequestOf } from "./requests.ts";
@@ -159,8 +160,15 @@ function eventualWrite(action: string): Rules<Hub, RequestOf<"state-eventual-put
     ...WRITE,
     audit: ({ key }) => ({ action, target: key }),
     access: "at-edge",
-    answer: ({ eventual, registry }, request, ctx) =>
-      registry.idempotentWrites.strictlyOnce(request, () => eventual.request(request, ctx), ctx),
+    answer: ({ catchUp, eventual, missingHubs, registry, self }, request, ctx, asked) => {
+      const write = (): Reply => {
+        const reply = eventual.request(request, ctx);
+        if (reply.ok) return reply;
+        // A 404 that the caller gets as a 503 must not be stored, or its retry could never succeed.
+        return catchUp.isSynced(ctx.now) ? missingHubs.qualify(reply, asked, true) : asFarAsKnown(self.hubId, reply);
+      };
+      return registry.idempotentWrites.strictlyOnce(request, write, ctx);
+    },
   };
 }
 

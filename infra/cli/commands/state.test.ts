@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();
@@ -169,4 +169,15 @@ test.each([
   const status = code === "key_unknown" ? 404 : 503;
   edge.says = ({ url }) => (url.includes("eventual") ? [200, COUNTER] : [status, { status, code, detail: "" }]);
   expect((await edge.run("state", "delete", "hits", ...flags)).out.includes("deleted")).toBe(isDeleted);
+});
+
+test.each([
+  [404, "key_unknown", false],
+  [503, "records_missing", true],
+  [503, "hub_starting", true],
+])("after %i %s for its lookup, `state put` writes, and warns: %s", async (status, code, isWarned) => {
+  const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  edge.says = ({ method }) => (method === "GET" ? [status, { status, code, detail: "" }] : [201, KEY]);
+  expect((await edge.run("state", "put", "hits", "0")).out).toContain("created");
+  expect(stderr.mock.calls.join().includes("cannot tell")).toBe(isWarned);
 });

@@ -4,7 +4,7 @@ import { type Command, Option } from "commander";
 import type { Key } from "../../../client/answers.ts";
 import { type KeyMethods, keyMethods, type PutOptions } from "../../../client/state.ts";
 import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
-import { call, callOk, checkKey, problemError, type Target } from "../../base/api.ts";
+import { call, callOk, checkKey, isTransient, problemError, type Target } from "../../base/api.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { warnIfPartial } from "../catalog.ts";
@@ -149,8 +149,8 @@ function hasCode(error: unknown, code: string): boolean {
 async function peek(target: Target, key: string, scope: PutOptions["scope"]): Promise<Key | undefined> {
   const keys = keyMethods((made) => callOk(target, made, { timeoutMs: PEEK_TIMEOUT_MS }));
   return (await keys.get(key, { consistency: "stale", scope }).catch((error: unknown) => {
-    if (hasCode(error, "records_missing"))
-      progress(`warning: A missing hub may have an eventual key ${key}, which a strong key hides from readers.`);
+    if (isTransient(error))
+      progress(`warning: The hubs cannot tell now whether a strong key ${key} would hide an eventual one.`);
   })) as Key | undefined;
 }
 
