@@ -1,7 +1,17 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { decisionsIn, EMPTY, type Entry, entryOf, holderOf, merge, type Registers, stampAfter } from "./merge.ts";
-import { writeWindows } from "./windows.ts";
+import {
+  decisionsIn,
+  EMPTY,
+  type Entry,
+  entryOf,
+  holderOf,
+  isSame,
+  merge,
+  type Registers,
+  stampAfter,
+} from "./merge.ts";
+import { overwriteWindows, windowsOf, writeWindows } from "./windows.ts";
 
 /** Small ranges make ties likely. */
 const stamp = fc.nat(3);
@@ -96,3 +106,17 @@ test("REG-16: a record carries the other namespaces' removals, and ends none of 
     }),
   );
 });
+
+test.each([false, true])(
+  "REG-161: old and new hubs choose the same of two replacements with equal stamps (old writer: %s)",
+  (isOld) => {
+    const replace = (endsAt: number) => overwriteWindows(EMPTY.window, { startsAt: 10, endsAt, isAbsolute: false }, 5);
+    const entry = (window: Registers["window"]): Entry => new Map([["n", { ...EMPTY, window }]]);
+    const loser = entry(replace(20));
+    const winner = entry(isOld ? { at: 5, period: replace(30).period } : replace(30));
+    const merged = decisionsIn(merge(loser, winner), "n");
+    expect(merged.window.period).toEqual({ startsAt: 10, endsAt: 30 });
+    expect(windowsOf(merged.window)).toMatchObject([{ endsAt: 30, isAbsolute: isOld }]);
+    expect(isSame(decisionsIn(loser, "n"), merged)).toBe(false);
+  },
+);

@@ -9,7 +9,7 @@ import {
   type Receipt,
 } from "../../../base/wire/decisions.ts";
 import { IDEMPOTENCY_TTL_MS } from "../limits.ts";
-import { mergeWindows } from "./windows.ts";
+import { mergeWindows, windowsOf } from "./windows.ts";
 
 /** A reading of the hybrid clock. */
 export type Stamp = number;
@@ -176,7 +176,7 @@ export function isSame(a: Decisions, b: Decisions): boolean {
     canonical([
       RANKS.drain(drain),
       RANKS.instanceDrain(instanceDrain),
-      window.plans ?? RANKS.window(window),
+      window.plans ? [window.plans, windowsOf(window)] : RANKS.window(window),
       others,
     ] as Json);
   return a === b || textOf(a) === textOf(b);

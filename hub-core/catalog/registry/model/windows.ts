@@ -25,8 +25,10 @@ export function windowsOf(register: WindowRegister): PlannedWindow[] {
 }
 
 function entriesOf({ at, period, plans }: WindowRegister): PlannedWindow[] {
-  if (plans) return plans.byHub.flatMap(({ windows }) => windows);
-  return period ? [{ ...period, isAbsolute: true, at, isEnded: false }] : [];
+  const planned = plans?.byHub.flatMap(({ windows }) => windows) ?? [];
+  // A period that no plan has comes from an older hub. It voids the plans even if it has only won a tie of stamps.
+  const isPlanned = !period || planned.some((window) => isSamePeriod(window, period));
+  return isPlanned ? planned : [{ ...period, isAbsolute: true, at, isEnded: false }];
 }
 
 /** Returns the windows that have not ended. */
@@ -107,7 +109,11 @@ function floorOf({ at, plans }: WindowRegister): number {
 
 /** Keeps one plan of each hub. A plan that another hub has taken over and emptied wins against its original. */
 function keepNewest(plans: readonly Plan[]): Plan[] {
-  const textOf = ({ hub, windows }: Plan): string => canonical([hub, Math.sign(windows.length), windows]);
+  // Among equal stamps the later period wins, as it does at older hubs.
+  const rankOf = ({ endsAt, startsAt }: Period): number[] =>
+    [endsAt, startsAt].map((at) => Number.MAX_SAFE_INTEGER - at);
+  const textOf = ({ hub, windows }: Plan): string =>
+    canonical([hub, Math.sign(windows.length), windows.map(rankOf), windows]);
   return plans
     .toSorted((a, b) => b.at - a.at || (textOf(a) < textOf(b) ? -1 : 1))
     .filter((plan, i, all) => all.findIndex(({ hub }) => hub === plan.hub) === i)
