@@ -46,7 +46,7 @@ export interface View {
   readonly cluster: Shown | null;
   /** The cluster's addresses in this hub's routes, from all namespaces. */
   readonly routed: readonly string[];
-  /** True if all clusters of its service are drained or in a window at this hub. */
+  /** True if all clusters of its service are drained, in a window or unconfirmed at this hub. */
   readonly isServiceOut?: boolean;
 }
 

@@ -99,6 +99,7 @@ export interface ClusterBody {
   readonly metadata?: unknown;
   readonly state: string;
   readonly reason: string;
+  readonly vouched?: boolean;
   readonly draining: boolean;
   readonly maintenance: { readonly starts_at: string; readonly ends_at: string } | null;
 }
@@ -231,6 +232,8 @@ export class Workload {
         const addresses = routed[index]?.get(id)?.map(({ url }) => url) ?? [];
         const cluster = this.#shown(clusters.get(id));
         const serves = (other: Subject): boolean => {
+          // ROUTE-9. An adopted cluster stays unconfirmed until its next heartbeat, which this workload may never send.
+          if (clusters.get(id)?.vouched && clusters.get(other.id)?.vouched === false) return false;
           const shown = other.service === service && this.#shown(clusters.get(other.id));
           return !!shown && shown.namespace === cluster?.namespace && !shown.draining && !shown.isInWindow;
         };
