@@ -89,7 +89,7 @@ const RULES: readonly Rule[] = [
       "npx mpreg status",
       "npm install -g mpreg",
       "npm i mpreg-client",
-      "npm install ../mpreg-0.5.0.tgz\ncd ..\nnpx mpreg init\n",
+      "npm install ../mpreg-0.6.0.tgz\ncd ..\nnpx mpreg init\n",
     ],
   },
   {

@@ -10,7 +10,7 @@ import { until } from "./local-planet.ts";
 import { COMMAND, type Node, NodeProcesses } from "./node-process.ts";
 import { PATIENCE_MS } from "./questions.ts";
 
-const RELEASE = "7d844b63";
+const RELEASE = "f29ca6fb";
 const HUBS = ["old", "new"] as const;
 type Hub = (typeof HUBS)[number];
 const HOUR_MS = 3_600_000;

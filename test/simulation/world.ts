@@ -9,12 +9,12 @@ import { hash32, Random } from "../../hub-core/base/random.ts";
 import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } from "../../hub-core/base/types.ts";
 import type { MemberState } from "../../hub-core/base/wire/catalog.ts";
-import { RELEASED_VERSION } from "../../hub-core/base/wire/versions.ts";
 import type { CheckOutcome, Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import type { Request } from "../../hub-core/hub/requests/requests.ts";
 import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
 import type { Post, PostOutcome } from "../../hub-core/sites/notifications/index.ts";
 import type { OutsideCheck, OutsideResult } from "../../hub-core/sites/outside/check.ts";
+import { OLDER_PROTOCOL } from "../released/protocols.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";
 import { LostDisks } from "./lost-disks.ts";
 import type { Insight, Machine, MachineKind, ReplicaView, Usage, Versions } from "./machine.ts";
@@ -65,7 +65,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
   readonly processor = new Processor();
   readonly lostDisks: LostDisks = new LostDisks(this);
   /** The protocol of a hub that the fault `old-version` rolls back. */
-  oldVersion: number = RELEASED_VERSION;
+  oldVersion: number = OLDER_PROTOCOL;
   recallAgent: (hub: SimHub, clusterId: string) => void = () => undefined;
   /** Answers health checks; the population replaces it. */
   answerCheck: (hub: SimHub, check: Check) => { after: DurationMs; outcome: CheckOutcome } = () => ({

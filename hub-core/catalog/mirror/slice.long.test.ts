@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
-import { NEWEST_VERSION, RELEASED_VERSION } from "../../base/wire/versions.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { type RouteQuestion, Router } from "../routing/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../routing/testing/memory-catalog.ts";
 import { clusterItem, encodeItems } from "./items.ts";
@@ -106,7 +106,7 @@ function follow(
   services: readonly string[] = ["api", "db"],
   isOlder = false,
 ): SliceContent[] {
-  const protocol_version = isOlder ? RELEASED_VERSION : NEWEST_VERSION;
+  const protocol_version = isOlder ? NEWEST_VERSION - 1 : NEWEST_VERSION;
   const answers: SliceContent[] = [];
   let answer: SliceContent | undefined;
   do {

@@ -6,6 +6,7 @@ import { decode, encode } from "../../base/wire/codec.ts";
 import { MAX_WINDOWS } from "../../base/wire/decisions.ts";
 import { NEWEST_VERSION, RELEASED_VERSION, WINDOW_PLANS_SINCE } from "../../base/wire/versions.ts";
 import { fromStoredSlice, Mirror, MirrorSource, SliceCopy, SliceSource, toStoredSlice } from "../mirror/index.ts";
+import { decodeItems, encodeItems } from "../mirror/items.ts";
 import { decisionsOf } from "./conversion/records.ts";
 import { windowsOf } from "./model/windows.ts";
 import type { ClusterAnswer } from "./requests/answers.ts";
@@ -102,6 +103,17 @@ test("REG-160: stored copies keep the last resort, and are readable without it",
   expect(copy.mirror.cluster("a")?.record.state).toBe("maintenance");
   copy.apply(fromStoredSlice(stored));
   expect([new Mirror(exported), copy.mirror].map(servesIn)).toEqual([true, true]);
+
+  // Version 0.5.0 stored its copies in a version without the last resort, which only the supplement has.
+  const older = { protocol_version: WINDOW_PLANS_SINCE - 1, supplement: exported.supplement };
+  const items = [...decodeItems(exported.whole as Uint8Array, RELEASED_VERSION)];
+  const olderSections = new SliceSource(catalog).sections(["web"], null, older.protocol_version);
+  const olderSlice = { ...older, sections: olderSections, changed_at: 0 };
+  copy.apply(olderSlice);
+  expect(servesIn(copy.mirror)).toBe(false);
+  copy.apply(fromStoredSlice(olderSlice));
+  const olderMirror = new Mirror({ ...exported, ...older, whole: encodeItems(items, older.protocol_version) } as never);
+  expect([olderMirror, copy.mirror].map(servesIn)).toEqual([true, true]);
 });
 
 test.each([

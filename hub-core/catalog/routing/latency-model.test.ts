@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { fibreRttMs, greatCircleKm } from "../../base/network/great-circle.ts";
 import type { Coordinates } from "../../base/types.ts";
 import type { LatencyRecord } from "../../base/wire/catalog.ts";
-import { NEWEST_VERSION, RELEASED_VERSION } from "../../base/wire/versions.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { SliceCopy, SliceSource } from "../mirror/index.ts";
 import { hubRecord } from "../registry/records/records.test-helper.ts";
 import { arcKm, unitVector } from "../view/great-circle.ts";
@@ -203,7 +203,7 @@ describe("links between hubs", () => {
     expect(kinds(120_000)).toEqual(["report", undefined, undefined]);
   });
 
-  test.each([RELEASED_VERSION, NEWEST_VERSION])(
+  test.each([NEWEST_VERSION - 1, NEWEST_VERSION])(
     "LAT-5: a hub's link counts for the data centre in which it runs, also in a slice of version %i",
     (protocol) => {
       const catalog = linked(catalogOf("dublin"), "saoPaulo", "dublin", 400);

@@ -3,8 +3,7 @@
  * versions.
  */
 import type { Random } from "../../../hub-core/base/random.ts";
-import { RELEASED_VERSION } from "../../../hub-core/base/wire/versions.ts";
-import { RELEASED_PROTOCOLS } from "../../released/protocols.ts";
+import { OLDER_PROTOCOL, RELEASED_PROTOCOLS } from "../../released/protocols.ts";
 import { failoverBound } from "../bounds.ts";
 import type { CrashPoint, DeathKind, SimHub } from "../sim-hub.ts";
 import type { Fault, Theatre } from "./fault.ts";
@@ -143,8 +142,8 @@ export const clockJump: Fault = {
 
 /** Draws a released protocol from `oldest` on. Most updates begin at the previous release. */
 export function drawOldVersion(random: Random, oldest: number): number {
-  const earlier = RELEASED_PROTOCOLS.filter((version) => version >= oldest && version < RELEASED_VERSION);
-  return (random.below(4) === 0 ? random.pick(earlier) : undefined) ?? RELEASED_VERSION;
+  const earlier = RELEASED_PROTOCOLS.filter((version) => version >= oldest && version < OLDER_PROTOCOL);
+  return (random.below(4) === 0 ? random.pick(earlier) : undefined) ?? OLDER_PROTOCOL;
 }
 
 export const oldVersion: Fault = {

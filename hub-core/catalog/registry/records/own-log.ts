@@ -37,7 +37,7 @@ const STORED_VERSION = 3;
 const STORED_TWICE: ReadonlySet<RecordBody["kind"]> = new Set(["cluster", "compaction"]);
 const SECOND_VERSION = 7;
 /** The newest versions of the releases that get a form of their own if they cannot read a record's newest form. */
-const FALLBACK_VERSIONS = [RELEASED_VERSION, LEAN_SINCE];
+const FALLBACK_VERSIONS = [RELEASED_VERSION, OCCUPANCY_SINCE, LEAN_SINCE];
 /** The oldest version in which the spares of eventual keys are stored. */
 const SPARE_VERSION = 11;
 /** Begins the keys of the stored rows that hold other hubs' records. */
