@@ -1,21 +1,56 @@
 /** Digests that change only if a catalog is worth storing again. */
-import { usableEndpoints } from "../../../hub-core/base/checks/endpoints.ts";
-import { mayServeInWindow } from "../../../hub-core/base/checks/window.ts";
 import type { ClusterView } from "../../../hub-core/base/machine/catalog-view.ts";
 import { hash32 } from "../../../hub-core/base/random.ts";
-import { tierOf } from "../../../hub-core/catalog/routing/index.ts";
+import type { Json } from "../../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 
-/** Leaves out loads and measurements. */
+/**
+ * The essence leaves out loads, measurements and the results of single checks, because they change all the time. Every
+ * other field counts, so a new field reaches the stored copy unless it is listed here.
+ */
+const LEFT_OUT = {
+  cluster: { load: 0, inFlight: 0, checkRttMs: 0, updatedAt: 0, reason: 0, checkFailure: 0 },
+  service: { load: 0, demand: 0 },
+  endpointFault: { reason: 0 },
+  healthInWindow: { reason: 0, failure: 0 },
+  consulCheck: { output: 0 },
+} as const;
+
+/** An update replaces few records, so most digests are known. */
+const digests = new WeakMap<ClusterRecord, string>();
+
 export function essenceOf(clusters: Iterable<ClusterView>): string {
-  return digestOf(
-    Array.from(clusters, (cluster) => {
-      const { clusterId, namespace, coordinates, services, state, maintenance } = cluster.record;
-      const endpoints = usableEndpoints(cluster.record);
-      const offers = services.map(({ load: _, demand: __, ...offer }) => offer);
-      const lasting = [clusterId, namespace, coordinates, endpoints, offers, state, maintenance, tierOf(cluster)];
-      return services.length === 0 ? "" : JSON.stringify([...lasting, mayServeInWindow(cluster.record)]);
-    }).sort(),
-  );
+  const parts: string[] = [];
+  for (const { owner, vouched, record } of clusters)
+    if (record.services.length > 0) parts.push(`${digestOfRecord(record)}/${owner}/${vouched}\n`);
+  return digestOf(parts.sort());
+}
+
+function digestOfRecord(record: ClusterRecord): string {
+  const known = digests.get(record);
+  if (known !== undefined) return known;
+  const { services, failingEndpoints, extension, metadata } = record;
+  const { healthInWindow } = extension;
+  const lasting = {
+    ...record,
+    ...LEFT_OUT.cluster,
+    services: services.map((service) => ({ ...service, ...LEFT_OUT.service })),
+    failingEndpoints: failingEndpoints.map((fault) => ({ ...fault, ...LEFT_OUT.endpointFault })),
+    extension: { ...extension, healthInWindow: healthInWindow && { ...healthInWindow, ...LEFT_OUT.healthInWindow } },
+    metadata: withoutCheckOutputs(metadata),
+  } satisfies Record<keyof ClusterRecord, unknown>;
+  // The names would be half of the text, and a new isolate hashes every record.
+  const digest = digestOf([JSON.stringify(Object.values(lasting))]);
+  digests.set(record, digest);
+  return digest;
+}
+
+/** Users can put anything under `consul`, so its shape is not certain. */
+function withoutCheckOutputs(metadata: Json): unknown {
+  const consul = (metadata as { readonly consul?: { readonly checks?: unknown } | null } | null)?.consul;
+  if (!Array.isArray(consul?.checks)) return metadata;
+  const checks = consul.checks.map((check: object) => ({ ...check, ...LEFT_OUT.consulCheck }));
+  return { ...(metadata as object), consul: { ...consul, checks } };
 }
 
 export function digestOf(parts: readonly string[]): string {

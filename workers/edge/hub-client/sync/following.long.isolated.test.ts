@@ -208,6 +208,26 @@ describe("the stored copy", () => {
     expect(named(await planet.isolate()(ROUTE))).toEqual(["later"]);
   });
 
+  test("ROUTE-85: it follows a change of jurisdiction, so an outage sends nobody to the wrong one", async () => {
+    const planet = await start(PACED);
+    const statusIn = async (place: string) => (await planet.isolate()(`${ROUTE}&jurisdiction=${place}`)).status;
+    for (const jurisdiction of ["eu", "us"]) {
+      const cluster = {
+        clusterId: "early",
+        endpoints: [{ url: "https://early.example" }],
+        services: [{ name: "web" }],
+      };
+      await planet.tell({ kind: "cluster-register", cluster: { ...cluster, jurisdiction }, assigned: true });
+      await planet.pass(20_000);
+      expect(await statusIn(jurisdiction)).toBe(200);
+    }
+    const refused = await statusIn("eu");
+    stopAll(planet, "fail");
+    planet.cache.clear();
+    expect([await statusIn("eu"), await statusIn("us")]).toEqual([refused, 200]);
+    expect(refused).not.toBe(200);
+  });
+
   test("ROUTE-85: isolates that read different flags keep each other's, and stop writing", async () => {
     const planet = await start({});
     await setFlag(planet, "on", "sale");

@@ -136,12 +136,8 @@ export class Replica {
 
   essence(): string {
     const { held } = this;
-    const clusters = [...(held?.mirror.clusters() ?? [])];
     const { revoked, leased } = this.revoked.received;
-    const doubted = clusters
-      .flatMap(({ vouched, record }) => (vouched && record.verified ? [] : record.clusterId))
-      .sort();
-    const rest = [held?.splits, this.catalog.sites, revoked, leased, this.flags.essence, doubted, held?.mirror.covered];
-    return digestOf([essenceOf(clusters), JSON.stringify(rest), ...this.catalog.missingHubs]);
+    const rest = [held?.splits, this.catalog.sites, revoked, leased, this.flags.essence, held?.mirror.covered];
+    return digestOf([essenceOf(held?.mirror.clusters() ?? []), JSON.stringify(rest), ...this.catalog.missingHubs]);
   }
 }
