@@ -6,6 +6,7 @@ import { type Access, byTier } from "../base/rollout/hub-duties.ts";
 import type { Installer, UpdatedRegion } from "../base/rollout/rolling-update.ts";
 import { bundleWorker } from "../base/runtime/bundle.ts";
 import { useStateDirectory } from "../base/runtime/files.ts";
+import { exposureWarnings } from "../base/wrangler/secret-files.ts";
 import { buildConsole } from "../build/console/build.ts";
 import {
   deployedNow,
@@ -79,6 +80,7 @@ export async function deployedFleet(topology: string, stateDir: string, given: s
   if (token === null) throw usageError("draining hubs requires an admin token: give --token, or set MPREG_TOKEN");
   if (deployable.obstacles.length > 0)
     throw usageError(`this cannot be deployed yet:\n  ${deployable.obstacles.join("\n  ")}`);
+  for (const warning of exposureWarnings()) progress(`warning: ${warning}`);
   await useStateDirectory(resolve(stateDir));
   const { config, build } = await writeWorkspace(deployable, resolve(stateDir), progress);
   const tool = { config, hidden: hiddenOf(deployable) };

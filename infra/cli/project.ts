@@ -1,10 +1,9 @@
 /** The folder that `mpreg init` has written. Commands that run in it find its files, secrets and deployment. */
 import { existsSync } from "node:fs";
-import { appendFile, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { usageError } from "../base/errors.ts";
 import { CURRENT_ROSTER, ROSTER_FILE, SECRETS_FILE } from "../base/layout.ts";
 import { readText } from "../base/runtime/files.ts";
-import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
 import { progress } from "./output.ts";
 import { parseSecrets } from "./secrets-file.ts";
 
@@ -29,31 +28,6 @@ export function projectSites(): string | undefined {
 export async function refuseClone(): Promise<void> {
   if (!hasServers() && (await readFile(SITES_FILE, "utf8").catch(() => "")).includes(".node.internal"))
     throw usageError(`this folder lacks the keys of its servers. ${CURRENT_ROSTER}`);
-}
-
-/** Includes editors' copies, the drafts of interrupted writes, the manual's key for backups, and what `keep-log` saves. */
-export async function ignoreSecrets(withServers: boolean, more: readonly string[] = []): Promise<boolean> {
-  const own = withServers
-    ? [`*${ROSTER_FILE}*`, "*.join", "*.join~", "*.join.*.tmp", "*.join.swp"]
-    : ["mpreg-verify.json"];
-  return ignore(".gitignore", [
-    SECRETS_FILE,
-    `*${SECRETS_FILE}?*`,
-    ...own,
-    `${DEFAULT_STATE_DIR}/`,
-    "backup.key",
-    "discarded*.json",
-    ...more,
-  ]);
-}
-
-/** Appends the patterns that the file lacks. Returns false if it has them all. */
-export async function ignore(file: string, patterns: readonly string[]): Promise<boolean> {
-  const text = await readFile(file, "utf8").catch(() => "");
-  const lines = text.split(/\r?\n/);
-  const missing = patterns.filter((pattern) => !lines.includes(pattern) && !lines.includes(pattern.replace(/\/$/, "")));
-  if (missing.length > 0) await appendFile(file, `${/[^\n]$/.test(text) ? "\n" : ""}${missing.join("\n")}\n`);
-  return missing.length > 0;
 }
 
 /** Adds the project's secrets to the environment. A variable that is already set wins, so that CI needs no file. */

@@ -1,10 +1,12 @@
 /** Applies the checks of `mpreg deploy` to a region that the user uploads with wrangler. */
+
 import { basename, join } from "node:path";
 import { parse, type TomlTable } from "smol-toml";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
 import type { Environment } from "../../hub-core/base/config/variables.ts";
 import { SECRETS_FILE } from "../base/layout.ts";
 import { readText, writeJson, writeWhole } from "../base/runtime/files.ts";
+import { exposureWarnings } from "../base/wrangler/secret-files.ts";
 import { withGuard } from "./account-guard.ts";
 import {
   deployedNow,
@@ -38,6 +40,7 @@ const REMEDIES = {
 /** Returns the reason why wrangler must not go on, or null. An upload that may go on is recorded in the state directory. */
 export async function uploadRefusal(deployable: Deployable, upload: Upload): Promise<string | null> {
   const { call, folder, env, stateDir, warn } = upload;
+  for (const warning of exposureWarnings(folder.directory)) warn(`warning: ${warning}`);
   if (deployable.obstacles.length > 0) {
     const reason = [
       "The regions could not reach each other. Missing:",

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { settingsOf, withBinding } from "./worker-binding.ts";
+import { settingsOf } from "../base/wrangler/worker-settings.ts";
+import { withBinding } from "./worker-binding.ts";
 
 const BINDING = { service: "mpreg-us-east", role: "operator", namespace: "shop" };
 const ENTRY = {

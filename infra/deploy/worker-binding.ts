@@ -1,15 +1,7 @@
 /** Adds the federation's service binding to the configuration of a user's Worker. It only inserts text. */
 import { isDeepStrictEqual } from "node:util";
-import {
-  findNodeAtLocation,
-  type Node,
-  type ParseError,
-  parse as parseJsonc,
-  parseTree,
-  stripComments,
-} from "jsonc-parser";
-import { parse as parseToml, TomlError } from "smol-toml";
-import { UnusablePath } from "../base/runtime/files.ts";
+import { findNodeAtLocation, type Node, parseTree, stripComments } from "jsonc-parser";
+import { blanked, settingsOf } from "../base/wrangler/worker-settings.ts";
 
 export const BINDING = "MPREG";
 
@@ -17,41 +9,6 @@ export interface WorkerBinding {
   readonly service: string;
   readonly role: string;
   readonly namespace: string;
-}
-
-export interface WorkerSettings {
-  readonly services?: readonly ServiceEntry[];
-  readonly assets?: { readonly directory?: string };
-  readonly site?: { readonly bucket?: string };
-  readonly pages_build_output_dir?: string;
-  readonly env?: Readonly<Record<string, WorkerSettings>>;
-}
-
-export interface ServiceEntry {
-  readonly binding?: string;
-  readonly service?: string;
-  readonly entrypoint?: string;
-  readonly props?: { readonly role?: string; readonly namespaces?: readonly string[] };
-}
-
-/** The offsets stay the same without the byte order mark. */
-const blanked = (text: string): string => text.replace(/^\ufeff/, " ");
-
-/** Reads a wrangler file. Throws if it is not valid. */
-export function settingsOf(file: string, text: string): WorkerSettings {
-  const invalid = (line: number): Error => new UnusablePath(`${file}:${line}: correct the syntax of this file first`);
-  if (file.endsWith(".toml")) {
-    try {
-      return parseToml(blanked(text)) as WorkerSettings;
-    } catch (error) {
-      throw error instanceof TomlError ? invalid(error.line) : error;
-    }
-  }
-  const errors: ParseError[] = [];
-  const settings = parseJsonc(blanked(text), errors, { allowTrailingComma: true });
-  if (errors[0] || typeof settings !== "object" || settings === null || Array.isArray(settings))
-    throw invalid(text.slice(0, errors[0]?.offset ?? 0).split("\n").length);
-  return settings;
 }
 
 /** The binding as the file's format writes it. */

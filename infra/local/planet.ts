@@ -21,6 +21,7 @@ import type { Sites } from "../base/runtime/sites.ts";
 import { SupervisedProcess } from "../base/runtime/supervised-process.ts";
 import { AUTHENTICATION_OFF, ownToken, type Signing } from "../base/runtime/tokens.ts";
 import type { TunnelLink } from "../base/runtime/workerd-config.ts";
+import { hideStateDirectory } from "../base/wrangler/secret-files.ts";
 import { buildConsole, makeConsoleDirectory } from "../build/console/build.ts";
 import { checkChanges } from "./changed-federation.ts";
 import { type Controls, controlServer } from "./control.ts";
@@ -90,6 +91,7 @@ const POLL_MS = 20;
 export async function startPlanet(options: PlanetOptions): Promise<Planet> {
   const { stateDir, progress } = options;
   const federation = await loadTopology(options.topologyFile);
+  await hideStateDirectory(stateDir, progress);
   await useStateDirectory(stateDir);
   await makeDirectory(join(stateDir, "logs"));
   for (let attempt = 1; ; attempt++) {

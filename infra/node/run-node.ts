@@ -22,6 +22,7 @@ import type { Sites } from "../base/runtime/sites.ts";
 import { RESTART, STABLE_MS } from "../base/runtime/supervised-process.ts";
 import { issueToken, type Role } from "../base/runtime/tokens.ts";
 import { CLOCK_SET_BACK } from "../base/runtime/workerd-process.ts";
+import { hideStateDirectory } from "../base/wrangler/secret-files.ts";
 import { buildConsole, CONSOLE_FILES } from "../build/console/build.ts";
 import { type Caddy, caddyHome } from "./caddy/caddy.ts";
 import { SOCKETS } from "./caddy/config.ts";
@@ -228,6 +229,7 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
   const acmeRoot = node.caddy?.acmeRoot;
   const acmeRoots = acmeRoot ? (await readChain("caddy.acme_root", beside(file, acmeRoot))).map(String) : [];
   const home = homeOf(stateDir, hub.hubId);
+  await hideStateDirectory(stateDir, (line) => log.about("storage")("warn", line));
   await useStateDirectory(stateDir);
   const other = await nodeOf(announcements(stateDir), hub.hubId);
   if (other)

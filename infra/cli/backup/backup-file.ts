@@ -51,7 +51,7 @@ export class BackupWriter {
   }
 }
 
-const unfinished = (path: string): string => `${path}.unfinished`;
+export const unfinished = (path: string): string => `${path}.unfinished`;
 
 /** Yields the documents in order. Throws `BadBackup` if the file is corrupt or was modified. */
 export async function* readBackup(path: string, secret: Secret | null): AsyncGenerator<BackupDocument> {

@@ -1,4 +1,5 @@
 /** `mpreg agent`: runs the agent beside a service. */
+
 import type { Command } from "commander";
 import { ProblemError, UnreachableError } from "../../../client/errors.ts";
 import { REDACTED } from "../../../hub-core/base/config/config-error.ts";
@@ -19,9 +20,10 @@ import { tokenWarnings } from "../../agent/token-end.ts";
 import { problemError } from "../../base/api.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { readText } from "../../base/runtime/files.ts";
+import { hideStateDirectory } from "../../base/wrangler/secret-files.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { listenAt } from "../listen-address.ts";
-import { print, printLine } from "../output.ts";
+import { print, printLine, progress } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { placeFlag } from "../parse-place.ts";
 import { claimDaemonSignals, onStopSignal } from "../stop-signals.ts";
@@ -72,8 +74,11 @@ async function addParts(parts: AgentPart[], context: AgentContext, options: Agen
   if (options.routing !== undefined) parts.push(await routingPart(options.routing, context));
   if (options.dns !== undefined) parts.push(await listenAt(options.dns, "--dns", (at) => serveDns(at, context)));
   if (options.kubernetes !== undefined) parts.push(await kubernetesPart(context, options));
-  if (options.consul !== undefined)
+  if (options.consul !== undefined) {
+    // The stored services include the headers of their checks.
+    await hideStateDirectory(options.stateDir, progress);
     parts.push(await listenAt(options.consul, "--consul", (at) => ConsulServer.open(at, context, options)));
+  }
   if (options.healthPort !== undefined) {
     const isReady = (): boolean => parts.every((part) => part.isReady);
     await listenAt(options.healthPort, "--health-port", (at) => serveHealth(at, isReady));

@@ -1,4 +1,5 @@
 /** `mpreg backup` and `mpreg restore`: save a federation's data to a file and load it again. */
+
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import type { Restored } from "../../../client/answers.ts";
@@ -6,7 +7,8 @@ import type { EdgeApi } from "../../../client/typed.ts";
 import { callOk, type InputOf, nullOn, problemIn, type Target } from "../../base/api.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { readText, refuseUnwritable, unreadable } from "../../base/runtime/files.ts";
-import { BackupWriter, BadBackup, inspect, readBackup } from "../backup/backup-file.ts";
+import { hideSecretFiles } from "../../base/wrangler/secret-files.ts";
+import { BackupWriter, BadBackup, inspect, readBackup, unfinished } from "../backup/backup-file.ts";
 import {
   type BackupDocument,
   Contents,
@@ -118,6 +120,7 @@ export async function backupTo(file: string, secret: Secret | null, target: Targ
   const contents = new Contents();
   const unreachable = new Map<string, string>();
   const partial = `${file}.partial`;
+  await hideSecretFiles([file, partial, unfinished(file)], progress);
   const missingHubs = (): string => contents.summary()?.missing_hubs.join(", ") ?? "";
   const documents = documentsOf(target, unreachable);
   let document = await documents.next();

@@ -13,6 +13,7 @@ import { counted } from "../../base/plural.ts";
 import { quoted } from "../../base/quoted.ts";
 import { type RegionAddress, RegionUnhealthy } from "../../base/rollout/region-health.ts";
 import { useStateDirectory } from "../../base/runtime/files.ts";
+import { exposureWarnings } from "../../base/wrangler/secret-files.ts";
 import { type Account, registerSubdomain } from "../../deploy/account.ts";
 import {
   type Deployed,
@@ -137,6 +138,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   await useStateDirectory(stateDir);
   const exposure = openPathWarnings(deployable.federation.settings.security, sites !== null || project !== undefined);
   for (const warning of [
+    ...exposureWarnings(),
     ...exposure,
     ...missingHintWarnings(deployable.federation.regions),
     ...(sites?.warnings ?? []),

@@ -1,7 +1,7 @@
 /** `mpreg init --federation` and `--worker`. Each step adds only what is missing, so the command can be repeated. */
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { parseDocument, visit } from "yaml";
 import { type Federation, isPlaceholder, scriptOf } from "../../../hub-core/base/config/index.ts";
 import { covers, impliedNamespace } from "../../../hub-core/base/namespaces.ts";
@@ -10,6 +10,7 @@ import { usageError } from "../../base/errors.ts";
 import { lastingPath, ROOT, ROSTER_FILE } from "../../base/layout.ts";
 import { quoted } from "../../base/quoted.ts";
 import { readJson, readText, refuseUnwritable } from "../../base/runtime/files.ts";
+import { type ServiceEntry, settingsOf, type WorkerSettings } from "../../base/wrangler/worker-settings.ts";
 import { federationName, keysText } from "../../deploy/first-files.ts";
 import {
   CF_CONFIG,
@@ -21,18 +22,11 @@ import {
   wranglerFolder,
   writeRepositoryFiles,
 } from "../../deploy/repository-files.ts";
-import {
-  BINDING,
-  bindingText,
-  type ServiceEntry,
-  settingsOf,
-  type WorkerBinding,
-  type WorkerSettings,
-  withBinding,
-} from "../../deploy/worker-binding.ts";
+import { BINDING, bindingText, type WorkerBinding, withBinding } from "../../deploy/worker-binding.ts";
 import { nodeObstacle } from "../../deploy/wrangler.ts";
+import { hideProjectSecrets } from "../hide-secrets.ts";
 import { print, progress } from "../output.ts";
-import { FEDERATION_FILE, hasServers, ignore, ignoreSecrets, SECRETS_FILE } from "../project.ts";
+import { FEDERATION_FILE, hasServers, SECRETS_FILE } from "../project.ts";
 import { parseSecrets } from "../secrets-file.ts";
 import { topologyToDeploy } from "./plan.ts";
 
@@ -61,8 +55,6 @@ interface WorkerConfig {
 const EXAMPLE = join(ROOT, "examples/worker");
 const THREE_REGIONS = join(ROOT, "infra/topologies/three-regions.yaml");
 const YAML_STYLE = { lineWidth: 0 };
-/** For a Worker that publishes its whole folder. */
-const NO_ASSETS = ["*mpreg*", "wrangler.federation.json", "backup.key", "*.backup", ".wrangler/", "node_modules/"];
 const MPREG = "npx --no-install mpreg";
 
 export async function initFederation(options: FederationOptions): Promise<void> {
@@ -75,13 +67,8 @@ export async function initFederation(options: FederationOptions): Promise<void> 
   const name = nameOf(options, existing);
   // A mistake in the user's files must stop the command before it has written anything.
   const configs = workerConfigsIn(here).map((file) => readConfig(basename(file)));
-  for (const { file, settings } of configs)
-    if ([settings.pages_build_output_dir, settings.site?.bucket].some(isThisFolder))
-      throw usageError(
-        `${file} publishes this whole folder, so the secrets would be public: move your files into a subfolder`,
-      );
 
-  const written = new Map<string, string>();
+  const written = await hideProjectSecrets("wrangler");
   const write = async (changes: readonly Change[], mode?: number): Promise<void> => {
     for (const { file, text, purpose } of changes) {
       await mkdir(dirname(file), { recursive: true });
@@ -89,11 +76,6 @@ export async function initFederation(options: FederationOptions): Promise<void> 
       written.set(file, purpose);
     }
   };
-  // The secrets must be ignored before they exist.
-  if (await ignoreSecrets(false, ["*.backup", ".wrangler/", "node_modules/"]))
-    written.set(".gitignore", "hides the secrets from git");
-  if (configs.some(publishesFolder) && (await ignore(".assetsignore", NO_ASSETS)))
-    written.set(".assetsignore", "hides the secrets from your static assets");
   await write(await secretsChanges(existing), 0o600);
   await write(existing ? await roleChanges(existing, options) : [await newFederation(name, options)]);
 
@@ -132,14 +114,6 @@ function nameOf({ name, namespace }: FederationOptions, existing: Federation | n
 function readConfig(file: string): WorkerConfig {
   const text = readFileSync(file, "utf8");
   return { file, text, settings: file === CF_CONFIG ? {} : settingsOf(file, text) };
-}
-
-function isThisFolder(path: unknown): boolean {
-  return typeof path === "string" && resolve(path) === process.cwd();
-}
-
-function publishesFolder({ settings }: WorkerConfig): boolean {
-  return [settings, ...Object.values(settings.env ?? {})].some(({ assets }) => isThisFolder(assets?.directory));
 }
 
 async function secretsChanges(existing: Federation | null): Promise<Change[]> {

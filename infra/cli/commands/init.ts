@@ -25,9 +25,10 @@ import {
 import { joinFileOf } from "../../deploy/servers/join-file.ts";
 import { writeRoster } from "../../deploy/servers/roster.ts";
 import { firstSitesText } from "../../deploy/servers/sites-text.ts";
+import { hideAndReport } from "../hide-secrets.ts";
 import { print, progress } from "../output.ts";
 import { placeOf } from "../parse-server.ts";
-import { FEDERATION_FILE, ignoreSecrets, SECRETS_FILE, SITES_FILE } from "../project.ts";
+import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
 import { jsonOption } from "../target.ts";
 import { webAddress } from "../web-address.ts";
 import { type FederationOptions, initFederation } from "./init-federation.ts";
@@ -115,8 +116,7 @@ async function init(typed: InitOptions): Promise<void> {
   for (const obstacle of obstacles) progress(`warning: to deploy, you need ${obstacle}`);
   for (const warning of warnings) progress(`warning: ${warning}`);
 
-  // Git must ignore the secrets before they exist.
-  await ignoreSecrets(false);
+  await hideAndReport("site");
   await writeFile(SECRETS_FILE, secretsText(answers), { flag: "wx", mode: 0o600 });
   await writeFile(SITES_FILE, sites, { flag: "wx" });
   await writeFile(FEDERATION_FILE, federation, { flag: "wx" });
@@ -138,7 +138,7 @@ async function initServers(typed: InitOptions): Promise<void> {
   const roster = firstRoster(typed.server, typed.port, hosts);
   const sites = firstSitesText(hosts, check, roster);
   declarationOf(sites);
-  await ignoreSecrets(true);
+  await hideAndReport("servers");
   await writeFile(SECRETS_FILE, OWN_SECRETS_TEXT, { flag: "wx", mode: 0o600 });
   await writeFile(SITES_FILE, sites, { flag: "wx" });
   await writeRoster(roster);

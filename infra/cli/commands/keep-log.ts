@@ -1,4 +1,5 @@
 /** `mpreg keep-log`: lists the logs of a group, or makes all its hubs continue with one of them. */
+
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
@@ -8,6 +9,7 @@ import { allPages, callOk, segment, type Target } from "../../base/api.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { refuseUnwritable } from "../../base/runtime/files.ts";
+import { hideSecretFiles } from "../../base/wrangler/secret-files.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { type Column, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
@@ -52,6 +54,7 @@ async function run(hub: string | undefined, options: KeepLogOptions): Promise<vo
   const file = options.save ?? `discarded-${group}-${new Date().toISOString().replaceAll(":", "-")}.json`;
   if (existsSync(file)) throw usageError(`${file} exists, and may hold the keys of an earlier run. Name a new file`);
   await refuseUnwritable(file);
+  await hideSecretFiles([file], progress);
   const save = async (logs: readonly SavedLog[]): Promise<void> => {
     await writeFile(file, `${JSON.stringify({ group, logs }, null, 2)}\n`, { flag: "wx", mode: 0o600, flush: true });
     for (const { hubs, keys } of logs)

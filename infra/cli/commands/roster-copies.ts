@@ -7,8 +7,8 @@ import { missedOrder } from "../../base/mesh/key-orders.ts";
 import { readText } from "../../base/runtime/files.ts";
 import { PORTS, type Roster, type Server } from "../../deploy/servers/join-file.ts";
 import { rosterOf, writeRoster } from "../../deploy/servers/roster.ts";
+import { hideAndReport } from "../hide-secrets.ts";
 import { progress } from "../output.ts";
-import { ignoreSecrets } from "../project.ts";
 import { targetAmong } from "../project-servers.ts";
 import { decidedStates } from "./regions.ts";
 
@@ -96,7 +96,7 @@ export async function rebuildRoster(): Promise<void> {
   // Nobody can fetch the file of a dead server.
   const text = await missingServersText(roster, target, ["alive"]);
   if (text) throw new CommandError(text);
-  await ignoreSecrets(true);
+  await hideAndReport("servers");
   await writeRoster(roster);
   progress(`wrote ${ROSTER_FILE} from the join files`);
 }

@@ -2,6 +2,7 @@
  * `mpreg rotate-key`: changes the signing secret of a folder's servers. For a local planet, it generates a new peer key,
  * and `--finish` retires the old one once all regions have the new.
  */
+
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { CommandError, usageError } from "../../base/errors.ts";
@@ -10,6 +11,7 @@ import { changePeerKey, fingerprintOf, loadSecrets } from "../../base/runtime/se
 import { PORTS, type Roster } from "../../deploy/servers/join-file.ts";
 import { readRoster, writeRoster } from "../../deploy/servers/roster.ts";
 import type { FederationState } from "../../local/federation-state.ts";
+import { hideServerSecrets } from "../hide-secrets.ts";
 import { print, progress } from "../output.ts";
 import { mpregLine } from "../shell.ts";
 import { addressesServers, jsonOption, localPlanet, stateDirOption } from "../target.ts";
@@ -36,6 +38,7 @@ async function rotateServers({ finish, json }: RotateKeyOptions): Promise<void> 
   const isResumed = roster.rotation !== undefined;
   if (finish && !isResumed)
     throw usageError("there is nothing to finish. For servers, mpreg rotate-key does all steps");
+  await hideServerSecrets();
   if (!isResumed) await refuseOutdated(roster);
   const servers = roster.servers.map((server) => ({ ...server, port: PORTS.mesh }));
   const save = async (keyring: Keyring): Promise<void> =>

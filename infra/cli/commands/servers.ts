@@ -1,4 +1,5 @@
 /** `mpreg servers`: lists and changes the servers of this folder. An interrupted change can be repeated. */
+
 import { rm, writeFile } from "node:fs/promises";
 import type { Command } from "commander";
 import { parseDocument } from "yaml";
@@ -21,6 +22,7 @@ import {
 import { readRoster, survivalOf, writeRoster } from "../../deploy/servers/roster.ts";
 import { clustersOn, withAddress, withoutServer, withServer } from "../../deploy/servers/sites-text.ts";
 import { DEFAULT_STATE_DIR } from "../../local/federation-state.ts";
+import { hideServerSecrets } from "../hide-secrets.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { applicationPort, freeAddress, withTypedServers } from "../parse-server.ts";
@@ -269,6 +271,7 @@ async function readFolder(): Promise<{ roster: Roster; sites: string }> {
   if (roster.rotation !== undefined)
     throw new CommandError("the secret is being changed: run mpreg rotate-key to finish");
   await declarationIn(SITES_FILE);
+  await hideServerSecrets();
   return { roster, sites: await readText(SITES_FILE) };
 }
 

@@ -1,4 +1,5 @@
 /** `mpreg start`: the whole federation on this machine. */
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, truncateSync } from "node:fs";
 import { readFile } from "node:fs/promises";
@@ -11,6 +12,7 @@ import { CommandError, EXIT } from "../../base/errors.ts";
 import { programFile } from "../../base/layout.ts";
 import { RegionUnhealthy } from "../../base/rollout/region-health.ts";
 import { makeDirectory, useStateDirectory } from "../../base/runtime/files.ts";
+import { hideStateDirectory } from "../../base/wrangler/secret-files.ts";
 import { type FederationState, readIntactState } from "../../local/federation-state.ts";
 import { AlreadyRunning, supervisorPid } from "../../local/leftovers.ts";
 import type { Planet } from "../../local/planet.ts";
@@ -181,6 +183,7 @@ async function startDetached(
   const running = await supervisorPid(stateDir);
   if (running !== null) throw new AlreadyRunning(running);
   if (port !== null) await refuseUnusable(port);
+  await hideStateDirectory(stateDir, progress);
   await useStateDirectory(stateDir);
   await makeDirectory(join(stateDir, "logs"));
   const logFile = join(stateDir, "logs/supervisor.log");
