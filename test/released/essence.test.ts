@@ -14,6 +14,8 @@ const CLUSTER: ClusterView = {
   record: { kind: "cluster", ...RECORDS.cluster.sample, metadata },
 };
 
+const essence = (clusters: ClusterView[]): string => essenceOf({ clusters: () => clusters });
+
 /** Yields a copy of `value` for each of its leaves, in which only that leaf differs. */
 function* changesOf(value: unknown, path: string[] = []): Generator<[string, unknown]> {
   if (value === null || typeof value !== "object") {
@@ -27,7 +29,7 @@ function* changesOf(value: unknown, path: string[] = []): Generator<[string, unk
 
 test("ROUTE-85: every change of a cluster is worth storing, except those of loads and single checks", () => {
   const unnoticed = [...changesOf(CLUSTER)]
-    .filter(([, changed]) => essenceOf([changed as ClusterView]) === essenceOf([CLUSTER]))
+    .filter(([, changed]) => essence([changed as ClusterView]) === essence([CLUSTER]))
     .map(([leaf]) => leaf.replace("record.", ""));
   expect(unnoticed).toEqual([
     "services.0.load",
@@ -47,13 +49,13 @@ test("ROUTE-85: every change of a cluster is worth storing, except those of load
 
 test("ROUTE-85: the order of the clusters is no change, because hubs list them differently", () => {
   const other = { ...CLUSTER, record: { ...CLUSTER.record, clusterId: "other" } };
-  expect(essenceOf([CLUSTER, other])).toBe(essenceOf([other, CLUSTER]));
-  expect(essenceOf([CLUSTER, other])).not.toBe(essenceOf([CLUSTER]));
+  expect(essence([CLUSTER, other])).toBe(essence([other, CLUSTER]));
+  expect(essence([CLUSTER, other])).not.toBe(essence([CLUSTER]));
 });
 
 test.each([null, "text", { consul: null }, { consul: { checks: 1 } }, { consul: { checks: [null, "a"] } }])(
   "ROUTE-85: the metadata %j counts like any other",
   (other) => {
-    expect(essenceOf([{ ...CLUSTER, record: { ...CLUSTER.record, metadata: other } }])).not.toBe(essenceOf([CLUSTER]));
+    expect(essence([{ ...CLUSTER, record: { ...CLUSTER.record, metadata: other } }])).not.toBe(essence([CLUSTER]));
   },
 );

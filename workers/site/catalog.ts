@@ -227,7 +227,7 @@ export class SiteCatalog {
   /** A digest of the rules and the clusters, without loads and measurements. */
   essence(): string {
     const { rules_digest, splits, proxy } = this.snapshot;
-    this.#essence ??= essenceOf(this.#copy.mirror.clusters());
+    this.#essence ??= essenceOf(this.#copy.mirror);
     const ejected = this.snapshot.cautions?.filter(({ state }) => state === "ejected") ?? NONE;
     return digestOf([rules_digest, JSON.stringify([splits, proxy, ...ejected]), this.#essence]);
   }

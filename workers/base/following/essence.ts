@@ -1,5 +1,5 @@
 /** Digests that change only if a catalog is worth storing again. */
-import type { ClusterView } from "../../../hub-core/base/machine/catalog-view.ts";
+import type { CatalogView } from "../../../hub-core/base/machine/catalog-view.ts";
 import { hash32 } from "../../../hub-core/base/random.ts";
 import type { Json } from "../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
@@ -19,16 +19,20 @@ const LEFT_OUT = {
 /** An update replaces few records, so most digests are known. */
 const digests = new WeakMap<ClusterRecord, string>();
 
-export function essenceOf(clusters: Iterable<ClusterView>): string {
+export function essenceOf(catalog: Pick<CatalogView, "clusters" | "forRouting">): string {
   const parts: string[] = [];
-  for (const { owner, vouched, record } of clusters)
-    if (record.services.length > 0) parts.push(`${digestOfRecord(record)}/${owner}/${vouched}\n`);
+  for (const { owner, vouched, record } of catalog.clusters()) {
+    if (record.services.length === 0) continue;
+    // A mirror beside a hub builds the record at each read, so only the one that it stores can be a key.
+    const stored = catalog.forRouting?.cluster(record.clusterId)?.record ?? record;
+    const digest = digests.get(stored) ?? digestOfRecord(record);
+    digests.set(stored, digest);
+    parts.push(`${digest}/${owner}/${vouched}\n`);
+  }
   return digestOf(parts.sort());
 }
 
 function digestOfRecord(record: ClusterRecord): string {
-  const known = digests.get(record);
-  if (known !== undefined) return known;
   const { services, failingEndpoints, extension, metadata } = record;
   const { healthInWindow } = extension;
   const lasting = {
@@ -40,9 +44,7 @@ function digestOfRecord(record: ClusterRecord): string {
     metadata: withoutCheckOutputs(metadata),
   } satisfies Record<keyof ClusterRecord, unknown>;
   // The names would be half of the text, and a new isolate hashes every record.
-  const digest = digestOf([JSON.stringify(Object.values(lasting))]);
-  digests.set(record, digest);
-  return digest;
+  return digestOf([JSON.stringify(Object.values(lasting))]);
 }
 
 /** Users can put anything under `consul`, so its shape is not certain. */

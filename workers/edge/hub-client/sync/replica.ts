@@ -138,6 +138,6 @@ export class Replica {
     const { held } = this;
     const { revoked, leased } = this.revoked.received;
     const rest = [held?.splits, this.catalog.sites, revoked, leased, this.flags.essence, held?.mirror.covered];
-    return digestOf([essenceOf(held?.mirror.clusters() ?? []), JSON.stringify(rest), ...this.catalog.missingHubs]);
+    return digestOf([held ? essenceOf(held.mirror) : "", JSON.stringify(rest), ...this.catalog.missingHubs]);
   }
 }
