@@ -6,7 +6,7 @@ import { type Access, byTier } from "../base/rollout/hub-duties.ts";
 import type { Installer, UpdatedRegion } from "../base/rollout/rolling-update.ts";
 import { bundleWorker } from "../base/runtime/bundle.ts";
 import { useStateDirectory } from "../base/runtime/files.ts";
-import { exposureWarnings } from "../base/wrangler/secret-files.ts";
+import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
 import { buildConsole } from "../build/console/build.ts";
 import {
   deployedNow,

@@ -1,14 +1,15 @@
 /** Hides the secrets of a project's folder from git and from wrangler. Call these before the secrets are written. */
 import { appendFile, readFile } from "node:fs/promises";
 import { ROSTER_FILE, SECRETS_FILE } from "../base/layout.ts";
-import { exposureWarnings, hideFromAssets, hideSecretFiles, JOIN_FILES } from "../base/wrangler/secret-files.ts";
+import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
+import { hideFromAssets, hideSecretFiles, JOIN_FILES } from "../base/wrangler/secret-files.ts";
 import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
 import { progress } from "./output.ts";
 
 /** How the folder's federation is run: by wrangler or beside a Worker, for a site on Cloudflare, or on own servers. */
 type ProjectKind = "wrangler" | "site" | "servers";
 
-const SERVER_SECRETS = [ROSTER_FILE, "*.join"];
+const SERVER_SECRETS = [SECRETS_FILE, ROSTER_FILE, "*.join"];
 const OWN_PATTERNS: Readonly<Record<ProjectKind, readonly string[]>> = {
   wrangler: ["mpreg-verify.json", "*.backup", ".wrangler/", "node_modules/"],
   site: ["mpreg-verify.json"],
@@ -22,10 +23,10 @@ export async function hideProjectSecrets(kind: ProjectKind): Promise<Map<string,
   // These include editors' copies, the drafts of interrupted writes, the manual's key for backups, and what `keep-log` saves.
   const shared = [SECRETS_FILE, `*${SECRETS_FILE}?*`, `${DEFAULT_STATE_DIR}/`, "backup.key", "discarded*.json"];
   const patterns = [...shared, ...OWN_PATTERNS[kind]];
-  for (const warning of exposureWarnings()) progress(`warning: ${warning}`);
+  warnOfPublishedSecrets();
   const changed = await hideFromAssets({
-    secrets: [SECRETS_FILE, ...(kind === "servers" ? SERVER_SECRETS : [])],
-    patterns: [...patterns, ...NO_ASSETS],
+    secrets: kind === "servers" ? SERVER_SECRETS : [SECRETS_FILE],
+    patterns: kind === "wrangler" ? [...patterns, ...NO_ASSETS] : patterns,
     mayBePublished: kind === "wrangler",
   });
   const written = new Map(changed.map((file) => [file, "hides the secrets from static assets"]));
@@ -41,7 +42,12 @@ export async function hideAndReport(kind: ProjectKind): Promise<void> {
 
 /** For the commands that give an existing folder of servers new keys. */
 export function hideServerSecrets(): Promise<void> {
+  warnOfPublishedSecrets();
   return hideSecretFiles(SERVER_SECRETS, progress);
+}
+
+function warnOfPublishedSecrets(): void {
+  for (const warning of exposureWarnings()) progress(`warning: ${warning}`);
 }
 
 /** Appends the patterns that `.gitignore` lacks. Returns false if it has them all. */

@@ -1,12 +1,11 @@
 /** Applies the checks of `mpreg deploy` to a region that the user uploads with wrangler. */
-
 import { basename, join } from "node:path";
 import { parse, type TomlTable } from "smol-toml";
 import { scriptOf } from "../../hub-core/base/config/index.ts";
 import type { Environment } from "../../hub-core/base/config/variables.ts";
 import { SECRETS_FILE } from "../base/layout.ts";
 import { readText, writeJson, writeWhole } from "../base/runtime/files.ts";
-import { exposureWarnings } from "../base/wrangler/secret-files.ts";
+import { exposureWarnings } from "../base/wrangler/published-secrets.ts";
 import { withGuard } from "./account-guard.ts";
 import {
   deployedNow,

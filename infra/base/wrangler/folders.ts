@@ -39,3 +39,8 @@ export function statOf(path: string): Stats | undefined {
     return undefined;
   }
 }
+
+/** The path for a message. */
+export function shownPath(path: string): string {
+  return relative(realPath("."), resolve(path)) || ".";
+}

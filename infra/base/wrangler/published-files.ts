@@ -55,6 +55,16 @@ export function uploadTest(
   return (route) => route === "" || (!isLeftOut(route) && (route.endsWith("/") || isIncluded(route)));
 }
 
+/** wrangler publishes nothing from a folder whose ignore file it cannot read. */
+export function isDeployable(folder: PublishedFolder): boolean {
+  try {
+    uploadTest(folder);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** Matches with the library that wrangler uses. */
 export function matcher(patterns: readonly string[]): (route: string) => boolean {
   const rules = ignore({ allowRelativePaths: true }).add(patterns);

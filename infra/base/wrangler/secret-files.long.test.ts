@@ -1,6 +1,6 @@
 /** The real wrangler judges what is published. A dry run lists the files that it reads, and those that it ignores. */
 import { execFile } from "node:child_process";
-import { existsSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -78,6 +78,11 @@ const LAYOUTS: Record<string, Layout> = {
     flags: "--env live",
   },
   "a configuration of another name": { files: { "worker/live.json": assets("..") }, flags: "-c live.json" },
+  "a configuration in a subfolder": {
+    files: { "config/live.json": assets("..") },
+    init: ".",
+    flags: "-c config/live.json",
+  },
   "a Worker above": { files: { "wrangler.jsonc": assets(".") }, init: "ops/federation", worker: "." },
   "a Worker in another branch": {
     files: { "apps/web/wrangler.jsonc": assets("../..") },
@@ -145,6 +150,22 @@ describe.concurrent("wrangler publishes no secret", () => {
     expect((await mpreg("ops", `init ${flags}`)).stderr).toContain("wrote ../.assetsignore");
     expect((await all()).join()).toMatch(secrets);
     expect((await published(".")).join()).not.toMatch(secrets);
+  });
+
+  test("after a change of the servers, whose files an earlier version has left public", async (context) => {
+    const { mpreg, published, root } = await site(context, {});
+    await mpreg("ops", "init --host shop.test --server London=127.0.0.1 --port 3000");
+    await writeFile(join(root, "wrangler.jsonc"), assets("."));
+    expect(await published(".")).toContain("ops/london.join");
+    expect((await mpreg("ops", "servers ports 3000 3001")).stderr).toContain("publishes secrets: ops/london.join");
+    expect((await published(".")).join()).not.toMatch(/mpreg-se|\.join/);
+  });
+
+  test("beside a branch that has more folders than the search reads", async (context) => {
+    const { mpreg, read, root } = await site(context, { "web/wrangler.jsonc": assets("..") });
+    for (let i = 0; i < 5_400; i++) mkdirSync(join(root, `ops/.venv/${i % 60}/${i}`), { recursive: true });
+    await mpreg("ops", "init --federation");
+    expect(await read(".assetsignore")).toContain("mpreg-secrets.env");
   });
 
   test("in a state directory, or in a file whose name the user has chosen", async (context) => {
@@ -233,15 +254,20 @@ describe.concurrent("nothing is refused or changed", () => {
 test("deploy warns of the secrets that wrangler publishes, and init hides its own", {
   timeout: 300_000,
 }, async (context) => {
-  const { mpreg, published, root } = await site(context, {
+  const { mpreg, published, read } = await site(context, {
     "worker/wrangler.jsonc": assets(".."),
     "worker/mpreg-secrets.env": SECRETS,
-    "worker/.mpreg/secrets.json": JSON.stringify({ userKey: "a" }, null, 2),
+    "worker/.mpreg/secrets.json": JSON.stringify({ userKey: "a", peerKey: "b" }, null, 2),
+    "worker/.mpreg/regions/a.sqlite": "",
+    ".assetsignore": "secrets.json\n",
+    "i18n.json": '{"userKey":"Key"}',
+    "worker/mpreg-secrets.env.example": "",
     "saved/monday": await readFile(join(ROOT, "test/released/backups/1a7433a.plain")),
     "saved/log": JSON.stringify({ group: "global", logs: [] }, null, 2),
   });
-  const exposed = ["saved/log", "saved/monday", "worker/mpreg-secrets.env", "worker/.mpreg/secrets.json"];
-  expect(await published("worker")).toEqual(expect.arrayContaining(exposed));
+  const exposed = ["saved/log", "saved/monday", "worker/mpreg-secrets.env", "worker/.mpreg/"];
+  const uploaded = await published("worker");
+  expect(exposed.filter((route) => !uploaded.some((file) => file.startsWith(route)))).toEqual([]);
   const warned = async (line: string): Promise<string[]> => {
     const { stderr } = await mpreg("worker", line).catch((error) => error);
     return (
@@ -251,7 +277,7 @@ test("deploy warns of the secrets that wrangler publishes, and init hides its ow
     );
   };
   expect(await warned(`deploy ${join(ROOT, "infra/topologies/three-regions.yaml")}`)).toEqual(exposed);
-  expect(existsSync(join(root, ".assetsignore"))).toBe(false);
+  expect(await read(".assetsignore")).toBe("secrets.json\n");
   expect(await warned("init --worker")).toEqual(exposed);
   expect(await warned("deploy --dry-run --region us-east")).toEqual(["saved/log", "saved/monday"]);
 });

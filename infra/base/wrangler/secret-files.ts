@@ -1,13 +1,14 @@
 /** Keeps the files with secrets out of what wrangler publishes. A command calls this before it writes such a file. */
-import { closeSync, existsSync, openSync, readSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { appendFile } from "node:fs/promises";
-import { basename, dirname, join, posix, relative, resolve } from "node:path";
+import { basename, dirname, join, posix, resolve } from "node:path";
 import { messageOf } from "../errors.ts";
 import { ROSTER_FILE, SECRETS_FILE } from "../layout.ts";
 import { UnusablePath } from "../runtime/files.ts";
-import { entriesOf, pathWithin, realPath, statOf } from "./folders.ts";
+import { entriesOf, pathWithin, realPath, shownPath } from "./folders.ts";
 import {
   ASSETS_IGNORE,
+  isDeployable,
   matcher,
   type PublishedFile,
   publishedFiles,
@@ -27,7 +28,7 @@ export interface Hiding {
 
 export const JOIN_FILES: readonly string[] = ["*.join", "*.join~", "*.join.*.tmp", "*.join.swp"];
 /** Only our own files with secrets have these names. The patterns include editors' copies and interrupted writes. */
-const SECRET_NAMES = [`*${SECRETS_FILE}*`, `*${ROSTER_FILE}*`, ...JOIN_FILES, "backup.key"];
+export const SECRET_NAMES: readonly string[] = [`*${SECRETS_FILE}*`, `*${ROSTER_FILE}*`, ...JOIN_FILES, "backup.key"];
 /** These patterns hide nothing that a site needs, so they can hold in all its folders. */
 const DISTINCT_NAMES = [
   ...SECRET_NAMES,
@@ -37,31 +38,27 @@ const DISTINCT_NAMES = [
   "*.backup.partial",
   "*.backup.unfinished",
 ];
-/** The beginnings of the files whose names users choose: backups, discarded logs, and the keys in a state directory. */
-const SECRET_CONTENT = /^\{\s*("format":"mpreg-backup|"userKey":|"group": "[^"]*",\s*"logs":)/;
-const HEAD_BYTES = 256;
-const NAMED_IN_WARNING = 5;
-const OTHER_FOLDER =
+export const OTHER_FOLDER =
   "Keep the secrets outside the published folder, for example by moving the public files into a subfolder";
 
 /** Returns the ignore files that have changed. If a secret cannot be hidden, it throws before it changes any. */
 export async function hideFromAssets({ secrets, patterns = [], mayBePublished }: Hiding): Promise<string[]> {
   const here = realPath(".");
   const folders = publishedFolders([here, ...secrets.flatMap((path) => [dirname(path), dirname(realPath(path))])]);
-  if (mayBePublished) folders.push({ kind: "assets", path: here, config: here });
+  const isPublished = folders.some(({ kind, path }) => kind === "assets" && path === here);
+  if (mayBePublished && !isPublished) folders.push({ kind: "assets", path: here, config: here });
   const additions = new Map<string, string[]>();
-  for (const folder of distinct(folders)) {
+  for (const folder of folders) {
     const lines = linesToHide(folder, secrets, patterns);
     if (lines.length > 0) additions.set(folder.path, lines);
   }
   for (const [folder, lines] of additions) await appendLines(folder, lines);
-  return [...additions.keys()].map((folder) => shown(join(folder, ASSETS_IGNORE)));
+  return [...additions.keys()].map((folder) => shownPath(join(folder, ASSETS_IGNORE)));
 }
 
 /** Hides the files of one command, and reports each change. */
 export async function hideSecretFiles(secrets: readonly string[], report: (line: string) => void): Promise<void> {
-  for (const file of await hideFromAssets({ secrets }))
-    report(`wrote ${file}: hides ${shown(secrets[0] ?? "")} from your static assets`);
+  for (const file of await hideFromAssets({ secrets })) report(`wrote ${file}: hides the secrets from static assets`);
 }
 
 /** A state directory that is in use only gets a warning, because a refusal would stop a server and hide nothing. */
@@ -69,25 +66,6 @@ export async function hideStateDirectory(stateDir: string, report: (line: string
   await hideSecretFiles([`${resolve(stateDir)}/`], report).catch((error: unknown) => {
     if (!(error instanceof UnusablePath) || entriesOf(stateDir).length === 0) throw error;
     report(`warning: ${error.message}`);
-  });
-}
-
-/** Returns a warning for each folder nearby from which wrangler would publish secrets now. */
-export function exposureWarnings(near = "."): string[] {
-  const hasSecretName = matcher([...SECRET_NAMES, "**/.mpreg/node-state/*/access.json"]);
-  return distinct(publishedFolders([near])).flatMap((folder) => {
-    if (!isDeployable(folder)) return [];
-    const exposed: string[] = [];
-    for (const { route, path } of publishedFiles(folder))
-      if (!route.endsWith("/") && (hasSecretName(route) || hasSecretName(basename(path)) || hasSecretContent(path)))
-        exposed.push(route);
-    if (exposed.length === 0) return [];
-    const more = exposed.length > NAMED_IN_WARNING ? ` and ${exposed.length - NAMED_IN_WARNING} more` : "";
-    const remedy = folder.kind === "assets" ? `List them in ${shown(join(folder.path, ASSETS_IGNORE))}` : OTHER_FOLDER;
-    return [
-      `${shown(folder.config)} publishes secrets: ${exposed.slice(0, NAMED_IN_WARNING).join(", ")}${more}. ${remedy}. ` +
-        'If you have deployed it, replace them, as "If a secret was published" in docs/operation/SECURITY.md explains',
-    ];
   });
 }
 
@@ -103,7 +81,7 @@ function linesToHide(folder: PublishedFolder, secrets: readonly string[], patter
       if (!isUploaded(route)) continue;
       if (folder.kind !== "assets" || route === "")
         throw new UnusablePath(
-          `${shown(folder.config)} publishes ${shown(secret)} and cannot leave it out, so the secrets would be public. ${OTHER_FOLDER}`,
+          `${shownPath(folder.config)} publishes ${shownPath(secret)} and cannot leave it out, so the secrets would be public. ${OTHER_FOLDER}`,
         );
       const name = posix.basename(route) + (route.endsWith("/") ? "/" : "");
       lines.push(distinctPattern(name) ?? (isLink ? literal(name) : `/${literal(route)}`));
@@ -112,8 +90,7 @@ function linesToHide(folder: PublishedFolder, secrets: readonly string[], patter
   for (const { route } of folder.kind === "assets" ? routesTo(realPath("."), "/", starts) : [])
     for (const pattern of patterns) {
       const sample = pattern.replaceAll("*", "x");
-      const prefix = route === "" ? "" : `/${literal(route)}`;
-      if (isUploaded(route + sample)) lines.push(distinctPattern(sample) ?? prefix + pattern);
+      if (isUploaded(route + sample)) lines.push(distinctPattern(sample) ?? `/${literal(route)}${pattern}`);
     }
   return lines;
 }
@@ -152,40 +129,6 @@ async function appendLines(folder: string, lines: readonly string[]): Promise<vo
   // wrangler refuses to publish the server code of Pages only while there is no ignore file.
   const before = existsSync(file) ? (/[^\n]$/.test(readAssetsIgnore(folder)) ? "\n" : "") : "/_worker.js\n";
   await appendFile(file, `${before}${lines.join("\n")}\n`).catch((error: unknown) => {
-    throw new UnusablePath(`${shown(file)} cannot be written, so the secrets would be public: ${messageOf(error)}`);
+    throw new UnusablePath(`${shownPath(file)} cannot be written, so the secrets would be public: ${messageOf(error)}`);
   });
-}
-
-/** wrangler publishes nothing from a folder whose ignore file it cannot read. */
-function isDeployable(folder: PublishedFolder): boolean {
-  try {
-    uploadTest(folder);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
-function distinct(folders: readonly PublishedFolder[]): PublishedFolder[] {
-  const keys = folders.map(({ kind, path, site }) => JSON.stringify([kind, path, site]));
-  return folders.filter((_, at) => keys.indexOf(keys[at] as string) === at);
-}
-
-function hasSecretContent(path: string): boolean {
-  const stats = statOf(path);
-  if (!stats?.isFile()) return false;
-  let descriptor: number | undefined;
-  try {
-    descriptor = openSync(path, "r");
-    const head = Buffer.alloc(HEAD_BYTES);
-    return SECRET_CONTENT.test(head.toString("utf8", 0, readSync(descriptor, head)));
-  } catch {
-    return false;
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
-  }
-}
-
-function shown(path: string): string {
-  return relative(realPath("."), resolve(path)) || ".";
 }

@@ -1,5 +1,4 @@
 /** `mpreg agent`: runs the agent beside a service. */
-
 import type { Command } from "commander";
 import { ProblemError, UnreachableError } from "../../../client/errors.ts";
 import { REDACTED } from "../../../hub-core/base/config/config-error.ts";

@@ -1,5 +1,4 @@
 /** `mpreg backup` and `mpreg restore`: save a federation's data to a file and load it again. */
-
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import type { Restored } from "../../../client/answers.ts";

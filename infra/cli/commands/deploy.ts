@@ -13,7 +13,7 @@ import { counted } from "../../base/plural.ts";
 import { quoted } from "../../base/quoted.ts";
 import { type RegionAddress, RegionUnhealthy } from "../../base/rollout/region-health.ts";
 import { useStateDirectory } from "../../base/runtime/files.ts";
-import { exposureWarnings } from "../../base/wrangler/secret-files.ts";
+import { exposureWarnings } from "../../base/wrangler/published-secrets.ts";
 import { type Account, registerSubdomain } from "../../deploy/account.ts";
 import {
   type Deployed,

@@ -1,5 +1,4 @@
 /** `mpreg keep-log`: lists the logs of a group, or makes all its hubs continue with one of them. */
-
 import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";

@@ -2,7 +2,6 @@
  * `mpreg rotate-key`: changes the signing secret of a folder's servers. For a local planet, it generates a new peer key,
  * and `--finish` retires the old one once all regions have the new.
  */
-
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { CommandError, usageError } from "../../base/errors.ts";

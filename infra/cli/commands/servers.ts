@@ -1,5 +1,4 @@
 /** `mpreg servers`: lists and changes the servers of this folder. An interrupted change can be repeated. */
-
 import { rm, writeFile } from "node:fs/promises";
 import type { Command } from "commander";
 import { parseDocument } from "yaml";

@@ -1,5 +1,4 @@
 /** `mpreg start`: the whole federation on this machine. */
-
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync, truncateSync } from "node:fs";
 import { readFile } from "node:fs/promises";
