@@ -42,11 +42,13 @@ async function kinds(client: Client, place: object = HERE): Promise<unknown[]> {
 }
 
 test.each(Object.entries(senders))("LAT-11: requests with %s after a route teach the client", async (_, send) => {
-  const { client, seen } = await setUp();
+  const { edge, seen, client: first } = await setUp();
+  let client = first;
   await call(client, send, 8);
   let sent = 8;
-  // On a busy machine, handshakes do not count, and further traffic leads to new ones.
   while ((await kinds(client)).some((kind) => kind !== "connection")) {
+    // On a busy machine, a client distrusts its handshakes, and repeats them only after minutes. A new one tries at once.
+    if (sent % 32 === 0) client = connect({ edges: edge.edges, transport: "http" });
     await call(client, send, 1);
     sent += 1;
     await sleep(250);
