@@ -41,7 +41,7 @@ export function publishedFolders(near: readonly string[]): PublishedFolder[] {
 
 /** The folders above the starts, those of their projects, and those beside these projects. */
 function foldersAround(starts: readonly string[]): Set<string> {
-  const shared = [homedir(), tmpdir()].map(realPath);
+  const shared = sharedFolders();
   const [inProjects, beside] = [new Set<string>(), new Set<string>()];
   for (const start of starts) {
     // The home folder, the temporary one and those above them hold much that has nothing to do with this project.
@@ -55,6 +55,15 @@ function foldersAround(starts: readonly string[]): Set<string> {
   for (const folder of inProjects)
     if (inProjects.size < MAX_FOLDERS) for (const subfolder of subfoldersOf(folder)) inProjects.add(subfolder);
   return new Set([...starts.flatMap(ancestorsOf), ...inProjects, ...beside]);
+}
+
+function sharedFolders(): string[] {
+  try {
+    return [homedir(), tmpdir()].map(realPath);
+  } catch {
+    // The user of a container or of a service may have no home folder.
+    return [realPath(tmpdir())];
+  }
 }
 
 function isProject(folder: string): boolean {

@@ -19,7 +19,6 @@ import { tokenWarnings } from "../../agent/token-end.ts";
 import { problemError } from "../../base/api.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
 import { readText } from "../../base/runtime/files.ts";
-import { hideStateDirectory } from "../../base/wrangler/secret-files.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { listenAt } from "../listen-address.ts";
 import { print, printLine, progress } from "../output.ts";
@@ -75,6 +74,7 @@ async function addParts(parts: AgentPart[], context: AgentContext, options: Agen
   if (options.kubernetes !== undefined) parts.push(await kubernetesPart(context, options));
   if (options.consul !== undefined) {
     // The stored services include the headers of their checks.
+    const { hideStateDirectory } = await import("../../base/wrangler/secret-files.ts");
     await hideStateDirectory(options.stateDir, progress);
     parts.push(await listenAt(options.consul, "--consul", (at) => ConsulServer.open(at, context, options)));
   }
