@@ -8,18 +8,17 @@ import type { LogLevel } from "../hub-core/base/telemetry/log-events.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import type { HubIdentity, Millis, Tier } from "../hub-core/base/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
-import type { Env } from "./deployment/index.ts";
+import type { Env, HubMethods, Redemption } from "./deployment/index.ts";
 import type { ScratchObject } from "./diagnostics/index.ts";
 import type { HubProcess, HubProcessOptions } from "./hub-process.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
-import type { Redemption } from "./used-tickets.ts";
 import type { CallTimes } from "./waits.ts";
 
 /** Set before the first event, because the constructor blocks events until then. */
 let code: typeof import("./hub-code.ts");
 
-export class HubObject extends DurableObject<Env> {
+export class HubObject extends DurableObject<Env> implements HubMethods {
   /** Null if the object is not a hub of this deployment. It then stores nothing and serves only diagnostics and checks. */
   #process: HubProcess | null = null;
   #scratch!: ScratchObject;
@@ -48,13 +47,11 @@ export class HubObject extends DurableObject<Env> {
       .catch((error: unknown) => logFor(ctx.id.name, env)("error", "hub_not_started", { error: String(error) }));
   }
 
-  /** RPC entry point for one request. Names such as `fetch`, `connect` and `queue` are reserved by the platform. */
   async ask(question: RpcMessage<Question>, depth?: number, times?: CallTimes): Promise<RpcMessage<Reply>> {
     const [reply] = await this.askAll([question], depth, times);
     return reply as RpcMessage<Reply>;
   }
 
-  /** Handles a batch of requests. Resolves when all are answered, with the replies in request order. */
   async askAll(
     questions: readonly RpcMessage<Question>[],
     depth?: number,
@@ -77,13 +74,11 @@ export class HubObject extends DurableObject<Env> {
     return this.#process?.tickets.redeem(id, expiresAt, Date.now()) ?? "expired";
   }
 
-  /** Adds the metric counts that an edge isolate has accumulated since its last flush. */
   gather(counts: Counts): void {
     this.#process?.calls.invokedByEdge();
     this.#process?.gather(counts);
   }
 
-  /** Runs a health check for a hub whose own connections are all waiting for hung clusters (REG-34). */
   check(check: HttpCheck): Promise<CheckOutcome> {
     return code.httpCheck(check, connect, this.env);
   }

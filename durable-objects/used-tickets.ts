@@ -1,8 +1,7 @@
 /** Lets each browser ticket be used once, also across a restart of the hub. */
 import type { Millis } from "../hub-core/base/types.ts";
+import type { Redemption } from "./deployment/index.ts";
 import { ReplayGuard } from "./links/index.ts";
-
-export type Redemption = "accepted" | "expired" | "used" | "full";
 
 /** Tickets share a table with peer tokens but have their own limit, so that users cannot lock peers out. */
 const PREFIX = "ticket:";

@@ -1,13 +1,13 @@
-/** Bindings, variables and secrets of a deployment. */
-import { bareKey } from "../../hub-core/base/input/shared-key.ts";
-import type { HubObject } from "../hub-object.ts";
+/** Bindings, variables and secrets of a region's script. */
+import type { SharedEnv } from "../../lib/env.ts";
+import type { HubMethods } from "./hub-methods.ts";
 
 export class DeploymentError extends Error {
   override readonly name = "DeploymentError";
 }
 
-export interface Env {
-  readonly HUB: DurableObjectNamespace<HubObject>;
+export interface Env extends SharedEnv {
+  readonly HUB: DurableObjectNamespace<HubMethods & Rpc.DurableObjectBranded>;
   /** The region that this deployment serves. */
   readonly MPREG_REGION: string;
   /**
@@ -27,10 +27,6 @@ export interface Env {
   readonly MPREG_DISK_SINCE?: string;
   /** When the local planet was last stopped on purpose. */
   readonly MPREG_STOPPED_AT?: string;
-  /** Set if the hubs run neither on Cloudflare nor with its emulated limits. See `accept-socket.ts`. */
-  readonly MPREG_SELF_HOSTED?: string;
-  /** Self-hosted only: a writable directory on the hubs' storage disk, used by `storage/free-space.ts`. */
-  readonly DISK?: Pick<Fetcher, "fetch">;
   /** Nodes only: the supervisor, which makes the checks from outside. */
   readonly OUTSIDE?: Pick<Fetcher, "fetch">;
   /** Nodes only: the `Validity` of the node's own certificate, in JSON. */
@@ -43,42 +39,21 @@ export interface Env {
   readonly EDGE_COPY?: Pick<KVNamespace, "get" | "put">;
   /** Static files of the web console. */
   readonly ASSETS?: Pick<Fetcher, "fetch">;
-  /** Self-hosted only: the network through which the proxy reaches clusters. */
-  readonly CLUSTERS?: Fetcher;
-  /** Self-hosted only: the relay that can send any `Host` and TLS name. */
-  readonly ORIGINS?: Pick<Fetcher, "fetch">;
   /** Self-hosted only: the site processes of this machine, and the hosts of each namespace when this process started. */
   readonly SITES?: Pick<Fetcher, "fetch">;
   readonly SITE_HOSTS?: Readonly<Record<string, readonly string[]>>;
-  /** The gateway in which tunnels end, and its base URL for agents. A port alone means the host of the agent's edge. */
-  readonly TUNNELS?: Pick<Fetcher, "fetch">;
+  /** The gateway's base URL for agents. A port alone means the host of the agent's edge. */
   readonly MPREG_TUNNEL_URL?: string;
-  /** Self-hosted only: the same gateway, for WebSockets. */
-  readonly TUNNEL_UPGRADES?: Pick<Fetcher, "fetch">;
   /** Replaces the address of Cloudflare's API for the DNS provider, as it does for wrangler. */
   readonly CLOUDFLARE_API_BASE_URL?: string;
-  readonly MPREG_LOG_LEVEL?: string;
   /** Caps the hubs' wire protocol version during a rolling update. */
   readonly MPREG_PROTOCOL_VERSION?: string;
   /** Build id reported by `GET /health`. A rollout waits until the new id appears there. */
   readonly MPREG_BUILD?: string;
-  /** HS256 key with which the hubs of a federation authenticate each other. */
-  readonly MPREG_PEER_KEY: string;
-  /** The previous peer key, set during a key rotation. */
-  readonly MPREG_PEER_KEY_PREVIOUS?: string;
   /** HS256 key for user tokens, used if the federation's `security` section has no key. */
   readonly JWT_SECRET_KEY?: string;
   /** Previous user token keys, one per line. Tokens signed with them stay valid until they expire. */
   readonly JWT_SECRET_KEY_PREVIOUS?: string;
-}
-
-/**
- * Returns the peer keys, newest first. Without a key the deployment cannot connect to peers. The verbatim keys precede
- * the trimmed ones, because hubs of the first release do not trim keys and verify only the first two signatures.
- */
-export function peerKeysOf(env: Partial<Pick<Env, "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">>): readonly string[] {
-  const written = [env.MPREG_PEER_KEY, env.MPREG_PEER_KEY_PREVIOUS].filter((key): key is string => Boolean(key));
-  return [...new Set([...written, ...written.map(bareKey)])];
 }
 
 /** Returns the string-valued entries of `env`. */

@@ -2,9 +2,11 @@
  * The behaviour of a `HubObject` that hosts no hub. It has the class, placement and limits of a hub, so experiments on
  * it show how the platform treats hubs without disturbing one. It stores nothing except a pending alarm.
  */
+
+import { peerKeysOf } from "../../lib/env.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { withDeadline } from "../deadline.ts";
-import { type Env, hubObject, peerKeysOf, readDeployment } from "../deployment/index.ts";
+import { type Env, hubObject, readDeployment } from "../deployment/index.ts";
 import { bearerToken, closeQuietly, MAX_CALL_DEPTH, PEER_TOKEN_HEADER } from "../links/index.ts";
 import { USER_AGENT } from "../version.ts";
 import { countClockMoves } from "./clock.ts";

@@ -1,7 +1,7 @@
 /** Sends the hubs' checks from the site's zone, because `resolveOverride` works only there. */
-import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import type { CheckFault } from "../../hub-core/base/checks/outcome.ts";
 import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { peerKeysOf } from "../../lib/env.ts";
 import { unseal } from "../../lib/http/seal.ts";
 import { isInZone, overridden, overridesOf } from "../../lib/proxy/overrides.ts";
 import { CALL_PURPOSE, FAULT_HEADER, PARTS_HEADER, RELAYED_HEADER, type ZoneCall } from "../../lib/proxy/relays.ts";

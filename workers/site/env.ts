@@ -1,21 +1,11 @@
 /** Bindings, variables and secrets of a site Worker. */
-import type { Env } from "../../durable-objects/deployment/env.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
 import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
+import type { SharedEnv } from "../../lib/env.ts";
 import type { TextFetch } from "../../lib/http/text-fetch.ts";
 import { nearestTo } from "../base/following/regions.ts";
 
-type Shared =
-  | "MPREG_PEER_KEY"
-  | "MPREG_PEER_KEY_PREVIOUS"
-  | "MPREG_SELF_HOSTED"
-  | "MPREG_LOG_LEVEL"
-  | "CLUSTERS"
-  | "ORIGINS"
-  | "TUNNELS"
-  | "TUNNEL_UPGRADES";
-
-export interface SiteEnv extends Pick<Env, Shared> {
+export interface SiteEnv extends Omit<SharedEnv, "DISK"> {
   /** The JSON of a list of `SiteRegion`. Visitors whose position is unknown count as being at the first. */
   readonly MPREG_SITE_REGIONS: string;
   /** Set in the second script with this code, which only relays checks. */

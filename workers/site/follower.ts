@@ -3,7 +3,6 @@
  * requests plan the updates. They wait for one if the catalog has expired, unless no region answers (SITE-30).
  */
 import { withDeadline } from "../../durable-objects/deadline.ts";
-import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
 import { USER_AGENT } from "../../durable-objects/version.ts";
 import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/config/proxy-limits.ts";
@@ -17,6 +16,7 @@ import { fromStoredSlice, holdingOf, toStoredSlice } from "../../hub-core/catalo
 import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
+import { peerKeysOf } from "../../lib/env.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";

@@ -1,8 +1,8 @@
 /** Where a site Worker keeps the copies of its catalog. */
-import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { peerKeysOf } from "../../lib/env.ts";
 import type { CacheEntry, Store } from "../base/following/copies.ts";
 import type { SiteEnv } from "./env.ts";
 

@@ -1,5 +1,6 @@
 /** Entry point of a local planet's site process. It adds the supervisor's call to the site Worker. */
-import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
+
+import { peerKeysOf } from "../../lib/env.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import type { SiteEnv } from "./env.ts";

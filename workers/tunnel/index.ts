@@ -1,5 +1,6 @@
 /** Entry point of a gateway. It authenticates agents and site Workers, and passes each to a tunnel object. */
-import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
+
+import { peerKeysOf } from "../../lib/env.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { OBJECTS } from "../../lib/tunnel/limits.ts";

@@ -1,7 +1,7 @@
 /** The side of site Workers and edges: sends one attempt to a tunnelled cluster, through whichever of its objects works. */
-import { type Env, peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { tunnelIndex } from "../../hub-core/base/network/endpoint-address.ts";
 import { sentHost } from "../../hub-core/sites/declaration/host-header.ts";
+import { peerKeysOf, type SharedEnv } from "../../lib/env.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
@@ -12,7 +12,7 @@ import type { Fault } from "../../lib/tunnel/protocol.ts";
 import { CALL_HEADER, callText, faultOf, objectName, TLS_HEADER } from "./calls.ts";
 
 export interface Tunnels {
-  readonly env: Pick<Env, "TUNNELS" | "TUNNEL_UPGRADES" | "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">;
+  readonly env: Pick<SharedEnv, "TUNNELS" | "TUNNEL_UPGRADES" | "MPREG_PEER_KEY" | "MPREG_PEER_KEY_PREVIOUS">;
   /** The namespace in which the cluster was found. Its record cannot name the tunnel of another. */
   readonly namespace: string;
   /** Without a site, the application gets the endpoint's own `Host`. */

@@ -18,6 +18,7 @@ import { publicHosts } from "../../deploy/deployable-sites.ts";
 import { deployedHosts, undeployedHosts } from "../../deploy/deployed-hosts.ts";
 import { readRoster } from "../../deploy/servers/roster.ts";
 import { confirm } from "../confirm.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, progress, withProgress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
 import { projectSites, refuseClone, SITES_FILE } from "../project.ts";
@@ -29,7 +30,6 @@ import { changeLines } from "./changes-text.ts";
 import { movesTable } from "./consequences-text.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
 import { type ReceiptOptions, withReceipts } from "./receipts.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface ChangeOptions extends TargetOptions {
   readonly dryRun?: boolean;

@@ -3,12 +3,12 @@ import type { Command } from "commander";
 import type { Canary } from "../../../client/sites.ts";
 import { call, callOk, isTransient, type Target } from "../../base/api.ts";
 import { EXIT, usageError } from "../../base/errors.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, terminalWidth } from "../output.ts";
 import { durationMs, spoken } from "../parse-time.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface CanaryOptions extends TargetOptions {
   readonly namespace?: string;

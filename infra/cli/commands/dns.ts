@@ -4,11 +4,11 @@ import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import type { DnsAddress, DnsHost } from "../../../hub-core/sites/dns/answers.ts";
 import { hostFacts, recordsText, UNSHARED } from "../../../hub-core/sites/dns/text.ts";
 import { callOk } from "../../base/api.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { type Column, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface DnsOptions extends TargetOptions {
   readonly namespace?: string;

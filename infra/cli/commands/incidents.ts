@@ -4,12 +4,12 @@ import type { Incident } from "../../../client/answers.ts";
 import { callOk, segment } from "../../base/api.ts";
 import { usageError } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
 import { properties, table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface IncidentsOptions extends TargetOptions {
   readonly since: string;

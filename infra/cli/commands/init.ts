@@ -26,6 +26,7 @@ import { joinFileOf } from "../../deploy/servers/join-file.ts";
 import { writeRoster } from "../../deploy/servers/roster.ts";
 import { firstSitesText } from "../../deploy/servers/sites-text.ts";
 import { hideAndReport } from "../hide-secrets.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, progress } from "../output.ts";
 import { placeOf } from "../parse-server.ts";
 import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
@@ -33,7 +34,6 @@ import { jsonOption } from "../target.ts";
 import { webAddress } from "../web-address.ts";
 import { type FederationOptions, initFederation } from "./init-federation.ts";
 import { firstRoster, OWN_SECRETS_TEXT, serversSummary } from "./init-servers.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface InitOptions extends FederationOptions {
   /** One name, or a list of them. */

@@ -5,11 +5,11 @@ import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import type { Delivery, ListedReceiver, NotificationList } from "../../../hub-core/sites/notifications/answers.ts";
 import { callOk } from "../../base/api.ts";
 import { EXIT, usageError } from "../../base/errors.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, terminalWidth } from "../output.ts";
 import { type Column, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface NotificationOptions extends TargetOptions {
   readonly namespace?: string;

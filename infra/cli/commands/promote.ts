@@ -6,10 +6,10 @@ import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { ActiveService } from "../../../hub-core/sites/active/answers.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { EXIT } from "../../base/errors.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print } from "../output.ts";
 import { resolveTarget, withTarget } from "../target.ts";
 import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "./preview.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface PromoteOptions extends PreviewOptions {
   readonly namespace?: string;

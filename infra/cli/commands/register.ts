@@ -19,6 +19,7 @@ import { usageError } from "../../base/errors.ts";
 import { quoted } from "../../base/quoted.ts";
 import { readText } from "../../base/runtime/files.ts";
 import { regionAt } from "../hubs-named.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, progress } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { coordinates, wholeNumber } from "../parse-number.ts";
@@ -28,7 +29,6 @@ import { durationMs } from "../parse-time.ts";
 import { mpregLine } from "../shell.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { webAddress } from "../web-address.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface RegisterOptions extends TargetOptions {
   readonly file?: string;

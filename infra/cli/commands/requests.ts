@@ -3,12 +3,12 @@ import { type Command, Option } from "commander";
 import type { RecentRequests } from "../../../hub-core/sites/traffic/answers.ts";
 import { TROUBLES, type TroubledRequest } from "../../../hub-core/sites/traffic/rows.ts";
 import { call, callOk } from "../../base/api.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
 import { wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";
-import { namespaceOption } from "./sites.ts";
 import { missingNotes } from "./traffic.ts";
 
 interface RequestsOptions extends TargetOptions {

@@ -1,10 +1,9 @@
 /** `mpreg sites` and `mpreg export`: show what is applied. */
-import { type Command, Option } from "commander";
-import { idSchema } from "../../../hub-core/base/input/schemas.ts";
+import type { Command } from "commander";
 import type { ListedAddress, ListedService, SiteList, SiteVersions } from "../../../hub-core/sites/apply/answers.ts";
 import { writeSitesFile } from "../../../hub-core/sites/files/sites-export.ts";
 import { callOk } from "../../base/api.ts";
-import { usageError } from "../../base/errors.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { type Column, firstOf, longTable, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
@@ -18,14 +17,6 @@ interface SitesOptions extends TargetOptions {
 
 const MOST_NAMED = 10;
 const MOST_FAULTS = 20;
-
-export function namespaceOption(description = "the namespace (default: default)"): Option {
-  return new Option("--namespace <name>", description).argParser((typed) => {
-    const name = idSchema.safeParse(typed.trim());
-    if (name.success) return name.data;
-    throw usageError(`--namespace ${typed} is not valid. Expected ${name.error.issues[0]?.message}`);
-  });
-}
 
 export function sitesCommand(command: Command): Command {
   command

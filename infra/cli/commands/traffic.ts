@@ -4,11 +4,11 @@ import type { EdgeApi } from "../../../client/typed.ts";
 import type { Traffic, TrafficFigures } from "../../../hub-core/sites/traffic/answers.ts";
 import { STEPS, type Step } from "../../../hub-core/sites/traffic/figures.ts";
 import { call, callOk, type InputOf, type Target } from "../../base/api.ts";
+import { namespaceOption } from "../namespace-option.ts";
 import { print, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
 import { type Column, table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
-import { namespaceOption } from "./sites.ts";
 
 interface TrafficOptions extends TargetOptions {
   readonly namespace?: string;

@@ -1,8 +1,9 @@
 /** State that an isolate creates once and shares between all requests. */
 
-import { type Deployment, type Env, peerKeysOf, readDeployment } from "../../../durable-objects/deployment/index.ts";
+import { type Deployment, type Env, readDeployment } from "../../../durable-objects/deployment/index.ts";
 import type { FederationHub } from "../../../hub-core/base/config/index.ts";
 import type { HubId } from "../../../hub-core/base/types.ts";
+import { peerKeysOf } from "../../../lib/env.ts";
 import { findWorldPlace, type PlaceFinder, withFederation } from "../../base/position/index.ts";
 import { isolateMetrics } from "../../base/telemetry/index.ts";
 import { Arrivals, Calls, Handovers, HubLoad, OtherRegions, SocketPolls, widestFirst } from "../hub-client/index.ts";

@@ -1,14 +1,20 @@
-/** The parts that the routes of sites share. */
-import { OpenAPIHono } from "@hono/zod-openapi";
+/** The parts that the routes of all features share. */
+import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { impliedNamespace } from "../../../hub-core/base/namespaces.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { requires } from "../filters/auth/index.ts";
 import type { EdgeEnv } from "../filters/edge-env.ts";
-import { exactBody, refuseInvalid, sendProblem } from "../filters/http/index.ts";
+import { exactBody, idSchema, refuseInvalid, sendProblem } from "../filters/http/index.ts";
 
 export const reading = { method: "get" as const, tags: ["Sites"], middleware: requires("viewer") };
 export const writing = { method: "post" as const, tags: ["Sites"], middleware: requires("operator", "namespace") };
+
+export const namespaceQuerySchema = z.object({ namespace: idSchema.default(DEFAULT_NAMESPACE) });
+export const sitesQuerySchema = z.object({
+  namespace: idSchema.optional().openapi({ description: "Default: all that the token may read" }),
+});
 
 export const newRoutes = (): OpenAPIHono<EdgeEnv> => new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid });
 

@@ -1,5 +1,5 @@
 /** An isolate's state for sites: their rules, the leases, and the traffic that it has not reported yet. */
-import { type Deployment, type Env, peerKeysOf } from "../../../durable-objects/deployment/index.ts";
+import type { Deployment, Env } from "../../../durable-objects/deployment/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import {
   MAX_DRAINED,
@@ -9,6 +9,7 @@ import {
 } from "../../../hub-core/sites/traffic/batches.ts";
 import { countryOf } from "../../../hub-core/sites/traffic/figures.ts";
 import type { Caution } from "../../../hub-core/sites/traffic/samples.ts";
+import { peerKeysOf } from "../../../lib/env.ts";
 import { LeaseKeeper } from "../../../lib/single-active/lease-keeper.ts";
 import type { HubClient, SyncFields } from "../hub-client/sync/index.ts";
 import type { FeatureState, Proxied } from "../isolate/feature-state.ts";

@@ -11,8 +11,7 @@ import {
 import { requires } from "../../filters/auth/index.ts";
 import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../../filters/http/index.ts";
 import { ask, GROUP, hostedMembers, writeKey } from "../../hub-client/index.ts";
-import { inOwnNamespace, newRoutes, reading, sendReply, writing } from "../route-parts.ts";
-import { sitesQuerySchema } from "./schemas.ts";
+import { inOwnNamespace, newRoutes, reading, sendReply, sitesQuerySchema, writing } from "../route-parts.ts";
 
 const MAX_ERROR_CHARACTERS = 300;
 

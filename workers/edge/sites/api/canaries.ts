@@ -10,8 +10,7 @@ import { DEFAULT_PLAN } from "../../../../hub-core/sites/canary/requests.ts";
 import { WAIT_REASONS } from "../../../../hub-core/sites/canary/verdict.ts";
 import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../../filters/http/index.ts";
 import { ask, writeKey } from "../../hub-client/index.ts";
-import { inOwnNamespace, newRoutes, reading, sendReply, writing } from "../route-parts.ts";
-import { sitesQuerySchema } from "./schemas.ts";
+import { inOwnNamespace, newRoutes, reading, sendReply, sitesQuerySchema, writing } from "../route-parts.ts";
 
 const DAY_MS = 86_400_000;
 

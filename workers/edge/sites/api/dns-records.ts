@@ -1,11 +1,21 @@
 /** Routes that show the public DNS records that the hubs keep, and pause their changes. */
 import { createRoute, z } from "@hono/zod-openapi";
+import { RECORD_TYPES } from "../../../../durable-objects/sites/dns/index.ts";
 import { PROVIDER_NAMES } from "../../../../hub-core/sites/declaration/dns-providers.ts";
 import { ADDRESS_STATES, DNS_STATES, type DnsList } from "../../../../hub-core/sites/dns/answers.ts";
 import { body, idempotencyHeader, jsonOf, problems } from "../../filters/http/index.ts";
 import { ask } from "../../hub-client/index.ts";
-import { inOwnNamespace, newRoutes, reading, sendReply, writing } from "../route-parts.ts";
-import { dnsRecordSchema, namespaceQuerySchema, sitesQuerySchema } from "./schemas.ts";
+import {
+  inOwnNamespace,
+  namespaceQuerySchema,
+  newRoutes,
+  reading,
+  sendReply,
+  sitesQuerySchema,
+  writing,
+} from "../route-parts.ts";
+
+export const dnsRecordSchema = z.looseObject({ type: z.enum(RECORD_TYPES), value: z.string() });
 
 const records = z.array(dnsRecordSchema);
 const address = dnsRecordSchema.extend({

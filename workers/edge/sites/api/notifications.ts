@@ -7,8 +7,7 @@ import { DELIVERY_STATES, PHASES } from "../../../../hub-core/sites/notification
 import { sleep } from "../../../../lib/waits.ts";
 import { body, idempotencyHeader, idSchema, jsonOf, problems, sendProblem } from "../../filters/http/index.ts";
 import { ask, writeKey } from "../../hub-client/index.ts";
-import { inOwnNamespace, newRoutes, reading, sendReply, writing } from "../route-parts.ts";
-import { sitesQuerySchema } from "./schemas.ts";
+import { inOwnNamespace, newRoutes, reading, sendReply, sitesQuerySchema, writing } from "../route-parts.ts";
 
 /** A receiver has 15 s to respond. */
 const TESTED_WITHIN_MS: DurationMs = 20_000;

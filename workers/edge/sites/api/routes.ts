@@ -5,7 +5,7 @@ import type { Applied, Maintenance } from "../../../../hub-core/sites/apply/answ
 import { requires } from "../../filters/auth/index.ts";
 import { body, idempotencyHeader, jsonOf, problems, sendProblem } from "../../filters/http/index.ts";
 import { ask } from "../../hub-client/index.ts";
-import { inOwnNamespace, newRoutes, reading, sendReply, writing } from "../route-parts.ts";
+import { inOwnNamespace, namespaceQuerySchema, newRoutes, reading, sendReply, writing } from "../route-parts.ts";
 import { delaysAt } from "../traffic/cluster-use.ts";
 import { apply, switchMaintenance } from "./apply.ts";
 import { withCounts } from "./counted-list.ts";
@@ -14,7 +14,6 @@ import {
   applySchema,
   exportedSchema,
   maintenanceSchema,
-  namespaceQuerySchema,
   preferences,
   receipts,
   rollbackSchema,

@@ -1,7 +1,6 @@
 /** The requests and answers of the routes under /api/sites. */
 
 import { z } from "@hono/zod-openapi";
-import { RECORD_TYPES } from "../../../../durable-objects/sites/dns/index.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import { SITE_STATES } from "../../../../hub-core/sites/apply/answers.ts";
 import { HOLDS } from "../../../../hub-core/sites/declaration/declaration.ts";
@@ -10,6 +9,8 @@ import { siteHostSchema } from "../../../../hub-core/sites/declaration/host-sche
 import { OUTSIDE_STATES } from "../../../../hub-core/sites/outside/check.ts";
 import { ADDRESS_VERDICTS } from "../../../../hub-core/sites/outside/verdict.ts";
 import { idSchema } from "../../filters/http/index.ts";
+import { sitesQuerySchema } from "../route-parts.ts";
+import { dnsRecordSchema } from "./dns-records.ts";
 import { consequencesSchema } from "./what-if.ts";
 
 const options = {
@@ -71,18 +72,11 @@ export const maintenanceSchema = z
   })
   .openapi("SiteMaintenance");
 
-export const namespaceQuerySchema = z.object({ namespace });
-export const sitesQuerySchema = z.object({
-  namespace: idSchema.optional().openapi({ description: "Default: all that the token may read" }),
-});
-
 export const siteListQuerySchema = sitesQuerySchema.extend({
   clusters: z.enum(["list", "count"]).optional().openapi({
     description: "With `count`, each service has `cluster_count` and lists only the clusters with failing endpoints",
   }),
 });
-
-export const dnsRecordSchema = z.looseObject({ type: z.enum(RECORD_TYPES), value: z.string() });
 
 export const appliedSchema = z
   .looseObject({
