@@ -11,6 +11,7 @@ import { dns } from "./sites/dns/feature.ts";
 import { incidents } from "./sites/incidents/feature.ts";
 import { notifications } from "./sites/notifications/feature.ts";
 import { outages } from "./sites/outages/feature.ts";
+import { outside } from "./sites/outside/feature.ts";
 import { passiveHealth } from "./sites/passive-health/feature.ts";
 import { declarations } from "./sites/store/feature.ts";
 import { SITE_LOG_EVENTS, SITE_METRICS } from "./sites/telemetry.ts";
@@ -25,6 +26,7 @@ export const FEATURES = [
   canaries,
   passiveHealth,
   incidents,
+  outside,
   lossWatch,
   dns,
   outages,

@@ -8,17 +8,17 @@ import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type SecureContext, connect as secureConnect, TLSSocket } from "node:tls";
 import { USER_AGENT } from "../../client/user-agent.ts";
+import type { Validity } from "../../hub-core/base/checks/certificate.ts";
 import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
+import { MAX_ADDRESSES } from "../../hub-core/sites/declaration/observed.ts";
 import {
   judgeOutside,
-  MAX_ADDRESSES,
   OUTSIDE_HEADER,
   OUTSIDE_HEADERS,
   OUTSIDE_PATH,
   OUTSIDE_TIMEOUT_MS,
   type OutsideCheck,
   type OutsideResult,
-  type Validity,
 } from "../../hub-core/sites/outside/check.ts";
 import { contextOf } from "../base/http/connect.ts";
 import { createLimitedServer } from "../base/http/limited-server.ts";

@@ -19,7 +19,7 @@ import { EdgePaths } from "../../workers/edge/isolate/edge-paths.ts";
 import { CatalogFeeds } from "../../workers/edge/isolate/watch/feeds.ts";
 import { SharedPolls } from "../../workers/edge/isolate/watch/shared-polls.ts";
 import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
-import { SiteState } from "../../workers/edge/sites/state.ts";
+import { ServiceState } from "../../workers/edge/sites/state.ts";
 import { LoneHub } from "./lone-hub.ts";
 
 const KEY = "the key that signs the tokens of this test's users";
@@ -96,7 +96,7 @@ export async function startEdge(
       dataCentre: () => null,
     });
   const mirrored: EdgeBindings["mirrored"] = () => newSync().loaded(client);
-  const feature = new SiteState(env as unknown as Env, deployment);
+  const feature = new ServiceState(env as unknown as Env, deployment);
   feature.rules = new HeldSites({ digest: "", rules: [] });
   const bindings: Omit<EdgeBindings, "caller" | "hubs"> = {
     deployment,

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
-import { siteStateOf } from "../../workers/edge/sites/state.ts";
+import { serviceStateOf } from "../../workers/edge/sites/state.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 type Behaviour = (request: IncomingMessage, response: ServerResponse) => void;
@@ -109,7 +109,7 @@ test.each([
   await cluster(crypto.randomUUID(), says("calm"));
   const rules = { namespace: "default", version: 1, cookie_key: "key", sites: [], pages: {} };
   const services = [{ ...service("shop", []), ...own }];
-  siteStateOf(edge.bindings).rules = new HeldSites({ digest: "1", rules: [{ ...rules, services }] });
+  serviceStateOf(edge.bindings).rules = new HeldSites({ digest: "1", rules: [{ ...rules, services }] });
   expect((await edge.send("/proxy/shop/", { headers })).status).toBe(status);
 });
 

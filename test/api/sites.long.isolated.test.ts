@@ -7,7 +7,7 @@ import type { BackupDocument } from "../../infra/cli/backup/documents.ts";
 import { withoutWebhooks } from "../../infra/cli/backup/drill-planet.ts";
 import { type Backup, checksumOf } from "../../workers/edge/handlers/admin/backup/schemas.ts";
 import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
-import { siteStateOf } from "../../workers/edge/sites/state.ts";
+import { serviceStateOf } from "../../workers/edge/sites/state.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 const at = (latitude: number, longitude: number) => ({ coordinates: { latitude, longitude } });
@@ -265,7 +265,7 @@ test("the proxy counts a request that fails for lack of the active cluster, alth
   expect(await apply(edge, declaration([service("web", [standby], keys)]), { force: true })).toMatchObject({
     version: 2,
   });
-  const state = siteStateOf(edge.bindings);
+  const state = serviceStateOf(edge.bindings);
   state.rules = new HeldSites(edge.hub.features.view.declarations.rules);
   const served = vi.spyOn(state, "proxied");
   expect((await edge.send("/proxy/web/")).status).toBe(503);

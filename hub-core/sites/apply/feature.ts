@@ -27,7 +27,7 @@ declare module "../../base/machine/feature-types.ts" {
   }
 }
 
-type Needs = "active" | "canaries" | "declarations" | "dns" | "incidents" | "passiveHealth" | "traffic";
+type Needs = "active" | "canaries" | "declarations" | "dns" | "incidents" | "outside" | "passiveHealth" | "traffic";
 
 const LOCAL = { ...LISTING, access: inNamespace, answer: answerLocally };
 const GLOBAL: Pick<Rules<Host & States<Needs>, GlobalRequest>, "answer" | "isWork"> = {
@@ -43,7 +43,7 @@ const PLAN = { ...READ, ...GLOBAL, isWrite: true, needsSync: true, access: inNam
 /** Lists and changes sites. The requests that bring a site back may use the reserve of a full storage. */
 export const sites: Feature<"sites", Needs> = {
   name: "sites",
-  needs: ["active", "canaries", "declarations", "dns", "incidents", "passiveHealth", "traffic"],
+  needs: ["active", "canaries", "declarations", "dns", "incidents", "outside", "passiveHealth", "traffic"],
   records: [],
   open: () => null,
   requests: {

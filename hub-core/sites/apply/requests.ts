@@ -72,7 +72,9 @@ export interface SitesAnswers {
   "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
 }
 
-type SitesParts = PlanParts & Pick<Host, "agreement" | "catchUp" | "now"> & States<"incidents" | "passiveHealth">;
+type SitesParts = PlanParts &
+  Pick<Host, "agreement" | "catchUp" | "now"> &
+  States<"incidents" | "outside" | "passiveHealth">;
 
 /** Replies now or in a later step. */
 export function askGlobalGroup(
@@ -139,7 +141,7 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
       const closure = closureOf(declarations.of(site.namespace)?.head, site);
       return closure ? { ...site, maintenance_since: closure.since } : site;
     });
-    return answered(withAddresses({ ...list, sites }, asked, hub.incidents.addresses()));
+    return answered(withAddresses({ ...list, sites }, asked, hub.outside.addresses()));
   }
   const { namespace } = request;
   const { head, declaration = emptyDeclaration(namespace) } = declarations.of(namespace) ?? {};

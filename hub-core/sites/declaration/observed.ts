@@ -3,6 +3,9 @@ import type { DurationMs } from "../../base/types.ts";
 import type { Site } from "./declaration.ts";
 
 export const MAX_OUTSIDE_URLS = 256;
+export const MAX_ADDRESSES = 16;
+/** `other` means that something else than the site has answered, without an error. */
+export const OUTSIDE_STATES = ["served", "failing", "other"] as const;
 
 /** Two regions can confirm a failure while a third is down. Each further one would only add to the bill. */
 export const MAX_OBSERVERS = 3;

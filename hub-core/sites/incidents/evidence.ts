@@ -14,10 +14,10 @@ import { singleActiveIn } from "../declaration/declaration.ts";
 import { isSick } from "../passive-health/sick-endpoint.ts";
 import { type ServingState, serversOf } from "../serving/serving.ts";
 import { type AffectedService, DETAIL_BYTES, FALLBACK_OF, type Fault, type PriorChange } from "./records.ts";
-import type { Serving } from "./scene.ts";
+import type { Scene, Serving } from "./scene.ts";
 
 export type Sources = Pick<Host, "missingHubs" | "registry"> &
-  States<"active" | "canaries" | "declarations" | "dns" | "passiveHealth">;
+  States<"active" | "canaries" | "declarations" | "passiveHealth">;
 
 type Service = Pick<AffectedService, "namespace" | "name">;
 
@@ -82,18 +82,18 @@ export function* withRemainingOf(
   services: readonly Service[],
   faults: readonly Fault[],
   sources: Sources,
-  serving: Serving,
+  scene: Scene,
 ): Iterable<AffectedService> {
-  for (const service of services) yield withRemaining(service, faults, sources, serving);
+  for (const service of services) yield withRemaining(service, faults, sources, scene);
 }
 
 function withRemaining(
   { namespace, name }: Service,
   faults: readonly Fault[],
   sources: Sources,
-  serving: Serving,
+  { serving, sites }: Scene,
 ): AffectedService {
-  if (sources.dns.isPaused(namespace, name)) return { namespace, name, remaining: [] };
+  if (sites.isPaused(namespace, name)) return { namespace, name, remaining: [] };
   const isAutomatic = sources.active.of(namespace, name)?.automatic_failover;
   // Without a quorum, no lease for an active cluster is renewed.
   if (isAutomatic !== undefined && lacksQuorum(faults)) return { namespace, name, remaining: [] };

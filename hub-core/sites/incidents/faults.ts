@@ -12,7 +12,7 @@ import { isEjected, isHelpless } from "../passive-health/sick-endpoint.ts";
 import { isFromConsul, isInConsulMaintenance, isOnlyDamped } from "../serving/consul-maintenance.ts";
 import { isServed, type Server, serversOf } from "../serving/serving.ts";
 import { failedClustersOf } from "./lost-clusters.ts";
-import { outsideFaults, outsideOutcome } from "./outside-faults.ts";
+import { machineFaults, machineOutcome } from "./machine-faults.ts";
 import { type ErrorAlarm, FAULT_KINDS, type Fault, NO_RECORDS, type QuorumAlarm } from "./records.ts";
 import { type Found, NOWHERE, type Outcome, type Scene, type Serving, seenBy } from "./scene.ts";
 
@@ -97,7 +97,7 @@ export function findFaults(scene: Scene, recorded: readonly Fault[]): Found[] {
     ...recorded.flatMap((fault) => orphanedServices(fault, scene)),
     ...raisedAlarms(scene),
     // An older hub that became the recorder would end these faults.
-    ...[...endpointFaults(scene), ...outsideFaults(scene)].map((fault) =>
+    ...[...endpointFaults(scene), ...scene.sites.faults, ...machineFaults(scene)].map((fault) =>
       scene.hasOldHub ? { ...fault, notBefore: Number.POSITIVE_INFINITY } : fault,
     ),
   ];
@@ -121,7 +121,8 @@ function isPlanned({ kind, namespace, services }: Fault, { isClosed }: Scene): b
  * incident. If that `mustMakeRoom`, a service without a site counts as removed together with its last cluster.
  */
 export function outcomeOf(fault: Fault, faults: readonly Fault[], scene: Scene, mustMakeRoom: boolean): Outcome | null {
-  if (OUTSIDE_KINDS.includes(fault.kind)) return outsideOutcome(fault, scene);
+  if (OUTSIDE_KINDS.includes(fault.kind))
+    return fault.namespace === null ? machineOutcome(fault, scene) : scene.sites.outcomeOf(fault);
   const outcome = outcomeInCatalog(fault, scene);
   const { kind, namespace, name } = fault;
   if (outcome === null || namespace === null) return outcome;

@@ -780,7 +780,7 @@ test("INC-16: one of two servers cannot tell a dead peer from a broken connectio
   };
   lab.world.run(15_000);
   expect(lab.texts.at(-1)).toMatch(/\(b: refused\), unless only the connection from east has failed\.$/);
-  expect(lab.world.hubs.get("east")?.features.view.incidents.addresses()[0]?.seen[0]?.since).toBeLessThan(
+  expect(lab.world.hubs.get("east")?.features.view.outside.addresses()[0]?.seen[0]?.since).toBeLessThan(
     missedAt + 1_000,
   );
 });

@@ -4,7 +4,6 @@ import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Asked, HubOptions } from "../../hub/contract.ts";
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended, forCaller, inNamespace, LISTING, URGENT_WRITE } from "../../hub/requests/rules.ts";
-import type { OutsideCheck, OutsideResult } from "../outside/check.ts";
 import { abandonedOf, errorsOf, isCurrent, requestsOf } from "../traffic/figures.ts";
 import { reportsUptime, withClustersDown } from "../traffic/metrics.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
@@ -20,50 +19,28 @@ declare module "../../base/machine/feature-types.ts" {
       record: RecordOf<(typeof INCIDENT_RECORDS)[number]>;
       request: IncidentEnd | IncidentRequest;
       answers: IncidentAnswers;
-      /** Each one results in one `checked-outside`. */
-      effect: { readonly kind: "check-outside"; readonly check: OutsideCheck };
-      event:
-        | ({ readonly kind: "measured" } & MachineState)
-        | {
-            readonly kind: "checked-outside";
-            readonly url: string;
-            readonly token?: number | undefined;
-            readonly results: readonly OutsideResult[];
-          };
+      event: { readonly kind: "measured" } & MachineState;
     };
   }
 }
 
-declare module "../../hub/contract.ts" {
-  interface HubOptions {
-    /** How the runner checks sites from outside: by name on Cloudflare, by address on a node, and otherwise not at all. */
-    readonly outside?: "by-name" | "by-address" | undefined;
-  }
-}
-
-type Needs = "active" | "canaries" | "declarations" | "dns" | "passiveHealth" | "traffic";
+type Needs = "active" | "canaries" | "declarations" | "passiveHealth" | "traffic";
 
 /** Every federation uses it, because a failed hub or cluster is an incident too. */
 export const incidents: Feature<"incidents", Needs> = {
   name: "incidents",
-  needs: ["active", "canaries", "declarations", "dns", "passiveHealth", "traffic"],
+  needs: ["active", "canaries", "declarations", "passiveHealth", "traffic"],
   records: INCIDENT_RECORDS,
   open,
-  tick: (hub, ctx) => {
-    for (const machine of [hub.incidents, hub.incidents.outside])
-      if (machine.nextDeadline() <= ctx.now) machine.tick(ctx);
-  },
+  tick: (hub, ctx) => hub.incidents.tick(ctx),
   review: (hub) => hub.incidents.review(),
   save: (hub, ctx) => hub.departure.state !== "running" && hub.incidents.tallies.review(ctx, true),
-  nextDeadline: (hub) => Math.min(hub.incidents.nextDeadline(), hub.incidents.outside.nextDeadline()),
+  nextDeadline: (hub) => hub.incidents.nextDeadline(),
   started: (hub) => hub.incidents.start(hub.now),
   recordChanged: (hub, { origin, key, body }) => hub.incidents.changed(origin, key, body),
   wasAbsent: (hub, from, until) => hub.incidents.wasAbsent(from, until),
   noticed: (hub, notice) => hub.incidents.noticed(notice),
   events: {
-    "checked-outside": (hub, { url, token, results }) => {
-      if (token === undefined) hub.incidents.checkedOutside(url, results, hub.now);
-    },
     measured: (hub, machine) => hub.incidents.measured(machine, hub.now),
   },
   requests: {
@@ -102,8 +79,8 @@ function asReader<R extends IncidentEnd | IncidentRequest>(request: R, { caller 
   return { ...request, within: caller?.namespaces ?? null, isAdmin: caller?.role === "admin" };
 }
 
-function open(hub: Host & States<Needs>, { outside, stored }: HubOptions): Incidents {
-  const opened = new Incidents(hub, outside);
+function open(hub: Host & States<Needs>, { stored }: HubOptions): Incidents {
+  const opened = new Incidents(hub);
   hub.traffic.ledger.listeners.push((rows, _, now) => opened.counted(countedOf(rows, now), now));
   if (stored.identity !== null) opened.wasAbsent(hub.startedAt, hub.startedAt);
   return opened;

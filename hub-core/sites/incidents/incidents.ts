@@ -1,5 +1,6 @@
 /** The state machine of incidents. Every hub raises alarms, counts requests and answers. One hub also records. */
 
+import { expiresSoon, expiryText, type Validity } from "../../base/checks/certificate.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { Context, Notice } from "../../base/machine/outbox.ts";
 import { covers } from "../../base/namespaces.ts";
@@ -10,13 +11,7 @@ import { encode } from "../../base/wire/codec.ts";
 import type { RecordOf } from "../../base/wire/record-kind.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
-import type { HubOptions } from "../../hub/contract.ts";
 import type { Host } from "../../hub/feature.ts";
-import { expiresSoon, type OutsideResult, type Validity } from "../outside/check.ts";
-import { OutsideChecks } from "../outside/outside-checks.ts";
-import { observersOf, type Target, targetsOf } from "../outside/targets.ts";
-import { type AddressVerdict, verdictsOf } from "../outside/verdict.ts";
-import { type OutsideView, outsideView } from "../outside/views.ts";
 import { INCIDENTS_SINCE, OUTSIDE_SINCE } from "../versions.ts";
 import type { Absence } from "./absence.ts";
 import { announcementsOf } from "./announcements.ts";
@@ -28,10 +23,18 @@ import { describeKept, replayKept } from "./kept-decisions.ts";
 import { type Doubt, LatestAnswers } from "./latest-answers.ts";
 import { Ledger } from "./ledger.ts";
 import { type LostCluster, lostClustersOf } from "./lost-clusters.ts";
-import { expiryText } from "./outside-faults.ts";
+import { outsideView } from "./outside-views.ts";
 import { fitting, Recorder, type Revision } from "./recorder.ts";
-import { alarmsRecord, type ErrorAlarm, type LedgerRecord, type MachineWarning, type QuorumAlarm } from "./records.ts";
+import {
+  type Alarms,
+  alarmsRecord,
+  type ErrorAlarm,
+  type LedgerRecord,
+  type MachineWarning,
+  type QuorumAlarm,
+} from "./records.ts";
 import type { Scene } from "./scene.ts";
+import { NO_FINDINGS, NO_SITES, type SiteListener } from "./site-listener.ts";
 import { StateTimes } from "./state-times.ts";
 import { Tallies } from "./tallies.ts";
 import { severityOf, summaryOf } from "./wording.ts";
@@ -52,9 +55,9 @@ const SYNC_POLL_MS: DurationMs = 1_000;
 const ALARMS_BYTES = 22_000;
 
 export class Incidents {
-  readonly outside: OutsideChecks;
+  /** The feature of the checks from outside sets this. */
+  sites: SiteListener = NO_SITES;
   readonly #hub: Host & Sources;
-  readonly #checksOutside: boolean;
   readonly #ledger: Ledger;
   readonly #errors: ErrorRates;
   readonly tallies: Tallies;
@@ -67,17 +70,15 @@ export class Incidents {
   #machine: readonly MachineWarning[] = [];
   #rules: unknown;
   #sick: unknown;
-  #targets: ReadonlyMap<string, Target> = new Map();
   #isRecorder = false;
   #absence: Absence | null = null;
   #seenHubs = -1;
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
-  constructor(hub: Host & Sources, outside: HubOptions["outside"]) {
-    const { self, registry, config, metrics } = hub;
+  constructor(hub: Host & Sources) {
+    const { self, registry, metrics } = hub;
     this.#hub = hub;
-    this.#checksOutside = outside !== undefined;
     this.#ledger = new Ledger(self.hubId, {
       drops: metrics,
       publish: (record, ctx) => registry.publishRecord(record, ctx),
@@ -86,8 +87,7 @@ export class Incidents {
     this.#errors = new ErrorRates(registry.catalog, () => servingIn(hub), metrics);
     this.#answers = new LatestAnswers(metrics);
     this.tallies = new Tallies(registry.catalog, this.#ledger, metrics);
-    this.#recorder = new Recorder(hub, this.#ledger, outside === "by-address");
-    this.outside = new OutsideChecks(config);
+    this.#recorder = new Recorder(hub, this.#ledger);
   }
 
   /** Call after the registry has restored this hub's records. */
@@ -125,15 +125,12 @@ export class Incidents {
     this.#sick = passiveHealth.sick;
     if (declarations.rules === this.#rules) return;
     this.#rules = declarations.rules;
-    this.#targets = targetsOf(
-      declarations.all().map(({ declaration }) => declaration),
-      this.#hub.metrics,
-    );
     this.#isStale = true;
   }
 
-  checkedOutside(url: string, results: readonly OutsideResult[], now: Millis): void {
-    if (this.outside.checked(url, results, now)) this.#isStale = true;
+  /** The listener has other `views` than at the last review. */
+  viewsChanged(): void {
+    this.#isStale = true;
   }
 
   measured({ isDiskLow, certificate }: MachineState, now: Millis): void {
@@ -148,9 +145,9 @@ export class Incidents {
     this.#isStale ||= JSON.stringify(before) !== JSON.stringify(this.#machine);
   }
 
-  /** The results of all regions' checks from outside, for each address. */
-  addresses(): AddressVerdict[] {
-    return verdictsOf(this.#targets, this.#ledger.alarms, this.#hub.registry.catalog);
+  /** The alarms that each hub has published. */
+  get alarms(): ReadonlyMap<HubId, Alarms> {
+    return this.#ledger.alarms;
   }
 
   /** Whether an open incident says that visitors of the service get errors. */
@@ -269,14 +266,13 @@ export class Incidents {
         return claim?.kind === "removed" && claim.keptUntil === 0;
       },
       isSettled,
-      targets: this.#targets,
-      outside: [],
+      sites: NO_FINDINGS,
       hasOldHub: this.#hasOldHub,
       isClosed: (namespace, service) => declarations.closed.has(`${namespace}/${service}`),
       hasSite: (namespace, service) => declarations.visited.has(`${namespace}/${service}`),
     };
     this.#publishAlarms(scene, ctx);
-    const revisions = this.#isRecorder ? this.#recorder.review({ ...scene, outside: this.addresses() }, ctx) : [];
+    const revisions = this.#isRecorder ? this.#recorder.review({ ...scene, sites: this.sites.findings() }, ctx) : [];
     // The services in doubt follow from the open incidents.
     if (revisions.length > 0) this.#publishAlarms(scene, ctx);
     this.tallies.review(ctx);
@@ -319,7 +315,7 @@ export class Incidents {
     const rest = { ...none, errors, quorums: this.#lostQuorums(ctx.now), answering, machine: this.#machine };
     const bytesOf = (body: RecordOf<typeof alarmsRecord>): Uint8Array =>
       encode(alarmsRecord.codec, body, NEWEST_VERSION);
-    const views = this.#views(scene);
+    const views = this.sites.views(scene);
     const alarms = { ...rest, outside: fitting(views, outsideView, ALARMS_BYTES - bytesOf(rest).length) };
     this.#hub.metrics.dropped("outside_urls", views.length - alarms.outside.length);
     const published = { ...none, ...scene.alarms.get(scene.self.hubId) };
@@ -349,16 +345,6 @@ export class Incidents {
       // These errors may go on, so only recent successes count.
       ...elsewhere.map(({ namespace, service }) => ({ namespace, service, since: now })),
     ];
-  }
-
-  #views({ self, catalog, alarms, targets }: Scene): readonly OutsideView[] {
-    const viewsOf = (hubId: HubId): readonly OutsideView[] => alarms.get(hubId)?.outside ?? [];
-    // A hub that has not read its declarations yet must not forget which sites have served.
-    if (!this.#checksOutside || this.#hub.declarations.all().length === 0) return viewsOf(self.hubId);
-    const isObserver = observersOf(catalog.hubs()).some(({ hubId }) => hubId === self.hubId);
-    const neighbours = (): HubId[] => [...alarms.keys()].filter((hubId) => catalog.hub(hubId)?.region === self.region);
-    this.outside.follow(targets, isObserver, () => [self.hubId, ...(isObserver ? neighbours() : [])].flatMap(viewsOf));
-    return this.outside.views;
   }
 
   /** Only voters raise this alarm, which limits the number of records in a large group. */

@@ -56,7 +56,6 @@ const MAX_DRAFTED = 256;
 export class Recorder {
   readonly #hub: Sources & Pick<Host, "config" | "metrics">;
   readonly #ledger: Ledger;
-  readonly #onOwnServers: boolean;
   /** Since when a fault has belonged to no incident. */
   #gatheringSince: Millis | null = null;
   /** Since when each open incident has had no fault. */
@@ -65,10 +64,9 @@ export class Recorder {
   #endpointsSince = new Map<string, Millis>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(hub: Sources & Pick<Host, "config" | "metrics">, ledger: Ledger, onOwnServers: boolean) {
+  constructor(hub: Sources & Pick<Host, "config" | "metrics">, ledger: Ledger) {
     this.#hub = hub;
     this.#ledger = ledger;
-    this.#onOwnServers = onOwnServers;
   }
 
   /** True while a review must see the recovery of an endpoint, even if its incident was dismissed. */
@@ -220,11 +218,7 @@ export class Recorder {
     const hasGrown = all.length > (before?.faults.length ?? 0);
     const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(faults, sources) : [])];
     const distinct = [...new Map(named.map((service) => [`${service.namespace}/${service.name}`, service])).values()];
-    const services = fitting(
-      withRemainingOf(distinct, faults, sources, scene.serving),
-      affectedService,
-      BYTES.services,
-    );
+    const services = fitting(withRemainingOf(distinct, faults, sources, scene), affectedService, BYTES.services);
 
     this.#hub.metrics.dropped("incident_details", all.length - faults.length + distinct.length - services.length);
     const isFaultless = current.size === 0 && faults.every(({ end }) => end !== null);
@@ -236,7 +230,7 @@ export class Recorder {
     // The evidence is collected once, because later changes replace it.
     const evidence = before ?? {
       revision: 0,
-      onOwnServers: this.#onOwnServers,
+      onOwnServers: scene.sites.onOwnServers,
       changes: changesBefore(beganAt, services, sources),
       kept: keepDecisions(catalog, self.hubId, sampleQuestions(id, faults, services, sources), now),
     };

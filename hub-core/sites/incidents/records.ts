@@ -15,9 +15,9 @@ import {
 } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { MAX_OUTSIDE_URLS } from "../declaration/observed.ts";
-import { outsideView } from "../outside/views.ts";
 import { USUAL_RULES } from "../record-rules.ts";
 import { INCIDENTS_SINCE, OUTSIDE_SINCE } from "../versions.ts";
+import { outsideView } from "./outside-views.ts";
 
 /** Number of incidents in one hub's log. */
 export const INCIDENT_SLOTS = 512;

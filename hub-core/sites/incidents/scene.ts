@@ -3,8 +3,6 @@ import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, HubId, HubIdentity, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
-import type { Target } from "../outside/targets.ts";
-import type { AddressVerdict } from "../outside/verdict.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import type { ServingState } from "../serving/serving.ts";
 import type { Absence } from "./absence.ts";
@@ -23,6 +21,17 @@ export interface Serving extends ServingState {
   readonly lacksRecords: boolean;
 }
 
+/** The part of a scene that only sites have. */
+export interface SiteFindings {
+  readonly faults: readonly Found[];
+  /** True on nodes, where DNS sends visitors to a server even if it is dead. */
+  readonly onOwnServers: boolean;
+  /** Explains why one of `faults` is no longer found. Returns null while nothing shows that it is over. */
+  outcomeOf(fault: Fault): Outcome | null;
+  /** True if a pause of DNS keeps the service's clusters from replacing each other. */
+  isPaused(namespace: string, service: string): boolean;
+}
+
 export interface Scene {
   readonly self: HubIdentity;
   readonly startedAt: Millis;
@@ -31,8 +40,7 @@ export interface Scene {
   readonly catalog: CatalogView;
   readonly serving: Serving;
   readonly alarms: ReadonlyMap<HubId, Alarms>;
-  readonly targets: ReadonlyMap<string, Target>;
-  readonly outside: readonly AddressVerdict[];
+  readonly sites: SiteFindings;
   /** True while a live hub lacks the newer kinds of faults and alarms. */
   readonly hasOldHub: boolean;
   /** When the cluster got its state, by this hub's clock. */

@@ -1,10 +1,8 @@
 /** A check from outside, which reaches a site as its visitors do. Hubs, their runners and site Workers share these rules. */
 
-import type { DurationMs, Millis } from "../../base/types.ts";
-
-export const MAX_ADDRESSES = 16;
-/** `other` means that something else than the site has answered, without an error. */
-export const OUTSIDE_STATES = ["served", "failing", "other"] as const;
+import type { Validity } from "../../base/checks/certificate.ts";
+import type { DurationMs } from "../../base/types.ts";
+import type { OUTSIDE_STATES } from "../declaration/observed.ts";
 
 /** A site Worker answers a request with this header itself, and repeats the header. */
 export const OUTSIDE_HEADER = "x-mpreg-outside-check";
@@ -22,11 +20,6 @@ export interface OutsideCheck {
   readonly at?: { readonly address: string; readonly token: number; readonly timeoutMs: DurationMs };
 }
 
-export interface Validity {
-  readonly from: Millis;
-  readonly until: Millis;
-}
-
 export interface OutsideResult {
   readonly address: string;
   readonly state: (typeof OUTSIDE_STATES)[number];
@@ -39,11 +32,4 @@ export function judgeOutside(status: number, hasHeader: boolean): Pick<OutsideRe
   if (hasHeader) return { state: "served", detail: "" };
   if (status >= 500) return { state: "failing", detail: `HTTP ${status}` };
   return { state: "other", detail: `HTTP ${status} from something other than the site` };
-}
-
-const WARN_WITHIN_MS: DurationMs = 14 * 86_400_000;
-
-/** ACME clients renew when a third of the lifetime is left, so a short-lived certificate warns only in its last fifth. */
-export function expiresSoon({ from, until }: Validity, now: Millis): boolean {
-  return until - now < Math.min(WARN_WITHIN_MS, (until - from) / 5);
 }

@@ -1,14 +1,15 @@
 /** Runs this hub's checks from outside, and keeps the result of each address (INC-16). */
 
+import { expiresSoon } from "../../base/checks/certificate.ts";
 import type { HubConfig } from "../../base/config/hub-config.ts";
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { ReplyContext } from "../../base/machine/outbox.ts";
 import { Beat } from "../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { outsideEveryMs } from "../declaration/observed.ts";
-import { expiresSoon, MAX_ADDRESSES, type OutsideResult } from "./check.ts";
+import { MAX_ADDRESSES, outsideEveryMs } from "../declaration/observed.ts";
+import { ADDRESS_BYTES, type OutsideAddress, type OutsideView } from "../incidents/index.ts";
+import type { OutsideResult } from "./check.ts";
 import type { Target } from "./targets.ts";
-import { ADDRESS_BYTES, type OutsideAddress, type OutsideView } from "./views.ts";
 
 interface Watched {
   readonly target: Target;

@@ -2,12 +2,11 @@
 import { FEED_PATH } from "../../../hub-core/sites/store/feed.ts";
 import { MAX_DECLARATION_BYTES } from "../../../hub-core/sites/store/stored-form.ts";
 import { isFeedToken } from "../../../lib/http/feed-token.ts";
-import { andThen } from "../../base/awaitable.ts";
 import type { EdgeFeature } from "../dispatch/feature.ts";
 import { group } from "../dispatch/route-group.ts";
 import { requires } from "../filters/auth/index.ts";
-import { passToSite } from "./site-selector.ts";
-import { SiteState, siteStateOf } from "./state.ts";
+import { selectSite } from "./site-selector.ts";
+import { ServiceState } from "./state.ts";
 
 const routes = [
   group("/api/tunnels", async () => (await import("./api/tunnels.ts")).tunnelRoutes),
@@ -24,15 +23,8 @@ const routes = [
 
 export const sites: EdgeFeature<(typeof routes)[number]> = {
   routes,
-  stateOf: (env, deployment) => new SiteState(env, deployment),
-  select(request, head, scope) {
-    const { env, isolate } = scope;
-    const { SITES: processes } = env;
-    if (!processes) return null;
-    return andThen(siteStateOf(isolate).selector.isSite(head.headers.get("host") ?? "", scope), (isSite) =>
-      isSite ? passToSite(processes, request, head, isolate.deployment.region.coordinates) : null,
-    );
-  },
+  stateOf: (env, deployment) => new ServiceState(env, deployment),
+  select: selectSite,
   isPeer: (path, token, peerKeys) => path.startsWith(FEED_PATH) && isFeedToken(token, peerKeys),
   largeBodies: [
     // The margin lets a hub explain the limit, and allows for JSON with indentation.

@@ -31,7 +31,7 @@ import { meet } from "../handlers/peers/links.ts";
 import { sketchSchema, slicesOf } from "../handlers/routing/local-routing.ts";
 import type { Held } from "../hub-client/sync/index.ts";
 import { newRoutes, sendReply } from "./route-parts.ts";
-import { siteStateOf } from "./state.ts";
+import { serviceStateOf } from "./state.ts";
 import { troubledRequestSchema } from "./traffic/schemas.ts";
 
 /** After an apply, the declared clusters take a moment to reach the mirror. A request waits for them this long. */
@@ -162,7 +162,7 @@ const INCOMPLETE: Problem = {
 export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
   const asked: FeedRequest = c.req.valid("json");
   const { sync, client, deployment, reporter } = c.env;
-  const state = siteStateOf(c.env);
+  const state = serviceStateOf(c.env);
   const relay = (): void => {
     if (!asked.traffic) return;
     state.relay(asked.traffic);
@@ -220,7 +220,7 @@ siteFeedRoutes.openapi(postEntrance, async (c) => {
 });
 
 siteFeedRoutes.openapi(postLeases, async (c) => {
-  const leases = siteStateOf(c.env).leases(c.env.client);
+  const leases = serviceStateOf(c.env).leases(c.env.client);
   await leases.keeper.renew(leases.ownSource(c.req.valid("json")));
   return c.json(leases.keeper.all, 200);
 });

@@ -5,7 +5,8 @@ import { HostTable, hostName } from "../../../hub-core/sites/declaration/hosts.t
 import { allHosts, type HostsByNamespace, hostsAfter } from "../../../hub-core/sites/edges/site-hosts.ts";
 import { hasBody, type RequestHead } from "../../../lib/http/request-head.ts";
 import { within } from "../../../lib/waits.ts";
-import type { Awaitable } from "../../base/awaitable.ts";
+import { type Awaitable, andThen } from "../../base/awaitable.ts";
+import type { RequestScope } from "../filters/request-scope.ts";
 import type { HubClient } from "../hub-client/sync/index.ts";
 
 /** A request refreshes an older list in the background, so that steady traffic never waits. */
@@ -15,6 +16,23 @@ const MAX_AGE_MS: DurationMs = 400;
 const PATIENCE_MS: DurationMs = 1_000;
 /** No site may claim an IP address or `localhost`. */
 const ADDRESS = /^(localhost|[\d.]+|\[.*\])(:\d+)?$/;
+
+const selectors = new WeakMap<RequestScope["isolate"], SiteSelector>();
+
+/** Returns null for a request to the API. */
+export function selectSite(request: Request, head: RequestHead, scope: RequestScope): Awaitable<Response | null> {
+  const { env, isolate } = scope;
+  const { SITES: processes } = env;
+  if (!processes) return null;
+  let selector = selectors.get(isolate);
+  if (!selector) {
+    selector = new SiteSelector(env.SITE_HOSTS ?? {});
+    selectors.set(isolate, selector);
+  }
+  return andThen(selector.isSite(head.headers.get("host") ?? "", scope), (isSite) =>
+    isSite ? passToSite(processes, request, head, isolate.deployment.region.coordinates) : null,
+  );
+}
 
 export class SiteSelector {
   #hosts: HostsByNamespace;
@@ -60,7 +78,7 @@ function tableOf(hosts: HostsByNamespace): HostTable<true> {
 }
 
 /** `cf` carries the visitor's address. The visitor is placed at `position`, like an API client of this edge. */
-export async function passToSite(
+async function passToSite(
   sites: Pick<Fetcher, "fetch">,
   request: Request,
   head: RequestHead,

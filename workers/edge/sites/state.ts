@@ -1,4 +1,4 @@
-/** An isolate's state for sites: their rules, the leases, and the traffic that it has not reported yet. */
+/** An isolate's state for services: their declared rules, the leases, and the traffic that it has not reported yet. */
 import type { Deployment, Env } from "../../../durable-objects/deployment/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import {
@@ -15,18 +15,15 @@ import type { HubClient, SyncFields } from "../hub-client/sync/index.ts";
 import type { FeatureState, Proxied } from "../isolate/feature-state.ts";
 import { HeldSites } from "./held-sites.ts";
 import { EdgeLeases, type LeasingEdge } from "./leases.ts";
-import { SiteSelector } from "./site-selector.ts";
 
-export class SiteState implements FeatureState {
+export class ServiceState implements FeatureState {
   rules: HeldSites | null = null;
   cautions: readonly Caution[] | undefined;
-  readonly selector: SiteSelector;
   readonly #edge: LeasingEdge;
   readonly #traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED);
   readonly #fromSites = new TrafficInbox();
 
   constructor(env: Env, deployment: Deployment) {
-    this.selector = new SiteSelector(env.SITE_HOSTS ?? {});
     this.#edge = { deployment, peerKeys: peerKeysOf(env), leases: new LeaseKeeper() };
   }
 
@@ -79,7 +76,7 @@ export class SiteState implements FeatureState {
   }
 }
 
-export function siteStateOf({ feature }: { readonly feature: FeatureState | null }): SiteState {
-  if (feature instanceof SiteState) return feature;
-  throw new Error("this isolate was created without sites");
+export function serviceStateOf({ feature }: { readonly feature: FeatureState | null }): ServiceState {
+  if (feature instanceof ServiceState) return feature;
+  throw new Error("this isolate was created without the state of services");
 }

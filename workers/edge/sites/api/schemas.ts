@@ -6,7 +6,7 @@ import { SITE_STATES } from "../../../../hub-core/sites/apply/answers.ts";
 import { HOLDS } from "../../../../hub-core/sites/declaration/declaration.ts";
 import { declarationSchema } from "../../../../hub-core/sites/declaration/declaration-schema.ts";
 import { siteHostSchema } from "../../../../hub-core/sites/declaration/host-schemas.ts";
-import { OUTSIDE_STATES } from "../../../../hub-core/sites/outside/check.ts";
+import { OUTSIDE_STATES } from "../../../../hub-core/sites/declaration/observed.ts";
 import { ADDRESS_VERDICTS } from "../../../../hub-core/sites/outside/verdict.ts";
 import { idSchema } from "../../filters/http/index.ts";
 import { sitesQuerySchema } from "../route-parts.ts";

@@ -1,7 +1,7 @@
 /** The results of checks from outside, as hubs share them in their alarms. */
 
 import { bool, type Decoded, list, nullable, oneOf, struct, text, uint } from "../../base/wire/codec.ts";
-import { MAX_ADDRESSES, OUTSIDE_STATES } from "./check.ts";
+import { MAX_ADDRESSES, OUTSIDE_STATES } from "../declaration/observed.ts";
 
 export const ADDRESS_BYTES = 64;
 
