@@ -5,7 +5,7 @@
 export { httpCheck } from "./checks/index.ts";
 export { hubObject, loadParserFor, readDeployment } from "./deployment/index.ts";
 export { dataCentreOf, isDiagnostic, ScratchObject } from "./diagnostics/index.ts";
+export { sites as feature } from "./features.ts";
 export { HubProcess } from "./hub-process.ts";
 export { closeQuietly } from "./links/index.ts";
 export { isPollRequest } from "./poll-sockets.ts";
-export { sites as feature } from "./sites/index.ts";

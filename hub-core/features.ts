@@ -1,22 +1,22 @@
 /** Everything that this build adds to the kernel. */
 
+import { sites } from "./apply/feature.ts";
 import { CORE_LOG_EVENTS } from "./base/telemetry/log-events.ts";
 import { CORE_METRICS, type Definition, type MetricName } from "./base/telemetry/metric-catalog/index.ts";
 import type { AnyFeature } from "./hub/feature.ts";
 import { RequestTable } from "./hub/requests/table.ts";
-import { activeCluster } from "./sites/active/feature.ts";
-import { sites } from "./sites/apply/feature.ts";
-import { canaries } from "./sites/canary/feature.ts";
+import { activeCluster } from "./services/active/feature.ts";
+import { canaries } from "./services/canary/feature.ts";
+import { incidents } from "./services/incidents/feature.ts";
+import { notifications } from "./services/notifications/feature.ts";
+import { outages } from "./services/outages/feature.ts";
+import { passiveHealth } from "./services/passive-health/feature.ts";
+import { declarations } from "./services/store/feature.ts";
+import { SITE_LOG_EVENTS, SITE_METRICS } from "./services/telemetry.ts";
+import { traffic } from "./services/traffic/feature.ts";
+import { lossWatch } from "./services/what-if/feature.ts";
 import { dns } from "./sites/dns/feature.ts";
-import { incidents } from "./sites/incidents/feature.ts";
-import { notifications } from "./sites/notifications/feature.ts";
-import { outages } from "./sites/outages/feature.ts";
 import { outside } from "./sites/outside/feature.ts";
-import { passiveHealth } from "./sites/passive-health/feature.ts";
-import { declarations } from "./sites/store/feature.ts";
-import { SITE_LOG_EVENTS, SITE_METRICS } from "./sites/telemetry.ts";
-import { traffic } from "./sites/traffic/feature.ts";
-import { lossWatch } from "./sites/what-if/feature.ts";
 
 /** A step runs them in this order, so notifications go out in the step in which they are announced. */
 export const FEATURES = [

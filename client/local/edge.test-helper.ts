@@ -9,7 +9,7 @@ import { MirrorSource } from "../../hub-core/catalog/mirror/index.ts";
 import { askRouter, Router } from "../../hub-core/catalog/routing/index.ts";
 import { hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
-import type { AllRules } from "../../hub-core/sites/store/declarations.ts";
+import type { AllRules } from "../../hub-core/services/store/declarations.ts";
 import { handle } from "../../workers/edge/app.test-helper.ts";
 
 const HUB = hubView({ hubId: "hub", at: { latitude: 39.04, longitude: -77.49 } });

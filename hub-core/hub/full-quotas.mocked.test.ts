@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
+import { Applier } from "../apply/sites.test-helper.ts";
 import type { Reply } from "../base/problem.ts";
-import { Applier } from "../sites/apply/sites.test-helper.ts";
 import { HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 
 vi.mock("../catalog/registry/limits.ts", async (original) => ({

@@ -1,8 +1,8 @@
 /** Tests the guarantees for watchers and lock holders, with whole hubs on virtual time. */
 import { expect, test } from "vitest";
+import { answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
 import { NEWEST_VERSION } from "../base/wire/versions.ts";
 import { revisionAfterRestore } from "../protocols/consensus/index.ts";
-import { answerOf, cluster, declaration, service } from "../sites/apply/sites.test-helper.ts";
 import type { Hub } from "./hub.ts";
 import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
 

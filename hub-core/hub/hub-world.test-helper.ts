@@ -4,7 +4,7 @@ import { Storage } from "../../test/simulation/storage.ts";
 import { type Federation, hubConfigOf, parseFederationFile } from "../base/config/index.ts";
 import type { HubId, HubIdentity, Millis, Tier } from "../base/types.ts";
 import { FEATURES } from "../features.ts";
-import type { Post, PostOutcome } from "../sites/notifications/index.ts";
+import type { Post, PostOutcome } from "../services/notifications/index.ts";
 import type { OutsideCheck, OutsideResult } from "../sites/outside/check.ts";
 import type { CheckOutcome, Effect, HubEvent, HubOptions, LinkId, StoredState } from "./contract.ts";
 import { passOn } from "./deliver.ts";

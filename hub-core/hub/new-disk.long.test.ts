@@ -1,8 +1,8 @@
 /** What a hub gets back from its peers after its disk was replaced. */
 import { expect, test } from "vitest";
+import { Applier, answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
 import { readStored } from "../catalog/registry/index.ts";
-import { Applier, answerOf, cluster, declaration, service } from "../sites/apply/sites.test-helper.ts";
-import { CANARY_RECORDS, type CanaryRecord } from "../sites/canary/records.ts";
+import { CANARY_RECORDS, type CanaryRecord } from "../services/canary/records.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";

@@ -8,8 +8,8 @@ import {
   type Return,
   textOf,
 } from "../../test/bench/restart-orders/orders.ts";
+import { answerOf } from "../apply/sites.test-helper.ts";
 import { Random } from "../base/random.ts";
-import { answerOf } from "../sites/apply/sites.test-helper.ts";
 import type { WorldHub } from "./hub-world.test-helper.ts";
 import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
 

@@ -1,7 +1,8 @@
 /** Hubs that are configured as nodes: each knows only itself, and at most the addresses of its seeds. */
+
+import { Applier, answerOf } from "../apply/sites.test-helper.ts";
 import type { HubConfig } from "../base/config/hub-config.ts";
 import type { HubId } from "../base/types.ts";
-import { Applier, answerOf } from "../sites/apply/sites.test-helper.ts";
 import type { StoredState } from "./contract.ts";
 import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
 

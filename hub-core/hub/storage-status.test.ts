@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Applier, answerOf, declaration, service } from "../sites/apply/sites.test-helper.ts";
+import { Applier, answerOf, declaration, service } from "../apply/sites.test-helper.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 import { healthOf } from "./reports/health.ts";

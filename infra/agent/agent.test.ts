@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { Edges } from "../../client/edges.ts";
 import { UnreachableError } from "../../client/errors.ts";
-import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { Agent } from "./agent.ts";
 import { HubSocket, SocketClosed } from "./hub-socket.ts";
 import { Standby } from "./standby.ts";

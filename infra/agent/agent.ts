@@ -21,7 +21,7 @@ import { steadyNow } from "../../client/steady-clock.ts";
 import { OVERLOADED } from "../../hub-core/base/load/priorities.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import type { ClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { pause, sleep, within } from "../../lib/waits.ts";
 import { type Answer, type Closing, HubSocket, REPLACED, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";

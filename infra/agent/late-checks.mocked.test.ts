@@ -1,7 +1,7 @@
 /** An agent on virtual time, beside services whose health pages are slow. */
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import type { CheckResponse } from "../../lib/checks/response.ts";
 import { pause } from "../../lib/waits.ts";
 import { Agent } from "./agent.ts";

@@ -3,9 +3,9 @@ import { checkedUrls, type FailingEndpoint } from "../../hub-core/base/checks/en
 import { type HttpCheck, UNHEALTHY_THRESHOLD } from "../../hub-core/base/checks/outcome.ts";
 import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import { NEARLY_FULL } from "../../hub-core/base/load/nearly-full.ts";
-import type { Registration } from "../../hub-core/sites/declaration/registrations.ts";
-import { type ServiceHosts, visitorOf } from "../../hub-core/sites/declaration/service-hosts.ts";
-import type { ClusterFile, OfferedService } from "../../hub-core/sites/files/cluster-file.ts";
+import type { Registration } from "../../hub-core/services/declaration/registrations.ts";
+import { type ServiceHosts, visitorOf } from "../../hub-core/services/declaration/service-hosts.ts";
+import type { ClusterFile, OfferedService } from "../../hub-core/services/files/cluster-file.ts";
 import { check, checkConnection } from "./check.ts";
 import { type CheckRules, RepeatedCheck } from "./repeated-check.ts";
 

@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { failureOf } from "./promotion.ts";
 
 const NEVER = new AbortController().signal;

@@ -7,8 +7,13 @@ import { Edges } from "../../client/edges.ts";
 import { ProblemError, problemOf, reasonOf } from "../../client/errors.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/base/types.ts";
-import type { ActiveChange, ActiveList, ActiveService, PromotionResult } from "../../hub-core/sites/active/answers.ts";
-import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import type {
+  ActiveChange,
+  ActiveList,
+  ActiveService,
+  PromotionResult,
+} from "../../hub-core/services/active/answers.ts";
+import type { ClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { within } from "../../lib/waits.ts";
 import { Job } from "../base/job.ts";
 import type { AgentContext, AgentPart } from "./part.ts";

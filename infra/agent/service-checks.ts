@@ -2,8 +2,8 @@
 import { steadyNow } from "../../client/steady-clock.ts";
 import { UNHEALTHY_THRESHOLD } from "../../hub-core/base/checks/outcome.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import type { ServiceHosts } from "../../hub-core/sites/declaration/service-hosts.ts";
-import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import type { ServiceHosts } from "../../hub-core/services/declaration/service-hosts.ts";
+import type { ClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import { within } from "../../lib/waits.ts";
 import { type Probe, ServiceProber } from "./probe.ts";
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Edges } from "../../client/edges.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
-import type { ServiceHost, ServiceHosts } from "../../hub-core/sites/declaration/service-hosts.ts";
+import type { ServiceHost, ServiceHosts } from "../../hub-core/services/declaration/service-hosts.ts";
 import type { AgentContext } from "./part.ts";
 
 const CALL_TIMEOUT_MS = 2_000;

@@ -8,7 +8,7 @@ import {
   outsideEveryMs,
   PROBE_WITHIN_MS,
   urlsOf,
-} from "../../hub-core/sites/declaration/observed.ts";
+} from "../../hub-core/services/declaration/observed.ts";
 import type { DeployableSites } from "./deployable-sites.ts";
 import type { BilledProfile } from "./idle-work.ts";
 import measured from "./measured.json" with { type: "json" };

@@ -2,12 +2,12 @@
 import { type Federation, PLACEHOLDER, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
 import { overlap } from "../../hub-core/base/network/network-addresses.ts";
-import { type Declaration, singleActiveIn } from "../../hub-core/sites/declaration/declaration.ts";
-import { HostTable, hostName } from "../../hub-core/sites/declaration/hosts.ts";
-import { mailServerOf } from "../../hub-core/sites/declaration/mail-server.ts";
-import { healthCheckOf } from "../../hub-core/sites/declaration/registrations.ts";
-import { serviceHostsOf, servicesOf } from "../../hub-core/sites/declaration/service-hosts.ts";
-import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
+import { type Declaration, singleActiveIn } from "../../hub-core/services/declaration/declaration.ts";
+import { HostTable, hostName } from "../../hub-core/services/declaration/hosts.ts";
+import { mailServerOf } from "../../hub-core/services/declaration/mail-server.ts";
+import { healthCheckOf } from "../../hub-core/services/declaration/registrations.ts";
+import { serviceHostsOf, servicesOf } from "../../hub-core/services/declaration/service-hosts.ts";
+import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { hasProxiedPort } from "../../lib/proxy/overrides.ts";
 import { readText } from "../base/runtime/files.ts";

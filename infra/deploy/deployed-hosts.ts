@@ -2,7 +2,7 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Federation } from "../../hub-core/base/config/index.ts";
-import { HostTable } from "../../hub-core/sites/declaration/hosts.ts";
+import { HostTable } from "../../hub-core/services/declaration/hosts.ts";
 import { readDisposableJson, writeJson } from "../base/runtime/files.ts";
 
 interface DeployedHosts {

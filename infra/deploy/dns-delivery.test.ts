@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
+import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
 import { NO_OVERRIDES } from "../../lib/proxy/overrides.ts";
 import { checksOf, checkUsage } from "./check-usage.ts";
 import { deployable } from "./deployable.ts";

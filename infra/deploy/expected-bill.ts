@@ -12,7 +12,7 @@ import {
   type Usage,
 } from "../../hub-core/base/config/index.ts";
 import { profileValues } from "../../hub-core/base/config/profiles.ts";
-import type { ClusterShape } from "../../hub-core/sites/files/cluster-shape.ts";
+import type { ClusterShape } from "../../hub-core/services/files/cluster-shape.ts";
 import { OBJECTS } from "../../lib/tunnel/limits.ts";
 import { withAgents } from "./agent-work.ts";
 import { missesPerSecond } from "./cached-reads.ts";

@@ -7,7 +7,7 @@ import {
   MAX_ISOLATE_BYTES,
   type MemoryEstimate,
 } from "../../hub-core/base/config/memory.ts";
-import { CATALOG_BYTES, ORDINARY } from "../../hub-core/sites/files/cluster-shape.ts";
+import { CATALOG_BYTES, ORDINARY } from "../../hub-core/services/files/cluster-shape.ts";
 
 export interface ExpectedMemory {
   readonly region: string;

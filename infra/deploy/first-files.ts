@@ -3,7 +3,7 @@ import { Document, isSeq } from "yaml";
 import { areasNear } from "../../hub-core/base/config/index.ts";
 import { escapeTexts } from "../../hub-core/base/config/to-text.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
-import { sitesFileSchema } from "../../hub-core/sites/files/sites-file.ts";
+import { sitesFileSchema } from "../../hub-core/services/files/sites-file.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { hasProxiedPort, isInZone } from "../../lib/proxy/overrides.ts";
 import { freshKey } from "../base/runtime/secrets.ts";

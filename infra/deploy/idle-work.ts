@@ -7,7 +7,7 @@ import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import { roundTripMs } from "../../hub-core/base/config/round-trips.ts";
 import { KEEP_COUNTS_EVERY_MS, MAX_CHECKS_AT_ONCE } from "../../hub-core/base/machine/outbox.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { ORDINARY } from "../../hub-core/sites/files/cluster-shape.ts";
+import { ORDINARY } from "../../hub-core/services/files/cluster-shape.ts";
 
 export type BilledProfile = "responsive" | "economy";
 type FederationHub = Federation["hubs"][number];

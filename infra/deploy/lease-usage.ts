@@ -6,7 +6,7 @@ import { type Federation, hubUsage, summedUsage, type Usage } from "../../hub-co
 import { MONTH_MS } from "../../hub-core/base/config/prices.ts";
 import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { renewMsFor, timingOf } from "../../hub-core/sites/active/timing.ts";
+import { renewMsFor, timingOf } from "../../hub-core/services/active/timing.ts";
 import type { BilledProfile } from "./idle-work.ts";
 import measured from "./measured.json" with { type: "json" };
 import { leaseCalls, monthlyStarts, SITE_DATA_CENTRES } from "./site-calls.ts";

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import pLimit from "p-limit";
 import { USER_AGENT } from "../../client/user-agent.ts";
-import { FEED_PATH } from "../../hub-core/sites/store/feed.ts";
+import { FEED_PATH } from "../../hub-core/services/store/feed.ts";
 import { callInZone } from "../../lib/proxy/relays.ts";
 import { SitesNotReady } from "./site-step.ts";
 

@@ -6,7 +6,7 @@ import {
   scriptOf,
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
-import { ORDINARY } from "../../hub-core/sites/files/cluster-shape.ts";
+import { ORDINARY } from "../../hub-core/services/files/cluster-shape.ts";
 import { missesPerSecond, workerIsolates } from "./cached-reads.ts";
 import { checksOf } from "./check-usage.ts";
 import type { Deployable } from "./deployable.ts";

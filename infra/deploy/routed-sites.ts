@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Federation, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
-import { exampleOf } from "../../hub-core/sites/declaration/service-hosts.ts";
+import { exampleOf } from "../../hub-core/services/declaration/service-hosts.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { endpointsIn } from "../../lib/proxy/fed-endpoints.ts";
 import { hasProxiedPort, NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";

@@ -13,8 +13,8 @@ import {
   SHARED_REFRESH_AFTER,
 } from "../../hub-core/base/time/freshness.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { renewMsFor } from "../../hub-core/sites/active/timing.ts";
-import { BILLED_FRESHNESS_MS } from "../../hub-core/sites/edges/feed-pace.ts";
+import { renewMsFor } from "../../hub-core/services/active/timing.ts";
+import { BILLED_FRESHNESS_MS } from "../../hub-core/services/traffic/feed-pace.ts";
 
 /** Assumptions, because Cloudflare does not say how it runs isolates. */
 export const SITE_DATA_CENTRES = 100;

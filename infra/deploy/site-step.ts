@@ -3,7 +3,7 @@ import { fetchAsMpreg } from "../../client/user-agent.ts";
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
-import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
+import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/services/store/feed.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { NO_OVERRIDES, type Overrides } from "../../lib/proxy/overrides.ts";
 import { PEER_KEY } from "./deployable.ts";

@@ -1,5 +1,5 @@
 /** Finds the settings and records of a site's zone that would harm its visitors. */
-import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { hostName } from "../../hub-core/services/declaration/hosts.ts";
 import { isInZone } from "../../lib/proxy/overrides.ts";
 import { type Account, PERMISSIONS, type Zone } from "./account.ts";
 import { type Claim, recordsInTheWay, recordsNamed, recordsReaching } from "./claims.ts";

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
 import type { Federation } from "../../hub-core/base/config/index.ts";
-import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
+import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
 import { loadSecrets } from "../base/runtime/secrets.ts";
 import { Sites, type SitesOptions } from "../base/runtime/sites.ts";
 import { DEMO_HOST, DEMO_SITES_FILE } from "./demo-site.ts";

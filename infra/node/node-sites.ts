@@ -4,7 +4,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import type { NodeFile } from "../../hub-core/base/config/index.ts";
 import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
-import { allHosts, type SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
+import { allHosts, type SiteRegion } from "../../hub-core/sites/site-hosts.ts";
 import type { Gate } from "../base/runtime/gate.ts";
 import { Gateway } from "../base/runtime/gateway.ts";
 import type { Secrets } from "../base/runtime/secrets.ts";

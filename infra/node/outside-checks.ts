@@ -10,7 +10,7 @@ import { type SecureContext, connect as secureConnect, TLSSocket } from "node:tl
 import { USER_AGENT } from "../../client/user-agent.ts";
 import type { Validity } from "../../hub-core/base/checks/certificate.ts";
 import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
-import { MAX_ADDRESSES } from "../../hub-core/sites/declaration/observed.ts";
+import { MAX_ADDRESSES } from "../../hub-core/services/declaration/observed.ts";
 import {
   judgeOutside,
   OUTSIDE_HEADER,

@@ -7,7 +7,7 @@ import type { Health, HubStatus } from "../../client/answers.ts";
 import { type NodeFile, schemeOf } from "../../hub-core/base/config/index.ts";
 import { delayOf } from "../../hub-core/base/time/backoff.ts";
 import type { Clearance } from "../../hub-core/sites/dns/answers.ts";
-import { allHosts, ENTRANCE_PATH } from "../../hub-core/sites/edges/site-hosts.ts";
+import { allHosts, ENTRANCE_PATH } from "../../hub-core/sites/site-hosts.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { pause } from "../../lib/waits.ts";
 import { bundleWorker } from "../base/runtime/bundle.ts";

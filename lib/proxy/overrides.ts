@@ -1,5 +1,5 @@
 /** The DNS records through which a Worker on Cloudflare reaches an endpoint under the host of a site. */
-import { HostTable, hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { HostTable, hostName } from "../../hub-core/services/declaration/hosts.ts";
 
 /** Cloudflare silently ignores an invalid `resolveOverride`, so this has only what `deploy` has proved. */
 export interface Overrides {

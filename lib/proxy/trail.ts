@@ -1,7 +1,7 @@
 /** The history of one request, in words for an operator. A request that goes well builds no text. */
 import { PLATFORM_STATUSES } from "../../hub-core/base/checks/outcome.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
-import type { TroubledRequest } from "../../hub-core/sites/traffic/rows.ts";
+import type { TroubledRequest } from "../../hub-core/services/traffic/rows.ts";
 import type { Attempt } from "./attempt.ts";
 import type { Ending } from "./ending.ts";
 import type { Answer } from "./transport.ts";

@@ -1,6 +1,6 @@
 /** Ties the attempts of one request to one epoch of a `single_active` service. */
 import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
-import { EPOCH_HEADER } from "../../hub-core/sites/active/lease.ts";
+import { EPOCH_HEADER } from "../../hub-core/services/active/lease.ts";
 import { CLOSE_EARLY_MS, type LeaseKeeper, type LeaseSource, type ValidLease } from "./lease-keeper.ts";
 
 const WATCH_EVERY_MS: DurationMs = 100;

@@ -1,6 +1,6 @@
 /** The call with which a site Worker, or an edge whose own hubs cannot answer, gets leases from a region's edge. */
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import type { Leases, ServiceName } from "../../hub-core/sites/active/lease.ts";
+import type { Leases, ServiceName } from "../../hub-core/services/active/lease.ts";
 import { feedToken } from "../http/feed-token.ts";
 import type { TextFetch } from "../http/text-fetch.ts";
 

@@ -8,7 +8,7 @@ import {
   RETRY_MS,
   type ServiceName,
   serviceKey,
-} from "../../hub-core/sites/active/lease.ts";
+} from "../../hub-core/services/active/lease.ts";
 import { sleep } from "../waits.ts";
 
 export type ValidLease = Lease & { readonly cluster_id: ClusterId };

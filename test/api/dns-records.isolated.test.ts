@@ -1,7 +1,7 @@
 /** The take-over of DNS records by an apply, and the routes under /api/dns-records. */
 import { registerHooks } from "node:module";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { Applied } from "../../hub-core/sites/apply/answers.ts";
+import type { Applied } from "../../hub-core/apply/answers.ts";
 import { failoverWarnings } from "../../infra/cli/commands/changed-fields.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 

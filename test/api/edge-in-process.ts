@@ -18,8 +18,8 @@ import { HubSync, isRevocable } from "../../workers/edge/hub-client/sync/index.t
 import { EdgePaths } from "../../workers/edge/isolate/edge-paths.ts";
 import { CatalogFeeds } from "../../workers/edge/isolate/watch/feeds.ts";
 import { SharedPolls } from "../../workers/edge/isolate/watch/shared-polls.ts";
-import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
-import { ServiceState } from "../../workers/edge/sites/state.ts";
+import { HeldSites } from "../../workers/edge/services/held-sites.ts";
+import { ServiceState } from "../../workers/edge/services/state.ts";
 import { LoneHub } from "./lone-hub.ts";
 
 const KEY = "the key that signs the tokens of this test's users";

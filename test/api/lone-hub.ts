@@ -7,7 +7,7 @@ import { invariant } from "../../hub-core/base/types.ts";
 import { FEATURES } from "../../hub-core/features.ts";
 import { Hub } from "../../hub-core/hub/hub.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { partOf, type Unstored } from "../../hub-core/sites/traffic/parts.ts";
+import { partOf, type Unstored } from "../../hub-core/services/traffic/parts.ts";
 
 type HubEvent = Parameters<Hub["step"]>[0];
 

@@ -2,9 +2,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { service } from "../../hub-core/sites/apply/sites.test-helper.ts";
-import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
-import { serviceStateOf } from "../../workers/edge/sites/state.ts";
+import { service } from "../../hub-core/apply/sites.test-helper.ts";
+import { HeldSites } from "../../workers/edge/services/held-sites.ts";
+import { serviceStateOf } from "../../workers/edge/services/state.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 type Behaviour = (request: IncomingMessage, response: ServerResponse) => void;

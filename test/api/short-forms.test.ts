@@ -2,7 +2,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { registrationSchema, writtenRegistrationSchema } from "../../hub-core/catalog/registry/index.ts";
 import { readAgentMessage } from "../../hub-core/catalog/registry/requests/agent-messages.ts";
-import { readRegistration } from "../../hub-core/sites/files/registration-file.ts";
+import { readRegistration } from "../../hub-core/services/files/registration-file.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
 const URL = "http://127.0.0.1:9";

@@ -1,13 +1,13 @@
 /** The routes under /api/sites, and declarations in backups. */
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
-import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
-import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
+import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
+import type { Declaration } from "../../hub-core/services/declaration/declaration.ts";
+import { TrafficOutbox } from "../../hub-core/services/traffic/batches.ts";
 import type { BackupDocument } from "../../infra/cli/backup/documents.ts";
 import { withoutWebhooks } from "../../infra/cli/backup/drill-planet.ts";
 import { type Backup, checksumOf } from "../../workers/edge/handlers/admin/backup/schemas.ts";
-import { HeldSites } from "../../workers/edge/sites/held-sites.ts";
-import { serviceStateOf } from "../../workers/edge/sites/state.ts";
+import { HeldSites } from "../../workers/edge/services/held-sites.ts";
+import { serviceStateOf } from "../../workers/edge/services/state.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 const at = (latitude: number, longitude: number) => ({ coordinates: { latitude, longitude } });

@@ -5,7 +5,7 @@
  */
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { Mirror, type MirrorAnswer } from "../../hub-core/catalog/mirror/index.ts";
-import { policyOf, streamsOf, whatIf } from "../../hub-core/sites/what-if/index.ts";
+import { policyOf, streamsOf, whatIf } from "../../hub-core/services/what-if/index.ts";
 import { openScene, type Scene } from "../simulation/demand/scene.ts";
 import { CAPACITY, SERVICE } from "../simulation/demand/server.ts";
 import { toggle } from "../simulation/demand/toggling.ts";

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import measured from "../../infra/deploy/measured.json" with { type: "json" };
 import { call, Planet, SOON } from "../hubs/region.ts";
 import { until } from "../planet/local-planet.ts";

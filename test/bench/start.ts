@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import { ROOT, SITE_ENTRY } from "../../infra/base/layout.ts";
 import measured from "../../infra/deploy/measured.json" with { type: "json" };
 import { median, medianAndRange, printReport, thisMachine } from "./table.ts";

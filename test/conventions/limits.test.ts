@@ -4,7 +4,7 @@ import { sections } from "../../hub-core/base/config/sections.ts";
 import { BOUNDS } from "../../hub-core/base/telemetry/drops.ts";
 import type { Hub } from "../../hub-core/hub/index.ts";
 import { limitsOf } from "../../hub-core/hub/reports/limits.ts";
-import { SITE_BOUNDS } from "../../hub-core/sites/telemetry.ts";
+import { SITE_BOUNDS } from "../../hub-core/services/telemetry.ts";
 import { ALERTS, RECORDINGS } from "../../infra/monitoring/files.test-helper.ts";
 import { read } from "../../infra/monitoring/promql.test-helper.ts";
 import { federation, realHubs, World } from "../simulation/index.ts";

@@ -8,7 +8,7 @@ const CODE = ["hub-core", "lib", "durable-objects", "workers"].flatMap(sourceFil
 const CATALOGS = [
   "hub-core/base/telemetry/metric-catalog/*.ts",
   "hub-core/base/telemetry/log-events.ts",
-  "hub-core/sites/telemetry.ts",
+  "hub-core/services/telemetry.ts",
 ].flatMap(projectFiles);
 
 function unused(names: readonly string[]): string[] {

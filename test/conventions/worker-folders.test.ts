@@ -14,7 +14,7 @@ function importsOfSites(files: readonly SourceFile[]): string[] {
 }
 
 test("the edge gets sites from one place", () => {
-  expect(importsOfSites(sourceFiles("workers"))).toEqual(["workers/edge/app.ts → workers/edge/sites/index.ts"]);
+  expect(importsOfSites(sourceFiles("workers"))).toEqual(["workers/edge/app.ts → workers/edge/features.ts"]);
 });
 
 test("no other script and no shared file imports the edge", () => {

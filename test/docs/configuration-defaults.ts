@@ -6,7 +6,7 @@ import { parseFederationFile, parseNodeFile, resolveObservability } from "../../
 import { NO_DECISIONS } from "../../hub-core/base/wire/decisions.ts";
 import { type RegistrationContext, recordOf } from "../../hub-core/catalog/registry/owned/registration.ts";
 import { registrationOf, registrationSchema } from "../../hub-core/catalog/registry/requests/registration-schemas.ts";
-import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 
 const PLACE = "coordinates: { latitude: 0, longitude: 0 }";
 

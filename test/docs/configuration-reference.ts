@@ -7,7 +7,7 @@ import { bareSchema, knownKeys, schemaAt } from "../../hub-core/base/config/sche
 import { sections } from "../../hub-core/base/config/sections.ts";
 import { PROFILES } from "../../hub-core/base/config/settings.ts";
 import { type Unit, unitOf } from "../../hub-core/base/config/units.ts";
-import { clusterFileSchema } from "../../hub-core/sites/files/cluster-file.ts";
+import { clusterFileSchema } from "../../hub-core/services/files/cluster-file.ts";
 import { FILE_DEFAULTS } from "./configuration-defaults.ts";
 import { defaultOf, type Key, keysOf, standsAlone } from "./configuration-keys.ts";
 import { MEANINGS } from "./configuration-meanings.ts";

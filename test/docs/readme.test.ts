@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
+import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
 import { readText } from "../conventions/source-files.ts";
 
 test("the README's sites file needs no other file and causes no warning", () => {

@@ -5,7 +5,7 @@ import { fileSchemaOf, inFile } from "../../hub-core/base/config/keys/file-form.
 import { defaultOf, type Keys, mappingIn } from "../../hub-core/base/config/keys/key.ts";
 import { bareSchema } from "../../hub-core/base/config/schema-walk.ts";
 import { withUnit } from "../../hub-core/base/config/units.ts";
-import { CLUSTER, DNS, RECEIVER, SERVICE, SITE, TOP_LEVEL } from "../../hub-core/sites/declaration/keys.ts";
+import { CLUSTER, DNS, RECEIVER, SERVICE, SITE, TOP_LEVEL } from "../../hub-core/services/declaration/keys.ts";
 import { valuesOf } from "./configuration-reference.ts";
 import { table } from "./markdown.ts";
 

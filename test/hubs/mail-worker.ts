@@ -1,6 +1,6 @@
 /** A worker that sends one e-mail for each request, and answers with its outcome. */
-import { sendMail } from "../../durable-objects/sites/send-mail.ts";
-import type { Post } from "../../hub-core/sites/notifications/index.ts";
+import { sendMail } from "../../durable-objects/services/send-mail.ts";
+import type { Post } from "../../hub-core/services/notifications/index.ts";
 
 export default {
   async fetch(request: Request, env: Record<string, Fetcher>): Promise<Response> {

@@ -1,13 +1,13 @@
 /** A Durable Object that is nothing but a hub's storage, for tests to write to and read from. */
 import { DurableObject } from "cloudflare:workers";
-import { TrafficArchive } from "../../durable-objects/sites/traffic-archive.ts";
+import { TrafficArchive } from "../../durable-objects/services/traffic-archive.ts";
 import { Store } from "../../durable-objects/storage/index.ts";
 import { migrations } from "../../durable-objects/storage/migrations.ts";
 import { migrate } from "../../durable-objects/storage/migrator.ts";
 import type { AuditFilter, AuditPage } from "../../hub-core/admin/audit/index.ts";
 import type { StoredWrite } from "../../hub-core/base/machine/outbox.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
-import type { TrafficQuery } from "../../hub-core/sites/traffic/parts.ts";
+import type { TrafficQuery } from "../../hub-core/services/traffic/parts.ts";
 
 export class StorageObject extends DurableObject {
   #opened: Store<TrafficArchive> | null = null;

@@ -4,7 +4,7 @@ import { createConnection } from "node:net";
 import { Duplex } from "node:stream";
 import { beforeAll, expect, test } from "vitest";
 import { callDns } from "../../durable-objects/sites/dns/index.ts";
-import { typeOf } from "../../hub-core/sites/declaration/dns-values.ts";
+import { typeOf } from "../../hub-core/services/declaration/dns-values.ts";
 import type { DnsChange, DnsOutcome, DnsRecord } from "../../hub-core/sites/dns/calls.ts";
 import { until } from "../planet/local-planet.ts";
 import { DIRECT, DNS_LAB_PROGRAMS, DnsLab, ENTRANCE } from "./dns-lab.ts";

@@ -1,8 +1,8 @@
 /** Applies declarations on the real runtime, where an edge tries new clusters and forwards to other regions. */
 import { createServer } from "node:http";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
-import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
+import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
+import type { Declaration } from "../../hub-core/services/declaration/declaration.ts";
 import { call, type Region, SOON } from "../hubs/region.ts";
 import { crashAll, Service } from "../hubs/service.ts";
 import { ALL_HUBS, startTwoRegions, type TwoRegions } from "../hubs/two-regions.ts";

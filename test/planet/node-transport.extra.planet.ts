@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import { Client, credentials, Metadata, Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { sumOf } from "../../hub-core/sites/traffic/figures.ts";
+import { sumOf } from "../../hub-core/services/traffic/figures.ts";
 import { HeaderList } from "../../infra/base/http/header-list.ts";
 import { originOf } from "../../infra/base/http/origin.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";

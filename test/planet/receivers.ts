@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { text as textOf } from "node:stream/consumers";
 import { Webhook } from "standardwebhooks";
 import { z } from "zod";
-import { RECEIVER_TYPES, type Receiver } from "../../hub-core/sites/declaration/declaration.ts";
+import { RECEIVER_TYPES, type Receiver } from "../../hub-core/services/declaration/declaration.ts";
 
 export const HTTP_TYPES = RECEIVER_TYPES.filter((type) => type !== "email");
 

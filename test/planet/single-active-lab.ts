@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { WebSocketServer } from "ws";
-import type { ActiveList, ActiveService } from "../../hub-core/sites/active/answers.ts";
+import type { ActiveList, ActiveService } from "../../hub-core/services/active/answers.ts";
 import { type LocalPlanet, type RunningCommand, until } from "./local-planet.ts";
 import { listen } from "./site-lab.ts";
 import { ask } from "./tunnel-lab.ts";

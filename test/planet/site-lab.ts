@@ -6,7 +6,7 @@ import type { AddressInfo, Server as TcpServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import type { FeedRequest } from "../../hub-core/sites/store/feed.ts";
+import type { FeedRequest } from "../../hub-core/services/store/feed.ts";
 import { openSharedSocket } from "../../infra/base/runtime/shared-socket.ts";
 import { SiteProcesses } from "../../infra/base/runtime/site-processes.ts";
 import { LEASES_PATH } from "../../lib/single-active/lease-call.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import { Tunnel } from "../../infra/agent/tunnel/tunnel.ts";
 import { objectIdOf } from "../../infra/base/runtime/hub-databases.ts";
 import { LocalPlanet, until } from "./local-planet.ts";

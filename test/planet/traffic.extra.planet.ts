@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Traffic } from "../../hub-core/sites/traffic/answers.ts";
+import type { Traffic } from "../../hub-core/services/traffic/answers.ts";
 import { messageOf } from "../../infra/base/errors.ts";
 import { isPrinted } from "../docs/printed.ts";
 import { shellSteps } from "../docs/shell-steps.ts";

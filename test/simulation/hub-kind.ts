@@ -7,7 +7,7 @@ import { FEATURES } from "../../hub-core/features.ts";
 import type { HubOptions } from "../../hub-core/hub/contract.ts";
 import { Hub } from "../../hub-core/hub/hub.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
-import type { FeedAnswer } from "../../hub-core/sites/store/feed.ts";
+import type { FeedAnswer } from "../../hub-core/services/store/feed.ts";
 import type { GroupView, Insight, MachineKind, ReplicaView } from "./machine.ts";
 
 export const realHubs: MachineKind<Hub> = {

@@ -1,7 +1,7 @@
 /** Checks INC-12 after the faults of a run have healed. It reads the catalog itself, and not through the core's rules. */
 import type { Millis } from "../../hub-core/base/types.ts";
-import { QUIET_MS } from "../../hub-core/sites/incidents/error-rates.ts";
-import type { IncidentAnswer } from "../../hub-core/sites/incidents/index.ts";
+import { QUIET_MS } from "../../hub-core/services/incidents/error-rates.ts";
+import type { IncidentAnswer } from "../../hub-core/services/incidents/index.ts";
 import type { World } from "./world.ts";
 
 /** A cluster that is critical from its registration has this long to become ready. */

@@ -1,4 +1,6 @@
 /** The simulator's interface to a hub: `step`, and read access for the invariants. */
+
+import type { Exported } from "../../hub-core/apply/answers.ts";
 import type { HubConfig, Splits } from "../../hub-core/base/config/hub-config.ts";
 import type { CatalogView } from "../../hub-core/base/machine/catalog-view.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../hub-core/base/types.ts";
@@ -6,9 +8,8 @@ import type { MemberState, Rumor, RumorStore } from "../../hub-core/base/wire/ca
 import type { Configuration, Replica } from "../../hub-core/base/wire/log.ts";
 import type { Effect, HubEvent, StoredState } from "../../hub-core/hub/contract.ts";
 import type { EventualValue } from "../../hub-core/protocols/state/index.ts";
-import type { Exported } from "../../hub-core/sites/apply/answers.ts";
-import type { IncidentAnswer } from "../../hub-core/sites/incidents/index.ts";
-import type { FeedAnswer } from "../../hub-core/sites/store/feed.ts";
+import type { IncidentAnswer } from "../../hub-core/services/incidents/index.ts";
+import type { FeedAnswer } from "../../hub-core/services/store/feed.ts";
 
 export interface Machine {
   step(event: HubEvent, now: Millis): Effect[];

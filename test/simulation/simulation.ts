@@ -3,7 +3,7 @@
 import { type DurationMs, invariant } from "../../hub-core/base/types.ts";
 import { OCCUPANCY_SINCE } from "../../hub-core/base/wire/versions.ts";
 import { STAY_FULL_MS } from "../../hub-core/hub/lean/role.ts";
-import { ACTIVE_SINCE, REPLACED_SINCE } from "../../hub-core/sites/versions.ts";
+import { ACTIVE_SINCE, REPLACED_SINCE } from "../../hub-core/services/versions.ts";
 import type { Tally } from "../histories/workload.ts";
 import { convergenceBound, returnBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";

@@ -2,11 +2,12 @@
  * Rolls disks back to snapshots, and restores one backup again and again. Raft's invariants do not survive that, so
  * this checks only what a database outside the federation would see.
  */
+
+import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import type { Random } from "../../hub-core/base/random.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../hub-core/base/wire/log.ts";
 import { revisionAfterRestore } from "../../hub-core/protocols/consensus/index.ts";
-import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import { Violation } from "./failure.ts";
 import { type Backup, Commands, perform, type Script } from "./operator/commands.ts";
 import { NAMESPACE } from "./operator/sites-file.ts";

@@ -9,7 +9,7 @@ import type {
 } from "../../hub-core/base/machine/outbox.ts";
 import { type GroupId, type HubId, type HubIdentity, unreachable } from "../../hub-core/base/types.ts";
 import type { StoredLog, StoredState } from "../../hub-core/hub/contract.ts";
-import type { StoredJournal } from "../../hub-core/sites/traffic/rows.ts";
+import type { StoredJournal } from "../../hub-core/services/traffic/rows.ts";
 
 interface Log {
   vote: StoredVote | null;

@@ -11,8 +11,8 @@ import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } f
 import type { MemberState } from "../../hub-core/base/wire/catalog.ts";
 import type { CheckOutcome, Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import type { Request } from "../../hub-core/hub/requests/requests.ts";
+import type { Post, PostOutcome } from "../../hub-core/services/notifications/index.ts";
 import type { DnsCall, DnsOutcome } from "../../hub-core/sites/dns/calls.ts";
-import type { Post, PostOutcome } from "../../hub-core/sites/notifications/index.ts";
 import type { OutsideCheck, OutsideResult } from "../../hub-core/sites/outside/check.ts";
 import { OLDER_PROTOCOL } from "../released/protocols.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";

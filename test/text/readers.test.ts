@@ -9,12 +9,12 @@ import { type CaddySettings, caddySection, resolveCaddy } from "../../hub-core/b
 import { parseNodeFile } from "../../hub-core/base/config/node-file.ts";
 import { valueAt } from "../../hub-core/base/config/schema-errors.ts";
 import { checkPathSchema } from "../../hub-core/base/input/http-schemas.ts";
-import { RECEIVER_TYPES, type Receiver } from "../../hub-core/sites/declaration/declaration.ts";
-import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
-import { readRegistration } from "../../hub-core/sites/files/registration-file.ts";
-import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
-import { postOf } from "../../hub-core/sites/notifications/formats.ts";
-import type { Notification } from "../../hub-core/sites/notifications/records.ts";
+import { RECEIVER_TYPES, type Receiver } from "../../hub-core/services/declaration/declaration.ts";
+import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
+import { readRegistration } from "../../hub-core/services/files/registration-file.ts";
+import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
+import { postOf } from "../../hub-core/services/notifications/formats.ts";
+import type { Notification } from "../../hub-core/services/notifications/records.ts";
 import { failureOf } from "../../infra/agent/promotion.ts";
 import { quoted, unitCommand } from "../../infra/base/quoted.ts";
 import { text as capnpText } from "../../infra/base/runtime/workerd-config.ts";

@@ -1,5 +1,5 @@
 /** Traffic answers for tests. */
-import type { Traffic, TrafficFigures } from "../../hub-core/sites/traffic/answers.ts";
+import type { Traffic, TrafficFigures } from "../../hub-core/services/traffic/answers.ts";
 
 function figures(requests: number, errors: number): TrafficFigures {
   const statuses = { "1xx": 0, "2xx": requests - errors, "3xx": 0, "4xx": 0, "5xx": errors };

@@ -1,5 +1,5 @@
 /** Judges and formats traffic figures. */
-import type { Traffic, TrafficFigures } from "../../hub-core/sites/traffic/answers.ts";
+import type { Traffic, TrafficFigures } from "../../hub-core/services/traffic/answers.ts";
 import type { Cluster } from "./api.ts";
 
 export type Trend = Traffic["services"][number]["trend"];

@@ -1,6 +1,7 @@
 /** The lists of sites and services. */
+
+import type { SiteList } from "../../hub-core/apply/answers.ts";
 import type { ServiceAnswer } from "../../hub-core/catalog/registry/requests/answers.ts";
-import type { SiteList } from "../../hub-core/sites/apply/answers.ts";
 import { answer, api } from "./api.ts";
 import { type Live, useLive } from "./live.ts";
 

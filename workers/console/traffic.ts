@@ -1,6 +1,6 @@
 /** Queries for the traffic that hubs have counted, and for incidents. */
-import type { IncidentAnswer } from "../../hub-core/sites/incidents/index.ts";
-import type { Traffic } from "../../hub-core/sites/traffic/answers.ts";
+import type { IncidentAnswer } from "../../hub-core/services/incidents/index.ts";
+import type { Traffic } from "../../hub-core/services/traffic/answers.ts";
 import { answer, api } from "./api.ts";
 import { type Live, useLive } from "./live.ts";
 

@@ -3,8 +3,8 @@ import type { Hono } from "hono";
 import type { BlankEnv, ExtractSchema } from "hono/types";
 import { edgeWith } from "./dispatch/edge.ts";
 import type { apiGroups } from "./dispatch/routes.ts";
+import { sites } from "./features.ts";
 import type { ForClients } from "./filters/http/index.ts";
-import { sites } from "./sites/index.ts";
 
 export const edge = edgeWith(sites);
 

@@ -5,7 +5,7 @@
  */
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
-import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
+import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
 import { hmac } from "../../lib/http/hmac.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";

@@ -22,9 +22,9 @@ import {
 } from "../../hub-core/catalog/routing/index.ts";
 import { arcKm, unitVector } from "../../hub-core/catalog/view/great-circle.ts";
 import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
-import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
-import { HostTable } from "../../hub-core/sites/declaration/hosts.ts";
-import type { SiteRules } from "../../hub-core/sites/store/feed.ts";
+import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
+import { HostTable } from "../../hub-core/services/declaration/hosts.ts";
+import type { SiteRules } from "../../hub-core/services/store/feed.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { Outliers } from "../../lib/proxy/outliers.ts";

@@ -1,6 +1,6 @@
 /** Sends the hubs' checks from the site's zone, because `resolveOverride` works only there. */
 import type { CheckFault } from "../../hub-core/base/checks/outcome.ts";
-import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { hostName } from "../../hub-core/services/declaration/hosts.ts";
 import { peerKeysOf } from "../../lib/env.ts";
 import { unseal } from "../../lib/http/seal.ts";
 import { isInZone, overridden, overridesOf } from "../../lib/proxy/overrides.ts";

@@ -2,7 +2,7 @@
 
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
-import { SUSPICION_MS } from "../../hub-core/sites/traffic/samples.ts";
+import { SUSPICION_MS } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
 import { type Ending, isOfCloudflare } from "../../lib/proxy/ending.ts";

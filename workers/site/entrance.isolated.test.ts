@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
+import { withoutOwnAnswers } from "../../hub-core/services/store/feed.ts";
+import { delaysOf } from "../../hub-core/services/traffic/cluster-use.ts";
 import { OUTSIDE_HEADER } from "../../hub-core/sites/outside/check.ts";
-import { withoutOwnAnswers } from "../../hub-core/sites/store/feed.ts";
-import { delaysOf } from "../../hub-core/sites/traffic/cluster-use.ts";
 import { isBehind } from "./snapshot.ts";
 import { World } from "./world.test-helper.ts";
 

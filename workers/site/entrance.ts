@@ -1,5 +1,5 @@
 /** The answers that a site gives instead of its application: redirects, and the page during maintenance. */
-import { PASS_NAME } from "../../hub-core/sites/store/feed.ts";
+import { PASS_NAME } from "../../hub-core/services/store/feed.ts";
 import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
 import type { ServedSite } from "./catalog.ts";
 import { Page, plainPage } from "./pages.ts";

@@ -1,6 +1,6 @@
 /** Bindings, variables and secrets of a site Worker. */
 import type { Coordinates } from "../../hub-core/base/types.ts";
-import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
+import type { SiteRegion } from "../../hub-core/sites/site-hosts.ts";
 import type { SharedEnv } from "../../lib/env.ts";
 import type { TextFetch } from "../../lib/http/text-fetch.ts";
 import { nearestTo } from "../base/following/regions.ts";

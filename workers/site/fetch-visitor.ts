@@ -1,5 +1,5 @@
 /** A visitor of the site Worker, whose request is sent with `fetch`. */
-import { sentHost } from "../../hub-core/sites/declaration/host-header.ts";
+import { sentHost } from "../../hub-core/services/declaration/host-header.ts";
 import { isSafe } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { overridden, overridesOf } from "../../lib/proxy/overrides.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { PASSES_IN_WINDOW } from "../../hub-core/base/checks/window.ts";
 import { REQUESTS_PER_REPORT } from "../../hub-core/base/time/freshness.ts";
-import { errorsOf, requestsOf, sumOf } from "../../hub-core/sites/traffic/figures.ts";
+import { errorsOf, requestsOf, sumOf } from "../../hub-core/services/traffic/figures.ts";
 import { Follower } from "./follower.ts";
 import { TestRegion } from "./region.test-helper.ts";
 import { type SiteWorker, siteWorker } from "./worker.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { selected } from "../../hub-core/sites/traffic/request-list.ts";
+import { selected } from "../../hub-core/services/traffic/request-list.ts";
 import { plainPage } from "./pages.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 

@@ -1,8 +1,8 @@
 /** A site's part in each phase of a visitor's request. */
 
 import type { Millis } from "../../hub-core/base/types.ts";
-import { longestPrefix, withoutPrefix } from "../../hub-core/sites/declaration/hosts.ts";
-import { UNDER_WAY_EVERY_MS } from "../../hub-core/sites/edges/feed-pace.ts";
+import { longestPrefix, withoutPrefix } from "../../hub-core/services/declaration/hosts.ts";
+import { UNDER_WAY_EVERY_MS } from "../../hub-core/services/traffic/feed-pace.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { endingOf, hasFiniteBody, isFailure } from "../../lib/proxy/ending.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";

@@ -2,7 +2,7 @@
 import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
 import { USER_AGENT } from "../../durable-objects/version.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
-import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
+import type { SiteRegion } from "../../hub-core/sites/site-hosts.ts";
 import { peerKeysOf } from "../../lib/env.ts";
 import { fetchLeases } from "../../lib/single-active/lease-call.ts";
 import type { LeaseSource } from "../../lib/single-active/lease-keeper.ts";

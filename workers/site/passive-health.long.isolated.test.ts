@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
-import { Judge } from "../../hub-core/sites/passive-health/judge.test-helper.ts";
-import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
-import { sumOf } from "../../hub-core/sites/traffic/figures.ts";
-import { MAX_SAMPLES, type Sample } from "../../hub-core/sites/traffic/samples.ts";
+import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
+import { Judge } from "../../hub-core/services/passive-health/judge.test-helper.ts";
+import { TrafficOutbox } from "../../hub-core/services/traffic/batches.ts";
+import { sumOf } from "../../hub-core/services/traffic/figures.ts";
+import { MAX_SAMPLES, type Sample } from "../../hub-core/services/traffic/samples.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 
 const fails = () => new Response("error", { status: 500 });

@@ -10,14 +10,14 @@ import {
   hubView,
   MemoryCatalog,
 } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
-import type { Leases } from "../../hub-core/sites/active/lease.ts";
-import type { ServiceRules, Site } from "../../hub-core/sites/declaration/declaration.ts";
-import type { Judge } from "../../hub-core/sites/passive-health/judge.test-helper.ts";
-import type { FeedAnswer, FeedRequest, SiteRules } from "../../hub-core/sites/store/feed.ts";
-import { singleActiveNames } from "../../hub-core/sites/store/single-active.ts";
-import { TrafficInbox } from "../../hub-core/sites/traffic/batches.ts";
-import type { TroubledRequest } from "../../hub-core/sites/traffic/rows.ts";
-import { TrafficTable } from "../../hub-core/sites/traffic/table.ts";
+import type { Leases } from "../../hub-core/services/active/lease.ts";
+import type { ServiceRules, Site } from "../../hub-core/services/declaration/declaration.ts";
+import type { Judge } from "../../hub-core/services/passive-health/judge.test-helper.ts";
+import type { FeedAnswer, FeedRequest, SiteRules } from "../../hub-core/services/store/feed.ts";
+import { singleActiveNames } from "../../hub-core/services/store/single-active.ts";
+import { TrafficInbox } from "../../hub-core/services/traffic/batches.ts";
+import type { TroubledRequest } from "../../hub-core/services/traffic/rows.ts";
+import { TrafficTable } from "../../hub-core/services/traffic/table.ts";
 
 export const HERE = { latitude: 0, longitude: 0 };
 export const PEER_KEY = "the key by which the hubs of this test know each other";

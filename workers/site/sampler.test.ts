@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { IDLE_MS } from "../../hub-core/sites/passive-health/sick-endpoint.ts";
+import { IDLE_MS } from "../../hub-core/services/passive-health/sick-endpoint.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { Sampler } from "./sampler.ts";
 

@@ -2,7 +2,7 @@
 import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { FIRST_WRITE_KIND, type Sample, WAITING_MARKS_MS } from "../../hub-core/sites/traffic/samples.ts";
+import { FIRST_WRITE_KIND, type Sample, WAITING_MARKS_MS } from "../../hub-core/services/traffic/samples.ts";
 import type { Ended } from "../../lib/proxy/attempt.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { endingOf, hasFiniteBody, isFailure, isFromCache, statusOf } from "../../lib/proxy/ending.ts";

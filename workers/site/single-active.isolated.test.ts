@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { withoutSingleActive } from "../../hub-core/sites/store/single-active.ts";
+import { withoutSingleActive } from "../../hub-core/services/store/single-active.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 
 const DOWN = "<h1>Back soon</h1>";

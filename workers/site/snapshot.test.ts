@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { FeedAnswer } from "../../hub-core/sites/store/feed.ts";
+import type { FeedAnswer } from "../../hub-core/services/store/feed.ts";
 import { completed } from "./snapshot.ts";
 
 const answerWith = (sections: FeedAnswer["sections"]): FeedAnswer => ({ rules: [], sections }) as unknown as FeedAnswer;

@@ -1,8 +1,8 @@
 /** Everything that a site Worker has received, in a form that needs no earlier update. */
 import type { Millis } from "../../hub-core/base/types.ts";
 import { completeSlice, keepLastResorts } from "../../hub-core/catalog/mirror/index.ts";
-import { siteFreshnessMs } from "../../hub-core/sites/edges/feed-pace.ts";
-import type { FeedAnswer, SiteRules } from "../../hub-core/sites/store/feed.ts";
+import type { FeedAnswer, SiteRules } from "../../hub-core/services/store/feed.ts";
+import { siteFreshnessMs } from "../../hub-core/services/traffic/feed-pace.ts";
 import type { Timing } from "../base/following/pace.ts";
 import type { SiteEnv } from "./env.ts";
 

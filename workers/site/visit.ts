@@ -2,9 +2,9 @@
 
 import type { Millis } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
-import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
-import type { SiteRegion } from "../../hub-core/sites/edges/site-hosts.ts";
-import { countryOf } from "../../hub-core/sites/traffic/figures.ts";
+import { hostName } from "../../hub-core/services/declaration/hosts.ts";
+import { countryOf } from "../../hub-core/services/traffic/figures.ts";
+import type { SiteRegion } from "../../hub-core/sites/site-hosts.ts";
 import { HeaderCopy, type NamedHeaders } from "../../lib/http/request-head.ts";
 import { requestIdOf } from "../../lib/http/request-id.ts";
 import { peerOf } from "../../lib/proxy/upstream-request.ts";

@@ -3,7 +3,7 @@ import { setImmediate as realTurn } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
 import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/config/proxy-limits.ts";
 import type { ClusterSpec } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
-import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
+import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../lib/single-active/lease-call.ts";

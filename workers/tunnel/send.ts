@@ -1,6 +1,6 @@
 /** The side of site Workers and edges: sends one attempt to a tunnelled cluster, through whichever of its objects works. */
 import { tunnelIndex } from "../../hub-core/base/network/endpoint-address.ts";
-import { sentHost } from "../../hub-core/sites/declaration/host-header.ts";
+import { sentHost } from "../../hub-core/services/declaration/host-header.ts";
 import { peerKeysOf, type SharedEnv } from "../../lib/env.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";

@@ -1,6 +1,6 @@
 /** Cloudflare's API. A batch is one transaction, but it deletes first, and its changes spread one by one. */
-import { isInZone } from "../../../hub-core/sites/declaration/dns.ts";
-import { recordValue } from "../../../hub-core/sites/declaration/dns-values.ts";
+import { isInZone } from "../../../hub-core/services/declaration/dns.ts";
+import { recordValue } from "../../../hub-core/services/declaration/dns-values.ts";
 import type { DnsRecord } from "../../../hub-core/sites/dns/calls.ts";
 import { parseRetryAfter } from "../../../lib/http/retry-after.ts";
 import { USER_AGENT } from "../../version.ts";

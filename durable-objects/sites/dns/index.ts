@@ -1,6 +1,6 @@
 /** Makes one call to a DNS provider. The hub decides when to call, and when to try again. */
 
-import { DNS_PROVIDERS, type ProviderName } from "../../../hub-core/sites/declaration/dns-providers.ts";
+import { DNS_PROVIDERS, type ProviderName } from "../../../hub-core/services/declaration/dns-providers.ts";
 import type { DnsCall, DnsOutcome } from "../../../hub-core/sites/dns/calls.ts";
 import { isTimeout } from "../../../lib/checks/response.ts";
 import { withDeadline } from "../../deadline.ts";

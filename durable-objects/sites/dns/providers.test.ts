@@ -1,8 +1,8 @@
 /** The interoperability tests run RFC 2136 against Knot. */
 import { createHmac } from "node:crypto";
 import { afterEach, expect, test, vi } from "vitest";
-import type { DnsSettings } from "../../../hub-core/sites/declaration/declaration.ts";
-import { typeOf } from "../../../hub-core/sites/declaration/dns-values.ts";
+import type { DnsSettings } from "../../../hub-core/services/declaration/declaration.ts";
+import { typeOf } from "../../../hub-core/services/declaration/dns-values.ts";
 import type { DnsChange, DnsOutcome, DnsRecord } from "../../../hub-core/sites/dns/calls.ts";
 import { callDns, type DnsAccess } from "./index.ts";
 

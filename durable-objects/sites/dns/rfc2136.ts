@@ -1,7 +1,7 @@
 /** Dynamic updates (RFC 2136) over TCP, because a Worker has no UDP. A server applies an update as one transaction. */
 import * as packets from "@dnsquery/dns-packet";
 import { isPublicHost } from "../../../hub-core/base/network/public-host.ts";
-import { recordValue } from "../../../hub-core/sites/declaration/dns-values.ts";
+import { recordValue } from "../../../hub-core/services/declaration/dns-values.ts";
 import type { DnsRecord } from "../../../hub-core/sites/dns/calls.ts";
 import { joined, NO_BYTES } from "../../../lib/bytes.ts";
 import { isAlias, PRIVATE_ADDRESS, type Provider, type ProviderCall, ProviderError, suffixesOf } from "./provider.ts";

@@ -1,7 +1,7 @@
 /** A receiver of the user's own, for all other DNS providers. Its requests are signed like notifications. */
 import { z } from "zod";
-import { recordValue } from "../../../hub-core/sites/declaration/dns-values.ts";
-import { sendPost } from "../send-post.ts";
+import { recordValue } from "../../../hub-core/services/declaration/dns-values.ts";
+import { sendPost } from "../../services/send-post.ts";
 import {
   LIMITED_FOR_MS,
   PRIVATE_ADDRESS,

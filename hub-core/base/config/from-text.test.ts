@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: that is the notation of variables in files.
 import { expect, test } from "vitest";
-import { parseClusterFile } from "../../sites/files/cluster-file.ts";
+import { parseClusterFile } from "../../services/files/cluster-file.ts";
 import { parseFederationFile } from "./federation-file.ts";
 import { parseNodeFile } from "./node-file.ts";
 

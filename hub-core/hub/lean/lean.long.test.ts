@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import { Applier, answerOf, cluster, declaration, service } from "../../apply/sites.test-helper.ts";
 import { leanHubsOf } from "../../base/config/lean-hubs.ts";
 import { hash32 } from "../../base/random.ts";
 import { type ClusterRecord, isDetailKey, recordKeys } from "../../base/wire/catalog.ts";
@@ -12,8 +13,7 @@ import { ClusterIndex } from "../../catalog/registry/merged/cluster-index.ts";
 import { OpinionExchange } from "../../catalog/registry/owned/opinion-exchange.ts";
 import { plainQuestion } from "../../catalog/routing/testing/question.ts";
 import { RECORD_KINDS } from "../../features.ts";
-import { Applier, answerOf, cluster, declaration, service } from "../../sites/apply/sites.test-helper.ts";
-import { noFigures } from "../../sites/traffic/figures.ts";
+import { noFigures } from "../../services/traffic/figures.ts";
 import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
 import type { Hub } from "../index.ts";
 import { STAY_FULL_MS } from "./role.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Applier, answerOf } from "../../sites/apply/sites.test-helper.ts";
+import { Applier, answerOf } from "../../apply/sites.test-helper.ts";
 import { HubWorld } from "../hub-world.test-helper.ts";
 import { Servers, THREE_SERVERS } from "../servers.test-helper.ts";
 

@@ -1,7 +1,7 @@
 /** A sole voter whose machine has booted, beside hubs that know more or less than its disk. */
 import { expect, test } from "vitest";
+import { answerOf } from "../../apply/sites.test-helper.ts";
 import { Servers, THREE_SERVERS } from "../../hub/servers.test-helper.ts";
-import { answerOf } from "../../sites/apply/sites.test-helper.ts";
 
 function withSoleVoter(seeds?: readonly string[]): Servers {
   return new Servers(THREE_SERVERS, seeds).start("a", "b", "c").shutDown("c", "b");

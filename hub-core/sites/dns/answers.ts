@@ -1,6 +1,6 @@
 import type { ClusterId, DurationMs, HubId } from "../../base/types.ts";
-import type { DnsSettings } from "../declaration/declaration.ts";
-import type { NamespaceFilter } from "../namespace-filter.ts";
+import type { DnsSettings } from "../../services/declaration/declaration.ts";
+import type { NamespaceFilter } from "../../services/namespace-filter.ts";
 import type { DnsRecord } from "./calls.ts";
 
 export type DnsRequest = ({ readonly kind: "dns-list" } & NamespaceFilter) | DnsPause | DnsEntrance;

@@ -1,6 +1,6 @@
 /** The contract between a hub and the code that calls a DNS provider. A provider neither waits nor retries. */
 import type { DurationMs } from "../../base/types.ts";
-import type { DnsSettings } from "../declaration/declaration.ts";
+import type { DnsSettings } from "../../services/declaration/declaration.ts";
 
 export interface DnsRecord {
   readonly type: "A" | "AAAA" | "CNAME";

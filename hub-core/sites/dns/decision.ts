@@ -1,5 +1,5 @@
 /** Decides which records a host should have (DNS-1 to DNS-3). Hubs with equal inputs want equal records. */
-import { typeOf } from "../declaration/dns-values.ts";
+import { typeOf } from "../../services/declaration/dns-values.ts";
 import type { DnsAddress } from "./answers.ts";
 import type { Finding } from "./records.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { HubView } from "../../base/machine/catalog-view.ts";
-import { DNS_SINCE } from "../versions.ts";
+import { DNS_SINCE } from "../../services/versions.ts";
 import { observersAmong } from "./observers.ts";
 
 test.each([

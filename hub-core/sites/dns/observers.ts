@@ -4,8 +4,8 @@ import type { HubId, HubIdentity } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { byTier } from "../../catalog/view/seniority.ts";
 import type { Host } from "../../hub/feature.ts";
-import { MAX_OBSERVERS } from "../declaration/observed.ts";
-import { DNS_SINCE } from "../versions.ts";
+import { MAX_OBSERVERS } from "../../services/declaration/observed.ts";
+import { DNS_SINCE } from "../../services/versions.ts";
 
 export interface Observers {
   /** In the order in which they write. */

@@ -2,7 +2,7 @@
 import type { HubConfig } from "../../base/config/hub-config.ts";
 import { Beat } from "../../base/time/beat.ts";
 import type { DurationMs } from "../../base/types.ts";
-import { PROBE_WITHIN_MS } from "../declaration/observed.ts";
+import { PROBE_WITHIN_MS } from "../../services/declaration/observed.ts";
 
 export interface Pace {
   readonly beat: Beat;

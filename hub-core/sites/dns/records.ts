@@ -1,8 +1,8 @@
 /** The records with which hubs keep public DNS records without a quorum. They contain no secret. */
 import { bool, type Decoded, list, nullable, oneOf, type StructOf, struct, text, uint } from "../../base/wire/codec.ts";
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
-import { USUAL_RULES } from "../record-rules.ts";
-import { DNS_SINCE } from "../versions.ts";
+import { USUAL_RULES } from "../../services/record-rules.ts";
+import { DNS_SINCE } from "../../services/versions.ts";
 
 /** The number of hosts in the whole federation, because a failover must stay far below the provider's rate limit. */
 export const DNS_SLOTS = 50;

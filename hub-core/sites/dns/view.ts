@@ -2,7 +2,7 @@
 
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { HubId, Millis } from "../../base/types.ts";
-import { typeOf } from "../declaration/dns-values.ts";
+import { typeOf } from "../../services/declaration/dns-values.ts";
 import type { Clearance, DnsHost, ShownRecord } from "./answers.ts";
 import { areSame, type Decision, type Judged } from "./decision.ts";
 import type { Observers } from "./observers.ts";

@@ -2,7 +2,7 @@
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import { type Backoff, delayOf } from "../../base/time/backoff.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { recordValue, typeOf } from "../declaration/dns-values.ts";
+import { recordValue, typeOf } from "../../services/declaration/dns-values.ts";
 import type { DnsChange, DnsRecord } from "./calls.ts";
 import { areSame, reasonOf, type Situation, sorted } from "./decision.ts";
 import type { Pace } from "./pace.ts";

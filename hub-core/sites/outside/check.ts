@@ -2,7 +2,7 @@
 
 import type { Validity } from "../../base/checks/certificate.ts";
 import type { DurationMs } from "../../base/types.ts";
-import type { OUTSIDE_STATES } from "../declaration/observed.ts";
+import type { OUTSIDE_STATES } from "../../services/declaration/observed.ts";
 
 /** A site Worker answers a request with this header itself, and repeats the header. */
 export const OUTSIDE_HEADER = "x-mpreg-outside-check";

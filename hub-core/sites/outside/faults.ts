@@ -4,7 +4,7 @@ import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { DurationMs } from "../../base/types.ts";
 import { ID_BYTES } from "../../base/wire/catalog.ts";
-import { type Fault, type Found, NOWHERE, type Outcome, seenBy } from "../incidents/index.ts";
+import { type Fault, type Found, NOWHERE, type Outcome, seenBy } from "../../services/incidents/index.ts";
 import type { Target } from "./targets.ts";
 import type { AddressVerdict } from "./verdict.ts";
 

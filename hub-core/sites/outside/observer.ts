@@ -1,7 +1,7 @@
 /** Follows the declared sites with checks from outside, and gives the results and their faults to the incidents. */
 import type { HubId } from "../../base/types.ts";
 import type { Host, States } from "../../hub/feature.ts";
-import type { OutsideView, Scene, SiteFindings, SiteListener } from "../incidents/index.ts";
+import type { OutsideView, Scene, SiteFindings, SiteListener } from "../../services/incidents/index.ts";
 import { addressFaults, addressOutcome } from "./faults.ts";
 import { OutsideChecks } from "./outside-checks.ts";
 import { observersOf, type Target, targetsOf } from "./targets.ts";

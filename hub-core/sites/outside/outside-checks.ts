@@ -6,8 +6,8 @@ import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { ReplyContext } from "../../base/machine/outbox.ts";
 import { Beat } from "../../base/time/beat.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { MAX_ADDRESSES, outsideEveryMs } from "../declaration/observed.ts";
-import { ADDRESS_BYTES, type OutsideAddress, type OutsideView } from "../incidents/index.ts";
+import { MAX_ADDRESSES, outsideEveryMs } from "../../services/declaration/observed.ts";
+import { ADDRESS_BYTES, type OutsideAddress, type OutsideView } from "../../services/incidents/index.ts";
 import type { OutsideResult } from "./check.ts";
 import type { Target } from "./targets.ts";
 

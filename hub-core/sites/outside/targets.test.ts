@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { cluster, declaration, service } from "../apply/sites.test-helper.ts";
-import { declarationContradictions } from "../declaration/contradictions.ts";
-import { urlsOf } from "../declaration/observed.ts";
+import { cluster, declaration, service } from "../../apply/sites.test-helper.ts";
+import { declarationContradictions } from "../../services/declaration/contradictions.ts";
+import { urlsOf } from "../../services/declaration/observed.ts";
 import { targetsOf } from "./targets.ts";
 
 test("INC-16: the names and addresses of examples are not checked", () => {

@@ -4,10 +4,10 @@ import { inTurns } from "../../base/in-turns.ts";
 import type { HubView } from "../../base/machine/catalog-view.ts";
 import type { Drops } from "../../base/telemetry/drops.ts";
 import { bySeniority, byTier } from "../../catalog/view/seniority.ts";
-import type { Declaration } from "../declaration/declaration.ts";
-import { sentHost } from "../declaration/host-header.ts";
-import { MAX_OBSERVERS, MAX_OUTSIDE_URLS, RESERVED, urlsOf } from "../declaration/observed.ts";
-import { OUTSIDE_SINCE } from "../versions.ts";
+import type { Declaration } from "../../services/declaration/declaration.ts";
+import { sentHost } from "../../services/declaration/host-header.ts";
+import { MAX_OBSERVERS, MAX_OUTSIDE_URLS, RESERVED, urlsOf } from "../../services/declaration/observed.ts";
+import { OUTSIDE_SINCE } from "../../services/versions.ts";
 import type { OutsideCheck } from "./check.ts";
 
 export interface Target extends OutsideCheck {

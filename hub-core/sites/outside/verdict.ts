@@ -1,7 +1,7 @@
 /** Compares what the regions see at each public address of a site. Hubs with equal records reach equal verdicts. */
 import type { CatalogView, HubView } from "../../base/machine/catalog-view.ts";
 import type { HubId } from "../../base/types.ts";
-import type { OutsideAddress, OutsideView } from "../incidents/index.ts";
+import type { OutsideAddress, OutsideView } from "../../services/incidents/index.ts";
 import { observersOf, type Target } from "./targets.ts";
 
 export interface Observation extends OutsideAddress {

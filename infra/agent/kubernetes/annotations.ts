@@ -4,8 +4,8 @@ import { z } from "zod";
 import { LAST_TIER } from "../../../hub-core/base/input/ranking-metadata.ts";
 import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../../hub-core/base/input/schemas.ts";
 import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
-import type { DeclaredCheck } from "../../../hub-core/sites/declaration/declaration.ts";
-import { readCheck } from "../../../hub-core/sites/files/check.ts";
+import type { DeclaredCheck } from "../../../hub-core/services/declaration/declaration.ts";
+import { readCheck } from "../../../hub-core/services/files/check.ts";
 import type { Port, Service } from "./objects.ts";
 
 export const PREFIX = "mpreg.dev/";

@@ -8,7 +8,7 @@ import { ProblemError, problemOf } from "../../../client/errors.ts";
 import { ifMatch } from "../../../client/instance.ts";
 import { isHttp, tunnelUrl } from "../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
-import { healthCheckOf, type Registration } from "../../../hub-core/sites/declaration/registrations.ts";
+import { healthCheckOf, type Registration } from "../../../hub-core/services/declaration/registrations.ts";
 import type { AgentContext, AgentPart } from "../part.ts";
 import { innerUrlOf, isAnnotated, PREFIX, type Settings, settingsOf } from "./annotations.ts";
 import { ApiServer } from "./api-server.ts";

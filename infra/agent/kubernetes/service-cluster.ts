@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from "node:util";
 import { ProblemError, undefinedOn } from "../../../client/errors.ts";
 import { type ClusterView, type InstanceEvent, identityOf, next, STARTING } from "../../../client/instance.ts";
 import { steadyNow } from "../../../client/steady-clock.ts";
-import type { Registration } from "../../../hub-core/sites/declaration/registrations.ts";
+import type { Registration } from "../../../hub-core/services/declaration/registrations.ts";
 import { pause } from "../../../lib/waits.ts";
 import type { AgentContext } from "../part.ts";
 import { thresholdIn, withHealth } from "../probe.ts";

@@ -1,6 +1,6 @@
 /** A planet's one address. It sends each request to its site, or else to the first healthy region. */
 import { fetchAsMpreg } from "../../../client/user-agent.ts";
-import { allHosts } from "../../../hub-core/sites/edges/site-hosts.ts";
+import { allHosts } from "../../../hub-core/sites/site-hosts.ts";
 import type { FrontDoorPlan } from "../runtime/gate.ts";
 import { HttpProxy } from "./http-proxy.ts";
 import type { Shares } from "./shares.ts";

@@ -1,6 +1,6 @@
 /** Prepares the head of a request for workerd. Apart from these changes, a request passes byte for byte. */
 import type { GateNote } from "../../../hub-core/base/load/gate-note.ts";
-import { CF_HEADER, SCHEME_HEADER } from "../../../hub-core/sites/edges/site-hosts.ts";
+import { CF_HEADER, SCHEME_HEADER } from "../../../hub-core/sites/site-hosts.ts";
 import type { Head } from "../http/message-reader.ts";
 
 /**

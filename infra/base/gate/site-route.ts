@@ -1,5 +1,5 @@
 /** Sends visitors of sites straight to the site processes, so that they need no region. */
-import { HostTable, hostName } from "../../../hub-core/sites/declaration/hosts.ts";
+import { HostTable, hostName } from "../../../hub-core/services/declaration/hosts.ts";
 import type { Head } from "../http/message-reader.ts";
 import type { Upstream } from "./upstream.ts";
 

@@ -11,7 +11,7 @@ import { Episodes } from "../../../hub-core/base/load/episodes.ts";
 import { GATE_REPORT_PATH, type GateNote } from "../../../hub-core/base/load/gate-note.ts";
 import { PRIORITIES, type Priority } from "../../../hub-core/base/load/priorities.ts";
 import { Throttles } from "../../../hub-core/base/load/throttles.ts";
-import { CF_HEADER } from "../../../hub-core/sites/edges/site-hosts.ts";
+import { CF_HEADER } from "../../../hub-core/sites/site-hosts.ts";
 import { accepts } from "./accepts.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 

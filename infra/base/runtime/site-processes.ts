@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import type { PrivateNetwork } from "../../../hub-core/base/config/index.ts";
-import type { SiteRegion } from "../../../hub-core/sites/edges/site-hosts.ts";
+import type { SiteRegion } from "../../../hub-core/sites/site-hosts.ts";
 import type { MeshSettings } from "../mesh/mesh-client.ts";
 import type { MeshListener } from "../mesh/mesh-server.ts";
 import { all } from "../rollout/all.ts";

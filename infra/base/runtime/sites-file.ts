@@ -4,8 +4,8 @@ import { dirname, isAbsolute, join } from "node:path";
 import type { Parsed } from "../../../hub-core/base/config/config-error.ts";
 import type { Environment } from "../../../hub-core/base/config/variables.ts";
 import { decodeText } from "../../../hub-core/base/input/decode-text.ts";
-import { LIMITS } from "../../../hub-core/sites/declaration/declaration.ts";
-import { type Page, parseSitesFile, type SitesFile } from "../../../hub-core/sites/files/sites-file.ts";
+import { LIMITS } from "../../../hub-core/services/declaration/declaration.ts";
+import { type Page, parseSitesFile, type SitesFile } from "../../../hub-core/services/files/sites-file.ts";
 import { readText, unreadable } from "./files.ts";
 
 export async function readSitesFile(file: string, env: Environment = process.env): Promise<Parsed<SitesFile>> {

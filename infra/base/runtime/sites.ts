@@ -10,7 +10,7 @@ import {
   SITE_HOSTS_PATH,
   type SiteHosts,
   type SiteRegion,
-} from "../../../hub-core/sites/edges/site-hosts.ts";
+} from "../../../hub-core/sites/site-hosts.ts";
 import { feedToken } from "../../../lib/http/feed-token.ts";
 import { pause } from "../../../lib/waits.ts";
 import { readDisposableJson, writeJson } from "./files.ts";

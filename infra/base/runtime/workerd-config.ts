@@ -1,7 +1,7 @@
 /** The runtime's configuration, in Cap'n Proto text (workerd.capnp), for a process with an edge and its hubs, a site process and a gateway. */
 import type { PrivateNetwork } from "../../../hub-core/base/config/index.ts";
 import { bindingOf, networkVariables, overlap, rangeOf } from "../../../hub-core/base/network/network-addresses.ts";
-import { CF_HEADER, type HostsByNamespace, SCHEME_HEADER } from "../../../hub-core/sites/edges/site-hosts.ts";
+import { CF_HEADER, type HostsByNamespace, SCHEME_HEADER } from "../../../hub-core/sites/site-hosts.ts";
 
 export interface SiteLink {
   /** The port on 127.0.0.1 at which the site processes accept requests from edges. */

@@ -1,7 +1,7 @@
 /** Adds the active cluster of each `single_active` service to overviews, because a healthy standby gets no requests. */
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
-import type { ActiveService } from "../../../hub-core/sites/active/answers.ts";
-import { activeText } from "../../../hub-core/sites/active/text.ts";
+import type { ActiveService } from "../../../hub-core/services/active/answers.ts";
+import { activeText } from "../../../hub-core/services/active/text.ts";
 import { call, isTransient, type Target } from "../../base/api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";

@@ -6,7 +6,7 @@ import { formatError } from "../../../hub-core/base/config/index.ts";
 import { idSchema } from "../../../hub-core/base/input/schemas.ts";
 import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
 import type { Coordinates } from "../../../hub-core/base/types.ts";
-import { type ClusterFile, parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
+import { type ClusterFile, parseClusterFile } from "../../../hub-core/services/files/cluster-file.ts";
 import { Agent } from "../../agent/agent.ts";
 import { type ConsulOptions, ConsulServer } from "../../agent/consul/server.ts";
 import { serveDns } from "../../agent/dns/server.ts";

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
+import { differenceOf } from "../../../hub-core/apply/difference.ts";
 import { findPlace } from "../../../hub-core/base/config/places.ts";
-import { differenceOf } from "../../../hub-core/sites/apply/difference.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
 import { declarationIn } from "./apply.ts";
 import { changeLines } from "./changes-text.ts";
 

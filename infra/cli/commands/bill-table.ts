@@ -1,6 +1,6 @@
 /** Formats the itemised monthly bill, with the profiles side by side. */
 import type { Bill, BillLine, Federation } from "../../../hub-core/base/config/index.ts";
-import { BILLED_FRESHNESS_MS } from "../../../hub-core/sites/edges/feed-pace.ts";
+import { BILLED_FRESHNESS_MS } from "../../../hub-core/services/traffic/feed-pace.ts";
 import { counted } from "../../base/plural.ts";
 import type { Plan } from "../../deploy/plan.ts";
 import { terminalWidth } from "../output.ts";

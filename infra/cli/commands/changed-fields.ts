@@ -1,11 +1,12 @@
 /** Describes what an apply changes about one site, service or cluster, with the keys and units of the sites file. */
+
+import type { Change } from "../../../hub-core/apply/answers.ts";
 import { BoundedMap } from "../../../hub-core/base/bounded-map.ts";
 import { inFile } from "../../../hub-core/base/config/keys/file-form.ts";
 import { defaultOf } from "../../../hub-core/base/config/keys/key.ts";
 import { findPlace, type Place } from "../../../hub-core/base/config/places.ts";
 import { withUnit } from "../../../hub-core/base/config/units.ts";
-import type { Change } from "../../../hub-core/sites/apply/answers.ts";
-import { SERVICE } from "../../../hub-core/sites/declaration/keys.ts";
+import { SERVICE } from "../../../hub-core/services/declaration/keys.ts";
 
 type Field = Change["fields"][number];
 

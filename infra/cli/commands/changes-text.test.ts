@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { Change } from "../../../hub-core/sites/apply/answers.ts";
+import type { Change } from "../../../hub-core/apply/answers.ts";
 import { changeLines } from "./changes-text.ts";
 
 function change(name: string, field: string, to = "2"): Change {

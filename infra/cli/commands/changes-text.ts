@@ -1,5 +1,5 @@
 /** The difference that an apply or a rollback prints. */
-import type { Change } from "../../../hub-core/sites/apply/answers.ts";
+import type { Change } from "../../../hub-core/apply/answers.ts";
 import { counted } from "../../base/plural.ts";
 import { visibleLine } from "../visible.ts";
 import { changedFields } from "./changed-fields.ts";

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { Cluster } from "../../../client/answers.ts";
-import { delaysOf, type UseView } from "../../../hub-core/sites/traffic/cluster-use.ts";
+import { delaysOf, type UseView } from "../../../hub-core/services/traffic/cluster-use.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { progress } from "../output.ts";
 import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";

@@ -1,8 +1,8 @@
 /** `--wait` of `mpreg clusters drain` and `undrain`. */
 import type { Cluster } from "../../../client/answers.ts";
-import type { SiteList } from "../../../hub-core/sites/apply/answers.ts";
-import { servicesOf } from "../../../hub-core/sites/declaration/service-hosts.ts";
-import type { ClusterUse, UseView } from "../../../hub-core/sites/traffic/answers.ts";
+import type { SiteList } from "../../../hub-core/apply/answers.ts";
+import { servicesOf } from "../../../hub-core/services/declaration/service-hosts.ts";
+import type { ClusterUse, UseView } from "../../../hub-core/services/traffic/answers.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { callOk, segment, type Target } from "../../base/api.ts";
 import { CommandError } from "../../base/errors.ts";

@@ -1,9 +1,9 @@
 /** `mpreg maintenance`: shows a site's page on purpose. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
-import type { SiteList } from "../../../hub-core/sites/apply/answers.ts";
-import { hostName, sitesByHost } from "../../../hub-core/sites/declaration/hosts.ts";
-import { servicesOf } from "../../../hub-core/sites/declaration/service-hosts.ts";
+import type { SiteList } from "../../../hub-core/apply/answers.ts";
+import { hostName, sitesByHost } from "../../../hub-core/services/declaration/hosts.ts";
+import { servicesOf } from "../../../hub-core/services/declaration/service-hosts.ts";
 import { callOk, segment, type Target } from "../../base/api.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";

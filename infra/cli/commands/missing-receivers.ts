@@ -1,5 +1,5 @@
 /** Warns about namespaces whose failures would reach nobody, because a receiver serves only its own namespace. */
-import type { NotificationList } from "../../../hub-core/sites/notifications/answers.ts";
+import type { NotificationList } from "../../../hub-core/services/notifications/answers.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { progress } from "../output.ts";
 

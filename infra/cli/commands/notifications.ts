@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
-import type { Delivery, ListedReceiver, NotificationList } from "../../../hub-core/sites/notifications/answers.ts";
+import type { Delivery, ListedReceiver, NotificationList } from "../../../hub-core/services/notifications/answers.ts";
 import { callOk } from "../../base/api.ts";
 import { EXIT, usageError } from "../../base/errors.ts";
 import { namespaceOption } from "../namespace-option.ts";

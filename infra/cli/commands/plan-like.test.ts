@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { type ClusterShape, ORDINARY } from "../../../hub-core/sites/files/cluster-shape.ts";
+import { type ClusterShape, ORDINARY } from "../../../hub-core/services/files/cluster-shape.ts";
 import { readDeployable } from "../../deploy/deployable.ts";
 import { expectedBill } from "../../deploy/expected-bill.ts";
 import { expectedMemory, spaceWarnings } from "../../deploy/expected-memory.ts";

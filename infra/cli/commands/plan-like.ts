@@ -1,8 +1,8 @@
 /** Reads the file of `mpreg plan --like`, which is any that `mpreg agent` or `mpreg register` accepts. */
 import { type Federation, formatError } from "../../../hub-core/base/config/index.ts";
-import { parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
-import { type ClusterShape, shapeOf } from "../../../hub-core/sites/files/cluster-shape.ts";
-import { readRegistration } from "../../../hub-core/sites/files/registration-file.ts";
+import { parseClusterFile } from "../../../hub-core/services/files/cluster-file.ts";
+import { type ClusterShape, shapeOf } from "../../../hub-core/services/files/cluster-shape.ts";
+import { readRegistration } from "../../../hub-core/services/files/registration-file.ts";
 import { usageError } from "../../base/errors.ts";
 import { readText } from "../../base/runtime/files.ts";
 

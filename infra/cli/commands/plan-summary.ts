@@ -1,5 +1,5 @@
 /** The first lines of `mpreg plan` for a site's owner: what is served, what it survives and what it costs. */
-import type { Declaration, DeclaredService } from "../../../hub-core/sites/declaration/declaration.ts";
+import type { Declaration, DeclaredService } from "../../../hub-core/services/declaration/declaration.ts";
 import { type DeployableSites, publicHosts } from "../../deploy/deployable-sites.ts";
 import type { Plan } from "../../deploy/plan.ts";
 import { terminalWidth } from "../output.ts";

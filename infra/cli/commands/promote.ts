@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
-import type { ActiveService } from "../../../hub-core/sites/active/answers.ts";
+import type { ActiveService } from "../../../hub-core/services/active/answers.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { EXIT } from "../../base/errors.ts";
 import { namespaceOption } from "../namespace-option.ts";

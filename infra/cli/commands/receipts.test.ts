@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Applied } from "../../../hub-core/sites/apply/answers.ts";
+import type { Applied } from "../../../hub-core/apply/answers.ts";
 import { withReceipts } from "./receipts.ts";
 
 test("a folder sends its last receipt of each federation, and a pipeline sends none", async () => {

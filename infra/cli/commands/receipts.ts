@@ -1,8 +1,8 @@
 /** Remembers the version that a folder has last applied to each federation, so that hubs can tell what it has not seen. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { Applied } from "../../../hub-core/apply/answers.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
-import type { Applied } from "../../../hub-core/sites/apply/answers.ts";
 import { problemIn } from "../../base/api.ts";
 import { EXIT } from "../../base/errors.ts";
 import { readDisposableJson, writeJson } from "../../base/runtime/files.ts";

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test, vi } from "vitest";
-import { readRegistration } from "../../../hub-core/sites/files/registration-file.ts";
+import { readRegistration } from "../../../hub-core/services/files/registration-file.ts";
 import { testEdge } from "./edge.test-helper.ts";
 import { withFlags } from "./register.ts";
 

@@ -1,7 +1,7 @@
 /** `mpreg requests`: why a visitor got an error, or had to wait. */
 import { type Command, Option } from "commander";
-import type { RecentRequests } from "../../../hub-core/sites/traffic/answers.ts";
-import { TROUBLES, type TroubledRequest } from "../../../hub-core/sites/traffic/rows.ts";
+import type { RecentRequests } from "../../../hub-core/services/traffic/answers.ts";
+import { TROUBLES, type TroubledRequest } from "../../../hub-core/services/traffic/rows.ts";
 import { call, callOk } from "../../base/api.ts";
 import { namespaceOption } from "../namespace-option.ts";
 import { print, terminalWidth } from "../output.ts";

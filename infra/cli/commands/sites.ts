@@ -1,7 +1,7 @@
 /** `mpreg sites` and `mpreg export`: show what is applied. */
 import type { Command } from "commander";
-import type { ListedAddress, ListedService, SiteList, SiteVersions } from "../../../hub-core/sites/apply/answers.ts";
-import { writeSitesFile } from "../../../hub-core/sites/files/sites-export.ts";
+import type { ListedAddress, ListedService, SiteList, SiteVersions } from "../../../hub-core/apply/answers.ts";
+import { writeSitesFile } from "../../../hub-core/services/files/sites-export.ts";
 import { callOk } from "../../base/api.ts";
 import { namespaceOption } from "../namespace-option.ts";
 import { print, progress, terminalWidth } from "../output.ts";

@@ -1,8 +1,8 @@
 /** `mpreg traffic`: requests, errors, latency and uptime. */
 import { type Command, Option } from "commander";
 import type { EdgeApi } from "../../../client/typed.ts";
-import type { Traffic, TrafficFigures } from "../../../hub-core/sites/traffic/answers.ts";
-import { STEPS, type Step } from "../../../hub-core/sites/traffic/figures.ts";
+import type { Traffic, TrafficFigures } from "../../../hub-core/services/traffic/answers.ts";
+import { STEPS, type Step } from "../../../hub-core/services/traffic/figures.ts";
 import { call, callOk, type InputOf, type Target } from "../../base/api.ts";
 import { namespaceOption } from "../namespace-option.ts";
 import { print, terminalWidth } from "../output.ts";

@@ -8,9 +8,9 @@ import {
   parseFederationFile,
   parseNodeFile,
 } from "../../../hub-core/base/config/index.ts";
-import { parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
-import { FILE_KINDS, jsonSchemaOf } from "../../../hub-core/sites/files/json-schema.ts";
-import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
+import { parseClusterFile } from "../../../hub-core/services/files/cluster-file.ts";
+import { FILE_KINDS, jsonSchemaOf } from "../../../hub-core/services/files/json-schema.ts";
+import { parseSitesFile } from "../../../hub-core/services/files/sites-file.ts";
 import { EXIT } from "../../base/errors.ts";
 import { counted } from "../../base/plural.ts";
 import { readText, UnusablePath } from "../../base/runtime/files.ts";

@@ -3,7 +3,7 @@ import { reasonOf } from "../../../client/errors.ts";
 import type { Declaration } from "../../../client/sites.ts";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
 import { fetchAsMpreg } from "../../../client/user-agent.ts";
-import type { HomePageFault } from "../../../hub-core/sites/apply/answers.ts";
+import type { HomePageFault } from "../../../hub-core/apply/answers.ts";
 import { cloudflareRefusal } from "../../../lib/http/cloudflare-refusal.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import { type Check, type Finding, failed, failureAt, messageOf, ok } from "./check.ts";

@@ -14,7 +14,7 @@ import {
 import type { Declaration } from "../../../client/sites.ts";
 import { escapeTexts } from "../../../hub-core/base/config/to-text.ts";
 import { nodeAddressOf, nodeEndpoint } from "../../../hub-core/base/network/endpoint-address.ts";
-import { sitesFileSchema } from "../../../hub-core/sites/files/sites-file.ts";
+import { sitesFileSchema } from "../../../hub-core/services/files/sites-file.ts";
 import { oneLineEach } from "../first-files.ts";
 import type { Roster, Server } from "./join-file.ts";
 

@@ -1,6 +1,6 @@
 /** A visitor of a site process, whose request is sent with the transport on Node. */
 import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
-import { sentHost } from "../../../hub-core/sites/declaration/host-header.ts";
+import { sentHost } from "../../../hub-core/services/declaration/host-header.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { Upload } from "../../../lib/proxy/payload.ts";
 import { upstreamUrl } from "../../../lib/proxy/upstream-request.ts";

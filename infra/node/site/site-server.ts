@@ -1,6 +1,6 @@
 /** Gives the requests of a Node server to the site Worker's code. */
 
-import { CF_HEADER, SCHEME_HEADER } from "../../../hub-core/sites/edges/site-hosts.ts";
+import { CF_HEADER, SCHEME_HEADER } from "../../../hub-core/sites/site-hosts.ts";
 import { requestIdOf } from "../../../lib/http/request-id.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { type Page, plainPage } from "../../../workers/site/pages.ts";

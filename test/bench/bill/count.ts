@@ -4,9 +4,9 @@
  */
 import type { Federation, Usage } from "../../../hub-core/base/config/index.ts";
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
-import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
-import type { Traffic } from "../../../hub-core/sites/traffic/answers.ts";
+import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
+import { parseSitesFile } from "../../../hub-core/services/files/sites-file.ts";
+import type { Traffic } from "../../../hub-core/services/traffic/answers.ts";
 import { ownToken } from "../../../infra/base/runtime/tokens.ts";
 import { deployable } from "../../../infra/deploy/deployable.ts";
 import { type Answers, federationText, sitesText } from "../../../infra/deploy/first-files.ts";

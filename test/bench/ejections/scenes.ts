@@ -1,13 +1,13 @@
 /** Traffic that must eject nothing, and faults that must, as the hubs' judgement sees them. */
 import { hash32, Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { Judge } from "../../../hub-core/sites/passive-health/judge.test-helper.ts";
+import { Judge } from "../../../hub-core/services/passive-health/judge.test-helper.ts";
 import {
   type Caution,
   FIRST_WRITE_KIND,
   type Sample,
   WAITING_MARKS_MS,
-} from "../../../hub-core/sites/traffic/samples.ts";
+} from "../../../hub-core/services/traffic/samples.ts";
 import { Sampler } from "../../../workers/site/sampler.ts";
 
 interface Asked {

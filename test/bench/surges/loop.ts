@@ -1,7 +1,7 @@
 /** The clients and the copies of one run. It uses only the global clock and timers, which may be virtual. */
 import type { Decision } from "../../../client/typed.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { type ClusterFile, parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
+import { type ClusterFile, parseClusterFile } from "../../../hub-core/services/files/cluster-file.ts";
 import { sleep, within } from "../../../lib/waits.ts";
 import type { Run } from "./events.ts";
 import type { Outcome } from "./figures.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { request } from "undici";
 import { connect } from "../../../client/index.ts";
 import type { Decision } from "../../../client/typed.ts";
-import type { ClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
+import type { ClusterFile } from "../../../hub-core/services/files/cluster-file.ts";
 import { Agent } from "../../../infra/agent/agent.ts";
 import { runParts } from "../../../infra/agent/part.ts";
 import { ROOT } from "../../../infra/base/layout.ts";

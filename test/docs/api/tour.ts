@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { encode } from "@dnsquery/dns-packet";
-import type { ActiveList, ActiveService } from "../../../hub-core/sites/active/answers.ts";
+import type { ActiveList, ActiveService } from "../../../hub-core/services/active/answers.ts";
 import { startFederation } from "../../../infra/local/testing/index.ts";
 import type { Example } from "../../../workers/edge/handlers/reference/examples.ts";
 import { Recorder } from "./recorder.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { DEFAULT_PLAN } from "../../../hub-core/sites/canary/requests.ts";
-import { type Declaration, emptyDeclaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import { DEFAULT_PLAN } from "../../../hub-core/services/canary/requests.ts";
+import { type Declaration, emptyDeclaration } from "../../../hub-core/services/declaration/declaration.ts";
 import { realHubs } from "../hub-kind.ts";
 import { PROFILES } from "../hub-settings.ts";
 import { simulate } from "../simulation.ts";

@@ -1,9 +1,10 @@
 /** Servers with one hub and one region each, whose records are in a `Zone`. */
+
+import { answerOf } from "../../../hub-core/apply/sites.test-helper.ts";
 import type { Reply } from "../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { AnswerTo, Request, RequestOf } from "../../../hub-core/hub/index.ts";
-import { answerOf } from "../../../hub-core/sites/apply/sites.test-helper.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
 import { realHubs } from "../hub-kind.ts";
 import { configsOf, type Profile } from "../hub-settings.ts";
 import { asNodes, introduceSeeds } from "../nodes.ts";

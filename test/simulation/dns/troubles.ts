@@ -1,6 +1,6 @@
 /** Troubles the servers and the provider of a `Zone` at random. Afterwards, the records must be right again. */
 import type { Random } from "../../../hub-core/base/random.ts";
-import { emptyDeclaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import { emptyDeclaration } from "../../../hub-core/services/declaration/declaration.ts";
 import { Commands, perform, type Script } from "../operator/commands.ts";
 import type { World } from "../world.ts";
 import { COPIES, clusterAt, entranceOf, FILES, FOREIGN, STANDBY, WWW, Zone } from "./zone.ts";

@@ -1,8 +1,8 @@
 /** A DNS provider, the servers that its records name, and the rules that every call of a hub must keep. */
 
+import { cluster, service } from "../../../hub-core/apply/sites.test-helper.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { cluster, service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
 import type { DnsRequest } from "../../../hub-core/sites/dns/answers.ts";
 import type { DnsCall, DnsChange, DnsOutcome } from "../../../hub-core/sites/dns/calls.ts";
 import { Violation } from "../failure.ts";

@@ -3,7 +3,7 @@
  * broken version, and none with too few requests, passes its first step.
  */
 import { readStored } from "../../../hub-core/catalog/registry/records/own-log.ts";
-import { CANARY_RECORDS, type CanaryRecord } from "../../../hub-core/sites/canary/records.ts";
+import { CANARY_RECORDS, type CanaryRecord } from "../../../hub-core/services/canary/records.ts";
 import { Violation } from "../failure.ts";
 import { applicationOf } from "../operator/sites-file.ts";
 import type { Invariant } from "./invariant.ts";

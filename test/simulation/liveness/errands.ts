@@ -1,8 +1,9 @@
 /** The requests that must succeed after the faults. Each errand removes what it has created. */
+
+import { cluster, declaration, service } from "../../../hub-core/apply/sites.test-helper.ts";
 import type { GroupId, HubIdentity, Millis } from "../../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import type { AnswerTo, Request, RequestOf } from "../../../hub-core/hub/index.ts";
-import { cluster, declaration, service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
 import type { Script } from "../operator/commands.ts";
 import { route } from "../workload/requests.ts";
 

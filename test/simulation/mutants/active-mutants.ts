@@ -16,7 +16,7 @@ const struck = (faults: string, everySeconds = 4): string[] => [
 export const ACTIVE_MUTANTS: readonly Mutant[] = [
   {
     name: "changes the active cluster without waiting for the leases",
-    file: "hub-core/sites/active/active-clusters.ts",
+    file: "hub-core/services/active/active-clusters.ts",
     find: "haveLeasesEnded: progress.wait?.isOver === true,",
     replace: "haveLeasesEnded: true,",
     scenario: struck("none"),
@@ -24,7 +24,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "renews a lease without a quorum",
-    file: "hub-core/sites/active/hub-leases.ts",
+    file: "hub-core/services/active/hub-leases.ts",
     find: "if (!reply.ok) return;",
     replace: "",
     // The other hubs must keep their quorum, or they could not change the active cluster.
@@ -33,7 +33,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a jump of the clock towards the wait for the leases",
-    file: "hub-core/sites/active/timing.ts",
+    file: "hub-core/services/active/timing.ts",
     find: "Math.min(now - this.#lookedAt, this.#leaseMs / 40)",
     replace: "now - this.#lookedAt",
     scenario: struck("clock-jump"),
@@ -41,7 +41,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a lease from the arrival of its answer",
-    file: "hub-core/sites/active/lease.ts",
+    file: "hub-core/services/active/lease.ts",
     find: "const until = askedAt + ",
     replace: "const until = time + ",
     scenario: struck("none"),
@@ -49,7 +49,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "keeps its leases when its clock goes back",
-    file: "hub-core/sites/active/lease.ts",
+    file: "hub-core/services/active/lease.ts",
     find: "if (now < this.#latest - JITTER_MS) {",
     replace: "if (now < 0) {",
     scenario: struck("none"),
@@ -57,7 +57,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes a failed promotion for a success",
-    file: "hub-core/sites/active/next-step.ts",
+    file: "hub-core/services/active/next-step.ts",
     find: "result?.error === null",
     replace: "result",
     scenario: struck("none"),

@@ -85,7 +85,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets another hub's running copy of a canary supersede its stop",
-    file: "hub-core/sites/canary/run.ts",
+    file: "hub-core/services/canary/run.ts",
     find: "CANARY_STATES.indexOf(a.state) - CANARY_STATES.indexOf(b.state) ||",
     replace: "",
     scenario: struck("partition", "--canaries"),
@@ -93,7 +93,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "advances a canary without enough requests",
-    file: "hub-core/sites/canary/verdict.ts",
+    file: "hub-core/services/canary/verdict.ts",
     find: "if (fewest < minRequests) {",
     replace: "if (fewest < 0) {",
     scenario: struck("none", "--canaries"),
@@ -101,7 +101,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "announces a weak spot that it has announced before",
-    file: "hub-core/sites/what-if/watch.ts",
+    file: "hub-core/services/what-if/watch.ts",
     find: "[next.spare, spot] = [spare, stranding];",
     replace: "[next.spare, spot] = [was.spare + 1, stranding];",
     scenario: "--hubs 3 --regions 2 --minutes 20 --clusters 10 --clients 0 --state-writes 0 --faults none".split(" "),
@@ -225,7 +225,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...OVERLOAD_MUTANTS,
   {
     name: "ends only the incidents that it has opened itself",
-    file: "hub-core/sites/incidents/recorder.ts",
+    file: "hub-core/services/incidents/recorder.ts",
     find: "if (draft.before && changingPartOf(report)",
     replace: `if (draft.before && !this.#ledger.own(draft.id)) return false;
       if (draft.before && changingPartOf(report)`,

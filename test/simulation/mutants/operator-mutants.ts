@@ -49,7 +49,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "repeats an epoch after a disk's snapshot",
-    file: "hub-core/sites/active/decision.ts",
+    file: "hub-core/services/active/decision.ts",
     find: "Math.max(change.epoch, epochByClock(now))",
     replace: "change.epoch",
     scenario: SNAPSHOTS,
@@ -65,7 +65,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "forgets the active cluster of a renamed service",
-    file: "hub-core/sites/apply/plan.ts",
+    file: "hub-core/apply/plan.ts",
     find: "...decisionWrites(hub, namespace, judgement, now),",
     replace: "",
     scenario: acting("promote,rename-service,backup"),
@@ -73,7 +73,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets an edit skip a failed promotion",
-    file: "hub-core/sites/apply/risks.ts",
+    file: "hub-core/apply/risks.ts",
     find: "...unpromotedIn(edit, marks, before, after)",
     replace: "",
     scenario: acting("fail-promotion"),
@@ -81,7 +81,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets an edit send requests to a standby",
-    file: "hub-core/sites/apply/holds.ts",
+    file: "hub-core/apply/holds.ts",
     find: 'if (mark.role === "standby") return hold !== "standby";',
     replace: 'if (mark.role === "standby") return false;',
     scenario: acting("drop-failover"),
@@ -89,7 +89,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets a rename end a drain",
-    file: "hub-core/sites/apply/holds.ts",
+    file: "hub-core/apply/holds.ts",
     find: 'isWithdrawn(record) ? "drained" : null,',
     replace: "null,",
     scenario: acting("drain,undrain,rename-clusters"),
@@ -97,7 +97,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets a rename bring back a version that has lost its canary",
-    file: "hub-core/sites/apply/holds.ts",
+    file: "hub-core/apply/holds.ts",
     find: "return canary === null && (serves || hold === null);",
     replace: "return false;",
     scenario: acting("canary,rename-service"),
@@ -113,7 +113,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "clears a canary in the middle of an apply",
-    file: "hub-core/sites/canary/canaries.ts",
+    file: "hub-core/services/canary/canaries.ts",
     find: "this.#o.declaredVersions(run)",
     replace: "[]",
     scenario: acting("canary,exchange-ids,remove-or-add-cluster"),
@@ -121,7 +121,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "removes a host without a warning",
-    file: "hub-core/sites/apply/risks.ts",
+    file: "hub-core/apply/risks.ts",
     find: "droppedHosts: hostsIn(dropped),",
     replace: "droppedHosts: [],",
     scenario: acting("mistype-host"),
@@ -129,7 +129,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "promotes a standby whose agent is the first to return after an outage",
-    file: "hub-core/sites/active/active-clusters.ts",
+    file: "hub-core/services/active/active-clusters.ts",
     find: "excusedUntil: progress.silence.excusedUntil,",
     replace: "excusedUntil: 0,",
     scenario: acting("restart-hubs"),
@@ -137,7 +137,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "returns to the primary of an old backup",
-    file: "hub-core/sites/active/decision.ts",
+    file: "hub-core/services/active/decision.ts",
     find: "knowsBetter(present, saved, hasReached))",
     replace: "false)",
     scenario: acting("promote,restore,reorder,rollback,drain,undrain"),
@@ -145,7 +145,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restores a finished canary as cleared",
-    file: "hub-core/sites/canary/restore.ts",
+    file: "hub-core/services/canary/restore.ts",
     find: "{ ...saved, changedAt:",
     replace: '{ ...saved, state: "cleared", changedAt:',
     scenario: acting("canary"),

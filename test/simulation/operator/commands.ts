@@ -2,11 +2,12 @@
  * The requests that an edge makes for `apply`, `backup` and `restore`. They are generators, because a run must not use
  * promises.
  */
+
+import type { Plan, PlanRequest, SavedDeclaration } from "../../../hub-core/apply/plan.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { AnswerTo, Request, RequestOf } from "../../../hub-core/hub/index.ts";
-import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../hub-core/sites/active/decision.ts";
-import type { Plan, PlanRequest, SavedDeclaration } from "../../../hub-core/sites/apply/plan.ts";
+import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../hub-core/services/active/decision.ts";
 import type { Receipt } from "../lost-disks.ts";
 import type { SimHub } from "../sim-hub.ts";
 import { type Answer, converse } from "../workload/conversation.ts";

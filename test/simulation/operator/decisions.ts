@@ -3,7 +3,7 @@
  * and promotion, and uses none of the rules by which the hubs judge a change.
  */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
 import { Violation } from "../failure.ts";
 import { type Application, applicationOf, type Server, serverOf, serviceIn, versionsIn } from "./sites-file.ts";
 

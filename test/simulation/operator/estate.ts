@@ -1,7 +1,7 @@
 /** The machines around the hubs: application servers, their agents, the receiver of promotions, and site Workers. */
 
 import type { DurationMs } from "../../../hub-core/base/types.ts";
-import type { Post } from "../../../hub-core/sites/notifications/index.ts";
+import type { Post } from "../../../hub-core/services/notifications/index.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 import { runAgent } from "./agent.ts";

@@ -5,7 +5,7 @@ import {
   type Declaration,
   type DeclaredCluster,
   emptyDeclaration,
-} from "../../../hub-core/sites/declaration/declaration.ts";
+} from "../../../hub-core/services/declaration/declaration.ts";
 import type { Theatre } from "../faults/fault.ts";
 import type { Receipt } from "../lost-disks.ts";
 import type { World } from "../world.ts";

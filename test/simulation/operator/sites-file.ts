@@ -1,7 +1,12 @@
 /** The operator's sites file and its edits. Every name begins with its application, so a rename hides nothing from the checks. */
+
+import { cluster, declaration, service } from "../../../hub-core/apply/sites.test-helper.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
-import { cluster, declaration, service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
-import type { Declaration, DeclaredCluster, DeclaredService } from "../../../hub-core/sites/declaration/declaration.ts";
+import type {
+  Declaration,
+  DeclaredCluster,
+  DeclaredService,
+} from "../../../hub-core/services/declaration/declaration.ts";
 
 /** `db` and `queue` have one active cluster. Agents register the clusters of `queue`. `web` has versions. */
 export type Application = "db" | "queue" | "web";

@@ -1,6 +1,6 @@
 /** Plays one outage or piece of planned work after another, and keeps PagerDuty's list of open alerts. */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { emptyDeclaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import { emptyDeclaration } from "../../../hub-core/services/declaration/declaration.ts";
 import type { Theatre } from "../faults/fault.ts";
 import { Commands, perform, type Script } from "../operator/commands.ts";
 import { NAMESPACE } from "../operator/sites-file.ts";

@@ -1,10 +1,10 @@
 /** Three sites with their servers and visitors. The real `SiteCatalog` routes, and the server's true state decides the answer. */
 
-import { LeaseHolder, type Leases } from "../../../hub-core/sites/active/lease.ts";
-import { cluster, declaration, service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
-import { noFigures } from "../../../hub-core/sites/traffic/figures.ts";
-import type { TrafficRow } from "../../../hub-core/sites/traffic/rows.ts";
+import { cluster, declaration, service } from "../../../hub-core/apply/sites.test-helper.ts";
+import { LeaseHolder, type Leases } from "../../../hub-core/services/active/lease.ts";
+import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
+import { noFigures } from "../../../hub-core/services/traffic/figures.ts";
+import type { TrafficRow } from "../../../hub-core/services/traffic/rows.ts";
 import { SiteCatalog } from "../../../workers/site/catalog.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { completed } from "../../../workers/site/snapshot.ts";

@@ -1,6 +1,6 @@
 /** Compares the incidents with what visitors have got (INC-13). It reads neither the catalog nor the core's rules. */
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import type { IncidentAnswer } from "../../../hub-core/sites/incidents/index.ts";
+import type { IncidentAnswer } from "../../../hub-core/services/incidents/index.ts";
 import { Violation } from "../failure.ts";
 import type { Result, SiteName } from "./shop.ts";
 

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { connect } from "../../../client/index.ts";
 import type { Heartbeat } from "../../../client/registration.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
-import { parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
+import { parseClusterFile } from "../../../hub-core/services/files/cluster-file.ts";
 import { Agent } from "../../../infra/agent/agent.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { realHubs } from "../hub-kind.ts";

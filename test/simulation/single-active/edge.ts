@@ -1,7 +1,7 @@
 /** An edge or a site Worker that sends requests under the real `LeaseHolder`, with faults of its own. */
 import type { Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { type Lease, LeaseHolder, type Leases, RETRY_MS } from "../../../hub-core/sites/active/lease.ts";
+import { type Lease, LeaseHolder, type Leases, RETRY_MS } from "../../../hub-core/services/active/lease.ts";
 import type { World } from "../world.ts";
 
 export const SERVICE = { namespace: "default", service: "ledger" } as const;

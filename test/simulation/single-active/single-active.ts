@@ -3,14 +3,14 @@
  * is unreliable. Every request of its edges is checked against all earlier requests and promotions.
  */
 
+import type { Plan } from "../../../hub-core/apply/plan.ts";
+import { cluster, declaration, service } from "../../../hub-core/apply/sites.test-helper.ts";
 import type { Random } from "../../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs } from "../../../hub-core/base/types.ts";
 import type { Request } from "../../../hub-core/hub/index.ts";
-import type { Lease } from "../../../hub-core/sites/active/lease.ts";
-import type { Plan } from "../../../hub-core/sites/apply/plan.ts";
-import { cluster, declaration, service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
-import type { Post, PostOutcome } from "../../../hub-core/sites/notifications/index.ts";
+import type { Lease } from "../../../hub-core/services/active/lease.ts";
+import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
+import type { Post, PostOutcome } from "../../../hub-core/services/notifications/index.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";
 import { converse } from "../workload/conversation.ts";

@@ -1,5 +1,5 @@
 /** The canaries of all services, or of one. It shows nothing while there is none. */
-import type { Canary } from "../../../hub-core/sites/canary/answers.ts";
+import type { Canary } from "../../../hub-core/services/canary/answers.ts";
 import { linkTo } from "../address.ts";
 import { answer, api } from "../api.ts";
 import { amount } from "../figures.ts";

@@ -1,7 +1,7 @@
 /** Takes a cluster out of service or returns it, after showing which clients would move. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useId, useRef } from "preact/hooks";
-import type { Consequences } from "../../../hub-core/sites/what-if/index.ts";
+import type { Consequences } from "../../../hub-core/services/what-if/index.ts";
 import { answer, api, type Cluster } from "../api.ts";
 import { useLive } from "../live.ts";
 import { mayWrite } from "../session.ts";

@@ -1,5 +1,5 @@
 /** The table of incidents, for the list of all and for those of a service or a cluster. */
-import type { IncidentAnswer } from "../../../hub-core/sites/incidents/index.ts";
+import type { IncidentAnswer } from "../../../hub-core/services/incidents/index.ts";
 import { linkTo } from "../address.ts";
 import { amount } from "../figures.ts";
 import { now } from "../live.ts";

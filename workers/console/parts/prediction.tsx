@@ -1,5 +1,5 @@
 /** The parts of a simulation's result that the what-if view and the dialogs share. */
-import type { Consequences } from "../../../hub-core/sites/what-if/index.ts";
+import type { Consequences } from "../../../hub-core/services/what-if/index.ts";
 import type { Column } from "./table.tsx";
 
 const MOST_WARNINGS = 3;

@@ -1,6 +1,6 @@
 /** The recent requests that failed, were retried or were slow. */
 import { useSignal } from "@preact/signals";
-import type { TroubledRequest } from "../../../hub-core/sites/traffic/rows.ts";
+import type { TroubledRequest } from "../../../hub-core/services/traffic/rows.ts";
 import { answer, api } from "../api.ts";
 import { milliseconds } from "../figures.ts";
 import { useLive } from "../live.ts";

@@ -1,6 +1,6 @@
 /** The charts of a service or a cluster, and the choice of their period. */
 import { useMemo } from "preact/hooks";
-import type { Traffic, TrafficFigures } from "../../../hub-core/sites/traffic/answers.ts";
+import type { Traffic, TrafficFigures } from "../../../hub-core/services/traffic/answers.ts";
 import { queryParam, setQuery } from "../address.ts";
 import { amount, milliseconds, stepsOf } from "../figures.ts";
 import type { Live } from "../live.ts";

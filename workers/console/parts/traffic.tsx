@@ -1,6 +1,6 @@
 /** Table cells and hints for traffic figures. */
 import type { ComponentChildren } from "preact";
-import type { Traffic, TrafficFigures } from "../../../hub-core/sites/traffic/answers.ts";
+import type { Traffic, TrafficFigures } from "../../../hub-core/services/traffic/answers.ts";
 import { amount, errorShare, isFailing, milliseconds, type Tally, tallyOf } from "../figures.ts";
 import { Badge } from "./badge.tsx";
 import type { Column } from "./table.tsx";

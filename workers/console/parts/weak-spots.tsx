@@ -1,5 +1,5 @@
 /** The services that would not survive the loss of a cluster or a region. Each links to the simulation of that loss. */
-import type { WeakSpots } from "../../../hub-core/sites/what-if/index.ts";
+import type { WeakSpots } from "../../../hub-core/services/what-if/index.ts";
 import { linkTo } from "../address.ts";
 import { answer, api } from "../api.ts";
 import { useLive } from "../live.ts";

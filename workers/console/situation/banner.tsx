@@ -1,6 +1,6 @@
 /** The banner above every view: what is broken, since when, who is affected, and what to do. */
 import type { ComponentChildren, VNode } from "preact";
-import type { IncidentAnswer } from "../../../hub-core/sites/incidents/index.ts";
+import type { IncidentAnswer } from "../../../hub-core/services/incidents/index.ts";
 import { linkTo } from "../address.ts";
 import { answer, api } from "../api.ts";
 import { clusterCounts, totalOf } from "../cluster-counts.ts";

@@ -1,5 +1,5 @@
 /** Describes how an outage affects writes and clients. */
-import type { ListedService } from "../../../hub-core/sites/apply/answers.ts";
+import type { ListedService } from "../../../hub-core/apply/answers.ts";
 import { clusterCounts, totalOf } from "../cluster-counts.ts";
 import { downRegions } from "../hub-state.ts";
 import { listed } from "../parts/wording.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import runbooks from "../../../docs/operation/RUNBOOKS.md?raw";
-import type { SiteList } from "../../../hub-core/sites/apply/answers.ts";
+import type { SiteList } from "../../../hub-core/apply/answers.ts";
 import { trafficOf } from "../figures.test-helper.ts";
 import type { PlanetNode } from "../planet.ts";
 import { bannerTone, faultsOf } from "./faults.ts";

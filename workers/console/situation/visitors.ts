@@ -1,6 +1,6 @@
 /** Finds the faults that visitors notice. Hubs and health checks can all be well while these last. */
-import type { SiteList } from "../../../hub-core/sites/apply/answers.ts";
-import type { Traffic } from "../../../hub-core/sites/traffic/answers.ts";
+import type { SiteList } from "../../../hub-core/apply/answers.ts";
+import type { Traffic } from "../../../hub-core/services/traffic/answers.ts";
 import { amount, errorShare, isFailing, sumOf, tallyOf } from "../figures.ts";
 import { listed } from "../parts/wording.ts";
 import type { Fault } from "./faults.ts";

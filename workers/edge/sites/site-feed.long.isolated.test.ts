@@ -1,13 +1,13 @@
 /** The real edge in front of a real hub, on virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Env } from "../../../durable-objects/deployment/index.ts";
+import { Applier, cluster, declaration, service } from "../../../hub-core/apply/sites.test-helper.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { SliceCopy } from "../../../hub-core/catalog/mirror/index.ts";
 import { HubWorld } from "../../../hub-core/hub/hub-world.test-helper.ts";
 import type { Question } from "../../../hub-core/hub/index.ts";
-import { Applier, cluster, declaration, service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
-import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../../hub-core/sites/store/feed.ts";
-import { ACTIVE_SINCE } from "../../../hub-core/sites/versions.ts";
+import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../../hub-core/services/store/feed.ts";
+import { ACTIVE_SINCE } from "../../../hub-core/services/versions.ts";
 import { feedToken } from "../../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../../lib/single-active/lease-call.ts";
 import { oneRegion } from "../../../test/bench/isolates/federation.ts";

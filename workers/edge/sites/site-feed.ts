@@ -10,17 +10,22 @@ import type { Problem } from "../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { DECLARATIONS_SINCE, NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { hasRunningSplit } from "../../../hub-core/catalog/routing/index.ts";
-import type { Leases } from "../../../hub-core/sites/active/lease.ts";
-import { LIMITS } from "../../../hub-core/sites/declaration/declaration.ts";
+import type { Leases } from "../../../hub-core/services/active/lease.ts";
+import { LIMITS } from "../../../hub-core/services/declaration/declaration.ts";
+import {
+  FEED_PATH,
+  type FeedAnswer,
+  type FeedRequest,
+  withoutOwnAnswers,
+} from "../../../hub-core/services/store/feed.ts";
+import { withoutSingleActive } from "../../../hub-core/services/store/single-active.ts";
+import { MAX_BUSY } from "../../../hub-core/services/traffic/batches.ts";
+import { feedWaitMs } from "../../../hub-core/services/traffic/feed-pace.ts";
+import { STATUS_CLASSES } from "../../../hub-core/services/traffic/figures.ts";
+import { MAX_SAMPLES, RESULTS } from "../../../hub-core/services/traffic/samples.ts";
+import { ACTIVE_SINCE, OWN_ANSWERS_SINCE } from "../../../hub-core/services/versions.ts";
 import type { Clearance } from "../../../hub-core/sites/dns/answers.ts";
-import { feedWaitMs } from "../../../hub-core/sites/edges/feed-pace.ts";
-import { ENTRANCE_PATH, SITE_HOSTS_PATH, type SiteHosts } from "../../../hub-core/sites/edges/site-hosts.ts";
-import { FEED_PATH, type FeedAnswer, type FeedRequest, withoutOwnAnswers } from "../../../hub-core/sites/store/feed.ts";
-import { withoutSingleActive } from "../../../hub-core/sites/store/single-active.ts";
-import { MAX_BUSY } from "../../../hub-core/sites/traffic/batches.ts";
-import { STATUS_CLASSES } from "../../../hub-core/sites/traffic/figures.ts";
-import { MAX_SAMPLES, RESULTS } from "../../../hub-core/sites/traffic/samples.ts";
-import { ACTIVE_SINCE, OWN_ANSWERS_SINCE } from "../../../hub-core/sites/versions.ts";
+import { ENTRANCE_PATH, SITE_HOSTS_PATH, type SiteHosts } from "../../../hub-core/sites/site-hosts.ts";
 import { isFeedToken } from "../../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../../lib/single-active/lease-call.ts";
 import { sleep } from "../../../lib/waits.ts";
@@ -30,9 +35,9 @@ import { body, idSchema, jsonOf, problems, sendProblem } from "../filters/http/i
 import { meet } from "../handlers/peers/links.ts";
 import { sketchSchema, slicesOf } from "../handlers/routing/local-routing.ts";
 import type { Held } from "../hub-client/sync/index.ts";
-import { newRoutes, sendReply } from "./route-parts.ts";
-import { serviceStateOf } from "./state.ts";
-import { troubledRequestSchema } from "./traffic/schemas.ts";
+import { newRoutes, sendReply } from "../services/route-parts.ts";
+import { serviceStateOf } from "../services/state.ts";
+import { troubledRequestSchema } from "../services/traffic/schemas.ts";
 
 /** After an apply, the declared clusters take a moment to reach the mirror. A request waits for them this long. */
 const COMPLETE_WITHIN_MS: DurationMs = 1_000;

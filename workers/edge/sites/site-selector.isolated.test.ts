@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { SiteHosts } from "../../../hub-core/sites/edges/site-hosts.ts";
+import type { SiteHosts } from "../../../hub-core/sites/site-hosts.ts";
 import type { HubClient } from "../hub-client/sync/index.ts";
 import { SiteSelector } from "./site-selector.ts";
 

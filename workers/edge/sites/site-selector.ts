@@ -1,8 +1,8 @@
 /** On own machines, the edge shares its port with the sites. This step of the phase "select" passes visitors to the site processes. */
 
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
-import { HostTable, hostName } from "../../../hub-core/sites/declaration/hosts.ts";
-import { allHosts, type HostsByNamespace, hostsAfter } from "../../../hub-core/sites/edges/site-hosts.ts";
+import { HostTable, hostName } from "../../../hub-core/services/declaration/hosts.ts";
+import { allHosts, type HostsByNamespace, hostsAfter } from "../../../hub-core/sites/site-hosts.ts";
 import { hasBody, type RequestHead } from "../../../lib/http/request-head.ts";
 import { within } from "../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";

@@ -1,6 +1,6 @@
 /** One cluster: its state and actions, its health check, and its history. */
 
-import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
+import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
 import { linkTo, queryParam } from "../../address.ts";
 import { answer, api, type Cluster } from "../../api.ts";
 import { milliseconds, servingState, uptime } from "../../figures.ts";

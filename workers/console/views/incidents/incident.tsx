@@ -1,5 +1,5 @@
 /** One incident: what failed, who saw it, what changed before, and where clients went. */
-import type { IncidentAnswer } from "../../../../hub-core/sites/incidents/index.ts";
+import type { IncidentAnswer } from "../../../../hub-core/services/incidents/index.ts";
 import { linkTo } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { amount } from "../../figures.ts";

@@ -1,7 +1,7 @@
 /** One service: its clusters, its traffic over time and its incidents. */
 
-import { activeText } from "../../../../hub-core/sites/active/text.ts";
-import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
+import { activeText } from "../../../../hub-core/services/active/text.ts";
+import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
 import { linkTo, queryParam } from "../../address.ts";
 import { answer, api, type Cluster } from "../../api.ts";
 import { amount, servingState, uptime } from "../../figures.ts";

@@ -1,6 +1,6 @@
 /** The sites view: whether each site and service works, with its traffic now, today and yesterday. */
 
-import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
+import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
 import { linkTo } from "../../address.ts";
 import { amount, dayOf, milliseconds, sumOf, type Tally, type Trend, tallyOf } from "../../figures.ts";
 import { Badge } from "../../parts/badge.tsx";

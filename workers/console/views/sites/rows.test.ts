@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ListedService } from "../../../../hub-core/sites/apply/answers.ts";
+import type { ListedService } from "../../../../hub-core/apply/answers.ts";
 import { trafficOf } from "../../figures.test-helper.ts";
 import { serviceRows } from "./rows.ts";
 

@@ -1,7 +1,8 @@
 /** Joins what is declared, what clusters offer and what was counted into one row for each site and service. */
+
+import type { SiteList, SiteState } from "../../../../hub-core/apply/answers.ts";
 import type { ServiceAnswer } from "../../../../hub-core/catalog/registry/requests/answers.ts";
-import type { SiteList, SiteState } from "../../../../hub-core/sites/apply/answers.ts";
-import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
+import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
 import { isFailing, sumOf, tallyOf } from "../../figures.ts";
 
 export type Counted = Traffic["sites" | "services"][number];

@@ -1,4 +1,4 @@
-import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
+import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
 import { isFailing, stepsOf, sumOf, type Trend } from "../../figures.ts";
 
 const HEIGHT = 20;

@@ -1,6 +1,6 @@
 /** The kept versions of one namespace's sites file. */
 import type { VNode } from "preact";
-import type { SiteVersions } from "../../../../hub-core/sites/apply/answers.ts";
+import type { SiteVersions } from "../../../../hub-core/apply/answers.ts";
 import { queryParam, setQuery } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";

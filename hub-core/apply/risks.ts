@@ -1,0 +1,274 @@
+/** Judges an apply by comparing who serves each host before and after it. */
+
+import { nearestOf } from "../base/config/edit-distance.ts";
+import type { Splits } from "../base/config/hub-config.ts";
+import type { CatalogView } from "../base/machine/catalog-view.ts";
+import type { ClusterId, Millis } from "../base/types.ts";
+import type { ClusterRecord } from "../base/wire/catalog.ts";
+import { splitKey } from "../catalog/routing/index.ts";
+import { clustersServing } from "../catalog/view/service-health.ts";
+import { candidatesOf } from "../services/active/candidates.ts";
+import type { Decision } from "../services/active/decision.ts";
+import { type Declaration, type Revived, singleActiveIn } from "../services/declaration/declaration.ts";
+import { isServed, type Server, type ServingState } from "../services/serving/serving.ts";
+import type { Mark } from "../services/store/stored-form.ts";
+import type { Unserved } from "./answers.ts";
+import { hostsOf } from "./conflicts.ts";
+import { addressesOf, exchangesOf, isAt, marksOf, type Revival, recalled, remembered, revivalsOf } from "./holds.ts";
+import { inheritedBy } from "./inheritance.ts";
+import { catalogWith, type Flow, flowsOf, isUntried, type Outlook, outlookOf } from "./outlook.ts";
+
+/** The service keeps no cluster that is known to be healthy. It is safe if one of `untried` passes a check. */
+export interface Risk extends Unserved {
+  readonly untried: readonly ClusterRecord[];
+  /** The clusters that get the requests if none passes. */
+  readonly fallback: readonly Revived[];
+}
+
+/** A declaration, with the records of its clusters. */
+export interface Version {
+  readonly declaration: Declaration;
+  readonly records: readonly ClusterRecord[];
+}
+
+export interface Edit {
+  readonly present: Version;
+  readonly wanted: Version;
+  readonly catalog: CatalogView;
+  readonly splits: Splits;
+  readonly remembered: readonly Mark[];
+  /** The time of the last apply. */
+  readonly appliedAt: Millis;
+  readonly allow: readonly ClusterId[];
+  readonly isRollback: boolean;
+  decisionOf(service: string): Decision;
+}
+
+export interface Judgement {
+  readonly risks: Risk[];
+  readonly revived: Revived[];
+  readonly droppedHosts: string[];
+  readonly typos: Unserved[];
+  /** The decision of each wanted `single_active` service, and the cluster that would be active. */
+  readonly decisions: ReadonlyMap<string, Decision>;
+  readonly actives: Actives;
+  readonly remembered: Mark[];
+  /** The present name of each service that the edit renames. */
+  readonly formerNames: ReadonlyMap<string, string>;
+}
+
+type Actives = ReadonlyMap<string, ClusterId | null>;
+type Catalog = ServingState["catalog"];
+
+/** The edge asks all regions about the visitors of each. */
+const MAX_TYPOS = 5;
+const MAX_COMPARED_HOSTS = 100;
+
+export function judge(edit: Edit): Judgement {
+  const { present, wanted, catalog, decisionOf } = edit;
+  const flows = flowsOf(present.declaration, wanted.declaration);
+  // The catalog may not show the last apply yet.
+  const old = catalogWith(catalog, present.records, "passing");
+  const next = catalogWith(catalog, wanted.records, "passing");
+  const governed = new Set(singleActiveIn(present.declaration).map(({ name }) => name));
+  const oldActives = activesOf(present.declaration, old, decisionOf, "cluster");
+  const before = outlook(edit, "present", old, oldActives);
+  const now = outlook(edit, "present", catalog, oldActives);
+  const earlier = recalled(edit.remembered, now, governed, predecessorsIn(wanted, flows), edit.appliedAt);
+  const marks = [...marksOf(before, governed), ...earlier];
+  const decisions = decisionsOf(edit, next, flows, marks, governed);
+  const inherited = (service: string): Decision => decisions.get(service) as Decision;
+  const actives = activesOf(wanted.declaration, next, inherited, "cluster");
+  const after = outlook(edit, "wanted", next, actives);
+  const shown = marksOf(after, new Set(decisions.keys()));
+  const revivedIn = (view: Catalog): Revived[] => {
+    // Both ends of a change that is under way must stay the servers that they are.
+    const found = (["cluster", "target"] as const).flatMap((end) => {
+      const was = outlook(edit, "present", old, activesOf(present.declaration, old, decisionOf, end));
+      const kept = undisturbed(edit, was, view, activesOf(wanted.declaration, view, inherited, end));
+      return revivalsOf(was, outlook(edit, "wanted", view, kept), flows, [...marksOf(was, governed), ...earlier]);
+    });
+    const all = [...exchangesOf(marks, shown), ...found, ...unpromotedIn(edit, marks, before, after)];
+    const distinct = new Map(all.map((revival) => [revival.cluster_id, revival]));
+    return [...distinct.values()].map((revival) => ({ ...revival, allowed: isAskedFor(revival, edit, after) }));
+  };
+  const revived = marks.length > 0 ? revivedIn(next) : [];
+  const isRevived = (id: ClusterId): boolean => revived.some(({ cluster_id }) => cluster_id === id);
+  const fallback = marks.length > 0 ? revivedIn(catalogWith(catalog, wanted.records, "critical")) : [];
+  const working = flows.filter(({ from }) => isServed(now.get(from) ?? []));
+  const targets = activesOf(wanted.declaration, next, inherited, "target");
+  const risks = [...Map.groupBy(working, ({ to }) => to)].flatMap(([service, inflows]): Risk[] => {
+    if (service === undefined) return [];
+    const doubt = doubtAbout(after.get(service) ?? [], targets.get(service), catalog, changesHost(edit, service));
+    const others = fallback.filter((each) => each.service === service && !isRevived(each.cluster_id));
+    return doubt ? [{ service, hosts: hostsIn(inflows), ...doubt, fallback: others }] : [];
+  });
+  // A site that is down for a moment, as during a failover, still has its visitors.
+  const dropped = flows.filter(({ to }) => to === undefined);
+  const lifted = [...after.values()].flat().filter(({ id }) => isRevived(id));
+  return {
+    risks,
+    revived,
+    droppedHosts: hostsIn(dropped),
+    typos: edit.isRollback ? [] : typosIn(edit, dropped),
+    decisions,
+    actives,
+    formerNames: formerNamesOf(edit, flows),
+    remembered: remembered(marks, shown, lifted),
+  };
+}
+
+/** Without its promotion, a change that is under way would complete although nothing has prepared the cluster. */
+function unpromotedIn(edit: Edit, marks: readonly Mark[], before: Outlook, after: Outlook): Revival[] {
+  const promotes = ({ declaration }: Version, service: string): boolean =>
+    declaration.services.some(({ name, promotion }) => name === service && promotion);
+  const reason = "its promotion has not succeeded (see mpreg services promote --skip-promotion)";
+  return marks.flatMap(({ role, service: former, id, address }) => {
+    const change = (role === "active" || role === "standby") && edit.decisionOf(former).change;
+    if (!change || change.to !== id || change.skips_promotion) return [];
+    if (change.attempt === 0 && !promotes(edit.present, former)) return [];
+    const isTarget = (server: Server): boolean => server.id === id || isAt(server, address);
+    return [...after].flatMap(([service, servers]): Revival[] => {
+      const target = servers.find(isTarget);
+      const isUnrelated = service !== former && before.get(service)?.some(isTarget);
+      if (!target || isUnrelated || promotes(edit.wanted, service)) return [];
+      return [{ cluster_id: target.id, service, hold: "standby", reason }];
+    });
+  });
+}
+
+/** Looks up the present services whose hosts would reach an address. */
+function predecessorsIn({ records }: Version, flows: readonly Flow[]): (address: string) => string[] {
+  const offers = records.flatMap((record) =>
+    addressesOf(record).map((at) => ({ at, service: record.services[0]?.name })),
+  );
+  const [byAddress, inflows] = [Map.groupBy(offers, ({ at }) => at), Map.groupBy(flows, ({ to }) => to)];
+  return (address) =>
+    (byAddress.get(address) ?? []).flatMap(({ service }) => inflows.get(service) ?? []).map(({ from }) => from);
+}
+
+/** It covers the services of both declarations, because routes and `/proxy` reach agents' clusters without one. */
+function outlook(edit: Edit, at: "present" | "wanted", catalog: Catalog, actives: Actives): Outlook {
+  const { present, wanted } = edit;
+  const { namespace, sites } = edit[at].declaration;
+  const splits = { ...edit.splits };
+  // DNS records follow no canary.
+  for (const { delivery, service } of sites)
+    if (service && delivery === "dns") delete splits[splitKey({ namespace, service })];
+  const services = new Set(
+    [wanted, present].flatMap(({ declaration }) => declaration.services.map(({ name }) => name)),
+  );
+  const state: ServingState = { catalog, splits, activeOf: (_, service) => actives.get(service) };
+  return outlookOf(state, namespace, [...services]);
+}
+
+/** `end` selects the old or the new cluster of a change. A service without a decision gets its first candidate. */
+function activesOf(
+  declaration: Declaration,
+  catalog: Catalog,
+  decisionOf: Edit["decisionOf"],
+  end: "cluster" | "target",
+): Actives {
+  return new Map(
+    singleActiveIn(declaration).map((service) => {
+      const { cluster_id, change } = decisionOf(service.name);
+      const decided = end === "target" ? (change?.to ?? cluster_id) : (cluster_id ?? change?.to);
+      return [service.name, decided ?? candidatesOf(catalog, declaration.namespace, service)[0]?.id ?? null];
+    }),
+  );
+}
+
+function decisionsOf(
+  { wanted: { declaration }, decisionOf }: Edit,
+  next: Catalog,
+  flows: readonly Flow[],
+  marks: readonly Mark[],
+  governed: ReadonlySet<string>,
+): Map<string, Decision> {
+  const past = { marks, governed, decisionOf };
+  return new Map(
+    singleActiveIn(declaration).map(({ name: service }) => {
+      const clusters = clustersServing(next, declaration.namespace, service).map(({ record }) => record);
+      const sources = flows.filter(({ to }) => to === service).map(({ from }) => from);
+      return [service, inheritedBy({ service, clusters, sources }, past)];
+    }),
+  );
+}
+
+/** Leaves out the services whose active cluster the edit removes or breaks, because the hubs then promote any standby. */
+function undisturbed({ wanted: { declaration } }: Edit, before: Outlook, next: Catalog, actives: Actives): Actives {
+  const kept = new Map(actives);
+  for (const { name, automatic_failover = true } of singleActiveIn(declaration)) {
+    const id = actives.get(name);
+    const servers = before.get(name) ?? [];
+    const was = servers.find(({ hold }) => hold !== "standby");
+    const will = clustersServing(next, declaration.namespace, name).find(({ record }) => record.clusterId === id);
+    const isBroken = will?.record.state === "critical" && was?.cluster.record.state !== "critical";
+    const isRemoved = !will && (was !== undefined || servers.length === 0);
+    if (automatic_failover && (isBroken || isRemoved)) kept.delete(name);
+  }
+  return kept;
+}
+
+/** A rollback that leaves nothing but the replaced version has no other purpose than to return to it. */
+function isAskedFor({ cluster_id, service, hold }: Revival, { allow, isRollback }: Edit, after: Outlook): boolean {
+  const versions = new Set(after.get(service)?.map(({ version }) => version));
+  return allow.includes(cluster_id) || (isRollback && hold === "replaced" && versions.size === 1);
+}
+
+/**
+ * A passed check says nothing about another `Host` or authority. A change to the site's own `Host` is left to
+ * `hostChangesOf`, because Cloudflare can send that only after the deployment that follows the apply.
+ */
+function changesHost({ present, wanted }: Edit, service: string): boolean {
+  const [old, next] = [present, wanted].map(({ declaration }) =>
+    declaration.services.find(({ name }) => name === service),
+  );
+  if (!old || !next) return false;
+  return old.ca !== next.ca || (old.host_header !== next.host_header && next.host_header !== "site");
+}
+
+/** Returns null if a cluster that is meant to serve is known to work. */
+function doubtAbout(
+  servers: readonly Server[],
+  active: ClusterId | null | undefined,
+  catalog: CatalogView,
+  hasNewHost: boolean,
+): Pick<Risk, "reasons" | "untried"> | null {
+  const meant = servers.filter(({ id, serves, hold }) => (active ? id === active : serves || hold === null));
+  const untried = meant.flatMap(({ cluster: { record }, isHealthy }) =>
+    isUntried(record, catalog) || (hasNewHost && isHealthy && record.healthCheck && record.ttlMs === null)
+      ? record
+      : [],
+  );
+  const known = meant.filter(({ cluster }) => !untried.includes(cluster.record));
+  if (known.some(({ serves, isHealthy }) => serves || isHealthy)) return null;
+  const none = active ? `its active cluster ${active} would be removed, so promote another first` : "it has no cluster";
+  const reasons = known.map(({ id, cluster }) => `${id}: ${cluster.record.reason}`);
+  return { untried, reasons: meant.length > 0 ? reasons : [none] };
+}
+
+/** The dropped hosts in whose place a similar one appears. */
+function typosIn({ present, wanted }: Edit, dropped: readonly Flow[]): Unserved[] {
+  const known = new Set(hostsOf(present.declaration));
+  const added = hostsOf(wanted.declaration)
+    .filter((host) => !known.has(host))
+    .slice(0, MAX_COMPARED_HOSTS);
+  const typos = hostsIn(dropped)
+    .slice(0, MAX_COMPARED_HOSTS)
+    .flatMap((host) => {
+      const [similar, flow] = [nearestOf(host, added), dropped.find(({ hosts }) => hosts.has(host))];
+      const reasons = [`its site has visitors, and the file has ${similar} instead`];
+      return similar && flow ? [{ service: flow.from, hosts: [host], reasons, similar_host: similar }] : [];
+    });
+  return typos.slice(0, MAX_TYPOS);
+}
+
+function formerNamesOf({ present, wanted }: Edit, flows: readonly Flow[]): Map<string, string> {
+  const [old, next] = [present, wanted].map(({ declaration }) => new Set(declaration.services.map(({ name }) => name)));
+  return new Map(flows.flatMap(({ from, to }) => (to && !old?.has(to) && !next?.has(from) ? [[to, from]] : [])));
+}
+
+function hostsIn(flows: readonly Flow[]): string[] {
+  return [...new Set(flows.flatMap(({ hosts }) => [...hosts]))];
+}

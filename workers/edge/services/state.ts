@@ -1,0 +1,82 @@
+/** An isolate's state for services: their declared rules, the leases, and the traffic that it has not reported yet. */
+import type { Deployment, Env } from "../../../durable-objects/deployment/index.ts";
+import type { AnswerTo } from "../../../hub-core/hub/index.ts";
+import {
+  MAX_DRAINED,
+  type TrafficBatch,
+  TrafficInbox,
+  TrafficOutbox,
+} from "../../../hub-core/services/traffic/batches.ts";
+import { countryOf } from "../../../hub-core/services/traffic/figures.ts";
+import type { Caution } from "../../../hub-core/services/traffic/samples.ts";
+import { peerKeysOf } from "../../../lib/env.ts";
+import { LeaseKeeper } from "../../../lib/single-active/lease-keeper.ts";
+import type { HubClient, SyncFields } from "../hub-client/sync/index.ts";
+import type { FeatureState, Proxied } from "../isolate/feature-state.ts";
+import { HeldSites } from "./held-sites.ts";
+import { EdgeLeases, type LeasingEdge } from "./leases.ts";
+
+export class ServiceState implements FeatureState {
+  rules: HeldSites | null = null;
+  cautions: readonly Caution[] | undefined;
+  readonly #edge: LeasingEdge;
+  readonly #traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED);
+  readonly #fromSites = new TrafficInbox();
+
+  constructor(env: Env, deployment: Deployment) {
+    this.#edge = { deployment, peerKeys: peerKeysOf(env), leases: new LeaseKeeper() };
+  }
+
+  get hasMore(): boolean {
+    return this.#traffic.hasNextBatch;
+  }
+
+  get hasFailure(): boolean {
+    return this.#traffic.hasFailure;
+  }
+
+  get received(): Partial<AnswerTo<"edge-sync">> {
+    const { rules, cautions } = this;
+    return { ...(rules && { rules: { digest: rules.digest, rules: rules.rules } }), ...(cautions && { cautions }) };
+  }
+
+  outgoing(withReports: boolean): SyncFields {
+    const traffic = withReports && this.#traffic.next();
+    return { ...(traffic && { traffic }), rulesDigest: this.rules?.digest ?? null };
+  }
+
+  delivered({ traffic }: SyncFields): void {
+    this.#traffic.acknowledge(traffic);
+  }
+
+  receive({ catalog, cautions, rules }: AnswerTo<"edge-sync">): void {
+    this.cautions = cautions;
+    // A hub that has just started with empty storage must not make the isolate forget the sites.
+    if (rules && (catalog?.synced || this.rules === null)) this.rules = new HeldSites(rules);
+  }
+
+  leases(client: HubClient): EdgeLeases {
+    return new EdgeLeases(this.#edge, client);
+  }
+
+  proxied({ namespace, service, trail, status, tried, tookMs, isSteered, country }: Proxied): void {
+    const now = Date.now();
+    const trouble = trail.trouble(now);
+    if (trouble) this.#traffic.troubled.add(trouble);
+    const origin = countryOf(country) ?? this.#edge.deployment.region.id;
+    this.#traffic.count({ namespace, service, site: "", isSteered, tried, status, tookMs, origin }, now);
+  }
+
+  /** Passes on what a site Worker has counted, with the next sync. */
+  relay(batch: TrafficBatch): void {
+    for (const cluster of batch.busy ?? []) this.#traffic.noteBusy(cluster, true);
+    for (const sample of batch.samples ?? []) this.#traffic.sample(sample, false);
+    for (const request of batch.requests ?? []) this.#traffic.troubled.add(request);
+    this.#traffic.relay(this.#fromSites.accept(batch));
+  }
+}
+
+export function serviceStateOf({ feature }: { readonly feature: FeatureState | null }): ServiceState {
+  if (feature instanceof ServiceState) return feature;
+  throw new Error("this isolate was created without the state of services");
+}
