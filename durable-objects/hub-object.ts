@@ -8,10 +8,10 @@ import type { LogLevel } from "../hub-core/base/telemetry/log-events.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import type { HubIdentity, Millis, Tier } from "../hub-core/base/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
+import { consoleLog, type Log, logLevelOf, recentLinesOf } from "../lib/logs/index.ts";
 import type { Env, HubMethods, Redemption } from "./deployment/index.ts";
 import type { ScratchObject } from "./diagnostics/index.ts";
 import type { HubProcess, HubProcessOptions } from "./hub-process.ts";
-import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import type { CallTimes } from "./waits.ts";
 

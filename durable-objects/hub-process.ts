@@ -13,6 +13,8 @@ import type { Asked } from "../hub-core/hub/contract.ts";
 import { Hub } from "../hub-core/hub/hub.ts";
 import type { Question } from "../hub-core/hub/index.ts";
 import { peerKeysOf } from "../lib/env.ts";
+import { type Log, recentLinesOf } from "../lib/logs/index.ts";
+import { SOFTWARE_VERSION } from "../lib/version.ts";
 import { type AcceptSocket, acceptAwake, acceptHibernating } from "./accept-socket.ts";
 import { AgentSockets } from "./agents/index.ts";
 import { AwakeTime } from "./awake-time.ts";
@@ -31,7 +33,6 @@ import {
   peerUrl,
   ReplayGuard,
 } from "./links/index.ts";
-import { type Log, recentLinesOf } from "./logs/index.ts";
 import { PollSockets } from "./poll-sockets.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
@@ -40,7 +41,6 @@ import { RequestBatcher, type SessionApi, type SessionHost, SessionSockets } fro
 import { FreeSpace, Store } from "./storage/index.ts";
 import { type After, HubTimers, ownTimer, SharedTimer } from "./timers/index.ts";
 import { UsedTickets, withoutTickets } from "./used-tickets.ts";
-import { SOFTWARE_VERSION } from "./version.ts";
 import { type Arrival, type CallTimes, SenderClocks, timesOf, type Wait } from "./waits.ts";
 
 /** Agent sockets allowed per cluster slot, for an agent, its replacement and the clusters in the hub's reserves. */

@@ -8,7 +8,7 @@ import type { Check, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
 import type { DurationMs, HubIdentity, Millis } from "../hub-core/base/types.ts";
 import type { Effect, HubEvent, LinkId } from "../hub-core/hub/contract.ts";
-import type { Log } from "./logs/index.ts";
+import type { Log } from "../lib/logs/index.ts";
 
 export interface Machine {
   step(event: HubEvent, now: Millis): Effect[];

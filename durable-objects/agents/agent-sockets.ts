@@ -13,9 +13,9 @@ import {
   AgentSessions,
 } from "../../hub-core/catalog/registry/index.ts";
 import type { Caller, Question } from "../../hub-core/hub/index.ts";
+import { edgeUrl } from "../../lib/http/peer-address.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import { closeQuietly } from "../links/index.ts";
-import { edgeUrl } from "../links/peer-address.ts";
 
 /**
  * Internal URL that marks a request as an agent's. Peer requests never have this path, so only the edge in front of

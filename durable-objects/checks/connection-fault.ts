@@ -5,7 +5,7 @@
  */
 import type { CheckFault } from "../../hub-core/base/checks/outcome.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { withDeadline } from "../deadline.ts";
+import { withDeadline } from "../../lib/deadline.ts";
 
 /** `connect` from `cloudflare:sockets`, which has the same address restrictions as `fetch`. */
 export type Connect = (address: string, options?: SocketOptions) => Socket;

@@ -3,7 +3,7 @@ import type { CheckFault, CheckOutcome, HttpCheck } from "../../hub-core/base/ch
 import { requestOf } from "../../lib/checks/request.ts";
 import { readResponse } from "../../lib/checks/response.ts";
 import { relayed } from "../../lib/proxy/relays.ts";
-import { USER_AGENT } from "../version.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 
 /** Each shows that the hub may connect to the server. */
 const FAULTS_WITHOUT_HTTP1: readonly (CheckFault | undefined)[] = ["no_answer", "not_http", "tls_failed"];

@@ -10,14 +10,14 @@ import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts"
 import { readRawResponse, requestBytes } from "../../lib/checks/raw-http.ts";
 import { type CheckRequest, requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, isTimeout, readResponse } from "../../lib/checks/response.ts";
+import { withDeadline } from "../../lib/deadline.ts";
 import { peerKeysOf } from "../../lib/env.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { callInZone, FAULT_HEADER, relayed, relayHostOf } from "../../lib/proxy/relays.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import { inTime } from "../../lib/waits.ts";
-import { withDeadline } from "../deadline.ts";
 import type { Env } from "../deployment/env.ts";
-import { USER_AGENT } from "../version.ts";
 import { type Connect, faultInNetwork, faultOf, socketAddressOf } from "./connection-fault.ts";
 import { grpcHealth, mayBeGrpc } from "./grpc-health.ts";
 

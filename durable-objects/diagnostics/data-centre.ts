@@ -1,6 +1,6 @@
-import { withDeadline } from "../deadline.ts";
+import { withDeadline } from "../../lib/deadline.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import type { Deployment } from "../deployment/index.ts";
-import { USER_AGENT } from "../version.ts";
 
 const TIMEOUT_MS = 5_000;
 

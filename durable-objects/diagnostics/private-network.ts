@@ -1,6 +1,6 @@
 /** Tries the binding of a private network. An edge sends requests through it, and an object sends checks. */
-import { withDeadline } from "../deadline.ts";
-import { USER_AGENT } from "../version.ts";
+import { withDeadline } from "../../lib/deadline.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 
 const TIMEOUT_MS = 4_000;
 

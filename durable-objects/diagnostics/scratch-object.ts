@@ -3,12 +3,12 @@
  * it show how the platform treats hubs without disturbing one. It stores nothing except a pending alarm.
  */
 
+import { withDeadline } from "../../lib/deadline.ts";
 import { peerKeysOf } from "../../lib/env.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
-import { withDeadline } from "../deadline.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import { type Env, hubObject, readDeployment } from "../deployment/index.ts";
 import { bearerToken, closeQuietly, MAX_CALL_DEPTH, PEER_TOKEN_HEADER } from "../links/index.ts";
-import { USER_AGENT } from "../version.ts";
 import { countClockMoves } from "./clock.ts";
 import {
   CALLEE,

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, type Mock, test, vi } from "vitest";
-import { USER_AGENT } from "../version.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import { CallBudget, DEPTH_HEADER, MAX_CALL_DEPTH, MAX_PEER_CONNECTIONS, type Transport } from "./call-budget.ts";
 
 /** A hub whose calls are never answered. */

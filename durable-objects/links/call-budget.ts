@@ -5,7 +5,7 @@
  * therefore extend one chain of invocations until the platform refuses it. So each call carries its depth, and a call
  * that does not fit into the current invocation waits for the next one. An alarm provides that, and starts a new chain.
  */
-import { USER_AGENT } from "../version.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import type { Dialler } from "./dial.ts";
 
 /** Depth of the invocation that a request causes at the receiving hub. */

@@ -1,8 +1,8 @@
 export { bearerToken } from "../../lib/http/bearer-token.ts";
+export { FederationKeys } from "../../lib/http/federation-keys.ts";
+export { edgeUrl, peerUrl } from "../../lib/http/peer-address.ts";
 export { CallBudget, DEPTH_HEADER, MAX_CALL_DEPTH } from "./call-budget.ts";
 export { dial } from "./dial.ts";
-export { FederationKeys } from "./federation-keys.ts";
-export { edgeUrl, peerUrl } from "./peer-address.ts";
 export { PeerLinks, type PeerRoute } from "./peer-links.ts";
 export { PEER_TOKEN_HEADER, PeerTokens } from "./peer-token.ts";
 export { MAX_POST_BYTES } from "./posted-link.ts";

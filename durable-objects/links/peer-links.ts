@@ -7,9 +7,9 @@ import { type PeerRefusal, refusePeer } from "../../hub-core/base/telemetry/peer
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/base/types.ts";
 import type { HubEvent, LinkFrame, LinkId, PeerProof } from "../../hub-core/hub/contract.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
+import type { Log } from "../../lib/logs/index.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import type { AwakeTime } from "../awake-time.ts";
-import type { Log } from "../logs/index.ts";
 import { type Dialler, dial } from "./dial.ts";
 import { PEER_TOKEN_HEADER, type PeerClaims, type PeerTokens, type Verified } from "./peer-token.ts";
 import { LINK_HEADER, PostedLink, SESSION_HEADER } from "./posted-link.ts";

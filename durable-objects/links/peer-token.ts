@@ -7,7 +7,7 @@ import { errors, type JWTPayload, SignJWT } from "jose";
 import type { PeerRefusal } from "../../hub-core/base/telemetry/peer-refusal.ts";
 import { type HubId, type Millis, type RegionId, TIERS, type Tier } from "../../hub-core/base/types.ts";
 import type { PeerProof } from "../../hub-core/hub/contract.ts";
-import { FederationKeys } from "./federation-keys.ts";
+import { FederationKeys } from "../../lib/http/federation-keys.ts";
 
 export const PEER_TOKEN_HEADER = "x-mpreg-peer-token";
 const LIFETIME_SECONDS = 60;

@@ -6,8 +6,8 @@
  * While the link is busy, its batches travel over a `BurstSocket`. Their numbers keep them in order across the change.
  */
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { withDeadline } from "../../lib/deadline.ts";
 import type { AwakeTime } from "../awake-time.ts";
-import { withDeadline } from "../deadline.ts";
 import { type Batch, type PostedBatch, packBatch, ReorderBuffer, unpackBatch } from "./batch.ts";
 import { BurstSocket } from "./burst-socket.ts";
 import type { Dialler } from "./dial.ts";

@@ -1,10 +1,10 @@
 /** Sends one notification. Redirects are not followed, because they could lead to a private address. */
 import type { Post, PostOutcome } from "../../hub-core/services/notifications/index.ts";
 import { isTimeout, readResponse } from "../../lib/checks/response.ts";
+import { withDeadline } from "../../lib/deadline.ts";
 import { parseRetryAfter } from "../../lib/http/retry-after.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
-import { withDeadline } from "../deadline.ts";
-import { USER_AGENT } from "../version.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 
 const TEXT_BYTES = 1_024;
 

@@ -9,8 +9,8 @@ import {
   type OutsideResult,
 } from "../../hub-core/sites/outside/check.ts";
 import { isTimeout } from "../../lib/checks/response.ts";
-import { withDeadline } from "../deadline.ts";
-import { USER_AGENT } from "../version.ts";
+import { withDeadline } from "../../lib/deadline.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 
 /** Cloudflare shows a Worker neither addresses nor certificates. */
 export async function checkByName({ url, certificateOf, at }: OutsideCheck): Promise<OutsideResult[]> {

@@ -7,7 +7,7 @@
  * using the space it released.
  */
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
-import { withDeadline } from "../deadline.ts";
+import { withDeadline } from "../../lib/deadline.ts";
 
 /** Storage limit per Durable Object (developers.cloudflare.com/durable-objects/platform/limits). */
 const MAX_DATABASE_BYTES = 10_000_000_000;

@@ -1,11 +1,11 @@
 /** Everything that users can name, by kind, as it is today; and the lists of what is released. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
 import { nodeOverrides } from "../../hub-core/base/config/overrides.ts";
 import { LOG_EVENTS, METRICS } from "../../hub-core/features.ts";
 import { FILE_KINDS, jsonSchemaOf } from "../../hub-core/services/files/json-schema.ts";
 import { PART_NAMES, programFor } from "../../infra/cli/program.ts";
+import { SOFTWARE_VERSION } from "../../lib/version.ts";
 import { apiDocument } from "../../workers/edge/app.test-helper.ts";
 import { readText } from "../conventions/source-files.ts";
 import { consulSurface, edgeInProcess } from "./consul.ts";

@@ -2,7 +2,7 @@
 import { Command } from "commander";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
+import { SOFTWARE_VERSION } from "../../lib/version.ts";
 import { readText } from "../conventions/source-files.ts";
 import { consulSurface } from "./consul.ts";
 import { extended, KINDS, released, today } from "./lists.ts";

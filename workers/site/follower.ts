@@ -2,9 +2,7 @@
  * Keeps an isolate's catalog current, and delivers its traffic with the same call. A Worker has no timer of its own, so
  * requests plan the updates. They wait for one if the catalog has expired, unless no region answers (SITE-30).
  */
-import { withDeadline } from "../../durable-objects/deadline.ts";
-import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
-import { USER_AGENT } from "../../durable-objects/version.ts";
+
 import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/config/proxy-limits.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
@@ -16,10 +14,13 @@ import { fromStoredSlice, holdingOf, toStoredSlice } from "../../hub-core/catalo
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/services/store/feed.ts";
 import { TrafficOutbox } from "../../hub-core/services/traffic/batches.ts";
 import type { SiteRegion } from "../../hub-core/sites/site-hosts.ts";
+import { withDeadline } from "../../lib/deadline.ts";
 import { peerKeysOf } from "../../lib/env.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
+import { edgeUrl } from "../../lib/http/peer-address.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import { sleep, within } from "../../lib/waits.ts";
 import { OUTAGE_KEPT_MS, type Outage, READ_TIMEOUT_MS, SharedCopy, StoredCopy } from "../base/following/copies.ts";
 import { Pace, pauseAfter, type Reason } from "../base/following/pace.ts";

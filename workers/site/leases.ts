@@ -1,11 +1,12 @@
 /** Gets the leases of `single_active` services from the regions. They are never stored, so a new isolate has none. */
-import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
-import { USER_AGENT } from "../../durable-objects/version.ts";
+
 import type { Coordinates } from "../../hub-core/base/types.ts";
 import type { SiteRegion } from "../../hub-core/sites/site-hosts.ts";
 import { peerKeysOf } from "../../lib/env.ts";
+import { edgeUrl } from "../../lib/http/peer-address.ts";
 import { fetchLeases } from "../../lib/single-active/lease-call.ts";
 import type { LeaseSource } from "../../lib/single-active/lease-keeper.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import type { Service } from "./catalog.ts";
 import { regionsToCall } from "./env.ts";
 import type { Scope } from "./follower.ts";

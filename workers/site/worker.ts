@@ -1,9 +1,9 @@
 /** The handlers of a site Worker, around the state of one isolate. */
 
-import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import { OUTSIDE_HEADER } from "../../hub-core/sites/outside/check.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
+import { consoleLog, logLevelOf } from "../../lib/logs/log.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
 import { turnedAway } from "./entrance.ts";
 import type { SiteEnv } from "./env.ts";

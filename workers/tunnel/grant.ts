@@ -3,8 +3,8 @@
  * while no hub runs.
  */
 import { errors, SignJWT } from "jose";
-import { FederationKeys } from "../../durable-objects/links/federation-keys.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { FederationKeys } from "../../lib/http/federation-keys.ts";
 
 export interface Grant {
   readonly namespace: string;

@@ -1,7 +1,8 @@
 /** Asks edges whether an agent's token is still good. Only hubs know the revocations, and only edges the users' keys. */
-import { USER_AGENT } from "../../durable-objects/version.ts";
+
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import { accessPath } from "../../lib/tunnel/protocol.ts";
+import { USER_AGENT } from "../../lib/version.ts";
 import type { Grant } from "./grant.ts";
 
 export interface Credentials {

@@ -3,9 +3,9 @@
  * has no timer, so it hibernates.
  */
 import { DurableObject } from "cloudflare:workers";
-import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { consoleLog, logLevelOf } from "../../lib/logs/log.ts";
 import { MAX_CONNECTIONS, MAX_STREAMS, SPARE_WINDOW } from "../../lib/tunnel/limits.ts";
 import { type Fault, MISSED_PINGS, PING, PONG, TOKEN_REFUSED } from "../../lib/tunnel/protocol.ts";
 import { spareWindow } from "../../lib/tunnel/stream.ts";

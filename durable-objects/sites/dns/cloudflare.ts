@@ -3,7 +3,7 @@ import { isInZone } from "../../../hub-core/services/declaration/dns.ts";
 import { recordValue } from "../../../hub-core/services/declaration/dns-values.ts";
 import type { DnsRecord } from "../../../hub-core/sites/dns/calls.ts";
 import { parseRetryAfter } from "../../../lib/http/retry-after.ts";
-import { USER_AGENT } from "../../version.ts";
+import { USER_AGENT } from "../../../lib/version.ts";
 import {
   isAlias,
   LIMITED_FOR_MS,

@@ -3,7 +3,7 @@
 import { DNS_PROVIDERS, type ProviderName } from "../../../hub-core/services/declaration/dns-providers.ts";
 import type { DnsCall, DnsOutcome } from "../../../hub-core/sites/dns/calls.ts";
 import { isTimeout } from "../../../lib/checks/response.ts";
-import { withDeadline } from "../../deadline.ts";
+import { withDeadline } from "../../../lib/deadline.ts";
 import { cloudflare } from "./cloudflare.ts";
 import { type DnsAccess, type Provider, type ProviderCall, ProviderError } from "./provider.ts";
 import { rfc2136 } from "./rfc2136.ts";

@@ -1,10 +1,9 @@
 /** The transport of a Worker, on `fetch`. The edge's proxy and the site Worker share it. */
 
-import { withDeadline } from "../../../durable-objects/deadline.ts";
-import { USER_AGENT } from "../../../durable-objects/version.ts";
 import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { withDeadline } from "../../../lib/deadline.ts";
 import type { Target } from "../../../lib/proxy/candidates.ts";
 import { type Ending, endingOf } from "../../../lib/proxy/ending.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
@@ -13,6 +12,7 @@ import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
 import { type BodyEnd, type Sending, type Transport, Unsent, type Watch } from "../../../lib/proxy/transport.ts";
 import { upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import type { Fence } from "../../../lib/single-active/fence.ts";
+import { USER_AGENT } from "../../../lib/version.ts";
 import { sendThroughTunnel, type Tunnels } from "../../tunnel/send.ts";
 import { discardBody } from "../discard-body.ts";
 import { fenced } from "./fenced.ts";

@@ -1,10 +1,10 @@
 /** The edge's per-request logger and its metrics. */
 import type { Env } from "../../../durable-objects/deployment/index.ts";
-import { consoleLog, type Log, logLevelOf } from "../../../durable-objects/logs/index.ts";
 import type { LogLevel } from "../../../hub-core/base/telemetry/log-events.ts";
 import { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
 import { traceOf } from "../../../hub-core/base/telemetry/trace.ts";
 import type { Caller } from "../../../hub-core/hub/index.ts";
+import { consoleLog, type Log, logLevelOf } from "../../../lib/logs/index.ts";
 
 export interface Telemetry {
   readonly log: Log;

@@ -2,8 +2,6 @@
 
 import pLimit from "p-limit";
 import { type CheckEnv, httpCheck } from "../../../durable-objects/checks/index.ts";
-import { withDeadline } from "../../../durable-objects/deadline.ts";
-import { USER_AGENT } from "../../../durable-objects/version.ts";
 import type { Failing, HomePageFault, Unserved } from "../../../hub-core/apply/answers.ts";
 import type { HomePage } from "../../../hub-core/apply/home-pages.ts";
 import type { HostChange } from "../../../hub-core/apply/host-changes.ts";
@@ -15,6 +13,8 @@ import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import { asVisitor, type ServiceHosts } from "../../../hub-core/services/declaration/service-hosts.ts";
 import { requestOf } from "../../../lib/checks/request.ts";
+import { withDeadline } from "../../../lib/deadline.ts";
+import { USER_AGENT } from "../../../lib/version.ts";
 import { sendThroughTunnel, type Tunnels } from "../../tunnel/send.ts";
 import { type Ask, homePageFault, lostTo } from "./home-page.ts";
 

@@ -1,7 +1,7 @@
 /** The OpenAPI document. */
 import type { OpenAPIHono } from "@hono/zod-openapi";
 import { Hono } from "hono";
-import { SOFTWARE_VERSION } from "../../../durable-objects/version.ts";
+import { SOFTWARE_VERSION } from "../../../lib/version.ts";
 import { type Access, opens, withPermissions } from "../filters/auth/index.ts";
 import type { EdgeEnv } from "../filters/edge-env.ts";
 import { registerSecurity } from "../filters/http/index.ts";

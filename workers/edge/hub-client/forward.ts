@@ -1,11 +1,11 @@
 /** Forwards a request to the region that hosts its hub. */
 
-import { USER_AGENT } from "../../../durable-objects/version.ts";
 import { parseExactly } from "../../../hub-core/base/json/exact-json.ts";
 import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../../hub-core/base/types.ts";
 import { TOKEN_HEADER } from "../../../lib/http/bearer-token.ts";
 import { REQUEST_ID_HEADER } from "../../../lib/http/request-id.ts";
+import { USER_AGENT } from "../../../lib/version.ts";
 import { handTraceOn, type Telemetry } from "../../base/telemetry/index.ts";
 import type { HubAccess, HubContext } from "./context.ts";
 import type { Handover } from "./handover.ts";

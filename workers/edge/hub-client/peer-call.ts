@@ -1,9 +1,10 @@
 /** The calls that an edge makes to another edge on its own behalf. */
-import { withDeadline } from "../../../durable-objects/deadline.ts";
+
 import type { Deployment } from "../../../durable-objects/deployment/index.ts";
 import { PeerTokens } from "../../../durable-objects/links/index.ts";
-import { USER_AGENT } from "../../../durable-objects/version.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { withDeadline } from "../../../lib/deadline.ts";
+import { USER_AGENT } from "../../../lib/version.ts";
 import type { Destination } from "./forward.ts";
 
 const WITHIN_MS: DurationMs = 3_000;

@@ -1,12 +1,12 @@
 /** Where an edge gets the leases of `single_active` services. Only members of the group global have them. */
 import type { Deployment } from "../../../durable-objects/deployment/index.ts";
-import { USER_AGENT } from "../../../durable-objects/version.ts";
 import { DEFAULT_NAMESPACE, type HubId } from "../../../hub-core/base/types.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
 import type { Leases, ServiceName } from "../../../hub-core/services/active/lease.ts";
 import { fetchLeases, LEASE_CALL_MS } from "../../../lib/single-active/lease-call.ts";
 import type { LeaseKeeper, LeaseSource, ValidLease } from "../../../lib/single-active/lease-keeper.ts";
+import { USER_AGENT } from "../../../lib/version.ts";
 import { locateHub } from "../hub-client/locate-hub.ts";
 import { hostedMembers, membersElsewhere } from "../hub-client/members.ts";
 import type { HubClient } from "../hub-client/sync/index.ts";

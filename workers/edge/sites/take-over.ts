@@ -1,11 +1,12 @@
 /** Reads the DNS records that an apply would hand to the hubs, so that a person can confirm it. */
-import { withDeadline } from "../../../durable-objects/deadline.ts";
+
 import { reachOf } from "../../../durable-objects/deployment/index.ts";
 import { callDns } from "../../../durable-objects/sites/dns/index.ts";
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { TakenOver, TakeOver } from "../../../hub-core/sites/dns/answers.ts";
 import { takenOverText } from "../../../hub-core/sites/dns/text.ts";
+import { withDeadline } from "../../../lib/deadline.ts";
 import type { HubContext } from "../hub-client/index.ts";
 
 const READ_WITHIN_MS: DurationMs = 5_000;

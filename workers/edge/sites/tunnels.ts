@@ -1,9 +1,9 @@
 /** Returns the gateway at which an agent opens its tunnel. Tunnel objects make the same call to check the agent's token. */
 import { createRoute, z } from "@hono/zod-openapi";
-import { edgeUrl } from "../../../durable-objects/links/peer-address.ts";
 import { covers, foreignName } from "../../../hub-core/base/namespaces.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/base/types.ts";
+import { edgeUrl } from "../../../lib/http/peer-address.ts";
 import { MISSED_PINGS, type TunnelAccess } from "../../../lib/tunnel/protocol.ts";
 import { signGrant } from "../../tunnel/grant.ts";
 import { requires } from "../filters/auth/index.ts";

@@ -3,9 +3,9 @@
  * fetches are rate-limited.
  */
 import { createLocalJWKSet, createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from "jose";
-import { USER_AGENT } from "../../../../durable-objects/version.ts";
 import type { DurationMs, Millis } from "../../../../hub-core/base/types.ts";
 import { cloudflareRefusal } from "../../../../lib/http/cloudflare-refusal.ts";
+import { USER_AGENT } from "../../../../lib/version.ts";
 import { isolateLog } from "../../../base/telemetry/index.ts";
 
 export const FETCH_TIMEOUT_MS: DurationMs = 3_000;

@@ -1,6 +1,6 @@
 /** Returns the caller's identity and role, so that the console can show the permitted actions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { SOFTWARE_VERSION } from "../../../../durable-objects/version.ts";
+import { SOFTWARE_VERSION } from "../../../../lib/version.ts";
 import { refusalOfRevoked, requires } from "../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
 import { json, problems, refuseInvalid } from "../../filters/http/index.ts";

@@ -1,6 +1,5 @@
 /** The edge's side of the experiments that `mpreg verify` runs. A failed experiment is a result, not an error. */
 
-import { withDeadline } from "../../../../../durable-objects/deadline.ts";
 import {
   CALLEE,
   CALLER,
@@ -13,9 +12,10 @@ import {
   tryNetwork,
 } from "../../../../../durable-objects/diagnostics/index.ts";
 import { closeQuietly, dial } from "../../../../../durable-objects/links/index.ts";
-import { USER_AGENT } from "../../../../../durable-objects/version.ts";
 import { tunnelUrl } from "../../../../../hub-core/base/network/endpoint-address.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type HubId } from "../../../../../hub-core/base/types.ts";
+import { withDeadline } from "../../../../../lib/deadline.ts";
+import { USER_AGENT } from "../../../../../lib/version.ts";
 import { sendThroughTunnel } from "../../../../tunnel/send.ts";
 import type { EdgeBindings } from "../../../filters/edge-env.ts";
 import type { Hubs } from "../../../hub-client/index.ts";

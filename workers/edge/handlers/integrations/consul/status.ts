@@ -1,8 +1,9 @@
 /** Datacenters, servers and members. Regions are the datacenters, and hubs are the servers. */
-import { SOFTWARE_VERSION } from "../../../../../durable-objects/version.ts";
+
 import { GLOBAL_GROUP } from "../../../../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../../../../hub-core/hub/index.ts";
 import { type ConsulNode, type Endpoints, nodeId } from "../../../../../lib/consul/index.ts";
+import { SOFTWARE_VERSION } from "../../../../../lib/version.ts";
 import { getConsensusStatus } from "../../admin/consensus/index.ts";
 import { getRegistryStatus } from "../../catalog/clusters/index.ts";
 import { nearestFirst } from "../datacenter.ts";
