@@ -7,7 +7,8 @@ import { longestFirst } from "./test/longest-first.ts";
 
 type Options = NonNullable<TestProjectInlineConfiguration["test"]>;
 
-const named = (ending: string): string => `{client,durable-objects,hub-core,infra,lib,test,workers}/**/*${ending}`;
+const named = (ending: string): string =>
+  `{addons,client,durable-objects,hub-core,infra,lib,test,workers}/**/*${ending}`;
 const CONSOLE = "workers/console/**/*.test.ts";
 
 /** One more worker than cores, because tests on the real runtime mostly wait. Each further one compiles the code again. */

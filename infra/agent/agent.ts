@@ -3,6 +3,7 @@
  * shutdown. If its WebSocket breaks, it reconnects through the next edge while the cluster stays registered.
  */
 
+import { Tunnel } from "../../addons/tunnels/agent/tunnel.ts";
 import { Edges } from "../../client/edges.ts";
 import { isTemporary, type Problem, ProblemError, problemOf, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { proxyPageHint } from "../../client/forward-proxy.ts";
@@ -31,7 +32,6 @@ import { SiteHosts } from "./site-hosts.ts";
 import { SpareHeartbeats } from "./spare-heartbeats.ts";
 import { Standby } from "./standby.ts";
 import { isSuperseded } from "./token-end.ts";
-import { Tunnel } from "./tunnel/tunnel.ts";
 
 /** One of them may be the agent's own edge under another name. */
 const MAX_SPARES = 2;

@@ -9,11 +9,11 @@ import { promisify } from "node:util";
 import { Server as GrpcServer, ServerCredentials } from "@grpc/grpc-js";
 import { HealthImplementation } from "grpc-health-check";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { PLAIN_GET } from "../../lib/consul/index.ts";
+import { runProbe } from "../../addons/consul/agent/run-probe.ts";
+import { PLAIN_GET } from "../../addons/consul/formats/index.ts";
 import { CertificateAuthority, selfSigned } from "../../test/hubs/certificates.ts";
 import { listen } from "../base/runtime/listen.ts";
 import { check, checkConnection } from "./check.ts";
-import { runProbe } from "./consul/run-probe.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-check-"));
 const authority = await CertificateAuthority.create(directory);

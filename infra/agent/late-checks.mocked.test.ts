@@ -1,13 +1,13 @@
 /** An agent on virtual time, beside services whose health pages are slow. */
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { PodChecker } from "../../addons/kubernetes/pods.ts";
 import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
 import type { CheckResponse } from "../../lib/checks/response.ts";
 import { pause } from "../../lib/waits.ts";
 import { Agent } from "./agent.ts";
 import { requestOn, withConnection } from "./check-connection.ts";
 import { HubSocket } from "./hub-socket.ts";
-import { PodChecker } from "./kubernetes/pods.ts";
 import type { Report } from "./probe.ts";
 import { MAX_LATE_ANSWERS } from "./repeated-check.ts";
 import { SiteHosts } from "./site-hosts.ts";

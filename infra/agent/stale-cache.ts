@@ -1,7 +1,7 @@
 /** A cache that serves expired values while their source is slow or unreachable, as RFC 8767 describes for resolvers. */
 
+import { TTL_S } from "../../addons/dns/formats/index.ts";
 import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
-import { TTL_S } from "../../lib/dns/index.ts";
 import { within } from "../../lib/waits.ts";
 
 /** How long a cached value counts as fresh. Clients notice a failover within this time plus the DNS TTL. */

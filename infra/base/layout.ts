@@ -15,7 +15,7 @@ export const PROGRAMS = {
   cli: "infra/cli/main.ts",
   backend: "infra/local/backend.ts",
   gate: "infra/base/gate/main.ts",
-  "caddy-keeper": "infra/node/caddy/main.ts",
+  "caddy-keeper": "addons/servers/node/caddy/main.ts",
   wan: "infra/local/wan/main.ts",
   "test-supervisor": "infra/local/testing/supervisor.ts",
   "before-wrangler": "infra/deploy/before-wrangler.ts",
@@ -54,8 +54,8 @@ export const BUNDLED_MODULE = "modules/bundled.js";
 export const DEVELOPMENT_ENTRY = IS_BUILT ? BUILT.developmentEntry : join(ROOT, "workers/development.ts");
 export const SITE_ENTRY = IS_BUILT ? BUILT.siteEntry : join(ROOT, "workers/site/index.ts");
 export const SUPERVISED_SITE_ENTRY = join(ROOT, "workers/site/supervised.ts");
-export const NODE_SITE_ENTRY = join(ROOT, "infra/node/site/main.ts");
-export const GATEWAY_ENTRY = IS_BUILT ? BUILT.gateway : join(ROOT, "workers/tunnel/index.ts");
+export const NODE_SITE_ENTRY = join(ROOT, "addons/servers/node/site/main.ts");
+export const GATEWAY_ENTRY = IS_BUILT ? BUILT.gateway : join(ROOT, "addons/tunnels/gateway/index.ts");
 export const TESTING_ENTRY = join(ROOT, "infra/local/testing/in-runtime/index.ts");
 export const PLATFORM_WRAPPER_ENTRY = join(ROOT, "infra/local/platform/wrapper.ts");
 

@@ -2,7 +2,7 @@
 
 import "../bin/old-node.js";
 import { Command, CommanderError } from "commander";
-import { exposeCommand } from "../cli/commands/expose.ts";
+import { exposeCommand } from "../../addons/tunnels/commands/expose.ts";
 import "../bin/npm-shell.js";
 import "../base/distant-hosts.ts";
 import { EXIT } from "../base/errors.ts";

@@ -42,16 +42,16 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     "start-node": {
       description: "Run one hub as its own process.",
       needsUnix: true,
-      load: async () => (await import("./commands/start-node.ts")).startNodeCommand,
+      load: async () => (await import("../../addons/servers/commands/start-node.ts")).startNodeCommand,
     },
     join: {
       description: "Run one of your servers, or install it as a service.",
       needsUnix: true,
-      load: async () => (await import("./commands/join.ts")).joinCommand,
+      load: async () => (await import("../../addons/servers/commands/join.ts")).joinCommand,
     },
     servers: {
       description: "List, add, replace and remove your servers.",
-      load: async () => (await import("./commands/servers.ts")).serversCommand,
+      load: async () => (await import("../../addons/servers/commands/servers.ts")).serversCommand,
     },
   },
   Observe: {
@@ -244,7 +244,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     expose: {
       description: "Put a local port behind a service, through a tunnel.",
-      load: async () => (await import("./commands/expose.ts")).exposeCommand,
+      load: async () => (await import("../../addons/tunnels/commands/expose.ts")).exposeCommand,
     },
     export: {
       description: "Print what is applied as a sites file, without secrets.",
@@ -263,7 +263,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     "rotate-key": {
       description: "Change the secret of your servers, or a local planet's peer key.",
       needsUnix: true,
-      load: async () => (await import("./commands/rotate-key.ts")).rotateKeyCommand,
+      load: async () => (await import("../../addons/servers/commands/rotate-key.ts")).rotateKeyCommand,
     },
     completion: {
       description: "Print a completion script for bash, zsh or fish.",

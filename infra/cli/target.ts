@@ -1,6 +1,7 @@
 /** Resolves a command's edge URL and token from flags, then the environment, then the local planet or node, then the project. */
 import { existsSync } from "node:fs";
 import { type Command, Option } from "commander";
+import { localNode, nodeToken } from "../../addons/servers/node/node-access.ts";
 import { typedValue } from "../../hub-core/base/input/typed-value.ts";
 import type { Target } from "../base/api.ts";
 import { CommandError, usageError } from "../base/errors.ts";
@@ -9,7 +10,6 @@ import type { Access } from "../base/rollout/hub-duties.ts";
 import type { Role } from "../base/runtime/tokens.ts";
 import { DEFAULT_STATE_DIR, type FederationState, readFederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
-import { localNode, nodeToken } from "../node/node-access.ts";
 import { regionNamed } from "./parse-name.ts";
 import { hasServers, projectFederation, refuseClone } from "./project.ts";
 import { mpregLine } from "./shell.ts";
@@ -83,7 +83,10 @@ export async function resolveTarget(options: TargetOptions, role: Role): Promise
   const { url, token: given = null } = options;
   if (url === WRANGLER_DEV) return (await import("./wrangler-dev.ts")).developmentTarget();
   if (await addressesServers(options)) {
-    const server = await (await import("./project-servers.ts")).serversTarget(options, role);
+    const server = await (await import("../../addons/servers/commands/project-servers.ts")).serversTarget(
+      options,
+      role,
+    );
     if (server) return server;
   }
   if (url !== undefined) return (given === null && (await deployedTarget(options, role))) || { url, token: given };

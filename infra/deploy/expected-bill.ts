@@ -1,5 +1,6 @@
 /** Estimates a federation's monthly bill from idle hub activity and client traffic. */
 
+import { OBJECTS } from "../../addons/tunnels/protocol/limits.ts";
 import {
   type Bill,
   type Federation,
@@ -13,7 +14,6 @@ import {
 } from "../../hub-core/base/config/index.ts";
 import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import type { ClusterShape } from "../../hub-core/services/files/cluster-shape.ts";
-import { OBJECTS } from "../../lib/tunnel/limits.ts";
 import { withAgents } from "./agent-work.ts";
 import { missesPerSecond } from "./cached-reads.ts";
 import { type Checks, checkUsage } from "./check-usage.ts";

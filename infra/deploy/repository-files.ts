@@ -81,7 +81,7 @@ export function repositoryFiles(
       command: isClone(directory)
         ? "npm run --silent before-wrangler --"
         : `node ${quoted(lastingPath(directory, programFile("before-wrangler")))}`,
-      watched: isClone(directory) ? ["workers", "durable-objects", "lib", "hub-core"] : [federation],
+      watched: isClone(directory) ? ["workers", "addons", "durable-objects", "lib", "hub-core"] : [federation],
       boundScript: bound,
       nameBesideWorker: workerConfig && basename(config),
     },

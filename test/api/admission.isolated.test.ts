@@ -1,12 +1,12 @@
 /** Every state and decision of a cluster against every way of asking, with a real hub, edge, site Worker and resolver. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Resolver } from "../../addons/dns/agent/resolver.ts";
 import { connect } from "../../client/index.ts";
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
 import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import type { HubConfig } from "../../hub-core/base/config/index.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { Resolver } from "../../infra/agent/dns/resolver.ts";
 import { handle } from "../../workers/edge/app.test-helper.ts";
 import type { SiteEnv } from "../../workers/site/env.ts";
 import { siteWorker } from "../../workers/site/worker.ts";

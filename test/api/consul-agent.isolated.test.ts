@@ -1,8 +1,8 @@
 /** The requests that an agent makes for Consul's clients. */
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { Publisher } from "../../addons/consul/agent/publisher.ts";
+import { Upstream } from "../../addons/consul/agent/upstream.ts";
 import { reasonOf } from "../../client/errors.ts";
-import { Publisher } from "../../infra/agent/consul/publisher.ts";
-import { Upstream } from "../../infra/agent/consul/upstream.ts";
 import { HubSocket } from "../../infra/agent/hub-socket.ts";
 import { signed, startEdge } from "./edge-in-process.ts";
 

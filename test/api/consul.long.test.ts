@@ -1,9 +1,9 @@
 /** Consul's API shares its data, namespaces and limits with MPREG's own. test/interop compares it with Consul. */
 import fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
+import { fromJson, toJson } from "../../addons/consul/edge/keys/values.ts";
+import { BY_AGENT, NODE_HEADER } from "../../addons/consul/formats/index.ts";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
-import { BY_AGENT, NODE_HEADER } from "../../lib/consul/index.ts";
-import { fromJson, toJson } from "../../workers/edge/handlers/integrations/consul/keys/values.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
 let edge: Edge;

@@ -1,6 +1,6 @@
 import { decode, encode } from "@dnsquery/dns-packet";
 import { beforeAll, expect, test, vi } from "vitest";
-import type { DnsEndpoint } from "../../lib/dns/index.ts";
+import type { DnsEndpoint } from "../../addons/dns/formats/index.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
 const DUBLIN = { region: "eu-west", coordinates: { latitude: 53.35, longitude: -6.26 } };

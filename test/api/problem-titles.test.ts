@@ -7,7 +7,9 @@ import { sourceFiles } from "../conventions/source-files.ts";
 const STATUS = /(?:refused\(\s*|status: )([45]\d\d)\b/g;
 
 test("every error status has a title", () => {
-  const sources = ["hub-core", "workers"].flatMap(sourceFiles).filter(({ path }) => !path.endsWith(".test.ts"));
+  const sources = ["addons", "hub-core", "workers"]
+    .flatMap(sourceFiles)
+    .filter(({ path }) => !path.endsWith(".test.ts"));
   const statuses = new Set(sources.flatMap(({ text }) => [...text.matchAll(STATUS)].map((match) => Number(match[1]))));
   expect(statuses).toContain(422);
   const titles = [...statuses].map((status) => problemBody({ status, code: "c", detail: "d" }).title);

@@ -17,7 +17,7 @@ function idsInTitles(text: string): string[] {
 }
 
 const tested = new Set(
-  ["hub-core", "lib", "test", "durable-objects", "workers", "infra", "client"]
+  ["addons", "hub-core", "lib", "test", "durable-objects", "workers", "infra", "client"]
     .flatMap(sourceFiles)
     .filter(({ path }) => path.endsWith(".test.ts"))
     .flatMap(({ text }) => idsInTitles(text)),

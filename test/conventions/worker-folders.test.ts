@@ -18,7 +18,7 @@ test("the edge gets sites from one place", () => {
 });
 
 test("no other script and no shared file imports the edge", () => {
-  const others = ["workers/site", "workers/tunnel", "workers/base"].flatMap(sourceFiles);
+  const others = ["workers/site", "addons/tunnels/gateway", "workers/base"].flatMap(sourceFiles);
   const imported = others.filter(({ path }) => !isTest(path)).flatMap(({ imports }) => imports);
   expect(imported.filter((target) => target.startsWith("workers/edge/"))).toEqual([]);
 });

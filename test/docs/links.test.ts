@@ -74,7 +74,7 @@ function missingPages(text: string): string[] {
 }
 
 test("every page and heading that a message, a comment or an alert rule names exists", () => {
-  const files = projectFiles("{client,durable-objects,hub-core,infra,lib,workers}/**/*.{ts,tsx,yml,yaml}");
+  const files = projectFiles("{addons,client,durable-objects,hub-core,infra,lib,workers}/**/*.{ts,tsx,yml,yaml}");
   expect(files.flatMap((file) => missingPages(readText(file)).map((named) => `${file} → ${named}`))).toEqual([]);
 });
 
@@ -85,7 +85,7 @@ test("a message that names a missing page or heading is found", () => {
 
 const FILES = projectFiles("**/*");
 const PATH =
-  /(?<=`)(?:\w[\w*./-]*\.tsx?|(?:client|docs|durable-objects|hub-core|infra|lib|test|workers)\/[\w*./-]+)(?=`)/g;
+  /(?<=`)(?:\w[\w*./-]*\.tsx?|(?:addons|client|docs|durable-objects|hub-core|infra|lib|test|workers)\/[\w*./-]+)(?=`)/g;
 
 /** A page may leave out the first folders of a path. */
 function missingFiles(text: string): string[] {

@@ -9,7 +9,7 @@ import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, expect, test } from "vitest";
 import { parse, stringify } from "yaml";
-import { authorityOf, certificateFor } from "../../infra/base/mesh/authority.ts";
+import { authorityOf, certificateFor } from "../../addons/servers/mesh/authority.ts";
 import { until } from "../planet/local-planet.ts";
 import { INTERNET_PROGRAMS, Internet, type Machine } from "./internet.ts";
 import { describeInPrivateNetwork } from "./private-network.ts";

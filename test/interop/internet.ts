@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { Resolver } from "node:dns/promises";
 import { appendFileSync, mkdirSync, readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
-import { authorityOf, certificateFor } from "../../infra/base/mesh/authority.ts";
+import { authorityOf, certificateFor } from "../../addons/servers/mesh/authority.ts";
 import { until } from "../planet/local-planet.ts";
 import { type Environment, findProgram, MPREG, type Outcome, type Running, type Workspace } from "./workspace.ts";
 

@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { Tunnel } from "../../addons/tunnels/agent/tunnel.ts";
 import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
-import { Tunnel } from "../../infra/agent/tunnel/tunnel.ts";
 import { objectIdOf } from "../../infra/base/runtime/hub-databases.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 

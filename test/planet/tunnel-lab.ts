@@ -6,7 +6,7 @@ import { connect, createServer as createTcpServer, type Socket } from "node:net"
 import { pipeline } from "node:stream/promises";
 import { gzipSync } from "node:zlib";
 import { WebSocketServer } from "ws";
-import type { TunnelAccess } from "../../lib/tunnel/protocol.ts";
+import type { TunnelAccess } from "../../addons/tunnels/protocol/protocol.ts";
 import { listen } from "./site-lab.ts";
 
 export const CHUNK = Buffer.alloc(65_536, "0123456789abcdef");

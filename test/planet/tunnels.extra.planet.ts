@@ -9,17 +9,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import WebSocket from "ws";
-import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
-import { Tunnel } from "../../infra/agent/tunnel/tunnel.ts";
+import { Tunnel } from "../../addons/tunnels/agent/tunnel.ts";
+import { CALL_HEADER, callText, objectName } from "../../addons/tunnels/gateway/calls.ts";
 import {
   CONNECTIONS_PER_OBJECT,
   MAX_MESSAGE_BYTES,
   MAX_PLATFORM_MESSAGE_BYTES,
   MAX_STREAMS,
   OBJECTS,
-} from "../../lib/tunnel/limits.ts";
-import { accessPath, DIAL_PATH, GRANT_HEADER, type TunnelAccess } from "../../lib/tunnel/protocol.ts";
-import { CALL_HEADER, callText, objectName } from "../../workers/tunnel/calls.ts";
+} from "../../addons/tunnels/protocol/limits.ts";
+import { accessPath, DIAL_PATH, GRANT_HEADER, type TunnelAccess } from "../../addons/tunnels/protocol/protocol.ts";
+import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { LocalPlanet, type RunningCommand, until } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
 import { Application, ask, CHUNK, FaultyNetwork } from "./tunnel-lab.ts";

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { beforeAll, expect, test } from "vitest";
 import WebSocket from "ws";
+import { MAX_PLATFORM_MESSAGE_BYTES } from "../../addons/tunnels/protocol/limits.ts";
 import { loadPlatformSettings } from "../../infra/base/runtime/platform-settings.ts";
 import { openSharedSocket } from "../../infra/base/runtime/shared-socket.ts";
 import { startWorkerd } from "../../infra/base/runtime/workerd-process.ts";
-import { MAX_PLATFORM_MESSAGE_BYTES } from "../../lib/tunnel/limits.ts";
 import { listen } from "./site-lab.ts";
 import { ask } from "./tunnel-lab.ts";
 

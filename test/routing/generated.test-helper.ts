@@ -1,5 +1,7 @@
 /** Generates catalogs that mix all features that affect how clients are shared, and asks them in every way. */
 import fc from "fast-check";
+import { questionFor, rankedEndpoints } from "../../addons/dns/edge/endpoints.ts";
+import { type DnsEndpoint, parseName, type ServiceName } from "../../addons/dns/formats/index.ts";
 import type { Splits } from "../../hub-core/base/config/index.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
@@ -16,8 +18,6 @@ import {
 import { clusterView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
 import { routerOver } from "../../hub-core/catalog/routing/testing/router.ts";
-import { type DnsEndpoint, parseName, type ServiceName } from "../../lib/dns/index.ts";
-import { questionFor, rankedEndpoints } from "../../workers/edge/handlers/integrations/dns/endpoints.ts";
 
 export const NOW = 4_000;
 const CLIENT: Coordinates = { latitude: 10, longitude: 10 };

@@ -1,8 +1,8 @@
 /** Tests the properties of the clusters' shares with generated catalogs. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import type { DnsEndpoint } from "../../addons/dns/formats/index.ts";
 import type { RouteAnswer } from "../../hub-core/catalog/routing/index.ts";
-import type { DnsEndpoint } from "../../lib/dns/index.ts";
 import {
   Asked,
   type Cluster,

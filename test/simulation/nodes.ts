@@ -5,7 +5,7 @@ import type { SimHub } from "./sim-hub.ts";
 import type { Topology } from "./topology.ts";
 import type { World } from "./world.ts";
 
-/** As in `infra/node/introduction.ts`. */
+/** As in `addons/servers/node/introduction.ts`. */
 const RETRY_MS: DurationMs = 500;
 
 /** The seeds of each node are the addresses of its parent, its siblings and its children. */

@@ -9,7 +9,7 @@ import { ServiceState } from "./services/state.ts";
 import { selectSite } from "./sites/site-selector.ts";
 
 const routes = [
-  group("/api/tunnels", async () => (await import("./sites/tunnels.ts")).tunnelRoutes),
+  group("/api/tunnels", async () => (await import("../../addons/tunnels/edge/routes.ts")).tunnelRoutes),
   group("/api/canaries", async () => (await import("./services/api/canaries.ts")).canaryRoutes),
   group("/api/notifications", async () => (await import("./services/api/notifications.ts")).notificationRoutes),
   group("/api/dns-records", async () => (await import("./sites/dns-records.ts")).dnsRecordRoutes),

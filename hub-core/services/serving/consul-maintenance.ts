@@ -1,4 +1,4 @@
-/** Consul's API expresses maintenance as a critical check, which `lib/consul/clusters.ts` stores in the metadata. */
+/** Consul's API expresses maintenance as a critical check, which `addons/consul/formats/clusters.ts` stores in the metadata. */
 import { type ClusterRecord, metadataWith } from "../../base/wire/catalog.ts";
 
 /** Any operator can write metadata, so no part of it is certain to have its shape. */

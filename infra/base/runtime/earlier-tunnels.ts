@@ -1,4 +1,4 @@
-/** A gateway of 0.1.0 kept its objects' notes in databases, where workers/tunnel/notes.ts does not look. */
+/** A gateway of 0.1.0 kept its objects' notes in databases, where addons/tunnels/gateway/notes.ts does not look. */
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";

@@ -3,6 +3,8 @@
  * It carries the sites of a local planet, and those checks of a hub that need a TLS name, an authority or the mesh.
  */
 import { randomUUID } from "node:crypto";
+import type { MeshClient } from "../../../addons/servers/mesh/mesh-client.ts";
+import { MeshFault } from "../../../addons/servers/mesh/wire.ts";
 import { DESTINATION_HEADER, type Destination, FAULT_HEADER } from "../../../lib/proxy/relays.ts";
 import { Unsent } from "../../../lib/proxy/transport.ts";
 import { socketFault } from "../fetch-fault.ts";
@@ -10,8 +12,6 @@ import { type Incoming, ownAnswer } from "../http/incoming.ts";
 import { originOf } from "../http/origin.ts";
 import { HttpServer } from "../http/server.ts";
 import { ClusterAnswer } from "../http/transport.ts";
-import type { MeshClient } from "../mesh/mesh-client.ts";
-import { MeshFault } from "../mesh/wire.ts";
 import { RELAY_KEY_HEADER, type RelayLink } from "./workerd-config.ts";
 
 const relays = new Map<string, Promise<RelayLink>>();

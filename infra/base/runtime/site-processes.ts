@@ -1,10 +1,10 @@
 /** The processes that serve sites with one configuration. They accept from the same sockets. */
 
 import { join } from "node:path";
+import type { MeshSettings } from "../../../addons/servers/mesh/mesh-client.ts";
+import type { MeshListener } from "../../../addons/servers/mesh/mesh-server.ts";
 import type { PrivateNetwork } from "../../../hub-core/base/config/index.ts";
 import type { SiteRegion } from "../../../hub-core/sites/site-hosts.ts";
-import type { MeshSettings } from "../mesh/mesh-client.ts";
-import type { MeshListener } from "../mesh/mesh-server.ts";
 import { all } from "../rollout/all.ts";
 import { bundleSite } from "./bundle.ts";
 import { makeDirectory, writeWhole } from "./files.ts";

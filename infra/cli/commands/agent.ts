@@ -1,5 +1,8 @@
 /** `mpreg agent`: runs the agent beside a service. */
 import type { Command } from "commander";
+import { type ConsulOptions, ConsulServer } from "../../../addons/consul/agent/server.ts";
+import { serveDns } from "../../../addons/dns/agent/server.ts";
+import { followKubernetes } from "../../../addons/kubernetes/controller.ts";
 import { ProblemError, UnreachableError } from "../../../client/errors.ts";
 import { REDACTED } from "../../../hub-core/base/config/config-error.ts";
 import { formatError } from "../../../hub-core/base/config/index.ts";
@@ -8,10 +11,7 @@ import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
 import type { Coordinates } from "../../../hub-core/base/types.ts";
 import { type ClusterFile, parseClusterFile } from "../../../hub-core/services/files/cluster-file.ts";
 import { Agent } from "../../agent/agent.ts";
-import { type ConsulOptions, ConsulServer } from "../../agent/consul/server.ts";
-import { serveDns } from "../../agent/dns/server.ts";
 import { serveHealth } from "../../agent/health-port.ts";
-import { followKubernetes } from "../../agent/kubernetes/controller.ts";
 import { type AgentContext, type AgentPart, runParts } from "../../agent/part.ts";
 import { probeService, reportOf } from "../../agent/probe.ts";
 import { Promotions } from "../../agent/promotion.ts";

@@ -2,6 +2,7 @@
 
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
+import { readRoster } from "../../../addons/servers/deploy/roster.ts";
 import type { Declaration } from "../../../client/sites.ts";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
 import type { Applied, Change } from "../../../hub-core/apply/answers.ts";
@@ -16,7 +17,6 @@ import { readText } from "../../base/runtime/files.ts";
 import { pagesBeside } from "../../base/runtime/sites-file.ts";
 import { publicHosts } from "../../deploy/deployable-sites.ts";
 import { deployedHosts, undeployedHosts } from "../../deploy/deployed-hosts.ts";
-import { readRoster } from "../../deploy/servers/roster.ts";
 import { confirm } from "../confirm.ts";
 import { namespaceOption } from "../namespace-option.ts";
 import { print, progress, withProgress } from "../output.ts";

@@ -23,7 +23,8 @@ export async function drainAndWait(target: Target, cluster: Cluster, timeoutMs: 
   const sites = (): Promise<SiteList> => sitesOf(target, namespace);
   const need = needFor(id, await sites());
   if (need) throw new CommandError(`${need}. Nothing was changed. Without --wait, it is drained in any case`);
-  if (target.servers) await (await import("../project-servers.ts")).refuseClosedMesh(cluster.region);
+  if (target.servers)
+    await (await import("../../../addons/servers/commands/project-servers.ts")).refuseClosedMesh(cluster.region);
   const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(inputOf(id)));
   const [known, unused] = [new Spell(), new Spell()];
   await waitFor(timeoutMs, `${id} stays drained, but may still be in use`, async () => {

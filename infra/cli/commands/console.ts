@@ -17,7 +17,8 @@ export function consoleCommand(command: Command): Command {
     .option("--open", "open it in the browser")
     .action(async (options: ConsoleOptions) => {
       const { url, token, servers } = await resolveTarget(options, options.role);
-      const relay = servers && (await (await import("../../deploy/servers/reach.ts")).openRelay(url, servers));
+      const relay =
+        servers && (await (await import("../../../addons/servers/deploy/reach.ts")).openRelay(url, servers));
       if (relay) progress("The link works while this command runs. Press Ctrl-C to end it.");
       const link = consoleLink(relay ?? url, token);
       if (options.open) await openInBrowser(link);

@@ -4,6 +4,11 @@ import { writeFile } from "node:fs/promises";
 import { createInterface } from "node:readline/promises";
 import { domainToASCII } from "node:url";
 import { type Command, Option } from "commander";
+import { firstRoster, OWN_SECRETS_TEXT, serversSummary } from "../../../addons/servers/commands/init-servers.ts";
+import { placeOf } from "../../../addons/servers/commands/parse-server.ts";
+import { joinFileOf } from "../../../addons/servers/deploy/join-file.ts";
+import { writeRoster } from "../../../addons/servers/deploy/roster.ts";
+import { firstSitesText } from "../../../addons/servers/deploy/sites-text.ts";
 import type { Declaration } from "../../../hub-core/services/declaration/declaration.ts";
 import { parseSitesFile } from "../../../hub-core/services/files/sites-file.ts";
 import { CommandError, usageError } from "../../base/errors.ts";
@@ -22,18 +27,13 @@ import {
   needsOwnName,
   sitesText,
 } from "../../deploy/first-files.ts";
-import { joinFileOf } from "../../deploy/servers/join-file.ts";
-import { writeRoster } from "../../deploy/servers/roster.ts";
-import { firstSitesText } from "../../deploy/servers/sites-text.ts";
 import { hideAndReport } from "../hide-secrets.ts";
 import { namespaceOption } from "../namespace-option.ts";
 import { print, progress } from "../output.ts";
-import { placeOf } from "../parse-server.ts";
 import { FEDERATION_FILE, SECRETS_FILE, SITES_FILE } from "../project.ts";
 import { jsonOption } from "../target.ts";
 import { webAddress } from "../web-address.ts";
 import { type FederationOptions, initFederation } from "./init-federation.ts";
-import { firstRoster, OWN_SECRETS_TEXT, serversSummary } from "./init-servers.ts";
 
 interface InitOptions extends FederationOptions {
   /** One name, or a list of them. */

@@ -2,7 +2,7 @@ import { expect, test, vi } from "vitest";
 import { programFor } from "../program.ts";
 import { testEdge } from "./edge.test-helper.ts";
 
-vi.mock("../../node/node-access.ts", () => ({
+vi.mock("../../../addons/servers/node/node-access.ts", () => ({
   localNode: async () => ({ url: "http://127.0.0.1:1", isRunning: true }),
   nodeToken: async () => "t",
 }));

@@ -1,8 +1,8 @@
 /** Why a region or a hub is not healthy, and which databases were damaged, as `mpreg status` shows it. */
 
+import { askNode, runningNodes } from "../../../addons/servers/node/node-access.ts";
 import type { Health, HubStatus, ListedHub } from "../../../client/answers.ts";
 import { call, type Target } from "../../base/api.ts";
-import { askNode, runningNodes } from "../../node/node-access.ts";
 import { terminalWidth } from "../output.ts";
 import { firstOf, wrapped } from "../table.ts";
 import type { TargetOptions } from "../target.ts";

@@ -1,6 +1,8 @@
 /** `mpreg token`: issues an API token. The key comes from the local planet or node, a file, or the environment. */
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
+import { readRoster, signingOf } from "../../../addons/servers/deploy/roster.ts";
+import { localNode } from "../../../addons/servers/node/node-access.ts";
 import {
   fileKind,
   formatError,
@@ -15,10 +17,8 @@ import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { readText } from "../../base/runtime/files.ts";
 import { issueToken, ROLES, type Signer, type TokenRequest } from "../../base/runtime/tokens.ts";
-import { readRoster, signingOf } from "../../deploy/servers/roster.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { planetSigning } from "../../local/planet-token.ts";
-import { localNode } from "../../node/node-access.ts";
 import { readKeyFile } from "../key-file.ts";
 import { print, progress } from "../output.ts";
 import { separateNames } from "../parse-name.ts";

@@ -1,5 +1,6 @@
 /** `mpreg validate-config`: checks configuration files and explains each error. */
 import { type Command, Option } from "commander";
+import { readCertificates } from "../../../addons/servers/node/certificates.ts";
 import {
   type ConfigError,
   type FileKind,
@@ -16,7 +17,6 @@ import { counted } from "../../base/plural.ts";
 import { readText, UnusablePath } from "../../base/runtime/files.ts";
 import { pagesBeside } from "../../base/runtime/sites-file.ts";
 import { paidPlanLines, paidPlanReasons } from "../../deploy/paid-plan.ts";
-import { readCertificates } from "../../node/certificates.ts";
 import { print } from "../output.ts";
 import { jsonOption } from "../target.ts";
 import { NOTHING_SURVIVES, type Survives, survivalLines, survivesOfFederation, survivesOfNode } from "./survives.ts";

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { Tunnel } from "../../agent/tunnel/tunnel.ts";
+import { Tunnel } from "../../../addons/tunnels/agent/tunnel.ts";
 import { nullOn, type Target } from "../../base/api.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";

@@ -5,7 +5,9 @@ import { fileURLToPath } from "node:url";
 import { withOwnVariables } from "./module-state.ts";
 
 /** The core is left out, because it keeps no state in its modules. */
-const STATEFUL = ["workers", "lib", "durable-objects"].map((it) => new URL(`../../../${it}/`, import.meta.url).href);
+const STATEFUL = ["addons", "workers", "lib", "durable-objects"].map(
+  (it) => new URL(`../../../${it}/`, import.meta.url).href,
+);
 /** Its variables only keep the parsed federation file, which would take each new isolate 10 ms. */
 const SHARED = "/deployment/federation.ts";
 

@@ -1,9 +1,9 @@
 /** Replicas of the Kubernetes agent keep one Service's cluster, against real edges and hubs. All times are virtual. */
 import { expect, test } from "vitest";
-import { type Settings, settingsOf } from "../../../infra/agent/kubernetes/annotations.ts";
-import { edgeCall } from "../../../infra/agent/kubernetes/controller.ts";
-import type { Service } from "../../../infra/agent/kubernetes/objects.ts";
-import { type EdgeCall, ServiceCluster, type Wanted } from "../../../infra/agent/kubernetes/service-cluster.ts";
+import { type Settings, settingsOf } from "../../../addons/kubernetes/annotations.ts";
+import { edgeCall } from "../../../addons/kubernetes/controller.ts";
+import type { Service } from "../../../addons/kubernetes/objects.ts";
+import { type EdgeCall, ServiceCluster, type Wanted } from "../../../addons/kubernetes/service-cluster.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { realHubs } from "../hub-kind.ts";
 import { federation } from "../topology.ts";

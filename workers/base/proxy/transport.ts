@@ -1,5 +1,6 @@
 /** The transport of a Worker, on `fetch`. The edge's proxy and the site Worker share it. */
 
+import { sendThroughTunnel, type Tunnels } from "../../../addons/tunnels/edge/send.ts";
 import { isTunnel } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
@@ -13,7 +14,6 @@ import { type BodyEnd, type Sending, type Transport, Unsent, type Watch } from "
 import { upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import type { Fence } from "../../../lib/single-active/fence.ts";
 import { USER_AGENT } from "../../../lib/version.ts";
-import { sendThroughTunnel, type Tunnels } from "../../tunnel/send.ts";
 import { discardBody } from "../discard-body.ts";
 import { fenced } from "./fenced.ts";
 import { followed } from "./followed.ts";

@@ -1,6 +1,7 @@
 /** Tries the new and changed clusters of an apply, to tell a real move from a mistyped address. */
 
 import pLimit from "p-limit";
+import { sendThroughTunnel, type Tunnels } from "../../../addons/tunnels/edge/send.ts";
 import { type CheckEnv, httpCheck } from "../../../durable-objects/checks/index.ts";
 import type { Failing, HomePageFault, Unserved } from "../../../hub-core/apply/answers.ts";
 import type { HomePage } from "../../../hub-core/apply/home-pages.ts";
@@ -15,7 +16,6 @@ import { asVisitor, type ServiceHosts } from "../../../hub-core/services/declara
 import { requestOf } from "../../../lib/checks/request.ts";
 import { withDeadline } from "../../../lib/deadline.ts";
 import { USER_AGENT } from "../../../lib/version.ts";
-import { sendThroughTunnel, type Tunnels } from "../../tunnel/send.ts";
 import { type Ask, homePageFault, lostTo } from "./home-page.ts";
 
 /** A Worker may wait for six responses at a time, and make only so many requests in all. */

@@ -21,7 +21,7 @@ export function apiGroups<Added extends RouteGroup>(feature: EdgeFeature<Added> 
       async () => (await import("../handlers/routing/route/routes.ts")).routingRoutes,
     ),
     group("/api/catalog", async () => (await import("../handlers/routing/local-routing.ts")).sliceRoutes),
-    group("/api/dns /dns-query", async () => (await import("../handlers/integrations/dns/routes.ts")).dnsRoutes),
+    group("/api/dns /dns-query", async () => (await import("../../../addons/dns/edge/routes.ts")).dnsRoutes),
     group("/api/decisions", async () => (await import("../handlers/routing/decisions.ts")).replayRoutes),
     group("/api/gossip", async () => (await import("../handlers/admin/gossip.ts")).gossipRoutes),
     group("/api/consensus", async () => (await import("../handlers/admin/consensus/index.ts")).consensusRoutes),
@@ -55,7 +55,7 @@ export function allGroups(feature: EdgeFeature | null): RouteGroup[] {
   const api = apiGroups(feature);
   return [
     ...api,
-    group("/v1", async () => (await import("../handlers/integrations/consul/routes.ts")).consulRoutes),
+    group("/v1", async () => (await import("../../../addons/consul/edge/routes.ts")).consulRoutes),
     group("/console /docs", async () => (await import("../handlers/console/index.ts")).staticRoutes),
     group("/openapi.json", async () => (await import("./document.ts")).documentRoutes(api)),
   ];

@@ -1,5 +1,6 @@
 /** The parts of a request with which the edge reaches hubs. */
 
+import type { Tunnels } from "../../../addons/tunnels/edge/send.ts";
 import type { CheckEnv } from "../../../durable-objects/checks/index.ts";
 import type { Deployment, Env } from "../../../durable-objects/deployment/index.ts";
 import type { Binding } from "../../../hub-core/base/caller.ts";
@@ -9,7 +10,6 @@ import type { Position } from "../../../hub-core/catalog/routing/index.ts";
 import type { Caller, RequestKind, RequestOf } from "../../../hub-core/hub/index.ts";
 import type { PrivateNetworks } from "../../../lib/proxy/private-networks.ts";
 import type { Telemetry } from "../../base/telemetry/index.ts";
-import type { Tunnels } from "../../tunnel/send.ts";
 import type { Handover, Handovers } from "./handover.ts";
 import type { Asked, Hubs } from "./hubs.ts";
 import type { OtherRegions } from "./other-regions.ts";

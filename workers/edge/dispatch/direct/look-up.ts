@@ -6,7 +6,7 @@ import { needsScreening } from "./read.ts";
 import { jsonResponse } from "./reused-headers.ts";
 
 const NO_BODY = new Uint8Array();
-let consul: typeof import("../../handlers/integrations/consul/routes.ts") | undefined;
+let consul: typeof import("../../../../addons/consul/edge/routes.ts") | undefined;
 
 /** Returns null to leave the request to the full path. */
 export function directLookUp(head: RequestHead, pathname: string, env: EdgeBindings): Promise<Response> | null {
@@ -16,7 +16,7 @@ export function directLookUp(head: RequestHead, pathname: string, env: EdgeBindi
 
 async function lookUp(head: RequestHead, pathname: string, env: EdgeBindings): Promise<Response> {
   const startedAt = Date.now();
-  consul ??= await import("../../handlers/integrations/consul/routes.ts");
+  consul ??= await import("../../../../addons/consul/edge/routes.ts");
   const { status, headers, body } = await consul.serveConsul(head, pathname, () => NO_BODY, env);
   // Consul's errors name this header, which `jsonResponse` always sends and must not be given.
   delete headers["x-content-type-options"];

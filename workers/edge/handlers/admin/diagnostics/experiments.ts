@@ -1,5 +1,6 @@
 /** The edge's side of the experiments that `mpreg verify` runs. A failed experiment is a result, not an error. */
 
+import { sendThroughTunnel } from "../../../../../addons/tunnels/edge/send.ts";
 import {
   CALLEE,
   CALLER,
@@ -16,7 +17,6 @@ import { tunnelUrl } from "../../../../../hub-core/base/network/endpoint-address
 import { type ClusterId, DEFAULT_NAMESPACE, type HubId } from "../../../../../hub-core/base/types.ts";
 import { withDeadline } from "../../../../../lib/deadline.ts";
 import { USER_AGENT } from "../../../../../lib/version.ts";
-import { sendThroughTunnel } from "../../../../tunnel/send.ts";
 import type { EdgeBindings } from "../../../filters/edge-env.ts";
 import type { Hubs } from "../../../hub-client/index.ts";
 

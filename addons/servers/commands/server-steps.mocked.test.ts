@@ -1,0 +1,28 @@
+import { expect, test, vi } from "vitest";
+import { call, callOk, type Target } from "../../../infra/base/api.ts";
+import { progress } from "../../../infra/cli/output.ts";
+import type { Server } from "../deploy/join-file.ts";
+import { refuseMovingActive, retire } from "./server-steps.ts";
+
+vi.mock("../../../infra/base/api.ts");
+vi.mock("../../../infra/cli/output.ts");
+
+const target: Target = { url: "", token: null };
+
+test("a running server with the active cluster is replaced only after a promotion, and a dead one with a warning", async () => {
+  const clusters = ["a", "b"].map((cluster_id) => ({ cluster_id, healthy: true }));
+  const body = { services: [{ name: "web", clusters, active: { cluster_id: "a" } }] };
+  vi.mocked(call).mockResolvedValue({ ok: true, body } as never);
+  await expect(refuseMovingActive(target, ["a"], true)).rejects.toThrow("mpreg services promote web b");
+  await refuseMovingActive(target, ["b"], true);
+  expect(progress).not.toHaveBeenCalled();
+  await refuseMovingActive(target, ["a"], false);
+  expect(progress).toHaveBeenLastCalledWith(expect.stringContaining("without a promotion"));
+});
+
+test("the removal of a dead server warns if its record stays", async () => {
+  const hosts = [{ host: "shop.example", addresses: [{ hub_id: "oslo", value: "192.0.2.3", stays: "paused" }] }];
+  vi.mocked(callOk).mockResolvedValue({ hubs: [{ hub_id: "oslo", state: "failed" }], hosts } as never);
+  await retire(target, { name: "oslo" } as Server);
+  expect(progress).toHaveBeenLastCalledWith(expect.stringContaining("still leads to 192.0.2.3 (paused)"));
+});
