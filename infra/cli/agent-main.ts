@@ -6,9 +6,9 @@ import { exposeCommand } from "../../addons/tunnels/commands/expose.ts";
 import "../bin/npm-shell.js";
 import "../base/distant-hosts.ts";
 import { EXIT } from "../base/errors.ts";
-import { agentCommand } from "../cli/commands/agent.ts";
-import { validateConfigCommand } from "../cli/commands/validate-config.ts";
 import { fail } from "../cli/output.ts";
+import { agentCommand } from "./commands/catalog/agent.ts";
+import { validateConfigCommand } from "./commands/setup/validate-config.ts";
 
 const program = new Command("mpreg-agent")
   .description("The agent of a cluster. The other commands are in the package mpreg")

@@ -23,21 +23,21 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     start: {
       description: "Run a whole federation on this machine.",
       needsUnix: true,
-      load: async () => (await import("./commands/start.ts")).startCommand,
+      load: async () => (await import("./commands/run/start.ts")).startCommand,
     },
     stop: {
       description: "Stop the federation that runs on this machine.",
       needsUnix: true,
-      load: async () => (await import("./commands/stop.ts")).stopCommand,
+      load: async () => (await import("./commands/run/stop.ts")).stopCommand,
     },
     plan: {
       description: "Show what a deployment needs and what it would cost.",
-      load: async () => (await import("./commands/plan.ts")).planCommand,
+      load: async () => (await import("./commands/run/plan.ts")).planCommand,
     },
     deploy: {
       description: "Deploy a federation to Cloudflare, region by region.",
       needsUnix: true,
-      load: async () => (await import("./commands/deploy.ts")).deployCommand,
+      load: async () => (await import("./commands/run/deploy.ts")).deployCommand,
     },
     "start-node": {
       description: "Run one hub as its own process.",
@@ -57,190 +57,190 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
   Observe: {
     status: {
       description: "Show the health of hubs, clusters and regions.",
-      load: async () => (await import("./commands/status.ts")).statusCommand,
+      load: async () => (await import("./commands/observe/status.ts")).statusCommand,
     },
     console: {
       description: "Print a link that signs you in to the web console.",
-      load: async () => (await import("./commands/console.ts")).consoleCommand,
+      load: async () => (await import("./commands/observe/console.ts")).consoleCommand,
     },
     logs: {
       description: "Print the recent log lines of hubs.",
-      load: async () => (await import("./commands/logs.ts")).logsCommand,
+      load: async () => (await import("./commands/observe/logs.ts")).logsCommand,
     },
     watch: {
       description: "Print changes of hubs and clusters as they happen.",
-      load: async () => (await import("./commands/watch.ts")).watchCommand,
+      load: async () => (await import("./commands/observe/watch.ts")).watchCommand,
     },
     audit: {
       description: "List who changed what, and when.",
-      load: async () => (await import("./commands/audit.ts")).auditCommand,
+      load: async () => (await import("./commands/observe/audit.ts")).auditCommand,
     },
     topology: {
       description: "Show the hubs and links of the routing graph.",
-      load: async () => (await import("./commands/topology.ts")).topologyCommand,
+      load: async () => (await import("./commands/observe/topology.ts")).topologyCommand,
     },
     verify: {
       description: "Test a deployed federation from end to end.",
-      load: async () => (await import("./commands/verify.ts")).verifyCommand,
+      load: async () => (await import("./commands/observe/verify.ts")).verifyCommand,
     },
     "network-test": {
       description: "Test DNS, TCP, HTTP and WebSocket access to an edge.",
-      load: async () => (await import("./commands/network-test.ts")).networkTestCommand,
+      load: async () => (await import("./commands/observe/network-test.ts")).networkTestCommand,
     },
   },
   "Catalog and routing": {
     clusters: {
       description: "List, inspect, drain and remove clusters.",
-      load: async () => (await import("./commands/clusters.ts")).clustersCommand,
+      load: async () => (await import("./commands/catalog/clusters.ts")).clustersCommand,
     },
     services: {
       description: "List and inspect the services that clusters offer.",
-      load: async () => (await import("./commands/services.ts")).servicesCommand,
+      load: async () => (await import("./commands/catalog/services.ts")).servicesCommand,
     },
     hubs: {
       description: "List and inspect hubs.",
-      load: async () => (await import("./commands/hubs.ts")).hubsCommand,
+      load: async () => (await import("./commands/catalog/hubs.ts")).hubsCommand,
     },
     regions: {
       description: "List regions, remove one, or add it again.",
-      load: async () => (await import("./commands/regions.ts")).regionsCommand,
+      load: async () => (await import("./commands/catalog/regions.ts")).regionsCommand,
     },
     register: {
       description: "Register a cluster and its services once.",
-      load: async () => (await import("./commands/register.ts")).registerCommand,
+      load: async () => (await import("./commands/catalog/register.ts")).registerCommand,
     },
     agent: {
       description: "Keep a cluster registered while its services run.",
-      load: async () => (await import("./commands/agent.ts")).agentCommand,
+      load: async () => (await import("./commands/catalog/agent.ts")).agentCommand,
     },
     route: {
       description: "Ask which cluster a client should use for a service.",
-      load: async () => (await import("./commands/route.ts")).routeCommand,
+      load: async () => (await import("./commands/catalog/route.ts")).routeCommand,
     },
     replay: {
       description: "Repeat a past route with its original catalog.",
-      load: async () => (await import("./commands/replay.ts")).replayCommand,
+      load: async () => (await import("./commands/catalog/replay.ts")).replayCommand,
     },
     simulate: {
       description: "Predict where clients go after a failure or a change.",
-      load: async () => (await import("./commands/simulate.ts")).simulateCommand,
+      load: async () => (await import("./commands/catalog/simulate.ts")).simulateCommand,
     },
   },
   "Shared state": {
     state: {
       description: "Read, write, delete, list and watch keys.",
-      load: async () => (await import("./commands/state.ts")).stateCommand,
+      load: async () => (await import("./commands/state/state.ts")).stateCommand,
     },
     lock: {
       description: "Run a command while holding a lock.",
       needsUnix: true,
-      load: async () => (await import("./commands/lock.ts")).lockCommand,
+      load: async () => (await import("./commands/state/lock.ts")).lockCommand,
     },
     leases: {
       description: "List, grant, renew and revoke leases.",
-      load: async () => (await import("./commands/leases.ts")).leasesCommand,
+      load: async () => (await import("./commands/state/leases.ts")).leasesCommand,
     },
     proposals: {
       description: "Propose values to the hubs, and vote on them.",
-      load: async () => (await import("./commands/proposals.ts")).proposalsCommand,
+      load: async () => (await import("./commands/state/proposals.ts")).proposalsCommand,
     },
   },
   Operate: {
     config: {
       description: "Read and change settings while hubs run.",
-      load: async () => (await import("./commands/config.ts")).configCommand,
+      load: async () => (await import("./commands/operate/config.ts")).configCommand,
     },
     drain: {
       description: "Move clusters and leadership off a hub or a region.",
-      load: async () => (await import("./commands/drain.ts")).drainCommand,
+      load: async () => (await import("./commands/operate/drain.ts")).drainCommand,
     },
     undrain: {
       description: "Put a hub or a region back into service.",
-      load: async () => (await import("./commands/drain.ts")).undrainCommand,
+      load: async () => (await import("./commands/operate/drain.ts")).undrainCommand,
     },
     shutdown: {
       description: "Make a hub or a region leave the federation cleanly.",
-      load: async () => (await import("./commands/shutdown.ts")).shutdownCommand,
+      load: async () => (await import("./commands/operate/shutdown.ts")).shutdownCommand,
     },
     "rolling-update": {
       description: "Update one region after another to a new build.",
       needsUnix: true,
-      load: async () => (await import("./commands/rolling-update.ts")).rollingUpdateCommand,
+      load: async () => (await import("./commands/operate/rolling-update.ts")).rollingUpdateCommand,
     },
     backup: {
       description: "Save keys, clusters, ballots, federation decisions, and sites with their secrets to a file.",
-      load: async () => (await import("./commands/backup.ts")).backupCommand,
+      load: async () => (await import("./commands/operate/backup.ts")).backupCommand,
     },
     restore: {
       description: "Load a backup into an empty federation.",
-      load: async () => (await import("./commands/backup.ts")).restoreCommand,
+      load: async () => (await import("./commands/operate/backup.ts")).restoreCommand,
     },
     "keep-log": {
       description: "Repair a group that has two logs, or has lost its disks.",
-      load: async () => (await import("./commands/keep-log.ts")).keepLogCommand,
+      load: async () => (await import("./commands/operate/keep-log.ts")).keepLogCommand,
     },
     "dr-drill": {
       description: "Test a backup by restoring it into a new local planet.",
       needsUnix: true,
-      load: async () => (await import("./commands/dr-drill.ts")).drillCommand,
+      load: async () => (await import("./commands/operate/dr-drill.ts")).drillCommand,
     },
     chaos: {
       description: "Inject faults into the local planet.",
       needsUnix: true,
-      load: async () => (await import("./commands/chaos.ts")).chaosCommand,
+      load: async () => (await import("./commands/operate/chaos.ts")).chaosCommand,
     },
     destroy: {
       description: "Remove a deployment and its data from Cloudflare.",
       needsUnix: true,
-      load: async () => (await import("./commands/destroy.ts")).destroyCommand,
+      load: async () => (await import("./commands/operate/destroy.ts")).destroyCommand,
     },
   },
   "Sites, in the order of use": {
     init: {
       description: "Write the files for a Worker, a federation or a site into this folder.",
-      load: async () => (await import("./commands/init.ts")).initCommand,
+      load: async () => (await import("./commands/setup/init.ts")).initCommand,
     },
     apply: {
       description: "Put a sites file into effect.",
-      load: async () => (await import("./commands/apply.ts")).applyCommand,
+      load: async () => (await import("./commands/sites/apply.ts")).applyCommand,
     },
     sites: {
       description: "List hosts and services with their health.",
-      load: async () => (await import("./commands/sites.ts")).sitesCommand,
+      load: async () => (await import("./commands/sites/sites.ts")).sitesCommand,
     },
     maintenance: {
       description: "Turn a site's maintenance page on or off.",
-      load: async () => (await import("./commands/maintenance.ts")).maintenanceCommand,
+      load: async () => (await import("./commands/sites/maintenance.ts")).maintenanceCommand,
     },
     rollback: {
       description: "Return to an earlier version of the sites file.",
-      load: async () => (await import("./commands/apply.ts")).rollbackCommand,
+      load: async () => (await import("./commands/sites/apply.ts")).rollbackCommand,
     },
   },
   "More about sites": {
     traffic: {
       description: "Show requests, errors, latency and uptime.",
-      load: async () => (await import("./commands/traffic.ts")).trafficCommand,
+      load: async () => (await import("./commands/sites/traffic.ts")).trafficCommand,
     },
     requests: {
       description: "List recent requests that failed, were retried or were slow.",
-      load: async () => (await import("./commands/requests.ts")).requestsCommand,
+      load: async () => (await import("./commands/sites/requests.ts")).requestsCommand,
     },
     incidents: {
       description: "List what failed, when, who saw it and where clients went.",
-      load: async () => (await import("./commands/incidents.ts")).incidentsCommand,
+      load: async () => (await import("./commands/sites/incidents.ts")).incidentsCommand,
     },
     dns: {
       description: "Show the public DNS records that the hubs keep, or pause their changes.",
-      load: async () => (await import("./commands/dns.ts")).dnsCommand,
+      load: async () => (await import("./commands/sites/dns.ts")).dnsCommand,
     },
     notifications: {
       description: "List deliveries of notifications, or send a test message.",
-      load: async () => (await import("./commands/notifications.ts")).notificationsCommand,
+      load: async () => (await import("./commands/sites/notifications.ts")).notificationsCommand,
     },
     canary: {
       description: "Move clients to a new version step by step, and stop if it is worse.",
-      load: async () => (await import("./commands/canary.ts")).canaryCommand,
+      load: async () => (await import("./commands/sites/canary.ts")).canaryCommand,
     },
     expose: {
       description: "Put a local port behind a service, through a tunnel.",
@@ -248,17 +248,17 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     export: {
       description: "Print what is applied as a sites file, without secrets.",
-      load: async () => (await import("./commands/sites.ts")).exportCommand,
+      load: async () => (await import("./commands/sites/sites.ts")).exportCommand,
     },
   },
   "Set up": {
     "validate-config": {
       description: "Check node, federation, cluster and sites files.",
-      load: async () => (await import("./commands/validate-config.ts")).validateConfigCommand,
+      load: async () => (await import("./commands/setup/validate-config.ts")).validateConfigCommand,
     },
     token: {
       description: "Issue and revoke tokens for the API.",
-      load: async () => (await import("./commands/token.ts")).tokenCommand,
+      load: async () => (await import("./commands/setup/token.ts")).tokenCommand,
     },
     "rotate-key": {
       description: "Change the secret of your servers, or a local planet's peer key.",
@@ -268,7 +268,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     completion: {
       description: "Print a completion script for bash, zsh or fish.",
       load: async () => {
-        const { completionCommand } = await import("./commands/completion.ts");
+        const { completionCommand } = await import("./commands/setup/completion.ts");
         return (command) => completionCommand(command, programFor);
       },
     },

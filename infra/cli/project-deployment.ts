@@ -8,7 +8,7 @@ import { issueToken, type Role } from "../base/runtime/tokens.ts";
 import { previousDeployment } from "../deploy/changed-deployment.ts";
 import type { Deployable } from "../deploy/deployable.ts";
 import { hubsOf } from "../deploy/plan.ts";
-import { topologyToDeploy } from "./commands/plan.ts";
+import { topologyToDeploy } from "./commands/run/plan.ts";
 import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
 import { FEDERATION_FILE } from "./project.ts";

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { sharedScriptOf } from "../../hub-core/base/config/index.ts";
+import { expectedUsage } from "./bill/expected-bill.ts";
 import { deployable } from "./deployable.ts";
 import { type DeployableSites, deployableSites, readDeployableSites } from "./deployable-sites.ts";
-import { expectedUsage } from "./expected-bill.ts";
 
 const { federation } = deployable(
   `

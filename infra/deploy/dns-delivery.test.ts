@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
 import { NO_OVERRIDES } from "../../lib/proxy/overrides.ts";
-import { checksOf, checkUsage } from "./check-usage.ts";
+import { checksOf, checkUsage } from "./bill/check-usage.ts";
 import { deployable } from "./deployable.ts";
 import { type DeployableSites, deployableSites } from "./deployable-sites.ts";
 import { type Answers, federationText, sitesText } from "./first-files.ts";

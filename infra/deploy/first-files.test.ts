@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { findPlace } from "../../hub-core/base/config/index.ts";
 import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
-import { survivesOfFederation } from "../cli/commands/survives.ts";
+import { survivesOfFederation } from "../cli/commands/run/survives.ts";
 import { deployable } from "./deployable.ts";
 import { type Answers, federationText, needsOwnName, sitesText } from "./first-files.ts";
 

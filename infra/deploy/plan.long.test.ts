@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { idleWork } from "./bill/idle-work.ts";
 import { deployable, readDeployable } from "./deployable.ts";
 import { memoryWarnings } from "./expected-memory.ts";
-import { idleWork } from "./idle-work.ts";
 import { planOf } from "./plan.ts";
 
 const PROFILES = ["responsive", "economy"] as const;

@@ -7,15 +7,15 @@ import {
   sharedScriptOf,
 } from "../../hub-core/base/config/index.ts";
 import { ORDINARY } from "../../hub-core/services/files/cluster-shape.ts";
-import { missesPerSecond, workerIsolates } from "./cached-reads.ts";
-import { checksOf } from "./check-usage.ts";
+import { missesPerSecond, workerIsolates } from "./bill/cached-reads.ts";
+import { checksOf } from "./bill/check-usage.ts";
+import { expectedBill, type Traffic } from "./bill/expected-bill.ts";
+import { type HubCalls, type HubShortage, hubCalls, hubShortages, isolatesOf } from "./bill/hub-calls.ts";
+import type { BilledProfile } from "./bill/idle-work.ts";
+import { paidPlanReasons } from "./bill/paid-plan.ts";
 import type { Deployable } from "./deployable.ts";
 import { type DeployableSites, deployableSites, isRouted, isWildcardHost } from "./deployable-sites.ts";
-import { expectedBill, type Traffic } from "./expected-bill.ts";
 import { type ExpectedMemory, expectedMemory } from "./expected-memory.ts";
-import { type HubCalls, type HubShortage, hubCalls, hubShortages, isolatesOf } from "./hub-calls.ts";
-import type { BilledProfile } from "./idle-work.ts";
-import { paidPlanReasons } from "./paid-plan.ts";
 import { inOrder } from "./roll-out-order.ts";
 import { type Secret, secretStates } from "./secrets.ts";
 

@@ -2,7 +2,7 @@
 import { registerHooks } from "node:module";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Applied } from "../../hub-core/apply/answers.ts";
-import { failoverWarnings } from "../../infra/cli/commands/changed-fields.ts";
+import { failoverWarnings } from "../../infra/cli/commands/sites/changed-fields.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 // Only workerd has this module. A mock of Vitest would need the whole edge to be transformed.

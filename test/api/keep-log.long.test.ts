@@ -2,7 +2,12 @@ import { expect, test } from "vitest";
 import type { GroupLog } from "../../client/answers.ts";
 import { answerOf, cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import { Servers, THREE_SERVERS } from "../../hub-core/hub/servers.test-helper.ts";
-import { type GroupCalls, keepLog, regainQuorum, type SavedLog } from "../../infra/cli/commands/keep-log-steps.ts";
+import {
+  type GroupCalls,
+  keepLog,
+  regainQuorum,
+  type SavedLog,
+} from "../../infra/cli/commands/operate/keep-log-steps.ts";
 
 const HOOK = { name: "hook", type: "webhook", url: "https://hook.example/", secret: "hush".repeat(8) } as const;
 const sites = (name: string, more = {}) => ({

@@ -6,9 +6,9 @@ import { parseArgs } from "node:util";
 import { monthlyBill } from "../../hub-core/base/config/index.ts";
 import { MONTH_MS } from "../../hub-core/base/config/prices.ts";
 import { Random } from "../../hub-core/base/random.ts";
-import { expectedUsage } from "../../infra/deploy/expected-bill.ts";
-import measured from "../../infra/deploy/measured.json" with { type: "json" };
-import { SITE_DATA_CENTRES } from "../../infra/deploy/site-calls.ts";
+import { expectedUsage } from "../../infra/deploy/bill/expected-bill.ts";
+import measured from "../../infra/deploy/bill/measured.json" with { type: "json" };
+import { SITE_DATA_CENTRES } from "../../infra/deploy/bill/site-calls.ts";
 import { type Count, count, type Scenario } from "./bill/count.ts";
 import { Scheduler } from "./bill/scheduler.ts";
 import { printReport, quantile, thisMachine } from "./table.ts";
@@ -99,7 +99,7 @@ printReport(
     columns: ["requests a second", ...rates.map(String)],
     rows: names.map((name) => [name, ...columns.map((figures) => shown(figures[name]))]),
     notes: [
-      "CPU time is the number of invocations and of new isolates times their time on workerd, from infra/deploy/measured.json",
+      "CPU time is the number of invocations and of new isolates times their time on workerd, from infra/deploy/bill/measured.json",
     ],
   },
   values.json,

@@ -1,6 +1,6 @@
 /**
  * Compares the hourly work of idle hubs with the model of `mpreg plan`. Without `--quick`, it also measures an edge's
- * cost per request and writes it to infra/deploy/measured.json.
+ * cost per request and writes it to infra/deploy/bill/measured.json.
  *
  * A hub is awake while it cannot hibernate, not counting the time in which it uses the CPU. With `economy`, a check
  * interval below 9 s wakes a hub more often than `mpreg plan` assumes.
@@ -8,7 +8,7 @@
 import { readFileSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import measured from "../../infra/deploy/measured.json" with { type: "json" };
+import measured from "../../infra/deploy/bill/measured.json" with { type: "json" };
 import type { LocalPlanet } from "../planet/local-planet.ts";
 import { hubHours, onPlanet, WORK_COLUMNS, workCells } from "./hub-hours/measure.ts";
 import { printReport, thisMachine } from "./table.ts";
@@ -63,5 +63,5 @@ printReport(
 if (!quick) {
   const topology = await readFile(join(ROOT, "test/planet/three-regions.yaml"), "utf8");
   const updated = { ...measured, edgeCpuMsPerRequest: await onPlanet(topology, edgeCpuMs) };
-  await writeFile(join(ROOT, "infra/deploy/measured.json"), `${JSON.stringify(updated, null, 2)}\n`);
+  await writeFile(join(ROOT, "infra/deploy/bill/measured.json"), `${JSON.stringify(updated, null, 2)}\n`);
 }

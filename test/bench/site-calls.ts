@@ -1,12 +1,12 @@
 /**
  * Measures the CPU time of one call from a site Worker to a region, on workerd. Without `--quick`, it writes the result
- * to infra/deploy/measured.json, for `mpreg plan` and the benchmark `bill`. Needs Linux.
+ * to infra/deploy/bill/measured.json, for `mpreg plan` and the benchmark `bill`. Needs Linux.
  */
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
-import measured from "../../infra/deploy/measured.json" with { type: "json" };
+import measured from "../../infra/deploy/bill/measured.json" with { type: "json" };
 import { call, Planet, SOON } from "../hubs/region.ts";
 import { until } from "../planet/local-planet.ts";
 import { cpuMsOf } from "./edge/runtime.ts";
@@ -55,7 +55,7 @@ try {
     process.argv.includes("--json"),
   );
   const updated = { ...measured, cpuMsPerSiteCall: Number(median(samples).toPrecision(2)) };
-  const file = join(import.meta.dirname, "../../infra/deploy/measured.json");
+  const file = join(import.meta.dirname, "../../infra/deploy/bill/measured.json");
   if (!quick) await writeFile(file, `${JSON.stringify(updated, null, 2)}\n`);
 } finally {
   await planet.stop();

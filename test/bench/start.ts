@@ -1,7 +1,7 @@
 /**
  * The CPU time of a new isolate's start and first request, next to a small Worker of Hono and jose. Needs Linux.
  *   npm run bench -- start [--clusters=20 --against=CLONE --quick --json --write]
- * `--write` stores the figures for `mpreg plan` in infra/deploy/measured.json.
+ * `--write` stores the figures for `mpreg plan` in infra/deploy/bill/measured.json.
  */
 import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { cluster, declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import { ROOT, SITE_ENTRY } from "../../infra/base/layout.ts";
-import measured from "../../infra/deploy/measured.json" with { type: "json" };
+import measured from "../../infra/deploy/bill/measured.json" with { type: "json" };
 import { median, medianAndRange, printReport, thisMachine } from "./table.ts";
 import { edgeOf, Lab, REGIONS, SECRETS, tokenOf, VISITOR, write } from "./uploaded/lab.ts";
 import type { Isolate, Process } from "./uploaded/process.ts";
@@ -177,7 +177,7 @@ try {
       cpuMsToParse: totalOf(({ vars }) => vars) - totalOf(({ path }) => path === ROUTE),
       cpuMsPerNewSite: totalOf(({ site }) => site),
     };
-    await writeFile(join(ROOT, "infra/deploy/measured.json"), `${JSON.stringify(updated, null, 2)}\n`);
+    await writeFile(join(ROOT, "infra/deploy/bill/measured.json"), `${JSON.stringify(updated, null, 2)}\n`);
   }
 } finally {
   await lab.close();

@@ -43,7 +43,7 @@ async function complaint({ args, whole }: MpregLine): Promise<string | null> {
 const { scripts } = JSON.parse(readText("package.json")) as { scripts: Record<string, string> };
 
 /** `mpreg deploy` prints commands for wrangler too. */
-const WRANGLER_PAGES = [...PAGES, "infra/cli/commands/deploy.ts"];
+const WRANGLER_PAGES = [...PAGES, "infra/cli/commands/run/deploy.ts"];
 
 interface Rule {
   readonly title: string;

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { Cluster } from "../../client/answers.ts";
-import { clusterDetails } from "../../infra/cli/commands/cluster-text.ts";
+import { clusterDetails } from "../../infra/cli/commands/catalog/cluster-text.ts";
 import { everyoneAlive } from "../hubs/answers.ts";
 import { call, type Planet, type Region, SOON, userToken } from "../hubs/region.ts";
 import { crashAll, Service } from "../hubs/service.ts";

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { REVOKED_SUBJECTS, REVOKED_TOKENS } from "../../hub-core/protocols/reserved-keys/keys.ts";
 import { Revocations } from "../../hub-core/protocols/reserved-keys/revocations.ts";
-import { subjectOf } from "../../infra/cli/commands/token.ts";
+import { subjectOf } from "../../infra/cli/commands/setup/token.ts";
 import { revokeSchema } from "../../workers/edge/handlers/admin/revocations.ts";
 import { keySchema } from "../../workers/edge/handlers/keys/state/keys.ts";
 import { awkward } from "./fields.ts";

@@ -4,7 +4,7 @@ import { callOk, type Target } from "../../../infra/base/api.ts";
 import { CommandError } from "../../../infra/base/errors.ts";
 import { CURRENT_ROSTER, ROSTER_FILE } from "../../../infra/base/layout.ts";
 import { readText } from "../../../infra/base/runtime/files.ts";
-import { decidedStates } from "../../../infra/cli/commands/regions.ts";
+import { decidedStates } from "../../../infra/cli/commands/catalog/regions.ts";
 import { hideAndReport } from "../../../infra/cli/hide-secrets.ts";
 import { progress } from "../../../infra/cli/output.ts";
 import { PORTS, type Roster, type Server } from "../deploy/join-file.ts";

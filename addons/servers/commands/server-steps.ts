@@ -5,7 +5,7 @@ import { call, callOk, type Target } from "../../../infra/base/api.ts";
 import { CommandError } from "../../../infra/base/errors.ts";
 import { departed, drained, unfinishedText } from "../../../infra/base/rollout/hub-duties.ts";
 import { passBallot } from "../../../infra/cli/ballot.ts";
-import { decidedStates, PREFIX } from "../../../infra/cli/commands/regions.ts";
+import { decidedStates, PREFIX } from "../../../infra/cli/commands/catalog/regions.ts";
 import { endSteps, progress, step } from "../../../infra/cli/output.ts";
 import { accessOf } from "../../../infra/cli/target.ts";
 import { DEFAULT_STATE_DIR } from "../../../infra/local/federation-state.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { passBallot } from "../../../infra/cli/ballot.ts";
-import { decidedStates, PREFIX } from "../../../infra/cli/commands/regions.ts";
+import { decidedStates, PREFIX } from "../../../infra/cli/commands/catalog/regions.ts";
 import { SITES_FILE } from "../../../infra/cli/project.ts";
 import type { Roster } from "../deploy/join-file.ts";
 import { readRoster, writeRoster } from "../deploy/roster.ts";
@@ -14,13 +14,13 @@ import { serversCommand } from "./servers.ts";
 
 vi.mock("../mesh/key-orders.ts", () => ({ missedOrder: async () => null }));
 vi.mock("./project-servers.ts", () => ({ targetAmong: async () => ({}) }));
-vi.mock("../../../infra/cli/commands/apply.ts", () => ({
+vi.mock("../../../infra/cli/commands/sites/apply.ts", () => ({
   declarationIn: vi.fn(),
   applyDeclaration: async () => ({ changed: false }),
 }));
 vi.mock("../../../infra/cli/ballot.ts");
 vi.mock("../../../infra/cli/output.ts");
-vi.mock("../../../infra/cli/commands/regions.ts");
+vi.mock("../../../infra/cli/commands/catalog/regions.ts");
 
 test("a removed server is admitted again, although only the restored hubs know of its removal", async () => {
   const [before, folder] = [process.cwd(), await mkdtemp(join(tmpdir(), "mpreg-servers-"))];

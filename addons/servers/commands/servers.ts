@@ -7,7 +7,7 @@ import { callOk, isTransient, type Target } from "../../../infra/base/api.ts";
 import { CommandError, EXIT, usageError } from "../../../infra/base/errors.ts";
 import { readText } from "../../../infra/base/runtime/files.ts";
 import { freshKey } from "../../../infra/base/runtime/secrets.ts";
-import { applyDeclaration, declarationIn } from "../../../infra/cli/commands/apply.ts";
+import { applyDeclaration, declarationIn } from "../../../infra/cli/commands/sites/apply.ts";
 import { hideServerSecrets } from "../../../infra/cli/hide-secrets.ts";
 import { print, progress, terminalWidth } from "../../../infra/cli/output.ts";
 import { separateNames } from "../../../infra/cli/parse-name.ts";

@@ -9,7 +9,7 @@ import { type ClusterFile, parseClusterFile } from "../../../hub-core/services/f
 import { parseSitesFile } from "../../../hub-core/services/files/sites-file.ts";
 import { call, callOk, problemError, type Target } from "../../../infra/base/api.ts";
 import { usageError } from "../../../infra/base/errors.ts";
-import { runAgent } from "../../../infra/cli/commands/agent.ts";
+import { runAgent } from "../../../infra/cli/commands/catalog/agent.ts";
 import { progress } from "../../../infra/cli/output.ts";
 import { wholeNumber } from "../../../infra/cli/parse-number.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../../infra/cli/target.ts";

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
+import { fromFlags, lookAt, service, withFlags } from "./catalog/register.ts";
+import { query } from "./catalog/route.ts";
 import { testEdge } from "./edge.test-helper.ts";
-import { fromFlags, lookAt, service, withFlags } from "./register.ts";
-import { named } from "./revocations.ts";
-import { query } from "./route.ts";
-import { whatNext } from "./start.ts";
-import { duration, lifetime, namespaces, verbs } from "./token.ts";
+import { whatNext } from "./run/start.ts";
+import { named } from "./setup/revocations.ts";
+import { duration, lifetime, namespaces, verbs } from "./setup/token.ts";
 
 const edge = testEdge();
 

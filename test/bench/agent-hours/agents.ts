@@ -6,7 +6,7 @@ import pLimit from "p-limit";
 import type { FederationHub } from "../../../hub-core/base/config/index.ts";
 import { Random } from "../../../hub-core/base/random.ts";
 import { invariant } from "../../../hub-core/base/types.ts";
-import { REPORT_EVERY_MS } from "../../../infra/deploy/agent-work.ts";
+import { REPORT_EVERY_MS } from "../../../infra/deploy/bill/agent-work.ts";
 import { type LocalPlanet, until } from "../../planet/local-planet.ts";
 import { AgentSocket } from "./agent-socket.ts";
 

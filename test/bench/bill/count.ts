@@ -8,9 +8,9 @@ import type { Declaration } from "../../../hub-core/services/declaration/declara
 import { parseSitesFile } from "../../../hub-core/services/files/sites-file.ts";
 import type { Traffic } from "../../../hub-core/services/traffic/answers.ts";
 import { ownToken } from "../../../infra/base/runtime/tokens.ts";
+import { ERROR_RATE, ISOLATE_LIFE_MS, siteIsolates } from "../../../infra/deploy/bill/site-calls.ts";
 import { deployable } from "../../../infra/deploy/deployable.ts";
 import { type Answers, federationText, sitesText } from "../../../infra/deploy/first-files.ts";
-import { ERROR_RATE, ISOLATE_LIFE_MS, siteIsolates } from "../../../infra/deploy/site-calls.ts";
 import { Platform, USER_KEY } from "./platform.ts";
 import type { Scheduler } from "./scheduler.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type HubWork, hubUsage, type Meter, parseFederationFile, usdOf } from "../../../hub-core/base/config/index.ts";
 import { profileValues } from "../../../hub-core/base/config/profiles.ts";
-import { type BilledProfile, idleWork } from "../../../infra/deploy/idle-work.ts";
+import { type BilledProfile, idleWork } from "../../../infra/deploy/bill/idle-work.ts";
 import { LocalPlanet } from "../../planet/local-planet.ts";
 import { withClusters } from "./clusters.ts";
 import { countedWork, type Spans } from "./counted-work.ts";

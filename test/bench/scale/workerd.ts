@@ -17,7 +17,7 @@ import { hash32 } from "../../../hub-core/base/random.ts";
 import type { Coordinates } from "../../../hub-core/base/types.ts";
 import { LOAD_REFRESH_MS } from "../../../hub-core/catalog/registry/health/load-pacer.ts";
 import type { ClusterRegistration } from "../../../hub-core/catalog/registry/index.ts";
-import { shapeIn } from "../../../infra/cli/commands/plan-like.ts";
+import { shapeIn } from "../../../infra/cli/commands/run/plan-like.ts";
 import { readDeployable } from "../../../infra/deploy/deployable.ts";
 import { expectedMemory, inMiB } from "../../../infra/deploy/expected-memory.ts";
 import { regionScript, writeScript } from "../../../infra/deploy/region-script.ts";

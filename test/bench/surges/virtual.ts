@@ -4,7 +4,7 @@ import { Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { Probe, Report } from "../../../infra/agent/probe.ts";
 import { issueToken } from "../../../infra/base/runtime/tokens.ts";
-import { ISOLATE_LIFE_MS } from "../../../infra/deploy/site-calls.ts";
+import { ISOLATE_LIFE_MS } from "../../../infra/deploy/bill/site-calls.ts";
 import { sleep } from "../../../lib/waits.ts";
 import { callApi, declarationOf, HUBS_SETTLE_MS, KILLED_ISOLATES } from "../bill/count.ts";
 import { type DataCentre, Platform, roundTripMs, USER_KEY } from "../bill/platform.ts";

@@ -2,8 +2,8 @@
 import { type Bill, monthlyBill } from "../../../hub-core/base/config/index.ts";
 import { Random } from "../../../hub-core/base/random.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
-import { expectedBill, type Traffic } from "../../../infra/deploy/expected-bill.ts";
-import { siteIsolates } from "../../../infra/deploy/site-calls.ts";
+import { expectedBill, type Traffic } from "../../../infra/deploy/bill/expected-bill.ts";
+import { siteIsolates } from "../../../infra/deploy/bill/site-calls.ts";
 import type { DataCentre } from "../bill/platform.ts";
 import { Scheduler } from "../bill/scheduler.ts";
 import { quantile } from "../table.ts";

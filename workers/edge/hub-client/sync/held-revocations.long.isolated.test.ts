@@ -7,7 +7,7 @@ import { REVOCATION_LEASE_MS, REVOCATION_WAIT_MS } from "../../../../hub-core/ba
 import { REVOCATION_LEASES_SINCE } from "../../../../hub-core/base/wire/versions.ts";
 import { EMPTY } from "../../../../hub-core/hub/hub-world.test-helper.ts";
 import { type Question, REVOKED_TOKENS } from "../../../../hub-core/hub/index.ts";
-import { hubCalls } from "../../../../infra/deploy/hub-calls.ts";
+import { hubCalls } from "../../../../infra/deploy/bill/hub-calls.ts";
 import { sleep } from "../../../../lib/waits.ts";
 import { handle, isolateOf } from "../../app.test-helper.ts";
 import { anyone } from "../../filters/auth/index.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { refused } from "../../../../hub-core/base/problem.ts";
 import type { Question } from "../../../../hub-core/hub/index.ts";
-import { hubCalls } from "../../../../infra/deploy/hub-calls.ts";
+import { hubCalls } from "../../../../infra/deploy/bill/hub-calls.ts";
 import type { Observed } from "../../../../test/bench/isolates/fleet.ts";
 import { median, quantile } from "../../../../test/bench/table.ts";
 import { isolateOf } from "../../app.test-helper.ts";

@@ -1,0 +1,54 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { programFor } from "../../program.ts";
+
+let directory: string;
+beforeAll(async () => {
+  directory = await mkdtemp(join(tmpdir(), "mpreg-agent-"));
+});
+afterAll(() => rm(directory, { recursive: true }));
+
+async function runAgent(token: string | Buffer, edge: string): Promise<unknown> {
+  const [config, file] = [join(directory, "cluster.yaml"), join(directory, "token.txt")];
+  await writeFile(file, token);
+  const cluster = { id: "a", endpoints: ["http://127.0.0.1:1"] };
+  await writeFile(config, JSON.stringify({ cluster, services: [{ name: "s" }], edges: [edge], token_file: file }));
+  vi.stubEnv("MPREG_TOKEN", undefined);
+  const args = ["agent", "--config", config];
+  return (await programFor(args)).parseAsync(args, { from: "user" });
+}
+
+test("a token that PowerShell wrote to a file is sent as it is meant", async () => {
+  const seen: (string | undefined)[] = [];
+  const server = createServer((request, response) => {
+    seen.push(request.headers.authorization);
+    response.writeHead(403, { "content-type": "application/json" }).end('{"code":"forbidden","status":403}');
+  }).listen(0, "127.0.0.1");
+  await new Promise((listening) => server.once("listening", listening));
+  const { port } = server.address() as AddressInfo;
+  void runAgent(Buffer.from("\uFEFFeyJ.e30.c2ln\r\n", "utf16le"), `http://127.0.0.1:${port}`).catch(() => null);
+  await vi.waitFor(() => expect(seen).toContain("Bearer eyJ.e30.c2ln"), 10_000);
+  process.emit("SIGTERM");
+  server.closeAllConnections();
+  server.close();
+});
+
+test("a file without a usable token is named", async () => {
+  await expect(runAgent("\r\n", "http://127.0.0.1:1")).rejects.toThrow("token.txt is empty");
+  await expect(runAgent("eyJ.e30”", "http://127.0.0.1:1")).rejects.toThrow("contains a right double quotation mark");
+});
+
+test("a dry run names the place that was taken, and others of that name", async () => {
+  const config = join(directory, "placed.yaml");
+  const cluster = { id: "a", place: "Portland", endpoints: ["http://127.0.0.1:1"] };
+  await writeFile(config, JSON.stringify({ cluster, services: [{ name: "s" }] }));
+  const print = vi.spyOn(process.stdout, "write").mockReturnValue(true);
+  const args = ["agent", "--config", config, "--dry-run"];
+  await (await programFor(args)).parseAsync(args, { from: "user" });
+  expect(print.mock.calls.join("\n")).toMatch(/^would register in Portland, OR, US \(not in Portland, ME, US/);
+  print.mockRestore();
+});

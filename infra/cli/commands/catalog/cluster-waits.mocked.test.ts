@@ -1,0 +1,101 @@
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { Cluster } from "../../../../client/answers.ts";
+import { delaysOf, type UseView } from "../../../../hub-core/services/traffic/cluster-use.ts";
+import { callOk, type Target } from "../../../base/api.ts";
+import { progress } from "../../output.ts";
+import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
+
+vi.mock("../../../base/api.ts", () => ({ callOk: vi.fn(), segment: String }));
+vi.mock("../../output.ts", () => ({ progress: vi.fn(), step: vi.fn(), endSteps: vi.fn() }));
+
+type Scene = Partial<UseView> & {
+  readonly active?: object;
+  readonly silent?: string[];
+  readonly own?: object;
+  readonly withheld?: Record<string, string>;
+};
+const EJECTED = { healthy: false, failing_endpoints: [{ reason: "7 requests hung" }] };
+const RECORD = { host: "shop.example", clear_in_ms: null, stays: null, is_back: false };
+
+/** Runs against Cloudflare's delays. `scene` holds for the first 100 s. Returns the seconds until the write and the end. */
+async function timed(wait: typeof drainAndWait, scene: Scene, timeoutMs = 300_000): Promise<number[]> {
+  vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const start = performance.now();
+  const seconds = (): number => (performance.now() - start) / 1_000;
+  const now = (): Scene => (seconds() < 100 ? scene : {});
+  const times: number[] = [];
+  const write = { $post: () => times.push(seconds()) };
+  const usual = {
+    state: wait === drainAndWait ? "draining" : "passing",
+    keeps_ms: 0,
+    idle_ms: null,
+    dns: [],
+    readiness: { fault: null, age_ms: 0 },
+  };
+  const clusters = ["a", "b"].map((cluster_id) => ({
+    cluster_id,
+    healthy: true,
+    withheld: scene.withheld?.[cluster_id],
+  }));
+  const api = {
+    clusters: { ":id": { drain: write, undrain: write, check: { $post: () => null } } },
+    sites: {
+      $get: () => ({
+        sites: [{ hosts: ["shop.example"], service: "web", paths: [] }],
+        services: [
+          { name: "web", clusters: clusters.with(0, { ...clusters[0], ...now().own } as never), active: now().active },
+        ],
+      }),
+    },
+    traffic: {
+      use: {
+        $get: () => ({ views: [{ ...usual, ...now() }], silent: now().silent ?? [], ...delaysOf(null, 5_000, false) }),
+      },
+    },
+  };
+  vi.mocked(callOk).mockImplementation(async (_, ask) => ask({ api } as never) as never);
+  await Promise.all([
+    wait({} as Target, { cluster_id: "a", health_check: {} } as Cluster, timeoutMs),
+    vi.runAllTimersAsync(),
+  ]);
+  return [...times, seconds()];
+}
+
+test.each<[string, Scene, number]>([
+  ["quiet isolates", {}, 47 + 29],
+  ["a hub that lags", { state: "passing" }, 100 + 47 + 29],
+  ["a silent hub", { silent: ["far"] }, 100 + 47 + 29],
+  ["pinned visitors", { keeps_ms: 1 }, 100 + 29],
+  ["no visitor of a stopped version", { keeps_ms: 1, withheld: { a: "stopped", b: "stopped" } }, 47 + 29],
+  ["its DNS record", { dns: [RECORD] }, 100 + 29],
+  ["the TTL", { dns: [{ ...RECORD, clear_in_ms: 1 }] }, 100 + 29],
+  ["another active cluster", { active: { cluster_id: "a", automatic_failover: true } }, 100 + 29],
+  ["a request under way", { idle_ms: 28_000 }, 100],
+])("SITE-31: a drain waits for %s", async (_, scene, end) => {
+  expect(await timed(drainAndWait, scene)).toEqual([0, end]);
+});
+
+test.each<[string, Scene, number[]]>([
+  ["the application", { readiness: { fault: "refused", age_ms: 0 } }, [100, 147]],
+  ["a check of the new version", { readiness: { fault: null, age_ms: 200_000 } }, [100, 147]],
+  ["its DNS record", { dns: [RECORD] }, [0, 100]],
+  ["the end of an ejection", { own: EJECTED }, [0, 100]],
+  ["no more than one endpoint", { own: { ...EJECTED, healthy: true } }, [0, 47]],
+])("SITE-31: an undrain waits for %s", async (_, scene, times) => {
+  expect(await timed(undrainAndWait, scene)).toEqual(times);
+});
+
+test("SITE-31: an undrain whose ejection outlasts the timeout succeeds with a warning", async () => {
+  expect(await timed(undrainAndWait, { own: EJECTED }, 10_000)).toEqual([0, 57]);
+  expect(progress).toHaveBeenCalledWith(expect.stringMatching(/^warning: a counts as failing.*7 requests hung/));
+});
+
+test("the timeout names the obstacle, and does not count drain_time", async () => {
+  await expect(timed(drainAndWait, { dns: [{ ...RECORD, stays: "paused" }] }, 1_000)).rejects.toThrow("(paused)");
+  expect(await timed(drainAndWait, { keeps_ms: 1 }, 1_000)).toEqual([0, 129]);
+});
+
+test.each(["stopped", "replaced"])("SITE-31: a drain sends no visitor to a %s version", async (b) => {
+  await expect(timed(drainAndWait, { withheld: { b } })).rejects.toThrow(new RegExp(`${b}.*Nothing was changed`));
+});

@@ -1,0 +1,92 @@
+import { expect, test, vi } from "vitest";
+import { testEdge } from "../edge.test-helper.ts";
+import { windowOf } from "./clusters.ts";
+
+const edge = testEdge();
+const NOON = Date.parse("2027-05-01T12:00Z");
+
+test("list reads every page with the same filter", async () => {
+  edge.says = ({ url }) => [200, { clusters: [url], next_cursor: url.includes("cursor") ? null : "a:1" }];
+  const first = "/api/clusters?state=critical&limit=1000";
+  const { out } = await edge.run("clusters", "--state", "Critical", "--json");
+  expect(JSON.parse(out)).toEqual({ clusters: [first, `${first}&cursor=a%3A1`] });
+});
+
+test("a misspelled id removes nothing, and the error names the similar one", async () => {
+  edge.says = ({ url }) => (url.includes("?") ? [200, { clusters: [{ cluster_id: "london-1" }] }] : [404, {}]);
+  expect((await edge.run("clusters", "remove", "london-2")).error?.message).toContain("did you mean london-1?");
+  expect(edge.asked.map(({ method }) => method)).not.toContain("DELETE");
+});
+
+test("undrain ends the drain of a cluster whose instance has left", async () => {
+  edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [200, {}]);
+  expect((await edge.run("clusters", "undrain", "a", "--wait")).out).toContain("a has no instance now");
+  expect(edge.asked.at(-1)).toMatchObject({ method: "POST", url: "/api/clusters/a/undrain" });
+});
+
+test("check fails when it makes the cluster critical", async () => {
+  const state = (): string => (edge.asked.some(({ url }) => url.endsWith("/check")) ? "critical" : "passing");
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: state() }];
+  expect([(await edge.run("clusters", "check", "a")).out, process.exitCode]).toEqual(["a: critical\n", 1]);
+});
+
+test.each([
+  [{ for: "30m" }, "12:00", "12:30"],
+  [{ from: "in 2 hours", for: "1h30m" }, "14:00", "15:30"],
+  [{ from: "+1h", until: "2027-05-01 18:00+02:00" }, "13:00", "16:00"],
+])("at noon, maintenance %j lasts from %s until %s", (flags, start, end) => {
+  expect(windowOf(flags, NOON)).toEqual({
+    starts_at: `2027-05-01T${start}:00.000Z`,
+    ends_at: `2027-05-01T${end}:00.000Z`,
+  });
+});
+
+test.each([
+  [{}, "needs an end"],
+  [{ for: "30" }, "a number and its unit"],
+  [{ from: "2h", until: "1h" }, "must be after the start"],
+  [{ until: "soon" }, "how long from now"],
+])("maintenance %j is refused", (flags, reason) => {
+  expect(() => windowOf(flags, NOON)).toThrow(reason);
+});
+
+test("maintenance sends --force and --replace, and prints all windows and warnings", async () => {
+  const windows = ["1h", "3h"].map((from, i) => ({ ...windowOf({ from, for: "1h" }, NOON), force: i > 0 }));
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "passing", windows, warnings: ["No cluster."] }];
+  const warned = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const { out } = await edge.run("clusters", "maintenance", "a", "--for", "2h", "--force", "--replace");
+  expect(JSON.stringify(edge.asked.at(-1))).toMatch(/force.+true.+replace.+true/);
+  expect(out).toMatch(/T14:00:00.000Z\nmaintenance from .*T16:00:00.000Z \(absolute\)/);
+  expect(warned).toHaveBeenCalledWith("warning: No cluster.\n");
+  warned.mockRestore();
+});
+
+test("at an older hub, a later window replaces the current one with a warning", async () => {
+  const maintenance = windowOf({ for: "1h" }, Date.now() - 60_000);
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: "maintenance", maintenance }];
+  const maintain = (...flags: string[]) => edge.run("clusters", "maintenance", "a", "--for", "2h", ...flags);
+  const warned = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  await maintain();
+  expect(warned).not.toHaveBeenCalled();
+  expect((await maintain("--from", "24h")).error).toBeNull();
+  expect(edge.asked.at(-1)).toMatchObject({ method: "POST" });
+  expect(warned).toHaveBeenCalledWith(expect.stringContaining(`maintenance a --until ${maintenance.ends_at}`));
+});
+
+test("maintenance extends the window of a cluster whose instance has left", async () => {
+  edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [204, {}]);
+  expect((await edge.run("clusters", "maintenance", "a", "--for", "2h")).out).toContain("It has a window from");
+  expect(edge.asked.at(-1)).toMatchObject({ method: "POST", url: "/api/clusters/a/maintenance" });
+});
+
+test("maintenance --end says that it may cancel planned windows of a cluster whose instance has left", async () => {
+  edge.says = ({ method }) => (method === "GET" ? [404, { code: "cluster_unknown", decisions_kept: true }] : [204, {}]);
+  expect((await edge.run("clusters", "maintenance", "a", "--end")).out).toContain("planned windows are cancelled");
+});
+
+test("list warns if the hubs are not synced", async () => {
+  const written = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  edge.says = () => [200, { clusters: [], next_cursor: null, synced: false }];
+  await edge.run("clusters", "--json");
+  expect(written).toHaveBeenCalledWith(expect.stringContaining("may be incomplete"));
+});

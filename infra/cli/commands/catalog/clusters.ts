@@ -1,0 +1,235 @@
+/** `mpreg clusters`: inspect clusters, and take them out of service. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Command, Option } from "commander";
+import type { Cluster } from "../../../../client/answers.ts";
+import type { EdgeApi } from "../../../../client/typed.ts";
+import { call, callOk, type InputOf, segment, type Target } from "../../../base/api.ts";
+import { EXIT, usageError } from "../../../base/errors.ts";
+import { allClusters, nameOf, recordOf } from "../../catalog.ts";
+import { print, progress } from "../../output.ts";
+import { durationMs, FURTHEST_MS, futureTime } from "../../parse-time.ts";
+import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
+import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "../preview.ts";
+import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
+import { drainAndWait, undrainAndWait } from "./cluster-waits.ts";
+
+type Write = (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>;
+
+interface ListOptions extends TargetOptions {
+  readonly service?: string;
+  readonly state?: Cluster["state"];
+  readonly tag?: string;
+  readonly namespace?: string;
+}
+
+interface WaitOptions extends PreviewOptions {
+  readonly wait?: boolean;
+  readonly timeout: string;
+}
+
+interface WindowOptions {
+  readonly from?: string;
+  readonly for?: string;
+  readonly until?: string;
+  readonly end?: boolean;
+  readonly force?: boolean;
+  readonly replace?: boolean;
+}
+
+type ClusterApi = EdgeApi["api"]["clusters"][":id"];
+type Input = InputOf<ClusterApi["$delete"]>;
+
+const STATES = ["passing", "warning", "critical", "draining", "maintenance"];
+/**
+ * Time to wait beyond the check's timeout. A hub starts a requested check within a second, and the result must then
+ * reach other hubs.
+ */
+const CHECK_DELAY_MS = 1_500;
+const POLL_MS = 250;
+
+export function clustersCommand(clusters: Command): Command {
+  const verb = (name: string, description: string): Command =>
+    withTarget(clusters.command(name).description(description)).argument("<cluster>", "id of the cluster");
+  withRegionFilter(
+    clusters.command("list", { isDefault: true }).description("List the clusters with their state and load."),
+  )
+    .option("--service <name>", "only clusters that offer this service")
+    .addOption(new Option("--state <state>", "only clusters in this state").choices(STATES))
+    .option("--tag <tag>", "only clusters with a service that has this tag")
+    .option("--namespace <name>", "only clusters in this namespace")
+    .action(list);
+  verb("show", "Show one cluster, and why it is in its state.").action(show);
+  withDryRun(verb("drain", "Stop sending new clients to a cluster."))
+    .option("--wait", "return when it is safe to stop the application, and refuse to drain a site's last healthy copy")
+    .option("--timeout <time>", "how long --wait waits, not counting drain_time and the TTL of DNS", "5m")
+    .action(drain);
+  verb("undrain", "Send clients to a drained cluster again.")
+    .option("--wait", "undrain once the application passes its check, and return when it serves")
+    .option("--timeout <time>", "how long --wait waits for the check to pass, and then for the cluster to serve", "5m")
+    .action(undrain);
+  verb("check", "Check a cluster's health now, and exit with 1 if it is critical.").action(check);
+  verb("maintenance", "Take a cluster out of service for a time, if the others can carry its load.")
+    .option("--from <when>", "the start, as a time or a duration from now (default: now)")
+    .option("--for <time>", "the length, such as 30m")
+    .addOption(new Option("--until <when>", "the end, such as 2027-05-01T12:00Z").conflicts("for"))
+    .option("--force", "make the window absolute, so that the cluster is not even its service's last resort")
+    .option("--replace", "end or cancel the cluster's other windows")
+    .addOption(
+      new Option("--end", "end the open window, or else cancel the planned ones").conflicts([
+        "from",
+        "for",
+        "until",
+        "force",
+        "replace",
+      ]),
+    )
+    .action(maintain);
+  verb("remove", "Remove a cluster from the catalog.").action(remove);
+  return clusters;
+}
+
+async function list({ region: typedRegion, ...options }: ListOptions): Promise<void> {
+  const { state, tag, namespace, stateDir } = options;
+  const target = await resolveTarget(options, "viewer");
+  const region = typedRegion && (await nameOf(target, "region", typedRegion, stateDir));
+  const service = options.service && (await nameOf(target, "service", options.service, stateDir));
+  const clusters = await allClusters(target, { service, region, state, tag, namespace });
+  print(options.json, { clusters }, () => (clusters.length === 0 ? "no clusters found" : clusterTable(clusters)));
+}
+
+async function show(id: string, options: TargetOptions): Promise<void> {
+  const cluster = await clusterNamed(await resolveTarget(options, "viewer"), id, options);
+  print(options.json, cluster, () => clusterDetails(cluster));
+}
+
+function clusterNamed(target: Target, typed: string, { stateDir }: TargetOptions): Promise<Cluster> {
+  return recordOf(
+    target,
+    "cluster",
+    typed,
+    stateDir,
+    (id) => (edge) => edge.api.clusters[":id"].$get({ param: { id } }),
+  );
+}
+
+async function find(id: string, options: TargetOptions): Promise<{ target: Target; cluster: Cluster; input: Input }> {
+  const target = await resolveTarget(options, "operator");
+  const cluster = await clusterNamed(target, id, options);
+  return { target, cluster, input: { param: { id: segment(cluster.cluster_id) }, header: {} } };
+}
+
+/** A cluster whose instance has left is not in the catalog, but its drain and window wait for the next instance. */
+async function changesWhileAbsent(
+  id: string,
+  options: TargetOptions,
+  write: (
+    cluster: ClusterApi,
+    input: Input,
+  ) => ReturnType<ClusterApi["drain"]["$post"]> | ReturnType<ClusterApi["$delete"]>,
+  outcome = "What you have ended will not apply to the next one.",
+): Promise<boolean> {
+  if (/^\.{0,2}$/.test(id)) return false;
+  const target = await resolveTarget(options, "operator");
+  const input = { param: { id: segment(id) }, header: {} };
+  const found = await call(target, ({ api }) => api.clusters[":id"].$get(input));
+  if (found.ok || (found.body as { decisions_kept?: unknown } | null)?.decisions_kept !== true) return false;
+  const { ok } = await call<unknown>(target, ({ api }) => write(api.clusters[":id"], input));
+  if (ok) print(options.json, { cluster_id: id, registered: false }, () => `${id} has no instance now. ${outcome}`);
+  return ok;
+}
+
+async function change(id: string, options: TargetOptions, write: Write): Promise<void> {
+  const { target, input } = await find(id, options);
+  const changed = await callOk(target, ({ api }) => write(api.clusters[":id"], input));
+  for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
+  print(options.json, changed, () => clusterSummary(changed));
+}
+
+const timeoutOf = ({ timeout }: WaitOptions): number =>
+  durationMs(timeout, "--timeout", { unit: "s", mostMs: FURTHEST_MS });
+
+async function undrain(id: string, options: WaitOptions): Promise<void> {
+  const write: Write = (cluster, input) => cluster.undrain.$post(input);
+  if (await changesWhileAbsent(id, options, write)) return;
+  if (!options.wait) return change(id, options, write);
+  const { target, cluster } = await find(id, options);
+  const undrained = await undrainAndWait(target, cluster, timeoutOf(options));
+  print(options.json, undrained, () => `${cluster.cluster_id} is in service again`);
+}
+
+async function drain(id: string, options: WaitOptions): Promise<void> {
+  const target = await resolveTarget(options, options.dryRun ? "viewer" : "operator");
+  const cluster = await clusterNamed(target, id, options);
+  const { cluster_id, services } = cluster;
+  const supposed = { drain: [cluster_id], services: services.map(({ name }) => name) };
+  if (options.dryRun) return printDryRun(target, supposed, options);
+  await warnIfUnsafe(target, supposed);
+  if (options.wait) {
+    const idle = await drainAndWait(target, cluster, timeoutOf(options));
+    return print(options.json, idle, () => `${cluster_id} is drained, and it is safe to stop its application`);
+  }
+  const input = { param: { id: segment(cluster_id) }, header: {} };
+  const drained = await callOk(target, ({ api }) => api.clusters[":id"].drain.$post(input));
+  print(options.json, drained, () => clusterSummary(drained));
+}
+
+async function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
+  const end: Write = (cluster, input) => cluster.maintenance.$delete(input);
+  const ended = "Its open window has ended. If none was open, all its planned windows are cancelled.";
+  if (options.end) return (await changesWhileAbsent(id, options, end, ended)) ? undefined : change(id, options, end);
+  const { force, replace } = options;
+  const json = { ...windowOf(options, Date.now()), ...(force && { force }), ...(replace && { replace }) };
+  const plan: Write = (cluster, input) => cluster.maintenance.$post({ ...input, json });
+  const outcome = `It has a window from ${json.starts_at} to ${json.ends_at}.`;
+  if (await changesWhileAbsent(id, options, plan, outcome)) return;
+  const { target, cluster, input } = await find(id, options);
+  const changed = await callOk(target, ({ api }) => plan(api.clusters[":id"], input));
+  for (const warning of changed.warnings ?? []) progress(`warning: ${warning}`);
+  const former = cluster.maintenance;
+  const isAhead = (time: string): boolean => Date.parse(time) > Date.now();
+  // A hub of 0.4.0 keeps one window, and does not report the one that it drops.
+  if (former && !changed.windows && (isAhead(former.starts_at) || isAhead(json.starts_at)))
+    progress(
+      `warning: this has replaced the cluster's other window. To undo that, run: mpreg clusters maintenance ${cluster.cluster_id} --until ${former.ends_at} --from ${former.starts_at}`,
+    );
+  print(options.json, changed, () => clusterSummary(changed));
+}
+
+export function windowOf({ from = "now", for: length, until }: WindowOptions, now: number): Window {
+  const starts_at = futureTime(from, "--from", now);
+  if (length !== undefined) {
+    const ms = durationMs(length, "--for", { leastMs: 1_000, mostMs: FURTHEST_MS });
+    return { starts_at, ends_at: new Date(Date.parse(starts_at) + ms).toISOString() };
+  }
+  if (until === undefined)
+    throw usageError("the window needs an end: add --for 30m or --until TIME, or --end to end it now");
+  const ends_at = futureTime(until, "--until", now);
+  if (ends_at <= starts_at) throw usageError(`--until ${until} must be after the start, which is ${starts_at}`);
+  return { starts_at, ends_at };
+}
+
+/** Waits for a new state or for the check's timeout, because an unchanged result does not update the record. */
+async function check(id: string, options: TargetOptions): Promise<void> {
+  const { target, cluster: before, input } = await find(id, options);
+  await callOk(target, ({ api }) => api.clusters[":id"].check.$post(input));
+  const until = Date.now() + CHECK_DELAY_MS + (before.health_check?.timeout_ms ?? 0);
+  let cluster = before;
+  while (cluster.state === before.state && Date.now() < until) {
+    await sleep(POLL_MS);
+    cluster = await callOk(target, ({ api }) => api.clusters[":id"].$get(input));
+  }
+  print(options.json, cluster, () => clusterSummary(cluster));
+  if (cluster.state === "critical") process.exitCode = EXIT.failed;
+}
+
+async function remove(id: string, options: TargetOptions): Promise<void> {
+  if (await changesWhileAbsent(id, options, (cluster, input) => cluster.$delete(input))) return;
+  const { target, cluster, input } = await find(id, options);
+  await callOk(target, ({ api }) => api.clusters[":id"].$delete(input));
+  const { cluster_id } = cluster;
+  print(
+    options.json,
+    { cluster_id, removed: true },
+    () => `${cluster_id} is removed. An agent that still runs can register it again.`,
+  );
+}

@@ -1,0 +1,53 @@
+/** `mpreg console`: prints or opens a sign-in link for the console. */
+import { spawn } from "node:child_process";
+import { type Command, Option } from "commander";
+import { CommandError } from "../../../base/errors.ts";
+import { ROLES, type Role } from "../../../base/runtime/tokens.ts";
+import { print, progress } from "../../output.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+
+interface ConsoleOptions extends TargetOptions {
+  readonly role: Role;
+  readonly open?: boolean;
+}
+
+export function consoleCommand(command: Command): Command {
+  return withTarget(command)
+    .addOption(new Option("--role <role>", "the role to sign in with").choices(ROLES).default("admin"))
+    .option("--open", "open it in the browser")
+    .action(async (options: ConsoleOptions) => {
+      const { url, token, servers } = await resolveTarget(options, options.role);
+      const relay =
+        servers && (await (await import("../../../../addons/servers/deploy/reach.ts")).openRelay(url, servers));
+      if (relay) progress("The link works while this command runs. Press Ctrl-C to end it.");
+      const link = consoleLink(relay ?? url, token);
+      if (options.open) await openInBrowser(link);
+      print(options.json, { url: link }, () => link);
+    });
+}
+
+/** The token goes in the URL fragment, which browsers never send to a server. */
+export function consoleLink(url: string, token: string | null): string {
+  return `${url}/console/${token === null ? "" : `#token=${token}`}`;
+}
+
+const OPENERS: Partial<Record<NodeJS.Platform, readonly [string, ...string[]]>> = {
+  darwin: ["open"],
+  win32: ["rundll32", "url.dll,FileProtocolHandler"],
+};
+
+async function openInBrowser(link: string): Promise<void> {
+  const [opener, ...args] = OPENERS[process.platform] ?? ["xdg-open"];
+  const child = spawn(opener, [...args, link], { stdio: "ignore", detached: true });
+  await new Promise<void>((resolve, reject) => {
+    child.once("spawn", resolve);
+    child.once("error", () =>
+      reject(
+        new CommandError(
+          `cannot open a browser, because ${opener} is not installed. Open this link yourself:\n${link}`,
+        ),
+      ),
+    );
+  });
+  child.unref();
+}

@@ -1,0 +1,20 @@
+import { expect, test, vi } from "vitest";
+import type { GroupLog } from "../../../../client/answers.ts";
+import { keepLog } from "./keep-log-steps.ts";
+
+async function keepBesideSilentPeer(voting_replicas: number[], force: boolean) {
+  const log = {
+    ...{ hub_id: "a", replica: 1, lineage: 7, last_index: 3, is_current: true, voter_loss: "none", voting_replicas },
+    peers: [{ hub_id: "b", has_left: false }],
+  } as unknown as GroupLog;
+  const describe = async (hub: string) => (hub === "a" ? log : Promise.reject(new Error("no answer")));
+  const calls = { describe, repair: vi.fn(), contents: vi.fn(), pause: vi.fn() };
+  await keepLog(calls, { hub: "a", isGlobal: false, force, save: vi.fn() });
+  return calls.repair.mock.calls;
+}
+
+test("only a sole voter resumes without a silent peer, and only with --force", async () => {
+  expect(await keepBesideSilentPeer([1], true)).toEqual([["a", { step: "resume", keep: 7 }]]);
+  await expect(keepBesideSilentPeer([1], false)).rejects.toThrow("b does not show its log");
+  await expect(keepBesideSilentPeer([1, 2], true)).rejects.toThrow("b does not show its log");
+});

@@ -1,0 +1,329 @@
+/** `mpreg plan`: what would be deployed, what is missing for it, and its monthly bill. */
+import { relative, resolve } from "node:path";
+import { type Command, Option } from "commander";
+import { type Federation, missingHintWarnings } from "../../../../hub-core/base/config/index.ts";
+import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
+import { counted } from "../../../base/plural.ts";
+import { quoted } from "../../../base/quoted.ts";
+import type { CachedReads } from "../../../deploy/bill/cached-reads.ts";
+import type { BilledProfile } from "../../../deploy/bill/idle-work.ts";
+import { paidPlanLines } from "../../../deploy/bill/paid-plan.ts";
+import { lossesOfRewrite } from "../../../deploy/changed-deployment.ts";
+import { type Deployable, readDeployable } from "../../../deploy/deployable.ts";
+import { type DeployableSites, readDeployableSites } from "../../../deploy/deployable-sites.ts";
+import { inMiB, memoryWarnings, spaceWarnings } from "../../../deploy/expected-memory.ts";
+import { openPathWarnings } from "../../../deploy/open-paths.ts";
+import { type Plan, planOf } from "../../../deploy/plan.ts";
+import {
+  configAdvice,
+  isWrittenFrom,
+  lastWritten,
+  unguardedScript,
+  wranglerFolder,
+  writeRepositoryFiles,
+} from "../../../deploy/repository-files.ts";
+import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
+import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../../local/topology.ts";
+import { print, progress, terminalWidth } from "../../output.ts";
+import { decimal, wholeNumber } from "../../parse-number.ts";
+import { durationMs } from "../../parse-time.ts";
+import { FEDERATION_FILE, projectFederation, projectSites } from "../../project.ts";
+import { table, wrapped } from "../../table.ts";
+import { jsonOption } from "../../target.ts";
+import { billTable, siteBillLines } from "./bill-table.ts";
+import { hubCallLines } from "./hub-calls-table.ts";
+import { shapeIn } from "./plan-like.ts";
+import { privateLines, siteLines } from "./plan-sites.ts";
+import { summaryLines } from "./plan-summary.ts";
+import { survivalLines, survivesOfFederation } from "./survives.ts";
+
+const PROFILES = ["responsive", "economy"] as const satisfies readonly BilledProfile[];
+
+export const TOPOLOGY_ARGUMENT = `federation file (default: ${FEDERATION_FILE}, or else the planet in infra/topologies)`;
+
+interface PlanOptions {
+  readonly profile?: BilledProfile;
+  readonly clusters?: string;
+  readonly like?: string;
+  readonly agents: string;
+  readonly heartbeatRps: string;
+  readonly rps: string;
+  readonly hubRps: string;
+  readonly binding?: boolean;
+  readonly cachedRps?: string;
+  readonly cachedKeys?: string;
+  readonly maxAge?: string;
+  readonly workerIsolates?: string;
+  readonly sites?: readonly string[];
+  readonly siteRps: string;
+  readonly tunnels?: string;
+  readonly isolates?: string;
+  readonly scrapeInterval: string;
+  readonly write?: boolean;
+  readonly json?: boolean;
+}
+
+export function planCommand(command: Command): Command {
+  return command
+    .argument("[topology]", TOPOLOGY_ARGUMENT)
+    .addOption(new Option("--profile <profile>", "show the bill for this profile only").choices(PROFILES))
+    .option("--clusters <n>", "predict each region's memory, and the bill, for this many checked clusters")
+    .option("--like <file>", "a cluster file that those clusters resemble (default: records of 1,400 bytes)")
+    .option(
+      "--agents <n>",
+      "how many of the clusters have an agent that reports every 5 s (--clusters defaults to this)",
+      "0",
+    )
+    .option("--heartbeat-rps <n>", "heartbeats over HTTP per second, in addition to --rps", "0")
+    .option("--rps <n>", "client requests per second", "0")
+    .option(
+      "--hub-rps <n>",
+      "how many of the requests in --rps need a hub, as requests for keys and leases do, but routes do not",
+      "0",
+    )
+    .option("--cached-rps <n>", "your Worker's requests per second that read keys with maxAgeMs, in addition to --rps")
+    .option("--cached-keys <n>", "how many keys each of those requests reads (default: 1)")
+    .option("--max-age <duration>", "the maxAgeMs of those reads, such as 500ms (default: 5s)")
+    .option(
+      "--worker-isolates <n>",
+      "your Worker's isolates in the whole world (default: a tenth of --cached-rps, at least 300)",
+    )
+    .option("--binding", "--rps and --cached-rps arrive through a service binding, which has no request fee")
+    .addOption(sitesOption("sites files: show their hosts, and what applies to them on Cloudflare"))
+    .option("--site-rps <n>", "requests of the sites' visitors per second, in addition to --rps", "0")
+    .option("--tunnels <n>", "clusters behind tunnels, which share --site-rps (default: 2 with a gateway, else 0)")
+    .option("--isolates <n>", "busy edge isolates in each region (default: one per request a second, up to 300)")
+    .option("--scrape-interval <seconds>", "how often Prometheus asks for metrics (0: never)", "0")
+    .option(
+      "--write",
+      "write wrangler.toml (beside your own Worker: wrangler.mpreg.toml), and the copy of the federation file that is bundled into the Workers",
+    )
+    .addOption(jsonOption())
+    .action(plan);
+}
+
+async function plan(topology: string | undefined, options: PlanOptions): Promise<void> {
+  const agents = wholeNumber(options.agents, "--agents", { least: 0, most: 1e6 });
+  const clusters =
+    options.clusters === undefined
+      ? agents || undefined
+      : wholeNumber(options.clusters, "--clusters", { least: 0, most: 1e6 });
+  if (agents > (clusters ?? 0))
+    throw usageError(`--agents is a part of --clusters, so give --clusters ${agents} or more`);
+  if (options.like !== undefined && clusters === undefined)
+    throw usageError("--like needs --clusters, the number of such clusters");
+  const heartbeatRps = decimal(options.heartbeatRps, "--heartbeat-rps", { least: 0, most: 1e6 });
+  const rps = decimal(options.rps, "--rps", { least: 0, most: 1e6 });
+  const hubRps = decimal(options.hubRps, "--hub-rps", { least: 0, most: 1e6 });
+  if (hubRps > rps) throw usageError(`--hub-rps is a part of --rps, so give --rps ${hubRps} or more`);
+  const siteRps = decimal(options.siteRps, "--site-rps", { least: 0, most: 1e6 });
+  const cachedReads = cachedReadsOf(options);
+  const isolates =
+    options.isolates === undefined ? undefined : wholeNumber(options.isolates, "--isolates", { least: 1, most: 1e6 });
+  if (isolates !== undefined && rps + siteRps === 0 && !cachedReads)
+    throw usageError("--isolates needs --rps, because idle isolates call no hub");
+  const scrapeInterval = durationMs(options.scrapeInterval, "--scrape-interval", { unit: "s" }) / 1_000;
+  if (!(scrapeInterval === 0 || scrapeInterval >= 1))
+    throw usageError(`--scrape-interval ${options.scrapeInterval}: seconds, 1 or more, or 0 for never`);
+  const deployable = await topologyToDeploy(topology);
+  const ownSites = topology === undefined ? projectSites() : undefined;
+  const profiles = options.profile ? [options.profile] : PROFILES;
+  const sites = await sitesToDeploy(
+    options.sites ?? (ownSites === undefined ? undefined : [ownSites]),
+    deployable.federation,
+  );
+  const { tunnels: typed = deployable.federation.gateway ? "2" : "0" } = options;
+  const tunnels = wholeNumber(typed, "--tunnels", { least: 0, most: 1e6 });
+  const like = options.like === undefined ? undefined : await shapeIn(options.like, deployable.federation);
+  const reporting = like?.sendsHeartbeats && agents + heartbeatRps === 0 ? (clusters ?? 0) : agents;
+  const planned = planOf(
+    deployable,
+    process.env,
+    {
+      profiles,
+      clusters,
+      like,
+      agents: reporting,
+      heartbeatRps,
+      rps,
+      hubRps,
+      cachedReads,
+      isBound: options.binding,
+      siteRps,
+      tunnels,
+      isolates,
+      scrapeInterval,
+    },
+    sites,
+  );
+  const survives = survivesOfFederation(deployable.federation);
+  const exposure = openPathWarnings(deployable.federation.settings.security, sites !== null);
+  const warnings = [
+    ...exposure,
+    ...survives.warnings,
+    ...missingHintWarnings(deployable.federation.regions),
+    ...memoryWarnings(deployable.federation, clusters, like),
+    ...spaceWarnings(clusters ?? 0, like),
+  ];
+  if (options.write) {
+    await writeWranglerFiles(deployable);
+    for (const line of configAdvice(wranglerFolder())) progress(line);
+  }
+  print(options.json, { ...planned, survives: survives.survives, warnings }, () =>
+    [
+      ...(sites ? summaryLines(sites, planned, { ...survives, warnings }) : []),
+      ...placeLines(planned),
+      ...(clusters === undefined ? [] : memoryLines(planned)),
+      ...survivalLines({ ...survives, warnings: sites ? [] : warnings }),
+      "",
+      ...siteLines(planned.sites),
+      ...privateLines(planned),
+      ...hubCallLines(planned),
+      "",
+      billTable(planned),
+      ...(sites || siteRps > 0 ? siteBillLines(planned, deployable.federation) : []),
+      "",
+      ...paidPlanLines(planned.paid_plan_reasons),
+      "",
+      ...(ownSites ? ["Next: npx --no-install mpreg deploy"] : nextLines(planned, topology, options.sites ?? [])),
+    ].join("\n"),
+  );
+}
+
+/** Without this, the next `wrangler deploy` would undo what `mpreg` has uploaded. */
+export async function refreshWranglerFiles(deployable: Deployable, account: string): Promise<void> {
+  if (isWrittenFrom(deployable, wranglerFolder())) await writeWranglerFiles(deployable, account);
+}
+
+async function writeWranglerFiles(deployable: Deployable, account?: string): Promise<void> {
+  const folder = wranglerFolder();
+  const stateDir = resolve(folder.directory, DEFAULT_STATE_DIR);
+  const losses = await lossesOfRewrite(deployable.federation, await lastWritten(folder), stateDir);
+  for (const file of await writeRepositoryFiles(deployable, folder, account)) progress(`wrote ${file}`);
+  for (const loss of losses) progress(`warning: an upload may leave data behind: ${loss}`);
+  const exposed = deployable.obstacles.length === 0 && unguardedScript(folder);
+  if (exposed)
+    progress(
+      `warning: until the next upload, wrangler delete and wrangler secret act on ${exposed} if they lack --env`,
+    );
+}
+
+/** Makes the file's path relative to the repository, so that generated files do not depend on the working directory. */
+export async function topologyToDeploy(topology = projectFederation() ?? DEFAULT_TOPOLOGY): Promise<Deployable> {
+  const deployable = await valid(readDeployable(resolve(topology)));
+  return { ...deployable, file: relative(wranglerFolder().directory, deployable.file) };
+}
+
+export function sitesOption(description: string): Option {
+  return new Option("--sites <file...>", description);
+}
+
+export async function sitesToDeploy(
+  files: readonly string[] | undefined,
+  federation: Federation,
+): Promise<DeployableSites | null> {
+  return files === undefined ? null : valid(readDeployableSites(files, federation));
+}
+
+function cachedReadsOf({ cachedRps, cachedKeys, maxAge, workerIsolates }: PlanOptions): CachedReads | undefined {
+  if (cachedRps === undefined) {
+    if ((cachedKeys ?? maxAge ?? workerIsolates) === undefined) return undefined;
+    throw usageError(
+      "--cached-keys, --max-age and --worker-isolates need --cached-rps, your Worker's requests per second",
+    );
+  }
+  return {
+    rps: decimal(cachedRps, "--cached-rps", { least: 0, most: 1e6 }),
+    keys: wholeNumber(cachedKeys ?? "1", "--cached-keys", { least: 1, most: 1_000 }),
+    maxAgeMs: durationMs(maxAge ?? "5s", "--max-age", {}),
+    isolates:
+      workerIsolates === undefined
+        ? undefined
+        : wholeNumber(workerIsolates, "--worker-isolates", { least: 1, most: 1e6 }),
+  };
+}
+
+async function valid<T>(reading: Promise<T>): Promise<T> {
+  try {
+    return await reading;
+  } catch (error) {
+    if (error instanceof InvalidTopology) throw new CommandError(error.message, EXIT.usage, { errors: error.errors });
+    throw error;
+  }
+}
+
+function placeLines({ federation, topology, regions, limits, profile }: Plan): string[] {
+  const width = terminalWidth();
+  const hubs = regions.reduce((sum, region) => sum + region.hubs.length, 0);
+  const head = `${federation} (${topology}): ${counted(regions.length, "region")}, ${counted(hubs, "hub")}, profile ${profile ?? "none"}`;
+  return [
+    wrapped(head, width, "  "),
+    "",
+    table(
+      [
+        { title: "region", value: (one) => one.region },
+        { title: "hubs", value: (one) => one.hubs.length, align: "right" },
+        { title: "near", value: (one) => one.location_hint },
+        // Always show this column: changing the jurisdiction creates new, empty hubs.
+        { title: "jurisdiction", value: (one) => one.jurisdiction },
+        { title: "script", value: (one) => one.script, spare: 1 },
+        { title: "edge", value: (one) => one.url },
+      ],
+      regions,
+      width,
+    ),
+    "",
+    table(
+      [
+        { title: "limit", value: ({ limit }) => limit },
+        { title: "used", value: ({ used }) => used, align: "right" },
+        { title: "max", value: ({ max }) => max, align: "right" },
+        { title: "of", value: ({ of }) => of },
+      ],
+      limits,
+      width,
+    ),
+  ];
+}
+
+function memoryLines({ clusters, cluster_bytes, memory }: Plan): string[] {
+  const width = terminalWidth();
+  const head = `Memory with ${counted(clusters, "cluster")} of ${cluster_bytes} bytes and no keys, if the hubs of a region share one isolate:`;
+  return [
+    "",
+    wrapped(head, width, "  "),
+    table(
+      [
+        { title: "region", value: ({ region }) => region },
+        { title: "hubs", value: ({ hubs }) => hubs, align: "right" },
+        { title: "memory", value: ({ bytes }) => inMiB(bytes), align: "right" },
+      ],
+      memory,
+      width,
+    ),
+  ];
+}
+
+/** The next steps to print. `topology` and `sites` are the paths that the user typed. */
+function nextLines(
+  { secrets, obstacles, regions }: Plan,
+  topology: string | undefined,
+  sites: readonly string[],
+): string[] {
+  const deploy = `npx --no-install mpreg deploy${topology === undefined ? "" : ` ${quoted(topology)}`}`;
+  const files = sites.map(quoted);
+  const forSites = [
+    "Then, for the sites:",
+    ...files.map((file) => `  npx --no-install mpreg apply ${file} --url ${regions[0]?.url} --token …`),
+    `  ${deploy} --sites ${files.join(" ")}`,
+  ];
+  const missing = secrets.filter(({ state }) => state !== "set").map(({ name }) => name);
+  const width = terminalWidth();
+  return [
+    `Secrets: ${secrets.map(({ name, state }) => `${name} ${state}`).join(", ")}`,
+    ...(missing.length > 0 ? ["Generate each secret once for all regions, and store it safely:"] : []),
+    ...missing.map((name) => `  export ${name}=$(openssl rand -hex 32)`),
+    ...obstacles.map((obstacle) => wrapped(`missing: ${obstacle}`, width, "  ")),
+    ...(obstacles.length + missing.length === 0 ? [`Ready: ${deploy}`, ...(files.length > 0 ? forSites : [])] : []),
+  ];
+}

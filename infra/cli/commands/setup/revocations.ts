@@ -1,0 +1,121 @@
+/** `mpreg token revoke`, `unrevoke` and `revocations`: manage revoked tokens. */
+import type { Command } from "commander";
+import { decodeJwt, type JWTPayload } from "jose";
+import type { Revocation } from "../../../../client/answers.ts";
+import { storedName } from "../../../../hub-core/base/input/token-name.ts";
+import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
+import { callOk, segment } from "../../../base/api.ts";
+import { usageError } from "../../../base/errors.ts";
+import { quoted } from "../../../base/quoted.ts";
+import { print, terminalWidth } from "../../output.ts";
+import { table } from "../../table.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+
+interface RevokeOptions extends TargetOptions {
+  readonly subject?: string;
+  readonly reason?: string;
+}
+
+const PAGE = "1000";
+const UNCHECKED =
+  "Issued tokens are not recorded, so MPREG cannot verify that such a token exists: check what you typed.";
+
+export function addRevocations(token: Command): void {
+  withTarget(
+    token
+      .command("revoke")
+      .argument("[token]", "the token, or its id (jti)")
+      .description("Revoke one token, or all tokens of a subject."),
+  )
+    .option("--subject <name>", "revoke all tokens issued to this subject until now")
+    .option("--reason <text>", "the reason, which is kept with the revocation")
+    .action(revoke);
+  withTarget(token.command("unrevoke").argument("[id]", "id of the token (jti)").description("Undo a revocation."))
+    .option("--subject <name>", "undo the revocation of this subject")
+    .action(unrevoke);
+  withTarget(token.command("revocations").description("List the revocations in force.")).action(list);
+}
+
+async function revoke(token: string | undefined, options: RevokeOptions): Promise<void> {
+  const { subject, reason } = options;
+  const what = { ...named(token, subject), ...(reason !== undefined && { reason }) };
+  const revoked = await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
+    admin.revocations.$post({ header: {}, json: what }),
+  );
+  const whose =
+    revoked.subject === undefined ? `token ${revoked.token_id}` : `all tokens of ${revoked.subject} until now`;
+  const effect = revoked.may_route_until
+    ? `Writes and administration are refused now. Routes, /proxy, DNS and flags may still work until ${revoked.may_route_until}. Hubs and edges that are cut off enforce this only when they are back.`
+    : "All hubs and edges enforce this now, but those that are cut off only when they are back.";
+  const sentence = `revoked: ${whose}. ${effect}`;
+  print(options.json, revoked, () => (isWhole(token) ? sentence : `${sentence}\n${UNCHECKED}`));
+}
+
+async function unrevoke(id: string | undefined, options: RevokeOptions): Promise<void> {
+  const { token_id, subject } = named(id, options.subject);
+  const param = {
+    kind: subject === undefined ? "tokens" : "subjects",
+    id: segment(storedName(subject ?? token_id ?? "")),
+  } as const;
+  await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
+    admin.revocations[":kind"][":id"].$delete({ param, header: {} }),
+  );
+  print(
+    options.json,
+    { path: `${param.kind}/${param.id}` },
+    () => "revocation removed: the tokens are valid again until they expire",
+  );
+}
+
+async function list(options: TargetOptions): Promise<void> {
+  const target = await resolveTarget(options, "admin");
+  const { revocations } = await callOk(target, ({ admin }) => admin.revocations.$get({ query: { limit: PAGE } }));
+  print(options.json, { revocations }, () => {
+    if (revocations.length === 0) return "nothing is revoked";
+    return table(
+      [
+        {
+          title: "revoked",
+          value: ({ subject, token_id: id }) => (subject === undefined ? `token ${id}` : `all of ${subject}`),
+        },
+        { title: "at", value: ({ revoked_at }) => revoked_at, spare: 1 },
+        { title: "forgotten at", value: ({ expires_at }) => expires_at, spare: 2 },
+        { title: "reason", value: ({ reason }) => reason },
+      ],
+      revocations,
+      terminalWidth(),
+    );
+  });
+}
+
+/** Builds the revocation request. Given a full token, it sends only the token's id and expiry. */
+export function named(typed: string | undefined, subject: string | undefined): Omit<Partial<Revocation>, "revoked_at"> {
+  if ((typed === undefined) === (subject === undefined)) throw usageError("name a token (or its id), or --subject");
+  if (subject !== undefined) return { subject };
+  const isToken = isWhole(typed);
+  const read = typedValue(typed ?? "", isToken ? "token" : "identifier");
+  if (!read.ok) throw usageError(`the token ${read.reason}`);
+  const token = read.value;
+  if (!isToken) return { token_id: token };
+  const claims = claimsOf(token);
+  if (claims === null) throw usageError("this looks like an incomplete token: copy the whole token, or give its id");
+  if (claims.jti === undefined)
+    throw usageError(
+      `the token has no id (jti), so it cannot be revoked individually: revoke all tokens of its subject with --subject ${quoted(storedName(String(claims.sub ?? "NAME")))}`,
+    );
+  return { token_id: claims.jti, ...(claims.exp && { expires_at: new Date(claims.exp * 1_000).toISOString() }) };
+}
+
+/** Distinguishes a JWT from a token id. Every JWT starts with `eyJ`, the encoding of `{"`. */
+function isWhole(typed: string | undefined): boolean {
+  return /\beyJ[^.]*\./.test(typed ?? "");
+}
+
+/** Returns null for a malformed token. */
+function claimsOf(token: string): JWTPayload | null {
+  try {
+    return decodeJwt(token);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,29 @@
+import { expect, test } from "vitest";
+import { testEdge } from "../edge.test-helper.ts";
+import { parseSteps } from "./canary.ts";
+
+const edge = testEdge();
+
+test.each(["0.5,25,100", "0.5, 25, 100", "0.5% 25% 100%", "0,5; 25 %; 100 %", " .5,25,100,"])(
+  "steps can be written as %s",
+  (text) => {
+    expect(parseSteps(text)).toEqual([0.5, 25, 100]);
+  },
+);
+
+test("steps that are no numbers are refused with an example", () => {
+  expect(() => parseSteps("5-25-100")).toThrow("as in 5,25,50,100");
+});
+
+test.each([
+  ["no_clients", true, 0],
+  ["unmatched", false, 1],
+  ["last_resort", false, 0],
+  [undefined, false, 0],
+])("a stop with the effect %s reports no clients: %s, and exits with %i", async (stop_effect, isClaimed, code) => {
+  const counts = { requests: 0, failed: 0, slow: 0 };
+  const run = { namespace: "default", service: "web", version: "^2", steps: [], every_ms: 1_000, summary: "" };
+  edge.says = () => [200, { ...run, state: "stopped", compared: { old: counts, new: counts }, stop_effect }];
+  const { out } = await edge.run("canary", "stop", "web");
+  expect([out.includes("no clients"), process.exitCode ?? 0]).toEqual([isClaimed, code]);
+});

@@ -1,0 +1,79 @@
+/** `mpreg dns`: shows the public records that the hubs keep, and lets a person take over. */
+import type { Command } from "commander";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
+import type { DnsAddress, DnsHost } from "../../../../hub-core/sites/dns/answers.ts";
+import { hostFacts, recordsText, UNSHARED } from "../../../../hub-core/sites/dns/text.ts";
+import { callOk } from "../../../base/api.ts";
+import { namespaceOption } from "../../namespace-option.ts";
+import { print, progress, terminalWidth } from "../../output.ts";
+import { type Column, table } from "../../table.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+import { visibleLine } from "../../visible.ts";
+
+interface DnsOptions extends TargetOptions {
+  readonly namespace?: string;
+}
+
+const SWITCHES = {
+  pause: {
+    description: "Stop changing records, so that you can edit them by hand.",
+    result: "paused. It does not fail over until you run mpreg dns resume",
+  },
+  resume: {
+    description: "Let the hubs change records again.",
+    result: "resumed. The hubs replace any records that were edited by hand",
+  },
+};
+
+const ADDRESSES: readonly Column<DnsAddress>[] = [
+  { title: "address", value: ({ value }) => value },
+  { title: "server", value: ({ cluster_id, hub_id }) => cluster_id ?? hub_id ?? "" },
+  { title: "state", value: ({ state }) => state },
+  { title: "reason", value: ({ reason }) => reason },
+];
+
+export function dnsCommand(dns: Command): Command {
+  withTarget(dns.command("list", { isDefault: true }).addOption(namespaceOption("only this namespace")))
+    .description("List the wanted and the published records, and the reason for each change.")
+    .action(list);
+  for (const action of ["pause", "resume"] as const)
+    withTarget(dns.command(action).addOption(namespaceOption()))
+      .description(SWITCHES[action].description)
+      .argument("[host]", "host of a site (default: all)")
+      .action((host: string | undefined, options: DnsOptions) => switchTo(action, host, options));
+  return dns;
+}
+
+async function list(options: DnsOptions): Promise<void> {
+  const query = { namespace: options.namespace };
+  const listed = await callOk(await resolveTarget(options, "viewer"), ({ api }) => api["dns-records"].$get({ query }));
+  const none =
+    "the hubs keep no DNS records: that needs the key dns in the sites file, and own servers or a site with delivery: dns";
+  print(options.json, listed, () => listed.hosts.map(hostText).join("\n\n") || none);
+}
+
+async function switchTo(action: keyof typeof SWITCHES, host: string | undefined, options: DnsOptions): Promise<void> {
+  const json = { namespace: options.namespace, host };
+  const target = await resolveTarget(options, "operator");
+  const listed = await callOk(target, ({ api }) => api["dns-records"][action].$post({ header: {}, json }));
+  print(options.json, listed, () => listed.hosts.map((each) => `${each.host}: ${SWITCHES[action].result}`).join("\n"));
+  if (listed.hosts.some(({ detail }) => detail === UNSHARED)) progress(`warning: ${UNSHARED}`);
+}
+
+function hostText(shown: DnsHost): string {
+  const { namespace, host, detail, addresses, changes } = shown;
+  const { state, provider, wanted, published } = hostFacts(shown);
+  const where = namespace === DEFAULT_NAMESPACE ? "" : `, namespace ${namespace}`;
+  const summary = [
+    `${host}: ${state} (${provider}${where})`,
+    ...(detail ? [`  ${visibleLine(detail)}`] : []),
+    `  wanted:    ${visibleLine(wanted)}`,
+    `  published: ${visibleLine(published)}`,
+  ];
+  const history = changes.map(({ at, hub_id, records, reason }) =>
+    visibleLine(`${at} ${hub_id}: ${recordsText(records)} (${reason})`),
+  );
+  return [summary.join("\n"), table(ADDRESSES, addresses, terminalWidth()), history.join("\n")]
+    .filter(Boolean)
+    .join("\n\n");
+}

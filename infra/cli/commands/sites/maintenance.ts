@@ -1,0 +1,80 @@
+/** `mpreg maintenance`: shows a site's page on purpose. */
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Command } from "commander";
+import type { SiteList } from "../../../../hub-core/apply/answers.ts";
+import { hostName, sitesByHost } from "../../../../hub-core/services/declaration/hosts.ts";
+import { servicesOf } from "../../../../hub-core/services/declaration/service-hosts.ts";
+import { callOk, segment, type Target } from "../../../base/api.ts";
+import { endSteps, print, progress, step } from "../../output.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
+
+const RECHECKS = 10;
+const RECHECK_MS = 1_000;
+
+export function maintenanceCommand(command: Command): Command {
+  const verb = (name: string, description: string): Command =>
+    withTarget(command.command(name).description(description))
+      .argument("<host>", "one of the site's hosts, or its URL")
+      .action((host: string, options: TargetOptions) => turn(name === "on", host.trim(), options));
+  verb("on", "Show the site's when_down page, and print a link with which the team gets through.");
+  verb("off", "Let visitors reach the site again.");
+  return command;
+}
+
+async function turn(on: boolean, typed: string, options: TargetOptions): Promise<void> {
+  const target = await resolveTarget(options, "operator");
+  const hasScheme = typed.includes("://");
+  const url = URL.parse(hasScheme ? typed : `https://${typed}`);
+  const host = hostName(url?.host ?? typed);
+  const { sites } = await listed(target);
+  const site = sitesByHost(sites).find(host);
+  if (!on && site?.maintenance_since) await recheck(target, site);
+  const json = { namespace: (site ?? sites[0])?.namespace, host, on };
+  const answer = await callOk(target, ({ api }) => api.sites.maintenance.$post({ header: {}, json }));
+  // The next line of a script may stop the database.
+  step(`the change reaches every visitor within ${Math.ceil(answer.spread_ms / 1_000)} s`);
+  await sleep(answer.spread_ms);
+  endSteps();
+  // A local planet serves its sites at the port of its API.
+  const local = host.endsWith(".localhost") ? Object.assign(new URL(target.url), { hostname: host }) : null;
+  const origin = (hasScheme ? url : local)?.origin;
+  const link = answer.link && origin ? `${origin}/${new URL(answer.link).search}` : answer.link;
+  const hosts = answer.hosts.join(", ");
+  print(options.json, { ...answer, link }, () =>
+    on
+      ? `maintenance is on for ${hosts}\nThis link lets your team through:\n${link}`
+      : `maintenance is off for ${hosts}`,
+  );
+}
+
+/** The last check may have met the stopped application, and would open an incident as soon as the site opens. */
+async function recheck(target: Target, site: SiteList["sites"][number]): Promise<void> {
+  for (let round = 0; ; round++) {
+    const services = (await listed(target)).services.filter(
+      ({ namespace, name }) => namespace === site.namespace && servicesOf(site).includes(name),
+    );
+    const failing = services.flatMap(({ clusters }) =>
+      clusters.flatMap(({ cluster_id, state }) => (state === "critical" ? cluster_id : [])),
+    );
+    if (failing.length === 0) {
+      // A forgotten drain opens no incident.
+      for (const { name } of services.filter(({ state }) => state === "down"))
+        progress(
+          `warning: no cluster serves ${name}, so its visitors still get an error. mpreg sites gives the reasons`,
+        );
+      return;
+    }
+    if (round === RECHECKS) return progress(`warning: the check of ${failing.join(", ")} still fails`);
+    step(`checking ${failing.join(", ")}`);
+    await Promise.allSettled(
+      failing.map((id) =>
+        callOk(target, ({ api }) => api.clusters[":id"].check.$post({ param: { id: segment(id) }, header: {} })),
+      ),
+    );
+    await sleep(RECHECK_MS);
+  }
+}
+
+function listed(target: Target): Promise<SiteList> {
+  return callOk(target, ({ api }) => api.sites.$get({ query: {} }));
+}

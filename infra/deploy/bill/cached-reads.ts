@@ -1,0 +1,23 @@
+/** Models the reads with `maxAgeMs` that leave the isolates of a user's Worker. */
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { SITE_DATA_CENTRES, siteIsolates } from "./site-calls.ts";
+
+export interface CachedReads {
+  /** The Worker's requests per second. Each of them reads all of the keys. */
+  readonly rps: number;
+  readonly keys: number;
+  readonly maxAgeMs: DurationMs;
+  /** The Worker's isolates in the whole world. The default is that of a site's Worker. */
+  readonly isolates?: number | undefined;
+}
+
+export function workerIsolates({ rps, isolates }: CachedReads): number {
+  return isolates ?? SITE_DATA_CENTRES * siteIsolates(rps / SITE_DATA_CENTRES);
+}
+
+/** An isolate uses a value for `maxAgeMs`, and reads it again at its next request. Requests arrive at random. */
+export function missesPerSecond(reads: CachedReads | undefined): number {
+  if (!reads?.rps) return 0;
+  const isolates = workerIsolates(reads);
+  return (reads.keys * isolates) / (reads.maxAgeMs / 1_000 + isolates / reads.rps);
+}

@@ -1,0 +1,47 @@
+/**
+ * Models what the edges' isolates do to follow the catalog. They come and go like those of a site.
+ * `npm run bench -- visitors` compares the model with a count.
+ */
+import type { Federation } from "../../../hub-core/base/config/index.ts";
+import { MIN_SYNC_INTERVAL_MS, REVOCATION_LEASE_MS } from "../../../hub-core/base/time/edge-pace.ts";
+import { followingWork, ISOLATE_LIFE_MS, SITE_DATA_CENTRES, siteIsolates } from "./site-calls.ts";
+
+/** A request that has waited for a far hub can end after the report, and then needs another. The share is fitted to the count. */
+const LATE_REQUESTS = 0.2;
+
+/** All per second, in all data centres together. */
+export interface EdgeWork {
+  readonly syncs: number;
+  /** The syncs that pass the script of another region, which is billed for them. */
+  readonly remoteSyncs: number;
+  readonly newIsolates: number;
+  /** Those of the other regions' scripts. */
+  readonly newRemoteIsolates: number;
+}
+
+/** `givenIsolates` are those of all regions, if the user has named their number. */
+export function edgeWork({ settings, regions }: Federation, rps: number, givenIsolates?: number): EdgeWork {
+  if (rps === 0) return { syncs: 0, remoteSyncs: 0, newIsolates: 0, newRemoteIsolates: 0 };
+  const isolates = givenIsolates ?? SITE_DATA_CENTRES * siteIsolates(rps / SITE_DATA_CENTRES);
+  const starts = (count: number, calls: number): number => count / (ISOLATE_LIFE_MS / 1_000 + count / calls);
+  const newIsolates = starts(isolates, rps);
+  const freshnessMs = settings.proxy.edgeFreshnessMs;
+  if (freshnessMs) {
+    const { calls } = followingWork(freshnessMs, rps, isolates / SITE_DATA_CENTRES);
+    // A caller has one binding or URL, and each region is the nearest one for an equal share of the data centres.
+    const remote = 1 - 1 / regions.length;
+    return {
+      syncs: calls,
+      remoteSyncs: remote * calls,
+      newIsolates,
+      newRemoteIsolates: remote * starts(isolates, calls),
+    };
+  }
+  // One sync reports the requests of an interval. A request that finds its lease expired needs another one first.
+  const perMs = rps / isolates / 1_000;
+  const reports = 1 / (1 + perMs * MIN_SYNC_INTERVAL_MS);
+  const renewals = Math.exp(
+    -perMs * (MIN_SYNC_INTERVAL_MS + Math.min(REVOCATION_LEASE_MS, settings.gossip.intervalMs / 4)),
+  );
+  return { syncs: rps * (reports + renewals * (1 + LATE_REQUESTS)), remoteSyncs: 0, newIsolates, newRemoteIsolates: 0 };
+}
