@@ -1,4 +1,4 @@
-/** Everything that sites add to the shell. */
+/** Performs the I/O of the core's features, from `services/` and `sites/`. */
 import { connect } from "cloudflare:sockets";
 import type { Added } from "../hub-core/base/machine/feature-types.ts";
 import type { Reply } from "../hub-core/base/problem.ts";
@@ -20,13 +20,13 @@ import { checkByName, checkBySupervisor } from "./sites/outside-check.ts";
 /** The machine is measured when a timer fires anyway, at most this often. */
 const MEASURE_EVERY_MS = 10_000;
 
-export const sites: ShellFeature<TrafficArchive> = {
+export const features: ShellFeature<TrafficArchive> = {
   openTables: (db, databaseBytes) => new TrafficArchive(db, databaseBytes),
   hubOptions: (env, deployment) => ({ outside: outsideOf(env, deployment), outages: outagesOf(env, deployment) }),
-  open: (host, traffic) => new RunningSites(host, traffic),
+  open: (host, traffic) => new RunningFeatures(host, traffic),
 };
 
-class RunningSites implements RunningFeature {
+class RunningFeatures implements RunningFeature {
   readonly #host: ShellHost;
   readonly #traffic: TrafficArchive;
   #measuredAt: Millis = 0;

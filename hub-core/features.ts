@@ -12,7 +12,7 @@ import { notifications } from "./services/notifications/feature.ts";
 import { outages } from "./services/outages/feature.ts";
 import { passiveHealth } from "./services/passive-health/feature.ts";
 import { declarations } from "./services/store/feature.ts";
-import { SITE_LOG_EVENTS, SITE_METRICS } from "./services/telemetry.ts";
+import { FEATURE_LOG_EVENTS, FEATURE_METRICS } from "./services/telemetry.ts";
 import { traffic } from "./services/traffic/feature.ts";
 import { lossWatch } from "./services/what-if/feature.ts";
 import { dns } from "./sites/dns/feature.ts";
@@ -36,8 +36,8 @@ export const FEATURES = [
 
 export const RECORD_KINDS = FEATURES.flatMap(({ records }) => records);
 export const REQUESTS = new RequestTable(FEATURES);
-export const LOG_EVENTS = { ...CORE_LOG_EVENTS, ...SITE_LOG_EVENTS };
-export const METRICS = { ...CORE_METRICS, ...SITE_METRICS };
+export const LOG_EVENTS = { ...CORE_LOG_EVENTS, ...FEATURE_LOG_EVENTS };
+export const METRICS = { ...CORE_METRICS, ...FEATURE_METRICS };
 
 export function definitionOf(name: string): Definition | undefined {
   return Object.hasOwn(METRICS, name) ? METRICS[name as MetricName] : undefined;

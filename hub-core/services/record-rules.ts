@@ -1,4 +1,4 @@
-/** The rules that most records of sites share. `base/wire/record-kind.ts` explains them. */
+/** The rules that most records of features share. `base/wire/record-kind.ts` explains them. */
 export const USUAL_RULES = {
   lifetime: "lasting",
   expiry: "never",

@@ -1,13 +1,13 @@
-/** The metrics and log events of sites. */
+/** The metrics and log events of the features. */
 import { debug, error, info, warn } from "../base/telemetry/log-events.ts";
 import { counter, gauge, histogram } from "../base/telemetry/metric-catalog/definition.ts";
 
 declare module "../base/telemetry/log-events.ts" {
-  interface LogEvents extends Readonly<typeof SITE_LOG_EVENTS> {}
+  interface LogEvents extends Readonly<typeof FEATURE_LOG_EVENTS> {}
 }
 
 declare module "../base/telemetry/metric-catalog/index.ts" {
-  interface MetricCatalog extends Readonly<typeof SITE_METRICS> {}
+  interface MetricCatalog extends Readonly<typeof FEATURE_METRICS> {}
 }
 
 declare module "../base/telemetry/drops.ts" {
@@ -34,7 +34,7 @@ export const SITE_BOUNDS = [
   "weak_spots",
 ] as const;
 
-export const SITE_LOG_EVENTS = {
+export const FEATURE_LOG_EVENTS = {
   incident_opened: info("This hub opened an incident"),
   incident_ended: info("This hub ended an incident"),
   outage_found: warn("This hub found that no hub of the federation was running for some time"),
@@ -95,4 +95,4 @@ const TRAFFIC_METRICS = {
   ),
 } as const;
 
-export const SITE_METRICS = { ...NOTIFICATION_METRICS, ...TRAFFIC_METRICS } as const;
+export const FEATURE_METRICS = { ...NOTIFICATION_METRICS, ...TRAFFIC_METRICS } as const;

@@ -1,4 +1,4 @@
-/** The protocol versions that introduced the parts of sites. */
+/** The protocol versions that introduced the features and their parts. */
 
 export const NOTIFICATIONS_SINCE = 9;
 export const INCIDENTS_SINCE = 9;

@@ -2,9 +2,18 @@ import { matchesGlob } from "node:path";
 import { describe, expect, test } from "vitest";
 import { isTest, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
-const topOf = (path: string): string => path.split("/")[0] as string;
+/** Each part of an add-on follows the rules of the top folder that it extends. */
+const ADDON_PARTS: Readonly<Record<string, string>> = {
+  "addons/*/{formats,protocol}/**": "lib",
+  "addons/*/{edge,gateway}/**": "workers",
+  "addons/*/{agent,commands,deploy,mesh,node}/**": "infra",
+  "addons/kubernetes/*": "infra",
+};
+
+const topOf = (path: string): string =>
+  Object.entries(ADDON_PARTS).find(([parts]) => matchesGlob(path, parts))?.[1] ?? (path.split("/")[0] as string);
 const folderOf = (path: string): string => path.split("/").slice(0, 2).join("/");
-const isOfSites = (path: string): boolean => folderOf(path).endsWith("/sites");
+const addonOf = (path: string): string | undefined => /^addons\/([^/]+)/.exec(path)?.[1];
 
 /** The other top folders that each top folder may import. */
 const ALLOWED: Record<string, readonly string[]> = {
@@ -17,29 +26,59 @@ const ALLOWED: Record<string, readonly string[]> = {
   examples: ["client"],
 };
 
+const CORE = Object.keys(ALLOWED);
+
+/** The only places outside `addons` that import an add-on, and the add-ons that each may import. */
+const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
+  // The tables of routes load an add-on at its first request.
+  "workers/edge/dispatch/routes.ts": ["consul", "dns"],
+  "workers/edge/dispatch/direct/look-up.ts": ["consul"],
+  "workers/edge/features.ts": ["tunnels"],
+  // An endpoint may be a tunnel, so whatever sends a request to an endpoint needs them.
+  "workers/base/proxy/transport.ts": ["tunnels"],
+  "workers/edge/hub-client/context.ts": ["tunnels"],
+  "workers/edge/apply/trials.ts": ["tunnels"],
+  "workers/edge/handlers/admin/diagnostics/experiments.ts": ["tunnels"],
+  // The agent opens the tunnels of its cluster, and gives its cached answers the lifetime of a DNS record.
+  "infra/agent/agent.ts": ["tunnels"],
+  "infra/agent/stale-cache.ts": ["dns"],
+  // A server's runtime reaches clusters through the mesh.
+  "infra/base/runtime/{origin-relay,site-processes}.ts": ["servers"],
+  "infra/deploy/bill/expected-bill.ts": ["tunnels"],
+  // The command starts the agent's parts, and reaches a federation on own servers.
+  "infra/cli/{program,agent-main}.ts": ["servers", "tunnels"],
+  "infra/cli/commands/catalog/agent.ts": ["consul", "dns", "kubernetes"],
+  "infra/cli/verify/tunnels.ts": ["tunnels"],
+  "infra/cli/{target,commands/*/{apply,cluster-waits,console,init,status-faults,token,validate-config}}.ts": [
+    "servers",
+  ],
+};
+
 const EXCEPTIONS = [
   // The console is a client like any other, which runs in browsers.
   { from: "workers/console/", to: "client/" },
   // A node's site process runs the site Worker's code, and calls the gateway as that Worker does.
-  { from: "infra/node/site/", to: "workers/site/" },
-  { from: "infra/node/site/", to: "workers/tunnel/" },
+  { from: "addons/servers/node/site/", to: "workers/site/" },
+  { from: "addons/servers/node/site/", to: "addons/tunnels/gateway/" },
   // Hono derives the client's types from the routes. No code is imported.
   { from: "client/typed.ts", to: "workers/edge/app.ts" },
 ];
 
 /** The layers of the core, lowest first. */
-const LAYERS = ["base", "protocols", "catalog", "admin", "hub", "sites", "features.ts"].map(
+const LAYERS = ["base", "protocols", "catalog", "admin", "hub", "services", "sites", "apply", "features.ts"].map(
   (name) => `hub-core/${name}`,
 );
+const FEATURE_LAYERS = ["hub-core/services", "hub-core/sites", "hub-core/apply"];
+const OF_FEATURES = /^(?:hub-core|durable-objects)\/(?:services|sites|apply)\/|^durable-objects\/features\.ts$/;
 /** The state machines that other folders of the core know only by their `index.ts`. */
 const MACHINE =
-  /^hub-core\/(?:protocols\/(?!reserved-keys)[\w-]+|catalog\/(?!view)[\w-]+|sites\/(?:canary|incidents|notifications|what-if))\//;
+  /^hub-core\/(?:protocols\/(?!reserved-keys)[\w-]+|catalog\/(?!view)[\w-]+|services\/(?:canary|incidents|notifications|what-if))\//;
 /** Folders that build on state machines. */
 const COMPOSERS = [
   "hub-core/hub/",
   "hub-core/features.ts",
   "hub-core/admin/",
-  "hub-core/sites/",
+  ...FEATURE_LAYERS.map((layer) => `${layer}/`),
   "hub-core/catalog/replay/",
   "hub-core/protocols/reserved-keys/",
 ];
@@ -48,13 +87,12 @@ const TEST_PACKAGES = ["vitest", "fast-check", "node:fs", "node:url", "node:path
 /** The parts of the core that infra may import: configuration, shared types, and readers of the storage of stopped hubs. */
 const OPEN_TO_INFRA = [
   "hub-core/base/{*.ts,!(wire)/**,wire/versions.ts}",
-  "hub-core/sites/active/{answers,text,timing}.ts",
-  "hub-core/sites/{apply,notifications}/answers.ts",
-  "hub-core/sites/{declaration,edges,files}/**",
-  "hub-core/sites/dns/{answers,text}.ts",
-  "hub-core/sites/store/feed.ts",
-  "hub-core/sites/outside/check.ts",
-  "hub-core/sites/traffic/{answers,figures,rows}.ts",
+  "hub-core/services/active/{answers,text,timing}.ts",
+  "hub-core/{apply,services/notifications}/answers.ts",
+  "hub-core/services/{declaration,files}/**",
+  "hub-core/services/store/feed.ts",
+  "hub-core/services/traffic/{answers,feed-pace,figures,rows}.ts",
+  "hub-core/sites/{dns/answers,dns/text,outside/check,site-hosts}.ts",
   "hub-core/protocols/consensus/recovery.ts",
   "hub-core/hub/left-behind.ts",
 ];
@@ -113,7 +151,7 @@ interface Rule {
 const RULES: readonly Rule[] = [
   {
     title: "imports between the top folders run one way",
-    folders: Object.keys(ALLOWED),
+    folders: [...CORE, "addons"],
     offences: exceptTests(({ path, imports }) =>
       imports
         .filter((target) => topOf(target) !== topOf(path) && !ALLOWED[topOf(path)]?.includes(topOf(target)))
@@ -125,20 +163,42 @@ const RULES: readonly Rule[] = [
       ["lib/a.ts", 'export * from "../workers/a.ts";'],
       ["infra/a.ts", 'await import(\n"../workers/a.ts");'],
       ["workers/console/a.tsx", 'import "../../infra/a.ts";'],
+      ["addons/consul/formats/a.ts", 'import "../../../workers/a.ts";'],
+      ["addons/consul/edge/a.ts", 'import "../agent/a.ts";'],
+      ["addons/dns/agent/a.ts", 'import "../../../workers/a.ts";'],
+      ["addons/dns/unknown/a.ts", 'import "../../../lib/a.ts";'],
+    ],
+  },
+  {
+    title: "the core imports an add-on only at its entry points",
+    folders: CORE,
+    offences: exceptTests(({ path, imports }) => {
+      const allowed = Object.entries(ENTRY_POINTS).flatMap(([files, addons]) =>
+        matchesGlob(path, files) ? addons : [],
+      );
+      return imports.filter((target) => addonOf(target) && !allowed.includes(addonOf(target) as string));
+    }),
+    samples: [
+      ["lib/proxy/a.ts", 'import type { A } from "../../addons/tunnels/protocol/a.ts";'],
+      ["workers/edge/handlers/a.ts", 'await import("../../../addons/consul/edge/a.ts");'],
+      ["infra/agent/agent.ts", 'import { a } from "../../addons/kubernetes/a.ts";'],
     ],
   },
   {
     title: "production nodes import nothing from the local planet",
-    folders: ["infra/node", "infra/base"],
+    folders: ["addons/servers/node", "addons/servers/mesh", "infra/base"],
     offences: exceptTests(({ imports }) => imports.filter((target) => folderOf(target) === "infra/local")),
-    samples: [["infra/node/a.ts", 'import { a } from "../local/a.ts";']],
+    samples: [["addons/servers/node/a.ts", 'import { a } from "../../../infra/local/a.ts";']],
   },
   {
     title: "infra does not use the core's state machines",
-    folders: ["infra"],
-    offences: exceptTests(({ imports }) =>
+    folders: ["infra", "addons"],
+    offences: exceptTests(({ path, imports }) =>
       imports.filter(
-        (target) => topOf(target) === "hub-core" && !OPEN_TO_INFRA.some((open) => matchesGlob(target, open)),
+        (target) =>
+          topOf(path) === "infra" &&
+          topOf(target) === "hub-core" &&
+          !OPEN_TO_INFRA.some((open) => matchesGlob(target, open)),
       ),
     ),
     samples: [["infra/cli/a.ts", 'import { Hub } from "../../hub-core/hub/index.ts";']],
@@ -161,23 +221,24 @@ const RULES: readonly Rule[] = [
       return layer < 0 ? ["is in no layer"] : imports.filter((target) => LAYERS.indexOf(folderOf(target)) > layer);
     }),
     samples: [
-      ["hub-core/hub/a.ts", 'import type { A } from "../sites/active/a.ts";'],
+      ["hub-core/hub/a.ts", 'import type { A } from "../services/active/a.ts";'],
       ["hub-core/protocols/links/a.ts", 'import { a } from "../../catalog/view/a.ts";'],
+      ["hub-core/services/incidents/a.ts", 'import type { A } from "../../sites/outside/a.ts";'],
       ["hub-core/other/a.ts", ""],
     ],
   },
   {
     title: "a feature sees the kernel only through its interface",
-    folders: ["hub-core/sites"],
+    folders: FEATURE_LAYERS,
     offences: exceptTests(({ imports }) =>
       imports.filter((target) =>
         /^hub-core\/hub\/(?!(?:contract|feature|requests\/(?:requests|rules))\.ts)/.test(target),
       ),
     ),
-    samples: [["hub-core/sites/active/a.ts", 'import type { Hub } from "../../hub/hub.ts";']],
+    samples: [["hub-core/services/active/a.ts", 'import type { Hub } from "../../hub/hub.ts";']],
   },
   {
-    title: "the federation neither imports nor names sites",
+    title: "the kernel and the layers below it name no feature",
     folders: WITHOUT_SITES,
     offences: exceptTests(linesAboutSites),
     samples: [
@@ -197,16 +258,16 @@ const RULES: readonly Rule[] = [
     ],
   },
   {
-    title: "the shell gets sites from one place",
+    title: "the shell gets its features from one place",
     folders: ["durable-objects"],
     offences: exceptTests(({ path, imports }) =>
       imports
-        .filter((target) => isOfSites(target) && !isOfSites(path))
-        .filter((target) => path !== "durable-objects/hub-code.ts" || target !== "durable-objects/sites/index.ts"),
+        .filter((target) => OF_FEATURES.test(target) && !OF_FEATURES.test(path))
+        .filter((target) => path !== "durable-objects/hub-code.ts" || target !== "durable-objects/features.ts"),
     ),
     samples: [
-      ["durable-objects/storage/a.ts", 'import type { A } from "../../hub-core/sites/a.ts";'],
-      ["durable-objects/a.ts", 'await import("./sites/index.ts");'],
+      ["durable-objects/storage/a.ts", 'import type { A } from "../../hub-core/services/a.ts";'],
+      ["durable-objects/a.ts", 'await import("./features.ts");'],
       ["durable-objects/hub-code.ts", 'export * from "./sites/dns/index.ts";'],
     ],
   },
@@ -227,11 +288,12 @@ const RULES: readonly Rule[] = [
   },
   {
     title: "the command line is no library",
-    folders: ["infra"],
-    offences: exceptTests(({ path, imports }) =>
-      imports.filter((target) => folderOf(target) === "infra/cli" && folderOf(path) !== "infra/cli"),
-    ),
-    samples: [["infra/local/a.ts", 'import { a } from "../cli/a.ts";']],
+    folders: ["infra", "addons"],
+    offences: exceptTests(({ path, imports }) => imports.filter((target) => isCommand(target) && !isCommand(path))),
+    samples: [
+      ["infra/local/a.ts", 'import { a } from "../cli/a.ts";'],
+      ["addons/servers/node/a.ts", 'import { a } from "../commands/a.ts";'],
+    ],
   },
   {
     title: "hub-core has no clock, randomness, timers, waiting or I/O",
@@ -258,6 +320,10 @@ const RULES: readonly Rule[] = [
   },
 ];
 
+function isCommand(path: string): boolean {
+  return matchesGlob(path, "{infra/cli,addons/*/commands}/**");
+}
+
 function isException(path: string, target: string): boolean {
   return EXCEPTIONS.some(({ from, to }) => path.startsWith(from) && target.startsWith(to));
 }
@@ -277,6 +343,15 @@ describe.each(RULES)("$title", ({ folders, offences, samples }) => {
   });
 });
 
+test("each entry point of an add-on is in use", () => {
+  const files = CORE.flatMap(sourceFiles).filter(({ path }) => !isTest(path));
+  const unused = Object.entries(ENTRY_POINTS).flatMap(([pattern, addons]) => {
+    const used = files.filter(({ path }) => matchesGlob(path, pattern)).flatMap(({ imports }) => imports.map(addonOf));
+    return addons.filter((addon) => !used.includes(addon)).map((addon) => `${pattern}: ${addon}`);
+  });
+  expect(unused).toEqual([]);
+});
+
 /** The sibling folders in which two paths part. Null if one file lies directly in a folder that contains the other. */
 function siblingsOf(path: string, target: string): [string, string] | null {
   const [from, to] = [path.split("/"), target.split("/")];
@@ -291,7 +366,9 @@ function cyclicImports(files: readonly SourceFile[]): string[] {
   for (const { path, imports } of files.filter((file) => !isTest(file.path))) {
     for (const target of imports) {
       const siblings = siblingsOf(path, target);
-      if (!siblings || isException(path, target)) continue;
+      // An add-on builds on the core, so its entry points run against that direction.
+      const isEntry = !addonOf(path) && addonOf(target);
+      if (!siblings || isEntry || isException(path, target)) continue;
       const [from, to] = siblings;
       steps.set(from, (steps.get(from) ?? new Map<string, string>()).set(to, `${path} → ${target}`));
     }
@@ -306,7 +383,7 @@ function cyclicImports(files: readonly SourceFile[]): string[] {
 
 describe("sibling folders import in one direction", () => {
   test("holds in the project", () => {
-    expect(cyclicImports(Object.keys(ALLOWED).flatMap(sourceFiles))).toEqual([]);
+    expect(cyclicImports([...CORE, "addons"].flatMap(sourceFiles))).toEqual([]);
   });
 
   test("rejects two folders that import each other, also from a subfolder or only for a type", () => {

@@ -2,7 +2,9 @@ import { expect, test } from "vitest";
 import { LOG_EVENTS, METRICS } from "../../hub-core/features.ts";
 import { isTest, projectFiles, readText, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
-const CODE = ["hub-core", "lib", "durable-objects", "workers"].flatMap(sourceFiles).filter(({ path }) => !isTest(path));
+const CODE = ["addons/*/{formats,protocol,edge,gateway}", "hub-core", "lib", "durable-objects", "workers"]
+  .flatMap(sourceFiles)
+  .filter(({ path }) => !isTest(path));
 
 /** Every name appears in its catalog, so these files do not count as uses. */
 const CATALOGS = [

@@ -15,7 +15,7 @@ import { clusterFileSchema } from "../../hub-core/services/files/cluster-file.ts
 import { writeSitesFile } from "../../hub-core/services/files/sites-export.ts";
 import { parseSitesFile, sitesFileSchema } from "../../hub-core/services/files/sites-file.ts";
 import { apiGroups } from "../../workers/edge/dispatch/routes.ts";
-import { sites } from "../../workers/edge/features.ts";
+import { features } from "../../workers/edge/features.ts";
 import { type Field, near, textFieldsOf, wrapped } from "./fields.ts";
 
 const undeclared = (root: z.core.$ZodType): Field[] => textFieldsOf(root).filter(({ schema }) => !textFieldOf(schema));
@@ -29,7 +29,7 @@ test("CONFIG-55: every text field of a file says whether it is a name, free text
 });
 
 test("CONFIG-55: the API changes no text unless its field says what it holds", async () => {
-  const groups = (await Promise.all(apiGroups(sites).map(({ load }) => load()))) as unknown as OpenAPIHono[];
+  const groups = (await Promise.all(apiGroups(features).map(({ load }) => load()))) as unknown as OpenAPIHono[];
   const inputs = groups
     .flatMap(({ openAPIRegistry }) => openAPIRegistry.definitions)
     .flatMap((each): unknown[] => {

@@ -1,4 +1,4 @@
-/** Everything that sites add to an edge. */
+/** Everything that `services/`, `sites/`, `apply/` and tunnels add to an edge. */
 import { FEED_PATH } from "../../hub-core/services/store/feed.ts";
 import { MAX_DECLARATION_BYTES } from "../../hub-core/services/store/stored-form.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
@@ -21,7 +21,7 @@ const routes = [
   group("/peer", async () => (await import("./sites/site-feed.ts")).siteFeedRoutes),
 ] as const;
 
-export const sites: EdgeFeature<(typeof routes)[number]> = {
+export const features: EdgeFeature<(typeof routes)[number]> = {
   routes,
   stateOf: (env, deployment) => new ServiceState(env, deployment),
   select: selectSite,

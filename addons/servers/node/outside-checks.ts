@@ -8,8 +8,8 @@ import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type SecureContext, connect as secureConnect, TLSSocket } from "node:tls";
 import { USER_AGENT } from "../../../client/user-agent.ts";
-import type { Validity } from "../../../hub-core/base/checks/certificate.ts";
 import { isPublicHost } from "../../../hub-core/base/network/public-host.ts";
+import type { Validity } from "../../../hub-core/base/time/certificate-expiry.ts";
 import { MAX_ADDRESSES } from "../../../hub-core/services/declaration/observed.ts";
 import {
   judgeOutside,

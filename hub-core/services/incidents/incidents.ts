@@ -1,10 +1,10 @@
 /** The state machine of incidents. Every hub raises alarms, counts requests and answers. One hub also records. */
 
-import { expiresSoon, expiryText, type Validity } from "../../base/checks/certificate.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { Context, Notice } from "../../base/machine/outbox.ts";
 import { covers } from "../../base/namespaces.ts";
 import { answered, type Reply, refused } from "../../base/problem.ts";
+import { expiresSoon, expiryText, type Validity } from "../../base/time/certificate-expiry.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { encode } from "../../base/wire/codec.ts";

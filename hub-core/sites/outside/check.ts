@@ -1,6 +1,6 @@
 /** A check from outside, which reaches a site as its visitors do. Hubs, their runners and site Workers share these rules. */
 
-import type { Validity } from "../../base/checks/certificate.ts";
+import type { Validity } from "../../base/time/certificate-expiry.ts";
 import type { DurationMs } from "../../base/types.ts";
 import type { OUTSIDE_STATES } from "../../services/declaration/observed.ts";
 

@@ -1,7 +1,8 @@
 /** Derives the faults of public addresses and their certificates from the verdicts (INC-16, INC-17). */
-import { expiryText } from "../../base/checks/certificate.ts";
+
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { expiryText } from "../../base/time/certificate-expiry.ts";
 import type { DurationMs } from "../../base/types.ts";
 import { ID_BYTES } from "../../base/wire/catalog.ts";
 import { type Fault, type Found, NOWHERE, type Outcome, seenBy } from "../../services/incidents/index.ts";

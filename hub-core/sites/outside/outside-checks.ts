@@ -1,10 +1,10 @@
 /** Runs this hub's checks from outside, and keeps the result of each address (INC-16). */
 
-import { expiresSoon } from "../../base/checks/certificate.ts";
 import type { HubConfig } from "../../base/config/hub-config.ts";
 import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
 import type { ReplyContext } from "../../base/machine/outbox.ts";
 import { Beat } from "../../base/time/beat.ts";
+import { expiresSoon } from "../../base/time/certificate-expiry.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
 import { MAX_ADDRESSES, outsideEveryMs } from "../../services/declaration/observed.ts";
 import { ADDRESS_BYTES, type OutsideAddress, type OutsideView } from "../../services/incidents/index.ts";

@@ -9,13 +9,14 @@ import measured from "./measured.json" with { type: "json" };
 import { paidPlanReasons } from "./paid-plan.ts";
 
 const read = (path: string): string => readFileSync(`${import.meta.dirname}/${path}`, "utf8");
-const federation = (name: string, more = "") => deployable(read(`../topologies/${name}.yaml`) + more, name).federation;
+const federation = (name: string, more = "") =>
+  deployable(read(`../../topologies/${name}.yaml`) + more, name).federation;
 const at = (rps: number) => ({ rps, scrapeInterval: 0 });
 
 const COST = "docs/operation/COST.md";
 const SITES = "docs/sites/CLOUDFLARE.md";
 /** Without the commas in its numbers. */
-const textOf = (page: string): string => read(`../../${page}`).replaceAll(",", "");
+const textOf = (page: string): string => read(`../../../${page}`).replaceAll(",", "");
 const sectionOf = (page: string, title: string): string =>
   textOf(page)
     .split(/\n#+ /)
