@@ -11,7 +11,7 @@ export interface Telemetry {
   readonly metrics: Metrics;
 }
 
-/** This isolate's metrics, which `sync/reports.ts` sends to a hub. */
+/** This isolate's metrics, which `workers/edge/replica/reports.ts` sends to a hub. */
 export const isolateMetrics = new Metrics();
 
 let newestLog: Log = () => undefined;

@@ -8,9 +8,9 @@ import { type PrivateNetworks, privateNetworksOf } from "../../../lib/proxy/priv
 import { sleep } from "../../../lib/waits.ts";
 import { clientPosition, coordinatesOf, networkPosition } from "../../base/position/index.ts";
 import { Hubs, listingsInTurn, nearestFirst, onBehalfOf } from "../hub-client/index.ts";
-import { isRevocable, type Verdict } from "../hub-client/sync/index.ts";
 import type { SendReport } from "../isolate/doubts/doubts.ts";
 import { reportToOwner } from "../isolate/doubts/report-to-owner.ts";
+import { isRevocable, type Verdict } from "../replica/index.ts";
 import type { EdgeBindings, Reporter } from "./edge-env.ts";
 import type { Isolate } from "./isolate.ts";
 import type { RequestScope } from "./request-scope.ts";

@@ -6,12 +6,12 @@ import type { CallerReport, RouteQuestion } from "../../../hub-core/catalog/rout
 import type { Awaitable } from "../../base/awaitable.ts";
 import type { PlaceFinder } from "../../base/position/index.ts";
 import type { ContextWith, HubAccess } from "../hub-client/index.ts";
-import type { Held, HubClient, HubSync, Verdict } from "../hub-client/sync/index.ts";
 import type { EdgePaths } from "../isolate/edge-paths.ts";
 import type { Decided } from "../isolate/edge-router.ts";
 import type { FeatureState } from "../isolate/feature-state.ts";
 import type { CatalogFeeds } from "../isolate/watch/feeds.ts";
 import type { SharedPolls } from "../isolate/watch/shared-polls.ts";
+import type { Held, HubClient, HubSync, Verdict } from "../replica/index.ts";
 import type { TokenKeys } from "./auth/index.ts";
 import type { BodyVariables } from "./http/index.ts";
 

@@ -7,7 +7,6 @@ import { peerKeysOf } from "../../../lib/env.ts";
 import { findWorldPlace, type PlaceFinder, withFederation } from "../../base/position/index.ts";
 import { isolateMetrics } from "../../base/telemetry/index.ts";
 import { Arrivals, Calls, Handovers, HubLoad, OtherRegions, SocketPolls, widestFirst } from "../hub-client/index.ts";
-import { HubSync } from "../hub-client/sync/index.ts";
 import { Doubts } from "../isolate/doubts/doubts.ts";
 import { EdgePaths } from "../isolate/edge-paths.ts";
 import { EdgeRouter } from "../isolate/edge-router.ts";
@@ -15,6 +14,7 @@ import type { FeatureState, StateOf } from "../isolate/feature-state.ts";
 import { edgeThrottles } from "../isolate/throttles.ts";
 import { CatalogFeeds } from "../isolate/watch/feeds.ts";
 import { SharedPolls } from "../isolate/watch/shared-polls.ts";
+import { HubSync } from "../replica/index.ts";
 import { type TokenKeys, tokenKeysOf } from "./auth/index.ts";
 
 export interface Isolate {

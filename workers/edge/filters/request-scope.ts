@@ -6,7 +6,7 @@ import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Caller } from "../../../hub-core/hub/index.ts";
 import { type Telemetry, telemetryOf } from "../../base/telemetry/index.ts";
 import { Hubs, namespaceStubs, type StubOf } from "../hub-client/index.ts";
-import type { HubClient } from "../hub-client/sync/index.ts";
+import type { HubClient } from "../replica/index.ts";
 import type { Isolate } from "./isolate.ts";
 
 export interface RequestScope extends HubClient {

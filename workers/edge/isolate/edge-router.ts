@@ -12,7 +12,7 @@ import {
 import { type Caller, type ReplyTo, TOKEN_REVOKED } from "../../../hub-core/hub/index.ts";
 import type { Awaitable } from "../../base/awaitable.ts";
 import { refusePartial } from "../hub-client/index.ts";
-import { type Held, type HubClient, type HubSync, isRevocable } from "../hub-client/sync/index.ts";
+import { type Held, type HubClient, type HubSync, isRevocable } from "../replica/index.ts";
 import type { EdgePaths } from "./edge-paths.ts";
 import type { FeatureState } from "./feature-state.ts";
 import { OwnWrites } from "./own-writes.ts";

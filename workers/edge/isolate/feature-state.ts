@@ -5,7 +5,7 @@ import type { ClusterId, DurationMs } from "../../../hub-core/base/types.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
 import type { Trail } from "../../../lib/proxy/trail.ts";
 import type { LeaseKeeper, LeaseSource, ValidLease } from "../../../lib/single-active/lease-keeper.ts";
-import type { HubClient, SyncPart } from "../hub-client/sync/index.ts";
+import type { HubClient, SyncPart } from "../replica/index.ts";
 
 export type StateOf = (env: Env, deployment: Deployment) => FeatureState;
 

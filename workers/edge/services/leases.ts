@@ -9,8 +9,8 @@ import type { LeaseKeeper, LeaseSource, ValidLease } from "../../../lib/single-a
 import { USER_AGENT } from "../../../lib/version.ts";
 import { locateHub } from "../hub-client/locate-hub.ts";
 import { hostedMembers, membersElsewhere } from "../hub-client/members.ts";
-import type { HubClient } from "../hub-client/sync/index.ts";
 import type { ServiceLeases } from "../isolate/feature-state.ts";
+import type { HubClient } from "../replica/index.ts";
 
 export interface LeasingEdge {
   readonly deployment: Deployment;

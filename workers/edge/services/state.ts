@@ -11,8 +11,8 @@ import { countryOf } from "../../../hub-core/services/traffic/figures.ts";
 import type { Caution } from "../../../hub-core/services/traffic/samples.ts";
 import { peerKeysOf } from "../../../lib/env.ts";
 import { LeaseKeeper } from "../../../lib/single-active/lease-keeper.ts";
-import type { HubClient, SyncFields } from "../hub-client/sync/index.ts";
 import type { FeatureState, Proxied } from "../isolate/feature-state.ts";
+import type { HubClient, SyncFields } from "../replica/index.ts";
 import { HeldSites } from "./held-sites.ts";
 import { EdgeLeases, type LeasingEdge } from "./leases.ts";
 

@@ -34,7 +34,7 @@ import type { EdgeBindings, EdgeEnv } from "../filters/edge-env.ts";
 import { body, idSchema, jsonOf, problems, sendProblem } from "../filters/http/index.ts";
 import { meet } from "../handlers/peers/links.ts";
 import { sketchSchema, slicesOf } from "../handlers/routing/local-routing.ts";
-import type { Held } from "../hub-client/sync/index.ts";
+import type { Held } from "../replica/index.ts";
 import { newRoutes, sendReply } from "../services/route-parts.ts";
 import { serviceStateOf } from "../services/state.ts";
 import { troubledRequestSchema } from "../services/traffic/schemas.ts";

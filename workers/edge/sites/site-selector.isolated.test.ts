@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { SiteHosts } from "../../../hub-core/sites/site-hosts.ts";
-import type { HubClient } from "../hub-client/sync/index.ts";
+import type { HubClient } from "../replica/index.ts";
 import { SiteSelector } from "./site-selector.ts";
 
 /** The hub's answer, or null if it hangs. */

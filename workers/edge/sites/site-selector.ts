@@ -7,7 +7,7 @@ import { hasBody, type RequestHead } from "../../../lib/http/request-head.ts";
 import { within } from "../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";
 import type { RequestScope } from "../filters/request-scope.ts";
-import type { HubClient } from "../hub-client/sync/index.ts";
+import type { HubClient } from "../replica/index.ts";
 
 /** A request refreshes an older list in the background, so that steady traffic never waits. */
 const REFRESH_AFTER_MS: DurationMs = 200;

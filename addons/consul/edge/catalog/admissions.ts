@@ -13,7 +13,7 @@ import {
 } from "../../../../hub-core/catalog/routing/index.ts";
 import type { ValidLease } from "../../../../lib/single-active/lease-keeper.ts";
 import { sleep } from "../../../../lib/waits.ts";
-import type { Held } from "../../../../workers/edge/hub-client/sync/index.ts";
+import type { Held } from "../../../../workers/edge/replica/index.ts";
 import { type Check, type Instance, instancesOf } from "../../formats/index.ts";
 import type { Call } from "../call.ts";
 

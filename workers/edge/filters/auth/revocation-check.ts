@@ -3,7 +3,7 @@ import type { Context } from "hono";
 import { answered, type Refusal, type Reply } from "../../../../hub-core/base/problem.ts";
 import { TOKEN_REVOKED } from "../../../../hub-core/hub/index.ts";
 import type { HubContext } from "../../hub-client/index.ts";
-import type { Held } from "../../hub-client/sync/index.ts";
+import type { Held } from "../../replica/index.ts";
 import type { Call, EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 

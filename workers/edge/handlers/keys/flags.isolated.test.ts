@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { answered, refused } from "../../../../hub-core/base/problem.ts";
 import { edgeWorld } from "../../dispatch/edge-world.test-helper.ts";
-import { HubSync } from "../../hub-client/sync/index.ts";
+import { HubSync } from "../../replica/index.ts";
 
 const world = edgeWorld();
 const PATH = "/api/flags/shop/closed";

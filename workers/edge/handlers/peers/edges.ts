@@ -6,9 +6,9 @@ import type { RequestOf } from "../../../../hub-core/hub/index.ts";
 import { forPeers } from "../../filters/auth/index.ts";
 import type { EdgeEnv } from "../../filters/edge-env.ts";
 import { body, idSchema, json, problems, refuseInvalid, sendProblem } from "../../filters/http/index.ts";
-import { toJson } from "../../hub-client/sync/index.ts";
 import { MAX_DOUBTS_AT_ONCE } from "../../isolate/doubts/doubts.ts";
 import { checkAt } from "../../isolate/doubts/report-to-owner.ts";
+import { toJson } from "../../replica/index.ts";
 import { isPeer } from "./is-peer.ts";
 
 /** Verifies the peer token before input validation, so that unauthenticated callers always get 401. */

@@ -3,7 +3,7 @@ import { answered, refused } from "../../../../hub-core/base/problem.ts";
 import { MirrorSource } from "../../../../hub-core/catalog/mirror/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import type { Request } from "../../../../hub-core/hub/index.ts";
-import { FollowedCatalog } from "../../hub-client/sync/index.ts";
+import { FollowedCatalog } from "../../replica/index.ts";
 import { CatalogFeed, type Hubs } from "./feed.ts";
 import { CatalogFeeds } from "./feeds.ts";
 

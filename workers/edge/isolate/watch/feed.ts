@@ -9,7 +9,7 @@ import type { Mirror, MirrorAnswer, MirrorPosition } from "../../../../hub-core/
 import type { AnswerTo, ReplyTo, RequestOf } from "../../../../hub-core/hub/index.ts";
 import type { CatalogEntry } from "../../../../lib/catalog-events.ts";
 import { sleep, within } from "../../../../lib/waits.ts";
-import { type CatalogObserver, FollowedCatalog } from "../../hub-client/sync/index.ts";
+import { type CatalogObserver, FollowedCatalog } from "../../replica/index.ts";
 import { type Change, Changes } from "./changes.ts";
 import { differencesBetween, differencesFrom, entriesOf } from "./differences.ts";
 

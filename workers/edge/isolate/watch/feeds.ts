@@ -1,7 +1,7 @@
 /** This isolate's catalog feeds. */
 import type { HubId } from "../../../../hub-core/base/types.ts";
 import type { MirrorPosition } from "../../../../hub-core/catalog/mirror/index.ts";
-import { FollowedCatalog } from "../../hub-client/sync/index.ts";
+import { FollowedCatalog } from "../../replica/index.ts";
 import { CatalogFeed } from "./feed.ts";
 
 export class CatalogFeeds {

@@ -6,7 +6,7 @@ import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../../../hub-core/base/types.ts";
 import type { AnswerTo, RequestOf } from "../../../../hub-core/hub/index.ts";
 import { MAX_NOTIFIED_BYTES, MAX_WATCHERS } from "../../../../hub-core/protocols/consensus/index.ts";
-import type { HubClient } from "../../hub-client/sync/index.ts";
+import type { HubClient } from "../../replica/index.ts";
 import { type EventBatch, MAX_BATCH_BYTES } from "./source.ts";
 
 /** Duration of a long poll, and thus the interval between keep-alives. */

@@ -1,15 +1,11 @@
 /** Decides whether a request may use the isolate's replica at once, and how long it waits for a sync otherwise. */
-import {
-  MIN_SYNC_INTERVAL_MS,
-  REVOCATION_LEASE_MS,
-  SYNCS_PER_SECOND,
-} from "../../../../hub-core/base/time/edge-pace.ts";
-import { maxCatalogAgeMs } from "../../../../hub-core/base/time/freshness.ts";
-import type { DurationMs, HubId, Millis } from "../../../../hub-core/base/types.ts";
-import type { Caller } from "../../../../hub-core/hub/index.ts";
-import { sleep, within } from "../../../../lib/waits.ts";
-import { type Awaitable, andThen } from "../../../base/awaitable.ts";
-import type { Hubs } from "../index.ts";
+import { MIN_SYNC_INTERVAL_MS, REVOCATION_LEASE_MS, SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
+import { maxCatalogAgeMs } from "../../../hub-core/base/time/freshness.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
+import type { Caller } from "../../../hub-core/hub/index.ts";
+import { sleep, within } from "../../../lib/waits.ts";
+import { type Awaitable, andThen } from "../../base/awaitable.ts";
+import type { Hubs } from "../hub-client/index.ts";
 import type { EdgeCopies } from "./edge-copies.ts";
 import type { FollowedCatalog } from "./followed-catalog.ts";
 import type { Held } from "./held-catalog.ts";

@@ -1,16 +1,16 @@
 /** Test fixture: simulated isolates run the real edge against real hubs, all on virtual time. */
 import { SignJWT } from "jose";
 import { afterEach, beforeEach, expect, vi } from "vitest";
-import type { Env } from "../../../../durable-objects/deployment/index.ts";
-import type { Reply } from "../../../../hub-core/base/problem.ts";
-import { Random } from "../../../../hub-core/base/random.ts";
-import type { Counts } from "../../../../hub-core/base/telemetry/metrics.ts";
-import { HubWorld, storedAfter } from "../../../../hub-core/hub/hub-world.test-helper.ts";
-import type { Question } from "../../../../hub-core/hub/index.ts";
-import { sleep } from "../../../../lib/waits.ts";
-import { oneRegion } from "../../../../test/bench/isolates/federation.ts";
-import { Fleet, type Observed, type Traffic } from "../../../../test/bench/isolates/fleet.ts";
-import { isolateMetrics } from "../../../base/telemetry/index.ts";
+import type { Env } from "../../../durable-objects/deployment/index.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import { Random } from "../../../hub-core/base/random.ts";
+import type { Counts } from "../../../hub-core/base/telemetry/metrics.ts";
+import { HubWorld, storedAfter } from "../../../hub-core/hub/hub-world.test-helper.ts";
+import type { Question } from "../../../hub-core/hub/index.ts";
+import { sleep } from "../../../lib/waits.ts";
+import { oneRegion } from "../../../test/bench/isolates/federation.ts";
+import { Fleet, type Observed, type Traffic } from "../../../test/bench/isolates/fleet.ts";
+import { isolateMetrics } from "../../base/telemetry/index.ts";
 
 const KEY = "the key that signs the tokens of this test's users";
 export const ROUTE = "/api/route?service=shop";

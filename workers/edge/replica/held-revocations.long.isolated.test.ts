@@ -1,16 +1,16 @@
 /** Edges check tokens against their own list of revocations, under a lease. */
 import { setImmediate } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import type { Env } from "../../../../durable-objects/deployment/index.ts";
-import { refused } from "../../../../hub-core/base/problem.ts";
-import { REVOCATION_LEASE_MS, REVOCATION_WAIT_MS } from "../../../../hub-core/base/time/edge-pace.ts";
-import { REVOCATION_LEASES_SINCE } from "../../../../hub-core/base/wire/versions.ts";
-import { EMPTY } from "../../../../hub-core/hub/hub-world.test-helper.ts";
-import { type Question, REVOKED_TOKENS } from "../../../../hub-core/hub/index.ts";
-import { hubCalls } from "../../../../infra/deploy/bill/hub-calls.ts";
-import { sleep } from "../../../../lib/waits.ts";
-import { handle, isolateOf } from "../../app.test-helper.ts";
-import { anyone } from "../../filters/auth/index.ts";
+import type { Env } from "../../../durable-objects/deployment/index.ts";
+import { refused } from "../../../hub-core/base/problem.ts";
+import { REVOCATION_LEASE_MS, REVOCATION_WAIT_MS } from "../../../hub-core/base/time/edge-pace.ts";
+import { REVOCATION_LEASES_SINCE } from "../../../hub-core/base/wire/versions.ts";
+import { EMPTY } from "../../../hub-core/hub/hub-world.test-helper.ts";
+import { type Question, REVOKED_TOKENS } from "../../../hub-core/hub/index.ts";
+import { hubCalls } from "../../../infra/deploy/bill/hub-calls.ts";
+import { sleep } from "../../../lib/waits.ts";
+import { handle, isolateOf } from "../app.test-helper.ts";
+import { anyone } from "../filters/auth/index.ts";
 import { HeldRevocations } from "./held-revocations.ts";
 import { MAX_AWAITING_SYNC } from "./hub-sync.ts";
 import { ctx, Region, ROUTE, tokenOf, useVirtualTime } from "./region.test-helper.ts";

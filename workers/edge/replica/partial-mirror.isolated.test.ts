@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { answered } from "../../../../hub-core/base/problem.ts";
-import { Metrics } from "../../../../hub-core/base/telemetry/metrics.ts";
-import { type MirrorRequest, MirrorSource } from "../../../../hub-core/catalog/mirror/index.ts";
-import { clusterView, hubView, MemoryCatalog } from "../../../../hub-core/catalog/routing/testing/memory-catalog.ts";
-import { plainQuestion } from "../../../../hub-core/catalog/routing/testing/question.ts";
-import { anyone } from "../../filters/auth/index.ts";
-import { EdgeRouter } from "../../isolate/edge-router.ts";
-import { CatalogFeed } from "../../isolate/watch/feed.ts";
+import { answered } from "../../../hub-core/base/problem.ts";
+import { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import { type MirrorRequest, MirrorSource } from "../../../hub-core/catalog/mirror/index.ts";
+import { clusterView, hubView, MemoryCatalog } from "../../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import { plainQuestion } from "../../../hub-core/catalog/routing/testing/question.ts";
+import { anyone } from "../filters/auth/index.ts";
+import { EdgeRouter } from "../isolate/edge-router.ts";
+import { CatalogFeed } from "../isolate/watch/feed.ts";
 import { type HubClient, HubSync } from "./index.ts";
 
 const at = { latitude: 0, longitude: 0 };

@@ -1,8 +1,8 @@
 /** Reads and writes the shared and the stored copy of an edge's replica (ROUTE-85). An edge works without them. */
-import { hash32 } from "../../../../hub-core/base/random.ts";
-import type { DurationMs, Millis } from "../../../../hub-core/base/types.ts";
-import { needsParts } from "../../../../hub-core/catalog/mirror/index.ts";
-import { sleep, within } from "../../../../lib/waits.ts";
+import { hash32 } from "../../../hub-core/base/random.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { needsParts } from "../../../hub-core/catalog/mirror/index.ts";
+import { sleep, within } from "../../../lib/waits.ts";
 import {
   type CacheEntry,
   OUTAGE_KEPT_MS,
@@ -11,9 +11,9 @@ import {
   SharedCopy,
   type Store,
   StoredCopy,
-} from "../../../base/following/copies.ts";
-import { isolateLog } from "../../../base/telemetry/index.ts";
-import { callPeer, type Peer } from "../peer-call.ts";
+} from "../../base/following/copies.ts";
+import { isolateLog } from "../../base/telemetry/index.ts";
+import { callPeer, type Peer } from "../hub-client/peer-call.ts";
 import { MAX_SERVICES } from "./followed-catalog.ts";
 import type { Copy, Replica } from "./replica.ts";
 import { EMPTY_SYNC, type HubClient, type Sources } from "./sources.ts";

@@ -2,13 +2,13 @@
  * The metrics and routing decisions that an isolate has not sent yet. Nobody can query an isolate, so hubs keep
  * them. They are lost if the platform ends the isolate first.
  */
-import { answered } from "../../../../hub-core/base/problem.ts";
-import type { Metrics } from "../../../../hub-core/base/telemetry/metrics.ts";
-import type { DurationMs, HubId } from "../../../../hub-core/base/types.ts";
-import type { MadeDecision } from "../../../../hub-core/catalog/replay/index.ts";
-import type { AnswerTo, ReplyTo, RequestOf } from "../../../../hub-core/hub/index.ts";
-import { within } from "../../../../lib/waits.ts";
-import type { Hubs } from "../index.ts";
+import { answered } from "../../../hub-core/base/problem.ts";
+import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
+import type { MadeDecision } from "../../../hub-core/catalog/replay/index.ts";
+import type { AnswerTo, ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
+import { within } from "../../../lib/waits.ts";
+import type { Hubs } from "../hub-client/index.ts";
 import { EMPTY_SYNC, type Send, type Sources } from "./sources.ts";
 
 /** Maximum routing decisions reported per sync. Older ones are dropped and cannot be replayed. */

@@ -1,6 +1,6 @@
 /** Every way of asking, after a restart without the region south, and at its edge after its removal. */
 import { afterEach, expect, test, vi } from "vitest";
-import { NEWEST_VERSION } from "../../../../hub-core/base/wire/versions.ts";
+import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { Planet } from "./planet.test-helper.ts";
 import { useVirtualTime } from "./region.test-helper.ts";
 

@@ -1,8 +1,8 @@
 /** The answers of an edge whose hubs are far away, failing or silent. */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { NEWEST_VERSION } from "../../../../hub-core/base/wire/versions.ts";
-import { EMPTY } from "../../../../hub-core/hub/hub-world.test-helper.ts";
-import { scheduled } from "../../serve.ts";
+import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
+import { EMPTY } from "../../../hub-core/hub/hub-world.test-helper.ts";
+import { scheduled } from "../serve.ts";
 import { MAX_FLAGS } from "./held-flags.ts";
 import { Planet, REGIONS } from "./planet.test-helper.ts";
 import { useVirtualTime } from "./region.test-helper.ts";

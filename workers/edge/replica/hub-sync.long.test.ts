@@ -1,11 +1,11 @@
 /** How often isolates call their hubs. */
 import { expect, test } from "vitest";
-import { refused } from "../../../../hub-core/base/problem.ts";
-import type { Question } from "../../../../hub-core/hub/index.ts";
-import { hubCalls } from "../../../../infra/deploy/bill/hub-calls.ts";
-import type { Observed } from "../../../../test/bench/isolates/fleet.ts";
-import { median, quantile } from "../../../../test/bench/table.ts";
-import { isolateOf } from "../../app.test-helper.ts";
+import { refused } from "../../../hub-core/base/problem.ts";
+import type { Question } from "../../../hub-core/hub/index.ts";
+import { hubCalls } from "../../../infra/deploy/bill/hub-calls.ts";
+import type { Observed } from "../../../test/bench/isolates/fleet.ts";
+import { median, quantile } from "../../../test/bench/table.ts";
+import { isolateOf } from "../app.test-helper.ts";
 import { HubChoice } from "./hub-choice.ts";
 import { Region, useVirtualTime } from "./region.test-helper.ts";
 

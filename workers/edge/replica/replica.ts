@@ -1,8 +1,8 @@
 /** Everything that an isolate gets from syncs. It is updated by a hub's answer, or by the copy of another isolate. */
-import type { Settings } from "../../../../hub-core/base/config/index.ts";
-import type { HubId, Millis } from "../../../../hub-core/base/types.ts";
-import { NEWEST_VERSION } from "../../../../hub-core/base/wire/versions.ts";
-import { digestOf, essenceOf } from "../../../base/following/essence.ts";
+import type { Settings } from "../../../hub-core/base/config/index.ts";
+import type { HubId, Millis } from "../../../hub-core/base/types.ts";
+import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
+import { digestOf, essenceOf } from "../../base/following/essence.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
 import { type Flag, HeldFlags } from "./held-flags.ts";

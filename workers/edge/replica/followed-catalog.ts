@@ -2,19 +2,19 @@
  * A mirror that several callers bring up to date at the same time: the periodic sync, the long poll of watchers, and
  * reads that must be current. Their answers can arrive in any order.
  */
-import type { Splits } from "../../../../hub-core/base/config/index.ts";
-import { isSame } from "../../../../hub-core/base/json/shared-values.ts";
-import type { HubId, Millis } from "../../../../hub-core/base/types.ts";
-import { DecodeError } from "../../../../hub-core/base/wire/codec.ts";
+import type { Splits } from "../../../hub-core/base/config/index.ts";
+import { isSame } from "../../../hub-core/base/json/shared-values.ts";
+import type { HubId, Millis } from "../../../hub-core/base/types.ts";
+import { DecodeError } from "../../../hub-core/base/wire/codec.ts";
 import {
   Follower,
   type Mirror,
   type MirrorAnswer,
   type MirrorRequest,
-} from "../../../../hub-core/catalog/mirror/index.ts";
-import { sharedCluster } from "../../../../hub-core/catalog/registry/records/shared-rumors.ts";
-import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
-import { isolateLog } from "../../../base/telemetry/index.ts";
+} from "../../../hub-core/catalog/mirror/index.ts";
+import { sharedCluster } from "../../../hub-core/catalog/registry/records/shared-rumors.ts";
+import type { AnswerTo } from "../../../hub-core/hub/index.ts";
+import { isolateLog } from "../../base/telemetry/index.ts";
 
 /** Every sync names the services of a partial mirror. An isolate that is asked for more takes the whole catalog. */
 export const MAX_SERVICES = 128;

@@ -1,7 +1,7 @@
 /** The isolate's copy of the token revocations, and the lease under which it may rely on that copy (ROUTE-82). */
-import { REVOCATION_LEASE_MS } from "../../../../hub-core/base/time/edge-pace.ts";
-import type { DurationMs, HubId, Millis } from "../../../../hub-core/base/types.ts";
-import { type AnswerTo, type Caller, Revocations } from "../../../../hub-core/hub/index.ts";
+import { REVOCATION_LEASE_MS } from "../../../hub-core/base/time/edge-pace.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
+import { type AnswerTo, type Caller, Revocations } from "../../../hub-core/hub/index.ts";
 
 /**
  * - `valid`, `revoked`: the edge may answer alone.

@@ -1,5 +1,5 @@
 /** Chooses the hub of the region with which an isolate syncs. */
-import type { DurationMs, HubId, Millis } from "../../../../hub-core/base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 
 /** Maximum hubs tried per sync. Each attempt may take seconds to time out. */
 const MAX_ATTEMPTS = 3;

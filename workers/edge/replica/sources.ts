@@ -1,15 +1,15 @@
 /** Chooses the region and the hub that an isolate follows (ROUTE-84). */
-import { edgeUrl } from "../../../../durable-objects/links/index.ts";
-import { answered, refused } from "../../../../hub-core/base/problem.ts";
-import type { Coordinates, DurationMs, HubId, Millis, RegionId } from "../../../../hub-core/base/types.ts";
-import type { ReplyTo, RequestOf } from "../../../../hub-core/hub/index.ts";
-import { sleep } from "../../../../lib/waits.ts";
-import { askInTurn, nearestTo, REGIONS_PER_UPDATE } from "../../../base/following/regions.ts";
-import { isolateLog } from "../../../base/telemetry/index.ts";
-import type { Hubs } from "../hubs.ts";
-import { widestFirst } from "../nearest.ts";
-import { hasCode } from "../outcome.ts";
-import { callPeer, type Peer } from "../peer-call.ts";
+import { edgeUrl } from "../../../durable-objects/links/index.ts";
+import { answered, refused } from "../../../hub-core/base/problem.ts";
+import type { Coordinates, DurationMs, HubId, Millis, RegionId } from "../../../hub-core/base/types.ts";
+import type { ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
+import { sleep } from "../../../lib/waits.ts";
+import { askInTurn, nearestTo, REGIONS_PER_UPDATE } from "../../base/following/regions.ts";
+import { isolateLog } from "../../base/telemetry/index.ts";
+import type { Hubs } from "../hub-client/hubs.ts";
+import { widestFirst } from "../hub-client/nearest.ts";
+import { hasCode } from "../hub-client/outcome.ts";
+import { callPeer, type Peer } from "../hub-client/peer-call.ts";
 import type { FollowedCatalog } from "./followed-catalog.ts";
 import { HubChoice } from "./hub-choice.ts";
 import { fromJson, type JsonAnswer, type SyncAnswer } from "./json-answer.ts";

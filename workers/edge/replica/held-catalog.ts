@@ -1,10 +1,10 @@
 /** The isolate's mirror as routing uses it, with its router, its age and the traffic splits. */
-import type { Settings, Splits } from "../../../../hub-core/base/config/index.ts";
-import { Random } from "../../../../hub-core/base/random.ts";
-import { Metrics } from "../../../../hub-core/base/telemetry/metrics.ts";
-import { invariant, type Millis } from "../../../../hub-core/base/types.ts";
-import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
-import { Router } from "../../../../hub-core/catalog/routing/index.ts";
+import type { Settings, Splits } from "../../../hub-core/base/config/index.ts";
+import { Random } from "../../../hub-core/base/random.ts";
+import { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import { invariant, type Millis } from "../../../hub-core/base/types.ts";
+import type { Mirror } from "../../../hub-core/catalog/mirror/index.ts";
+import { Router } from "../../../hub-core/catalog/routing/index.ts";
 import type { FollowedCatalog } from "./followed-catalog.ts";
 
 export interface Held {

@@ -1,11 +1,11 @@
 /** Test fixture: three regions on virtual time, with a store for each and one data centre's cache. */
 import { setImmediate } from "node:timers/promises";
 import { expect, vi } from "vitest";
-import type { Env } from "../../../../durable-objects/deployment/index.ts";
-import type { WorldHub } from "../../../../hub-core/hub/hub-world.test-helper.ts";
-import type { Question } from "../../../../hub-core/hub/index.ts";
-import { sleep } from "../../../../lib/waits.ts";
-import { handle } from "../../app.test-helper.ts";
+import type { Env } from "../../../durable-objects/deployment/index.ts";
+import type { WorldHub } from "../../../hub-core/hub/hub-world.test-helper.ts";
+import type { Question } from "../../../hub-core/hub/index.ts";
+import { sleep } from "../../../lib/waits.ts";
+import { handle } from "../app.test-helper.ts";
 import { ctx, Region, tokenOf } from "./region.test-helper.ts";
 
 const PLACES = { east: [39, -77], west: [53, -6], south: [1, 104] } as const;

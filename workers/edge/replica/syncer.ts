@@ -2,15 +2,15 @@
  * Makes an isolate's calls to hubs. An isolate has no timers of its own, so client requests start the calls, and an idle
  * isolate makes none. Calls keep to the slot that the hub has assigned. With `proxy.edge_freshness`, they have a site's pace.
  */
-import { MIN_FEED_INTERVAL_MS } from "../../../../hub-core/base/config/proxy-limits.ts";
-import type { Metrics } from "../../../../hub-core/base/telemetry/metrics.ts";
-import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS } from "../../../../hub-core/base/time/edge-pace.ts";
-import { maxCatalogAgeMs } from "../../../../hub-core/base/time/freshness.ts";
-import type { Coordinates, DurationMs, HubId, Millis } from "../../../../hub-core/base/types.ts";
-import { hasRunningSplit } from "../../../../hub-core/catalog/routing/index.ts";
-import { within } from "../../../../lib/waits.ts";
-import { Pace, pauseAfter } from "../../../base/following/pace.ts";
-import { Timer } from "../../../base/following/timer.ts";
+import { MIN_FEED_INTERVAL_MS } from "../../../hub-core/base/config/proxy-limits.ts";
+import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS } from "../../../hub-core/base/time/edge-pace.ts";
+import { maxCatalogAgeMs } from "../../../hub-core/base/time/freshness.ts";
+import type { Coordinates, DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
+import { hasRunningSplit } from "../../../hub-core/catalog/routing/index.ts";
+import { within } from "../../../lib/waits.ts";
+import { Pace, pauseAfter } from "../../base/following/pace.ts";
+import { Timer } from "../../base/following/timer.ts";
 import { type CopyOptions, EdgeCopies } from "./edge-copies.ts";
 import { MAX_FLAG_AGE_MS } from "./held-flags.ts";
 import { Replica } from "./replica.ts";

@@ -1,6 +1,6 @@
 /** The keys that clients read as flags, here or at the isolates whose copies this one has read. */
-import type { DurationMs, Millis } from "../../../../hub-core/base/types.ts";
-import type { RequestOf } from "../../../../hub-core/hub/index.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import type { RequestOf } from "../../../hub-core/hub/index.ts";
 import type { SyncAnswer } from "./json-answer.ts";
 
 /** Every sync names all flags. Hubs answer the reads of further ones. */
