@@ -96,6 +96,7 @@ export async function startEdge(
       dataCentre: () => null,
     });
   const mirrored: EdgeBindings["mirrored"] = () => newSync().loaded(client);
+  const lastVerdict: HubSync["lastVerdict"] = (caller) => (isRevocable(caller) ? "unknown" : "valid");
   const feature = new ServiceState(env as unknown as Env, deployment);
   feature.rules = new HeldSites({ digest: "", rules: [] });
   const bindings: Omit<EdgeBindings, "caller" | "hubs"> = {
@@ -104,15 +105,13 @@ export async function startEdge(
     addressed: null,
     // No mirror, because it would not share the hub's virtual clock.
     decider: null,
-    recentlyMirrored: () => null,
-    verdict(this: EdgeBindings) {
-      return isRevocable(this.caller) ? "unknown" : "valid";
+    async checkedMirror(this: EdgeBindings, maxAgeMs) {
+      return { held: maxAgeMs === null ? await mirrored() : null, verdict: lastVerdict(this.caller) };
     },
-    renewed: () => null,
     revocationWaitMs: 0,
     feature,
     client,
-    sync: newSync(),
+    sync: Object.assign(newSync(), { lastVerdict }),
     mirrored,
     synced: mirrored,
     catalogFeeds: new CatalogFeeds(),

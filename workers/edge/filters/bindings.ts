@@ -10,7 +10,6 @@ import { clientPosition, coordinatesOf, networkPosition } from "../../base/posit
 import { Hubs, listingsInTurn, nearestFirst, onBehalfOf } from "../hub-client/index.ts";
 import type { SendReport } from "../isolate/doubts/doubts.ts";
 import { reportToOwner } from "../isolate/doubts/report-to-owner.ts";
-import { isRevocable, type Verdict } from "../replica/index.ts";
 import type { EdgeBindings, Reporter } from "./edge-env.ts";
 import type { Isolate } from "./isolate.ts";
 import type { RequestScope } from "./request-scope.ts";
@@ -57,7 +56,6 @@ class Bindings implements EdgeBindings {
   readonly peerKeys: EdgeBindings["peerKeys"];
   readonly decider: EdgeBindings["decider"];
   readonly mirrored: EdgeBindings["mirrored"];
-  readonly recentlyMirrored: EdgeBindings["recentlyMirrored"];
   readonly sync: EdgeBindings["sync"];
   readonly feature: EdgeBindings["feature"];
   readonly noteShed: () => void;
@@ -102,7 +100,6 @@ class Bindings implements EdgeBindings {
     // The hub of a session decides routes from its own catalog, so its object needs no mirror.
     this.decider = session ? null : (question) => isolate.router.decide(question, this.caller, scope);
     this.mirrored = (service) => isolate.sync.loaded(scope, service);
-    this.recentlyMirrored = (maxAgeMs) => isolate.sync.recent(scope, maxAgeMs);
     this.sync = isolate.sync;
     this.feature = isolate.feature;
   }
@@ -111,12 +108,8 @@ class Bindings implements EdgeBindings {
     return this.#scope.isolate.sync.synced(this.#scope);
   }
 
-  verdict(): Verdict {
-    return this.#scope.isolate.sync.verdict(this.caller);
-  }
-
-  renewed(): Promise<unknown> | null {
-    return isRevocable(this.caller) ? this.#scope.isolate.sync.renewed(this.#scope) : null;
+  checkedMirror(maxAgeMs: DurationMs | null): ReturnType<EdgeBindings["checkedMirror"]> {
+    return this.sync.checkedMirror(this.#scope, maxAgeMs, this.caller);
   }
 
   get revocationWaitMs(): DurationMs {

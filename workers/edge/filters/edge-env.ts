@@ -11,7 +11,7 @@ import type { Decided } from "../isolate/edge-router.ts";
 import type { FeatureState } from "../isolate/feature-state.ts";
 import type { CatalogFeeds } from "../isolate/watch/feeds.ts";
 import type { SharedPolls } from "../isolate/watch/shared-polls.ts";
-import type { Held, HubClient, HubSync, Verdict } from "../replica/index.ts";
+import type { CheckedMirror, Held, HubClient, HubSync } from "../replica/index.ts";
 import type { TokenKeys } from "./auth/index.ts";
 import type { BodyVariables } from "./http/index.ts";
 
@@ -44,12 +44,11 @@ export interface RoutingAccess extends HubAccess {
 export interface EdgeBindings extends RoutingAccess {
   /** The mirror after a sync, unless the last one was too recent or the hub is slow. */
   synced(): Promise<Held | null>;
-  /** The same mirror, with everything that its hub had `maxAgeMs` ago. Null if that cannot be confirmed soon. */
-  readonly recentlyMirrored: (maxAgeMs: DurationMs) => Awaitable<Held | null>;
-  /** Checks the caller's token against the revocations of the last sync. */
-  verdict(): Verdict;
-  /** Syncs if the caller's token may not be checked against those revocations any more. Call it after `mirrored`. */
-  renewed(): Promise<unknown> | null;
+  /**
+   * The whole mirror, with the verdict on the caller's token. With `maxAgeMs`, it has everything that its hub had that long
+   * ago, and is null if that cannot be confirmed soon.
+   */
+  checkedMirror(maxAgeMs: DurationMs | null): Awaitable<CheckedMirror>;
   readonly sync: HubSync;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;

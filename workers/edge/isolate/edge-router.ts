@@ -1,6 +1,6 @@
 /** Makes routing decisions from the isolate's mirror. If the hubs are unreachable, it keeps using the mirror and reports the data's age. */
 
-import { RECORDS_MISSING, recordsMissing } from "../../../hub-core/base/missing-records.ts";
+import { recordsMissing } from "../../../hub-core/base/missing-records.ts";
 import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import {
@@ -12,26 +12,18 @@ import {
 import { type Caller, type ReplyTo, TOKEN_REVOKED } from "../../../hub-core/hub/index.ts";
 import type { Awaitable } from "../../base/awaitable.ts";
 import { refusePartial } from "../hub-client/index.ts";
-import { type Held, type HubClient, type HubSync, isRevocable } from "../replica/index.ts";
+import type { Held, HubClient, HubSync, MirrorDecision, Verdict } from "../replica/index.ts";
 import type { EdgePaths } from "./edge-paths.ts";
 import type { FeatureState } from "./feature-state.ts";
 import { OwnWrites } from "./own-writes.ts";
 
-export interface Decided {
-  readonly reply: ReplyTo<"route">;
+export interface Decided extends MirrorDecision {
   /** The hub whose catalog the decision is based on. */
   readonly hubId: HubId;
-  /**
-   * - `none`: the edge answers alone.
-   * - `own-write`: the decision is good enough, but a hub that answers soon may have a better one.
-   * - `needs-hub`: the decision is only a last resort.
-   */
-  readonly doubt: "none" | "own-write" | "needs-hub";
 }
 
 /** Time allowed for a write to reach the hubs of another region. */
 const BETWEEN_REGIONS_MS: DurationMs = 1_000;
-const NO_CLUSTER: readonly string[] = ["service_unknown", "no_eligible_cluster", RECORDS_MISSING];
 
 export class EdgeRouter {
   readonly writes: OwnWrites;
@@ -51,22 +43,10 @@ export class EdgeRouter {
 
   /** Makes a routing decision from the mirror. Returns null until the mirror has the service. */
   decide(asked: RouteQuestion, caller: Caller, client: HubClient): Awaitable<Decided | null> {
-    const sync = this.#sync;
-    const refreshed = sync.refresh(client, asked.maxAgeMs, asked.service);
-    const renewed = sync.held && isRevocable(caller) ? sync.renewed(client) : null;
-    const decide = (): Decided | null => this.#fromMirror(asked, caller, Date.now());
-    if (refreshed || renewed) return Promise.all([refreshed, renewed]).then(decide);
-    const decided = decide();
-    // Until the next sync, hubs would have to make these decisions.
-    if (decided?.doubt === "own-write" || sync.held?.synced === false) sync.hurry(client);
-    if (decided?.reply.ok !== false) return decided;
-    // A cluster may have registered or recovered since the last sync, and a late route is better than a wrong error.
-    const mayHaveChanged = decided.doubt === "none" && NO_CLUSTER.includes(decided.reply.problem.code);
-    const resynced = sync.renewed(client) ?? (mayHaveChanged ? sync.nextSync(client) : null);
-    return resynced ? resynced.then(decide) : decided;
+    return this.#sync.decision(client, asked, caller, (verdict) => this.#fromMirror(asked, verdict, Date.now()));
   }
 
-  #fromMirror(asked: RouteQuestion, caller: Caller, at: Millis): Decided | null {
+  #fromMirror(asked: RouteQuestion, verdict: Verdict, at: Millis): Decided | null {
     const { held, answersAlone, reports } = this.#sync;
     const rules = this.#feature?.rules;
     if (held === null) return null;
@@ -74,7 +54,6 @@ export class EdgeRouter {
     const { missingHubs } = this.#sync.catalog;
     const synced = held.synced && missingHubs.length === 0 && !this.#sync.isOutdated(at);
     const { hubId } = mirror;
-    const verdict = this.#sync.verdict(caller);
     if (verdict === "revoked") return { reply: TOKEN_REVOKED, hubId, doubt: "none" };
     if (verdict === "named") return { reply: TOKEN_REVOKED, hubId, doubt: "needs-hub" };
     if (asked.active === undefined && rules?.isSingleActive(asked.namespace, asked.service))

@@ -36,6 +36,8 @@ export interface CopyOptions extends Peer {
 }
 
 export class EdgeCopies {
+  /** Whether the deployment has a KV namespace for the stored copy. */
+  readonly hasKv: boolean;
   readonly #peer: Peer;
   readonly #replica: Replica;
   readonly #sources: Sources;
@@ -53,6 +55,7 @@ export class EdgeCopies {
   constructor(options: CopyOptions, replica: Replica, sources: Sources, newReplica: () => Replica) {
     const { deployment, peerKeys: keys, kv, isOnCloudflare } = options;
     const { federation, region, regionUrls } = deployment;
+    this.hasKv = Boolean(kv);
     this.#peer = options;
     this.#replica = replica;
     this.#sources = sources;
@@ -95,7 +98,7 @@ export class EdgeCopies {
     await within(READ_TIMEOUT_MS, this.#restoring.done);
   }
 
-  /** Call after each sync. */
+  /** Writes the stored copy if the replica differs from it. */
   async keep(client: HubClient): Promise<void> {
     const [store, { held, catalog }, now] = [this.#store, this.#replica, Date.now()];
     if (!store || !held?.synced || catalog.cutOffSince !== null) return;

@@ -28,7 +28,7 @@ export class HubChoice {
     this.#current = hub;
   }
 
-  /** Call this while the current hub lacks something that the preferred one may have. */
+  /** Goes back to the preferred hub, which may have something that the current one lacks. It does so at most every 30 s. */
   returnSoon(now: Millis): void {
     if (Math.abs(now - this.#returnedAt) < RETURN_AFTER_MS) return;
     this.#returnedAt = now;
@@ -36,7 +36,7 @@ export class HubChoice {
   }
 
   /**
-   * Call this while the current hub is crowded. The isolate draws a random order once, which also spreads the isolates of a failed hub
+   * Relieves a crowded hub. The isolate draws a random order once, which also spreads the isolates of a failed hub
    * evenly. Returns true if it now uses another hub.
    */
   spread(now: Millis): boolean {

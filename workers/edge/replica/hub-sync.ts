@@ -1,380 +1,342 @@
-/** Decides whether a request may use the isolate's replica at once, and how long it waits for a sync otherwise. */
-import { MIN_SYNC_INTERVAL_MS, REVOCATION_LEASE_MS, SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
+/**
+ * Gives requests the isolate's replica. Each method that waits does all that its result needs, so callers may use them
+ * in any order. The other members report the present state, whatever its age.
+ */
+import { RECORDS_MISSING } from "../../../hub-core/base/missing-records.ts";
+import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import { SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
 import { maxCatalogAgeMs } from "../../../hub-core/base/time/freshness.ts";
-import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
-import type { Caller } from "../../../hub-core/hub/index.ts";
-import { sleep, within } from "../../../lib/waits.ts";
+import type { Coordinates, DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
+import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
+import type { Caller, ReplyTo } from "../../../hub-core/hub/index.ts";
+import { within } from "../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";
-import type { Hubs } from "../hub-client/index.ts";
-import type { EdgeCopies } from "./edge-copies.ts";
+import { MirrorConfirmation } from "./confirmation.ts";
+import { EagerPolicy } from "./eager-policy.ts";
+import { type CopyOptions, EdgeCopies } from "./edge-copies.ts";
 import type { FollowedCatalog } from "./followed-catalog.ts";
 import type { Held } from "./held-catalog.ts";
 import { type FlagValue, MAX_FLAG_AGE_MS } from "./held-flags.ts";
-import type { HeldRevocations, Verdict } from "./held-revocations.ts";
-import type { Reports } from "./reports.ts";
-import { EMPTY_SYNC, type HubClient } from "./sources.ts";
-import { CALL_LOST_MS, Syncer, type SyncOptions } from "./syncer.ts";
+import { isRevocable, type Verdict } from "./held-revocations.ts";
+import { HubContact } from "./hub-contact.ts";
+import { LeaseRenewal } from "./lease-renewal.ts";
+import { PacedPolicy } from "./paced-policy.ts";
+import type { SyncPolicy } from "./policy.ts";
+import { Replica } from "./replica.ts";
+import { Reports, type SyncPart } from "./reports.ts";
+import { type HubClient, Sources } from "./sources.ts";
+import { CALL_LOST_MS, EXPIRED_PATIENCE_MS, PATIENCE_MS, Syncer, type SyncerParts } from "./syncer.ts";
 
-/** A request refreshes a mirror at once if it is older than this fraction of the gossip interval. */
-const REFRESH_AFTER = 1 / 4;
-/** How long a decision waits for a refresh before it uses the old mirror. */
-const PATIENCE_MS: DurationMs = 1_000;
-/** How long a request with a token waits for the sync alone. Another hub can then still answer within `PATIENCE_MS`. */
-const ASK_ALL_AFTER_MS: DurationMs = 400;
-/** How long after a new isolate's first decision its decisions wait for the mirror, before they ask a hub instead. */
-const FIRST_PATIENCE_MS: DurationMs = 250;
-/** How long requests wait before the isolate first uses an expired copy. Three regions are asked within this time. */
-const EXPIRED_PATIENCE_MS: DurationMs = 2_000;
 /** The client waits a second for a flag. */
 const FLAG_PATIENCE_MS: DurationMs = 800;
 /** Bounds the requests that an outage of a busy service keeps open. */
 export const MAX_AWAITING_SYNC = 64;
+/** The errors that a newer catalog may turn into a route. */
+const NO_CLUSTER: readonly string[] = ["service_unknown", "no_eligible_cluster", RECORDS_MISSING];
 
-/** An attempt to renew the lease on the revocations, which all waiting requests share. */
-interface Renewal {
-  readonly at: Millis;
-  readonly ended: PromiseWithResolvers<unknown>;
+interface SyncOptions extends CopyOptions {
+  /** The hubs of this region, the preferred one first. */
+  readonly hubs: readonly HubId[];
+  readonly metrics: Metrics;
+  readonly feature: SyncPart | null;
+  readonly newFeature: () => SyncPart | null;
+  /** Returns null until a request has shown where the isolate runs. */
+  readonly dataCentre: () => Coordinates | null;
+}
+
+export interface MirrorDecision {
+  readonly reply: ReplyTo<"route">;
+  /**
+   * - `none`: the edge answers alone.
+   * - `own-write`: the decision is good enough, but a hub that answers soon may have a better one.
+   * - `needs-hub`: the decision is only a last resort.
+   */
+  readonly doubt: "none" | "own-write" | "needs-hub";
+}
+
+export interface CheckedMirror {
+  /** Null if the caller has to ask a hub instead. */
+  readonly held: Held | null;
+  readonly verdict: Verdict;
+}
+
+interface CheckedFlag {
+  /** The last known value. With null or `needsHub`, the caller asks a hub. */
+  readonly held: (FlagValue & { readonly needsHub: boolean }) | null;
+  readonly verdict: Verdict;
 }
 
 export class HubSync {
-  readonly reports: Reports;
   readonly catalog: FollowedCatalog;
+  readonly reports: Reports;
   readonly copies: EdgeCopies;
+  readonly #replica: Replica;
+  readonly #sources: Sources;
+  readonly #contact: HubContact;
   readonly #syncer: Syncer;
-  readonly #revoked: HeldRevocations;
+  readonly #policy: SyncPolicy;
+  readonly #lease: LeaseRenewal;
+  readonly #confirmation: MirrorConfirmation;
   readonly #hubCount: number;
   readonly #gossipIntervalMs: DurationMs;
-  #renewal: Renewal | null = null;
-  /** The callers of `nextSync` since a sync began. */
+  /** The errors that have waited for a newer catalog since a sync began. */
   #awaiting = { since: -Infinity, count: 0 };
-  /** The latest call of `#confirm`. */
-  #confirming: Promise<boolean> | null = null;
 
   constructor(options: SyncOptions) {
-    this.#syncer = new Syncer(options, (hasEnded) => {
-      if (hasEnded || !this.#isRenewalDue(Date.now())) this.#endRenewal();
+    const parts = partsOf(options);
+    this.catalog = parts.replica.catalog;
+    this.reports = parts.reports;
+    this.copies = parts.copies;
+    this.#replica = parts.replica;
+    this.#sources = parts.sources;
+    this.#contact = parts.contact;
+    this.#syncer = new Syncer(parts, {
+      policy: () => this.#policy,
+      onProgress: (hasEnded) => this.#lease.noteProgress(hasEnded),
     });
-    const { replica, reports, copies } = this.#syncer;
-    this.reports = reports;
-    this.copies = copies;
-    this.catalog = replica.catalog;
-    this.#revoked = replica.revoked;
+    this.#policy = choosePolicy(options, this.#syncer, parts);
+    this.#lease = new LeaseRenewal(this.#syncer, parts, this.#policy);
+    this.#confirmation = new MirrorConfirmation(parts.replica, parts.sources);
     this.#hubCount = options.hubs.length;
     this.#gossipIntervalMs = options.deployment.federation.settings.gossip.intervalMs;
   }
 
-  get held(): Held | null {
-    return this.#isAbandoned ? null : this.#syncer.replica.held;
-  }
-
-  /** A removed region may never get another update, so its edge uses its copy only while it follows another region. */
-  get #isAbandoned(): boolean {
-    const { sources, unansweredAt } = this.#syncer;
-    return sources.isRemoved && unansweredAt !== null;
-  }
-
-  /** Whether the mirror is that of another region's hub. */
-  get isFromElsewhere(): boolean {
-    return !this.#syncer.sources.isOwn(this.catalog.hubId);
-  }
-
-  /** Whether the mirror is older than it gets while hubs answer. */
-  isOutdated(now: Millis): boolean {
-    return this.#syncer.ageMs(now) > Math.max(this.#syncer.maxAgeMs, maxCatalogAgeMs(0));
-  }
-
-  /** Whether the isolate has nothing but an old copy. */
-  get isRestored(): boolean {
-    return !this.#syncer.hasHeard && this.isOutdated(Date.now());
-  }
-
-  /** Whether the edge answers alone wherever it can. Otherwise a hub is starting, or an older one runs somewhere. */
-  get answersAlone(): boolean {
-    return this.#revoked.isLeased || this.isCrowded;
-  }
-
-  /** Checks a token against the revocations of the last sync. Call `renewed` first, unless that sync is known to be recent. */
-  verdict(caller: Caller): Verdict {
-    const verdict = this.#revoked.verdict(caller, Date.now());
-    return verdict === "unnamed" && this.isCrowded ? "valid" : verdict;
-  }
-
   /**
-   * Call this after `refresh`. If the lease on the revocations has ended, it syncs, and returns a promise that waits at most
-   * `PATIENCE_MS` for the result. A crowded hub's lease lasts longer, by the wait for a slot.
+   * Returns the result of `decide`, which reads `held`. It waits only if the mirror or the revocations are too old, or
+   * if the result is an error that a sync may correct. A service that the mirror lacks arrives with the next sync.
    */
-  renewed(client: HubClient): Promise<unknown> | null {
-    const now = this.#syncer.now();
-    if (!this.#isRenewalDue(now)) return null;
-    if (this.#syncer.mayStart(now)) this.#syncer.start(client, now);
-    // The hubs have failed a moment ago.
-    if (!this.#syncer.running) return null;
-    // While the hubs are silent, most requests should not wait.
-    if (!this.#renewal || now >= this.#renewal.at + REVOCATION_LEASE_MS) {
-      this.#renewal = { at: now, ended: Promise.withResolvers() };
-      // A promise cannot be resolved after the request that made it has ended, so that request stays until it is.
-      client.keep(within(PATIENCE_MS, this.#renewal.ended.promise).then(this.#renewal.ended.resolve));
-      if (this.#revoked.isLeased && !this.isCrowded) client.keep(this.#askAllIfLate(client.hubs, this.#renewal));
-    }
-    const patienceMs = this.#renewal.at + PATIENCE_MS - now;
-    return patienceMs > 0 ? within(patienceMs, this.#renewal.ended.promise) : null;
+  decision<Made extends MirrorDecision>(
+    client: HubClient,
+    { service, maxAgeMs }: RouteQuestion,
+    caller: Caller,
+    decide: (verdict: Verdict) => Made | null,
+  ): Awaitable<Made | null> {
+    const decideNow = (): Made | null => decide(this.lastVerdict(caller));
+    const refreshing = this.#refresh(client, maxAgeMs, this.#need(service));
+    const renewing = this.held && isRevocable(caller) ? this.#lease.renew(client) : null;
+    if (refreshing || renewing) return Promise.all([refreshing, renewing]).then(decideNow);
+    const made = decideNow();
+    // Until the next sync, hubs would have to make these decisions.
+    if (made?.doubt === "own-write" || this.held?.synced === false) this.#policy.hurry(client);
+    if (made?.reply.ok !== false) return made;
+    // A cluster may have registered or recovered since the last sync, and a late route is better than a wrong error.
+    const mayHaveChanged = made.doubt === "none" && NO_CLUSTER.includes(made.reply.problem.code);
+    const resyncing = this.#lease.renew(client) ?? (mayHaveChanged ? this.#nextSync(client) : null);
+    return resyncing ? resyncing.then(decideNow) : made;
   }
 
   /**
-   * Call this after `refresh`. It waits at most `PATIENCE_MS` for a sync that begins now or later. That sync keeps to its
-   * slot. Returns null if the sync is far off or unlikely to succeed.
-   */
-  nextSync(client: HubClient): Promise<void> | null {
-    const { startedAt } = this.#syncer;
-    if (this.#awaiting.since !== startedAt) this.#awaiting = { since: startedAt, count: 0 };
-    if (!this.wasAnswered || this.isCrowded || ++this.#awaiting.count > MAX_AWAITING_SYNC) return null;
-    return this.#syncedSince(this.#syncer.now(), client);
-  }
-
-  async #syncedSince(at: Millis, client: HubClient): Promise<void> {
-    const left = (until = Infinity): DurationMs => Math.max(0, Math.min(until, at + PATIENCE_MS) - Date.now());
-    const isDue = (): boolean => this.#syncer.startedAt < at && !this.#syncer.running;
-    if (this.#syncer.running && this.#syncer.startedAt < at) await within(left(), this.#syncer.running);
-    if (isDue()) await sleep(left(this.#syncer.slotAt));
-    if (isDue() && left() > 0) this.#syncer.start(client, Date.now());
-    if (this.#syncer.running) await within(left(), this.#syncer.running);
-  }
-
-  #isRenewalDue(now: Millis): boolean {
-    // With a pace, the lease lasts as long as the catalog, which `refresh` renews.
-    return !this.#syncer.isPaced && this.#revoked.isDue(this.isCrowded ? now - this.#syncer.waitMs : now);
-  }
-
-  /** The sync may be waiting for a silent hub, or the platform may have cancelled it, while other calls would succeed. */
-  async #askAllIfLate(hubs: Hubs, renewal: Renewal): Promise<void> {
-    await within(ASK_ALL_AFTER_MS, renewal.ended.promise);
-    if (this.#renewal !== renewal) return;
-    const { sources } = this.#syncer;
-    const ask = async (hub: HubId): Promise<void> => {
-      const { revokedDigest, apply } = this.#revoked.beginUpdate(Date.now(), hub);
-      const reply = await sources.sender(hub, hubs)({ ...EMPTY_SYNC, revokedDigest });
-      if (!reply.ok || !reply.value.leased) return;
-      apply(reply.value);
-      if (!this.#isRenewalDue(Date.now())) this.#endRenewal();
-    };
-    await Promise.all([...this.candidates, ...sources.substitutes].map(ask));
-  }
-
-  #endRenewal(): void {
-    this.#renewal?.ended.resolve(null);
-    this.#renewal = null;
-  }
-
-  /** Whether a hub answered the last sync, be it that of the isolate which wrote the shared copy. */
-  get wasAnswered(): boolean {
-    const { unansweredAt, hasHeard, isPaced } = this.#syncer;
-    return unansweredAt === null && (hasHeard || (isPaced && this.held !== null));
-  }
-
-  /** Whether a sync has just failed in all regions, or the present one is overdue. */
-  get isSilent(): boolean {
-    const { unansweredAt, running, startedAt, slotAt } = this.#syncer;
-    const isOverdue = running !== null && !this.catalog.isLoading && Date.now() - startedAt >= PATIENCE_MS;
-    const hasFailed = unansweredAt !== null && Date.now() < Math.max(unansweredAt, slotAt) + PATIENCE_MS;
-    return hasFailed || (isOverdue && !this.isCrowded);
-  }
-
-  /** The hubs in the order that syncs try them. Other background requests use it too, to spread their load equally. */
-  get candidates(): readonly HubId[] {
-    return this.#syncer.sources.own.candidates;
-  }
-
-  /** True if the hub serves so many isolates that they should avoid optional requests to it. */
-  get isCrowded(): boolean {
-    return this.#syncer.isCrowded;
-  }
-
-  /**
-   * Estimates the number of busy isolates in the region from the wait between syncs, which grows in proportion to it.
-   */
-  get isolates(): number {
-    return this.isCrowded ? (this.#hubCount * this.#syncer.waitMs * SYNCS_PER_SECOND) / 1_000 : 1;
-  }
-
-  /** Call this at the end of every request, so that its metrics reach a hub. */
-  reportSoon(client: HubClient): void {
-    this.#syncer.afterRequest(client);
-  }
-
-  /**
-   * Call this before using `held` for one service, or for all. Returns a promise only if the mirror is missing or too old
-   * to be used at once. A service that the mirror lacks arrives with the next sync.
-   */
-  refresh(client: HubClient, maxAgeMs: DurationMs | null, service?: string): Promise<unknown> | null {
-    this.catalog.need(service);
-    return this.#refresh(client, maxAgeMs, this.held?.mirror.covers(service) ?? false);
-  }
-
-  #refresh(client: HubClient, maxAgeMs: DurationMs | null, isCovered: boolean): Promise<unknown> | null {
-    const syncer = this.#syncer;
-    const now = syncer.now();
-    const isFirst = syncer.wantedAt === null;
-    syncer.wantedAt ??= now;
-    syncer.hasClients = true;
-    if (syncer.isPaced && !(isCovered && this.isFresh(null, now))) return this.#replaceExpired(client, isFirst, now);
-    const isFresh = this.isFresh(maxAgeMs, now);
-    const isDue = syncer.isPaced ? !isFresh : now - syncer.startedAt >= this.#gossipIntervalMs * REFRESH_AFTER;
-    // The first mirror does not wait for a slot. Until it arrives, every decision needs a request to a hub.
-    if (isFirst || (isDue && syncer.mayStart(now))) syncer.start(client, now);
-    syncer.plan(client, MIN_SYNC_INTERVAL_MS, now);
-    const patienceMs = (this.held ? syncer.startedAt + PATIENCE_MS : syncer.wantedAt + FIRST_PATIENCE_MS) - now;
-    if (isFresh || !syncer.running || patienceMs <= 0) return null;
-    const { running, startedAt } = syncer;
-    // The stored copy may arrive first, while another region is about to answer.
-    const hasOnlyCopy = (): boolean => this.held !== null && !syncer.hasHeard;
-    return within(patienceMs, running).then(() =>
-      hasOnlyCopy() ? within(startedAt + PATIENCE_MS - Date.now(), running) : null,
-    );
-  }
-
-  /** Waits for the shared copy or a hub. During an outage, only the first requests of a data centre wait. */
-  #replaceExpired(client: HubClient, isFirst: boolean, now: Millis, mayRetry = true): Promise<unknown> | null {
-    const syncer = this.#syncer;
-    if (syncer.isInOutage(now)) return null;
-    const patienceMs = syncer.unansweredAt === null ? EXPIRED_PATIENCE_MS : PATIENCE_MS;
-    const mayBeLost = now - syncer.startedAt >= patienceMs && this.held !== null && !this.catalog.isLoading;
-    if (isFirst || mayBeLost || syncer.mayStart(now, true)) syncer.start(client, now, true);
-    if (!syncer.running) return null;
-    return within(syncer.startedAt + patienceMs - now, syncer.running).then(() => {
-      const later = Date.now();
-      if (this.isFresh(null, later) || syncer.isInOutage(later)) return null;
-      // The sync that this request has joined late may only have been cancelled.
-      if (mayRetry && syncer.running && later - now < patienceMs / 2)
-        return this.#replaceExpired(client, false, later, false);
-      syncer.unansweredAt = later;
-      return null;
-    });
-  }
-
-  /** Whether a decision may use `held` without waiting for a sync. */
-  isFresh(maxAgeMs: DurationMs | null, now: Millis): boolean {
-    return this.#syncer.isFresh(maxAgeMs, now);
-  }
-
-  /** Like `isFresh` without a pace, for callers who pass the catalog on as new. */
-  isRecent(now: Millis): boolean {
-    return this.isFresh(this.#gossipIntervalMs + this.#syncer.waitMs, now);
-  }
-
-  /** Returns the last known value, and renews the revocations. With null or `needsHub`, the caller asks a hub. */
-  async flag(client: HubClient, key: string): Promise<(FlagValue & { readonly needsHub: boolean }) | null> {
-    const syncer = this.#syncer;
-    const { flags } = syncer.replica;
-    const now = syncer.now();
-    flags.need(key, now);
-    const since = now - Math.min(syncer.maxAgeMs, MAX_FLAG_AGE_MS);
-    const isMissing = (): boolean => (flags.get(key)?.askedAt ?? since) < since && !syncer.isInOutage(Date.now());
-    const leftMs = (): DurationMs => now + FLAG_PATIENCE_MS - Date.now();
-    const waits = [this.#refresh(client, null, true), this.renewed(client)];
-    if (waits.some(Boolean)) await within(leftMs(), Promise.all(waits));
-    // A sync that began earlier lacks the key.
-    for (let syncs = 0; syncs < 2 && isMissing() && leftMs() > 0; syncs++) {
-      if (syncer.mayStart(Date.now(), true)) syncer.start(client, Date.now(), true);
-      if (syncer.running) await within(leftMs(), syncer.running);
-    }
-    const { value, isUnconfirmed = false } = flags.get(key) ?? {};
-    return value && !this.#isAbandoned ? { ...value, needsHub: isUnconfirmed && this.wasAnswered } : null;
-  }
-
-  /**
-   * Like `refresh`, but waits longer for the first mirror. Used for requests such as DNS, which cannot fall back to a
-   * hub.
+   * Returns the mirror once it has the service, or else all services. It waits longer than `decision` for the first
+   * mirror, because requests such as DNS cannot fall back to a hub.
    */
   async loaded(client: HubClient, service?: string): Promise<Held | null> {
-    await this.refresh(client, null, service);
+    await this.#refresh(client, null, this.#need(service));
     return this.#covering(client, service);
   }
 
   /**
-   * Like `loaded`, but always syncs if the hub's slot allows it, and plans no further sync. That suits the site feed,
-   * whose callers come rarely, report nothing afterwards, and keep the answer for a while.
+   * Returns the whole mirror after a sync, if the hub's slot allows one, and plans no further sync. That suits the site
+   * feed, whose callers come rarely, report nothing afterwards, and keep the answer for a while.
    */
   async synced(client: HubClient): Promise<Held | null> {
-    this.catalog.need();
-    const now = this.#syncer.now();
-    const isFirst = this.#syncer.wantedAt === null;
-    this.#syncer.wantedAt ??= now;
-    if (isFirst || this.#syncer.mayStart(now)) this.#syncer.start(client, now);
-    const patienceMs = this.#syncer.startedAt + PATIENCE_MS - now;
-    if (this.#syncer.running && patienceMs > 0) await within(patienceMs, this.#syncer.running);
+    const syncer = this.#syncer;
+    this.#need();
+    const now = syncer.now();
+    const isFirst = syncer.addReader("site feed", now);
+    if (isFirst || syncer.mayStart(now)) syncer.start(client, now);
+    const deadline = syncer.startedAt + PATIENCE_MS;
+    if (syncer.isRunning && now < deadline) await syncer.join(deadline);
     return this.#covering(client);
   }
 
-  async #covering(client: HubClient, service?: string): Promise<Held | null> {
-    const covering = (): Held | null => (this.held?.mirror.covers(service) ? this.held : null);
-    if (covering()) return this.held;
-    // Like the first mirror, a wider one does not wait for a slot.
-    if (this.held && this.wasAnswered && !this.#syncer.running) this.#syncer.start(client, Date.now());
-    // The stored copy arrives while the sync still waits for silent hubs.
-    if (this.#syncer.running)
-      await within(this.#syncer.startedAt + EXPIRED_PATIENCE_MS - Date.now(), this.#syncer.running);
-    if (this.#syncer.running && !covering()) await within(CALL_LOST_MS, this.#syncer.running);
-    return covering();
-  }
-
-  /** Syncs as soon as an edge without a pace would. */
-  hurry(client: HubClient): void {
-    if (this.#syncer.isPaced) this.reportNext(client);
-  }
-
-  /** Takes the next slot, for reports that are urgent. */
-  reportNext(client: HubClient): void {
-    this.#syncer.callAfter(client, 0);
-  }
-
   /**
-   * Returns `held` once it and the revocations have everything that the hub had `maxAgeMs` ago. With 0, that always takes a
-   * call. Returns null if the caller has to ask a hub instead.
+   * Returns the whole mirror once it has everything that the hub had `maxAgeMs` ago. With 0, that always takes a call.
+   * Returns null if the caller has to ask a hub instead.
    */
   recent(client: HubClient, maxAgeMs: DurationMs): Awaitable<Held | null> {
-    return andThen(this.refresh(client, maxAgeMs || null), () => {
+    const syncer = this.#syncer;
+    return andThen(this.#refresh(client, maxAgeMs || null, this.#need()), () => {
       const [{ held }, now] = [this, Date.now()];
       if (held && !held.mirror.isWhole) return null;
-      if (held && maxAgeMs > 0 && (this.isFresh(maxAgeMs, now) || this.isSilent)) return held;
+      if (held && maxAgeMs > 0 && (syncer.isFresh(maxAgeMs, now) || this.isSilent)) return held;
       // Only this region's hubs are sure to have the writes that this edge has acknowledged.
-      const current = this.isFresh(null, now) && !this.isFromElsewhere ? this.#current(client) : null;
+      const current = syncer.isFresh(null, now) && !this.isFromElsewhere ? this.#confirmed(client) : null;
       return maxAgeMs === 0
         ? current
         : andThen(current, (confirmed) => confirmed ?? this.#syncedOrLast(client, now - maxAgeMs));
     });
   }
 
+  /** Returns the mirror of `recent`, or that of `loaded` if any age will do, with the verdict on the caller's token. */
+  checkedMirror(client: HubClient, maxAgeMs: DurationMs | null, caller: Caller): Awaitable<CheckedMirror> {
+    const mirror = maxAgeMs === null ? this.loaded(client) : this.recent(client, maxAgeMs);
+    // The mirror may be older than the lease on its revocations, unless a hub confirms both.
+    const renewing = maxAgeMs !== 0 && isRevocable(caller) ? this.#lease.renew(client) : null;
+    const both = renewing ? Promise.all([mirror, renewing]).then(([held]) => held) : mirror;
+    return andThen(both, (held) => ({ held, verdict: this.lastVerdict(caller) }));
+  }
+
+  /** Returns a flag with the verdict on the caller's token. */
+  async checkedFlag(client: HubClient, key: string, caller: Caller): Promise<CheckedFlag> {
+    const [{ flags }, contact, now] = [this.#replica, this.#contact, this.#syncer.now()];
+    flags.need(key, now);
+    const deadline = now + FLAG_PATIENCE_MS;
+    const since = now - Math.min(this.#policy.maxAgeMs, MAX_FLAG_AGE_MS);
+    const isMissing = (): boolean => (flags.get(key)?.askedAt ?? since) < since && !contact.isInOutage(Date.now());
+    const waits = [this.#refresh(client, null, true), this.#lease.renew(client)];
+    if (waits.some(Boolean)) await within(deadline - Date.now(), Promise.all(waits));
+    // A sync that began earlier lacks the key.
+    for (let syncs = 0; syncs < 2 && isMissing() && Date.now() < deadline; syncs++) {
+      this.#policy.startEarly(client, Date.now());
+      if (this.#syncer.isRunning) await this.#syncer.join(deadline);
+    }
+    const { value, isUnconfirmed = false } = flags.get(key) ?? {};
+    const held = value && !contact.isAbandoned ? { ...value, needsHub: isUnconfirmed && this.wasAnswered } : null;
+    return { held, verdict: this.lastVerdict(caller) };
+  }
+
+  /** Counts a request that has ended, and plans the sync that takes its metrics to a hub. */
+  reportSoon(client: HubClient): void {
+    this.#policy.afterRequest(client, this.#syncer.now());
+  }
+
+  /** Takes the next slot, for reports that are urgent. */
+  reportNext(client: HubClient): void {
+    this.#policy.callAfter(client, 0);
+  }
+
+  get held(): Held | null {
+    return this.#contact.usable;
+  }
+
+  /** Checks a token against the revocations of the last sync, however old that is. */
+  lastVerdict(caller: Caller): Verdict {
+    const verdict = this.#replica.revoked.verdict(caller, Date.now());
+    return verdict === "unnamed" && this.isCrowded ? "valid" : verdict;
+  }
+
+  /** The age that the mirror has because the edge saves calls. It is 0 if a sync follows every request. */
+  get lagMs(): DurationMs {
+    return this.#policy.lagMs(Date.now());
+  }
+
+  /** Whether the mirror is no older than a gossip interval and a slot, for callers who pass the catalog on as new. */
+  isRecent(now: Millis): boolean {
+    return this.#syncer.isFresh(this.#gossipIntervalMs + this.#contact.waitMs, now);
+  }
+
+  /** Whether the mirror is older than it gets while hubs answer. */
+  isOutdated(now: Millis): boolean {
+    return this.#replica.ageMs(now) > Math.max(this.#policy.maxAgeMs, maxCatalogAgeMs(0));
+  }
+
+  /** Whether the isolate has nothing but an old copy. */
+  get isRestored(): boolean {
+    return !this.#contact.hasHeard && this.isOutdated(Date.now());
+  }
+
+  /** Whether the mirror is that of another region's hub. */
+  get isFromElsewhere(): boolean {
+    return !this.#sources.isOwn(this.catalog.hubId);
+  }
+
+  /** Whether the edge answers alone wherever it can. Otherwise a hub is starting, or an older one runs somewhere. */
+  get answersAlone(): boolean {
+    return this.#replica.revoked.isLeased || this.isCrowded;
+  }
+
+  /** Whether a hub answered the last sync, be it that of the isolate which wrote the shared copy. */
+  get wasAnswered(): boolean {
+    return this.#contact.unansweredAt === null && this.#policy.hasAnswer;
+  }
+
+  /** Whether a sync has just failed in all regions, or the present one is overdue. */
+  get isSilent(): boolean {
+    return this.#syncer.isSilent;
+  }
+
+  /** True if the hub serves so many isolates that they should avoid optional requests to it. */
+  get isCrowded(): boolean {
+    return this.#contact.isCrowded;
+  }
+
+  /** Estimates the number of busy isolates in the region from the wait between syncs, which grows in proportion to it. */
+  get isolates(): number {
+    return this.isCrowded ? (this.#hubCount * this.#contact.waitMs * SYNCS_PER_SECOND) / 1_000 : 1;
+  }
+
+  /** The hubs in the order that syncs try them. Other background requests use it too, to spread their load equally. */
+  get candidates(): readonly HubId[] {
+    return this.#sources.own.candidates;
+  }
+
+  /** Makes all later syncs include the service, or else all services. Returns whether the mirror has that already. */
+  #need(service?: string): boolean {
+    this.catalog.need(service);
+    return this.#covers(service);
+  }
+
+  #covers(service?: string): boolean {
+    return this.held?.mirror.covers(service) ?? false;
+  }
+
+  /** Returns a promise only if the mirror is missing, or too old to be used at once. */
+  #refresh(client: HubClient, maxAgeMs: DurationMs | null, isCovered: boolean): Promise<unknown> | null {
+    const now = this.#syncer.now();
+    const isFirst = this.#syncer.addReader("client", now);
+    return this.#policy.refresh(client, { maxAgeMs, isCovered, isFirst }, now);
+  }
+
+  /** Waits for a sync that begins now or later. Returns null if that is far off or unlikely to succeed. */
+  #nextSync(client: HubClient): Promise<void> | null {
+    const { startedAt } = this.#syncer;
+    if (this.#awaiting.since !== startedAt) this.#awaiting = { since: startedAt, count: 0 };
+    if (!this.wasAnswered || this.isCrowded || ++this.#awaiting.count > MAX_AWAITING_SYNC) return null;
+    return this.#syncer.joinNext(client, this.#syncer.now());
+  }
+
+  /** Waits for a mirror that has the service, or else all services. */
+  async #covering(client: HubClient, service?: string): Promise<Held | null> {
+    const syncer = this.#syncer;
+    if (this.#covers(service)) return this.held;
+    // Like the first mirror, a wider one does not wait for a slot.
+    if (this.held && this.wasAnswered && !syncer.isRunning) syncer.start(client, Date.now());
+    // The stored copy arrives while the sync still waits for silent hubs.
+    if (syncer.isRunning) await syncer.join(syncer.startedAt + EXPIRED_PATIENCE_MS);
+    if (syncer.isRunning && !this.#covers(service)) await syncer.join(Date.now() + CALL_LOST_MS);
+    return this.#covers(service) ? this.held : null;
+  }
+
+  async #confirmed(client: HubClient): Promise<Held | null> {
+    return (await this.#confirmation.confirm(client)) ? this.held : null;
+  }
+
   /** A caller who accepts stale data gets the mirror at any age if no hub answers. */
   async #syncedOrLast(client: HubClient, since: Millis): Promise<Held | null> {
-    if (!this.isCrowded && !this.catalog.isLoading) await this.#syncedSince(Date.now(), client);
+    if (!this.isCrowded && !this.catalog.isLoading) await this.#syncer.joinNext(client, Date.now());
     const { held } = this;
     return held?.mirror.isWhole && (held.heardAt >= since || this.isSilent) ? held : null;
   }
+}
 
-  /** Concurrent requests share one call, so that their number does not add to the hub's load. */
-  async #current({ hubs, keep }: HubClient): Promise<Held | null> {
-    // The hub may have answered an earlier call before this request arrived, so only a later one counts.
-    const earlier = this.#confirming;
-    if (earlier) await within(PATIENCE_MS, earlier);
-    if (this.#confirming === null || this.#confirming === earlier) {
-      this.#confirming = this.#confirm(hubs);
-      keep(this.#confirming);
-    }
-    return (await within(PATIENCE_MS, this.#confirming)) ? this.held : null;
-  }
+function partsOf(options: SyncOptions): SyncerParts {
+  const { hubs, deployment, kv, metrics, feature, newFeature, dataCentre } = options;
+  const { limits } = deployment.federation.settings;
+  const replica = new Replica(limits, feature, kv !== undefined);
+  const sources = new Sources(hubs, options, replica.catalog, dataCentre);
+  return {
+    replica,
+    sources,
+    contact: new HubContact(replica, sources),
+    reports: new Reports(metrics, feature, sources),
+    copies: new EdgeCopies(options, replica, sources, () => new Replica(limits, newFeature(), true)),
+  };
+}
 
-  /** Fetches the latest changes outside the slots. Returns whether the mirror and the revocations are now current. */
-  async #confirm(hubs: Hubs): Promise<boolean> {
-    const { hubId, isLoading } = this.catalog;
-    if (hubId === null || isLoading || this.isFromElsewhere) return false;
-    const { request, apply } = this.catalog.beginUpdate();
-    const { reply } = await hubs.askAt(hubId, { kind: "mirror", ...request });
-    // Leave snapshots to the sync, which prefers a hub that has caught up.
-    return (
-      reply.ok &&
-      reply.value.whole === null &&
-      apply(reply.value) &&
-      reply.value.revocations === this.#syncer.replica.fingerprint
-    );
-  }
+function choosePolicy(options: SyncOptions, syncer: Syncer, parts: SyncerParts): SyncPolicy {
+  const { deployment, isOnCloudflare, peerKeys } = options;
+  const { proxy, gossip } = deployment.federation.settings;
+  return proxy.edgeFreshnessMs
+    ? new PacedPolicy(syncer, parts, { freshnessMs: proxy.edgeFreshnessMs, isOnCloudflare, peerKeys })
+    : new EagerPolicy(syncer, parts, gossip.intervalMs);
 }

@@ -1,6 +1,6 @@
 /** Everything that an isolate gets from syncs. It is updated by a hub's answer, or by the copy of another isolate. */
 import type { Settings } from "../../../hub-core/base/config/index.ts";
-import type { HubId, Millis } from "../../../hub-core/base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { digestOf, essenceOf } from "../../base/following/essence.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
@@ -43,6 +43,11 @@ export class Replica {
 
   get held(): Held | null {
     return this.#routing.held;
+  }
+
+  /** The time since the start of the last complete sync. Infinity without a mirror. */
+  ageMs(now: Millis): DurationMs {
+    return now - (this.held?.heardAt ?? -Infinity);
   }
 
   beginUpdate(hub: HubId, withCatalog: boolean, askedAt: Millis): Update {

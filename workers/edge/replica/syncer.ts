@@ -1,255 +1,198 @@
-/**
- * Makes an isolate's calls to hubs. An isolate has no timers of its own, so client requests start the calls, and an idle
- * isolate makes none. Calls keep to the slot that the hub has assigned. With `proxy.edge_freshness`, they have a site's pace.
- */
-import { MIN_FEED_INTERVAL_MS } from "../../../hub-core/base/config/proxy-limits.ts";
-import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
-import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS } from "../../../hub-core/base/time/edge-pace.ts";
-import { maxCatalogAgeMs } from "../../../hub-core/base/time/freshness.ts";
-import type { Coordinates, DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
-import { hasRunningSplit } from "../../../hub-core/catalog/routing/index.ts";
-import { within } from "../../../lib/waits.ts";
-import { Pace, pauseAfter } from "../../base/following/pace.ts";
-import { Timer } from "../../base/following/timer.ts";
-import { type CopyOptions, EdgeCopies } from "./edge-copies.ts";
-import { MAX_FLAG_AGE_MS } from "./held-flags.ts";
-import { Replica } from "./replica.ts";
-import { Reports, type SyncPart } from "./reports.ts";
-import { EMPTY_SYNC, HEDGE_MS, type HubClient, type Search, Sources } from "./sources.ts";
+/** Runs an isolate's syncs one at a time, and keeps the slot that the hub has assigned. A policy decides when they start. */
+import { MIN_SYNC_INTERVAL_MS } from "../../../hub-core/base/time/edge-pace.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { sleep, within } from "../../../lib/waits.ts";
+import type { EdgeCopies } from "./edge-copies.ts";
+import type { HubContact } from "./hub-contact.ts";
+import type { SyncerHooks } from "./policy.ts";
+import type { Replica } from "./replica.ts";
+import type { Reports } from "./reports.ts";
+import { EMPTY_SYNC, HEDGE_MS, type HubClient, type Search, type Sources } from "./sources.ts";
 
-export interface SyncOptions extends CopyOptions {
-  /** The hubs of this region, the preferred one first. */
-  readonly hubs: readonly HubId[];
-  readonly metrics: Metrics;
-  readonly feature: SyncPart | null;
-  readonly newFeature: () => SyncPart | null;
-  /** Returns null until a request has shown where the isolate runs. */
-  readonly dataCentre: () => Coordinates | null;
-}
-
+/** How long a request waits for a sync before it uses the old mirror. */
+export const PATIENCE_MS: DurationMs = 1_000;
+/** How long after a new isolate's first decision its decisions wait for the mirror, before they ask a hub instead. */
+const FIRST_PATIENCE_MS: DurationMs = 250;
+/** How long requests wait before the isolate first uses an expired copy. Three regions are asked within this time. */
+export const EXPIRED_PATIENCE_MS: DurationMs = 2_000;
 /** Delay before a sync that only delivers metrics. They are not urgent, so many requests can share one sync. */
-const REPORT_WITHIN_MS: DurationMs = 2_000;
-/** Each request has its own reading of the clock, so a smaller step back means nothing. */
-const CLOCK_STEP_MS: DurationMs = 100;
-/** Longer than a sync that gets no answer and the pause after it, so that requests do not wait between two of them. */
-const OUTAGE_MS: DurationMs = 12_000;
+export const REPORT_WITHIN_MS: DurationMs = 2_000;
 /** A sync is started again after this timeout, because the platform may silently cancel background work. */
 export const CALL_LOST_MS: DurationMs = 10_000;
+/** Each request has its own reading of the clock, so a smaller step back means nothing. */
+const CLOCK_STEP_MS: DurationMs = 100;
 
-export class Syncer {
+/** The state that syncs read and update. */
+export interface SyncerParts {
   readonly replica: Replica;
   readonly sources: Sources;
+  readonly contact: HubContact;
   readonly reports: Reports;
   readonly copies: EdgeCopies;
+}
+
+interface Owner {
+  /** This is a function because the policy needs the syncer, and so is created after it. */
+  policy(): SyncerHooks;
+  /** Runs after each answer, and when nothing more can be expected of a sync. */
+  onProgress(hasEnded: boolean): void;
+}
+
+export class Syncer {
+  readonly #parts: SyncerParts;
+  readonly #owner: Owner;
   /** Time of the first request that needed the catalog. Until then, syncs only send metrics. */
-  wantedAt: Millis | null = null;
-  /** Whether clients use the catalog. The site feed does not count, because its callers have copies and other regions. */
-  hasClients = false;
-  /** False while the isolate has only the copies of others. */
-  hasHeard = false;
-  /** When an isolate of this data centre has last waited in vain. Null once a hub has answered. */
-  unansweredAt: Millis | null = null;
-  running: Promise<void> | null = null;
-  startedAt: Millis = -Infinity;
-  slotAt: Millis = -Infinity;
-  /** The pause between syncs that the hub asks for. */
-  waitMs: DurationMs = 0;
-  readonly #o: SyncOptions;
-  readonly #onProgress: (hasEnded: boolean) => void;
-  readonly #timer = new Timer();
-  /** Null without `proxy.edge_freshness`. A sync then follows every request. */
-  #pace: Pace | null = null;
-  #freshnessMs: DurationMs = 0;
-  /** The requests since the last call. */
-  #requests = 0;
+  #wantedAt: Millis | null = null;
+  #hasClients = false;
+  #running: Promise<void> | null = null;
+  #startedAt: Millis = -Infinity;
+  #slotAt: Millis = -Infinity;
   /** Consecutive syncs in which no hub answered. */
   #failures = 0;
 
-  /** `onProgress` is called after each answer, and when nothing more can be expected of a sync. */
-  constructor(options: SyncOptions, onProgress: (hasEnded: boolean) => void) {
-    const { hubs, deployment, metrics, feature, newFeature, dataCentre } = options;
-    const { limits } = deployment.federation.settings;
-    this.#o = options;
-    this.#onProgress = onProgress;
-    this.replica = new Replica(limits, feature, options.kv !== undefined);
-    this.sources = new Sources(hubs, options, this.replica.catalog, dataCentre);
-    this.reports = new Reports(metrics, feature, this.sources);
-    this.copies = new EdgeCopies(options, this.replica, this.sources, () => new Replica(limits, newFeature(), true));
-    this.#setPace(0);
+  constructor(parts: SyncerParts, owner: Owner) {
+    this.#parts = parts;
+    this.#owner = owner;
   }
 
-  get isPaced(): boolean {
-    return this.#pace !== null;
+  /** Whether clients use the catalog. The site feed does not count, because its callers have copies and other regions. */
+  get hasClients(): boolean {
+    return this.#hasClients;
   }
 
-  get isCrowded(): boolean {
-    return this.waitMs > CROWDED_WAIT_MS;
+  get isRunning(): boolean {
+    return this.#running !== null;
   }
 
-  /** The age at which requests wait for a newer catalog. */
-  get maxAgeMs(): DurationMs {
-    const { gossip } = this.#o.deployment.federation.settings;
-    return this.#pace ? maxCatalogAgeMs(this.#freshnessMs) : gossip.intervalMs + this.waitMs;
+  /** The start of the latest sync. */
+  get startedAt(): Millis {
+    return this.#startedAt;
   }
 
-  ageMs(now: Millis): DurationMs {
-    return now - (this.replica.held?.heardAt ?? -Infinity);
+  /** The time from which the hub allows the next sync. */
+  get slotAt(): Millis {
+    return this.#slotAt;
   }
 
+  /** Whether a sync has just failed in all regions, or the present one is overdue. */
+  get isSilent(): boolean {
+    const [{ replica, contact }, now] = [this.#parts, Date.now()];
+    const { unansweredAt, isCrowded } = contact;
+    const isOverdue = this.isRunning && !replica.catalog.isLoading && now - this.#startedAt >= PATIENCE_MS;
+    const hasFailed = unansweredAt !== null && now < Math.max(unansweredAt, this.#slotAt) + PATIENCE_MS;
+    return hasFailed || (isOverdue && !isCrowded);
+  }
+
+  /** Whether the mirror is within the policy's limit on its age, and within the request's own. */
   isFresh(maxAgeMs: DurationMs | null, now: Millis): boolean {
-    const ageMs = this.ageMs(now);
-    return ageMs >= -CLOCK_STEP_MS && ageMs <= Math.min(this.maxAgeMs, maxAgeMs ?? Infinity);
-  }
-
-  /** Whether the hubs have failed so recently that a request should use the last copy at once. */
-  isInOutage(now: Millis): boolean {
-    return this.replica.held !== null && Math.abs(now - (this.unansweredAt ?? -Infinity)) < OUTAGE_MS;
+    const ageMs = this.#parts.replica.ageMs(now);
+    return ageMs >= -CLOCK_STEP_MS && ageMs <= Math.min(this.#owner.policy().maxAgeMs, maxAgeMs ?? Infinity);
   }
 
   /** Workers have no monotonic clock. After a step back, all deadlines would be too far away, so they end at once. */
   now(): Millis {
     const now = Date.now();
-    if (now >= this.startedAt - CLOCK_STEP_MS) return now;
-    this.startedAt = -Infinity;
-    this.slotAt = -Infinity;
-    this.#timer.clear();
-    this.#pace = null;
-    this.#setPace(0);
-    this.replica.revoked.endLease();
-    this.#onProgress(true);
+    if (now >= this.#startedAt - CLOCK_STEP_MS) return now;
+    this.#startedAt = -Infinity;
+    this.#slotAt = -Infinity;
+    this.#owner.policy().reset();
+    this.#parts.replica.revoked.endLease();
+    this.#owner.onProgress(true);
     return now;
   }
 
-  /** A sync that `isNeeded` for an answer does not wait for a slot, unless the last one has failed. */
-  mayStart(now: Millis, isNeeded = false): boolean {
-    if (this.running) return now - this.startedAt >= CALL_LOST_MS;
-    return now >= this.slotAt || (isNeeded && this.#failures === 0);
+  /** Makes all later syncs fetch the catalog. Returns true for the isolate's first reader. */
+  addReader(reader: "client" | "site feed", now: Millis): boolean {
+    const isFirst = this.#wantedAt === null;
+    this.#wantedAt ??= now;
+    this.#hasClients ||= reader === "client";
+    return isFirst;
   }
 
-  start(client: HubClient, now: Millis, mayTakeShared = false): void {
-    this.startedAt = now;
+  mayStart(now: Millis): boolean {
+    return this.#running ? now - this.#startedAt >= CALL_LOST_MS : now >= this.#slotAt;
+  }
+
+  /** A sync that an answer depends on does not wait for a slot, unless the last one has failed. */
+  mayStartEarly(now: Millis): boolean {
+    return this.mayStart(now) || (!this.#running && this.#failures === 0);
+  }
+
+  /** Starts a sync, which supersedes the running one. It calls no hub if `takeCopy` returns true. */
+  start(client: HubClient, now: Millis, takeCopy: (() => Promise<boolean>) | null = null): void {
+    this.#startedAt = now;
     const update = async (): Promise<void> => {
-      if (!(mayTakeShared && this.#pace?.isShared && (await this.#takeShared()))) await this.#call(client, now);
+      if (!takeCopy || !(await takeCopy())) await this.#call(client, now);
     };
     const running = update().finally(() => {
-      if (this.running !== running) return;
-      this.running = null;
-      this.#onProgress(true);
+      if (this.#running !== running) return;
+      this.#running = null;
+      this.#owner.onProgress(true);
     });
-    this.running = running;
+    this.#running = running;
     client.keep(running);
   }
 
-  afterRequest(client: HubClient): void {
-    this.#requests += 1;
-    this.plan(client, REPORT_WITHIN_MS, this.now());
+  /** Waits until the running sync has ended, or until the deadline. */
+  join(deadline: Millis): Promise<unknown> {
+    return this.#running ? within(deadline - Date.now(), this.#running) : Promise.resolve();
   }
 
-  /** Plans the sync that follows a request. `afterMs` applies without a pace. */
-  plan(client: HubClient, afterMs: DurationMs, now: Millis): void {
-    const pace = this.#pace;
-    pace?.noteRequest({ requests: this.#requests, hasFailure: this.#o.feature?.hasFailure ?? false }, now);
-    this.#schedule(client, pace ? this.#dueAt(pace, now + MIN_FEED_INTERVAL_MS) - now : afterMs, now);
-  }
-
-  /** Plans a call, whatever the pace. */
-  callAfter(client: HubClient, afterMs: DurationMs): void {
-    const now = Date.now();
-    this.#pace?.callNoLaterThan(now + afterMs);
-    this.#schedule(client, afterMs, now);
-  }
-
-  /** Call with the time of each catalog that makes a call unnecessary for a while. */
-  #setPace(askedAt: Millis): void {
-    const { deployment, isOnCloudflare, peerKeys } = this.#o;
-    const chosenMs = deployment.federation.settings.proxy.edgeFreshnessMs;
-    if (!chosenMs) return;
-    // A canary compares the versions over the same seconds, and its stop must arrive at once.
-    this.#freshnessMs = hasRunningSplit(this.replica.held?.splits ?? {}) ? MIN_FEED_INTERVAL_MS : chosenMs;
-    const mayShare = isOnCloudflare && peerKeys.length > 0;
-    this.#pace ??= new Pace();
-    this.#pace.follow({ askedAt, freshnessMs: this.#freshnessMs, waitMs: this.#freshnessMs, mayShare });
-  }
-
-  #dueAt(pace: Pace, notBefore: Millis): Millis {
-    return this.hasClients ? pace.dueAt(notBefore) : pace.callBy;
-  }
-
-  #schedule(client: HubClient, afterMs: DurationMs, now: Millis): void {
-    const at = Math.max(now, now + afterMs, this.slotAt);
-    const waiting = this.#timer.set(
-      at,
-      now,
-      () => this.#onTimer(client),
-      () => (!this.running && this.#pace?.mayTakeShared(at) ? this.#takeShared() : null),
+  /** Waits for the running sync as long as a decision can afford. Returns null if none runs, or if that time is over. */
+  joinBriefly(now: Millis): Promise<unknown> | null {
+    const [{ contact }, running] = [this.#parts, this.#running];
+    const withMirror = this.#startedAt + PATIENCE_MS;
+    const deadline = contact.usable ? withMirror : (this.#wantedAt ?? now) + FIRST_PATIENCE_MS;
+    if (!running || deadline <= now) return null;
+    // The stored copy may arrive first, while another region is about to answer.
+    const hasOnlyCopy = (): boolean => contact.usable !== null && !contact.hasHeard;
+    return within(deadline - now, running).then(() =>
+      hasOnlyCopy() ? within(withMirror - Date.now(), running) : null,
     );
-    if (waiting) client.keep(waiting);
   }
 
-  /** Plans again until it has called, because the shared copy delivers no reports. */
-  #onTimer(client: HubClient): void {
-    const now = Date.now();
-    const restMs = this.#pace ? this.#dueAt(this.#pace, now) - now : 0;
-    if (restMs <= 0 && this.mayStart(now)) this.start(client, now);
-    else if (restMs < Infinity) this.#schedule(client, Math.max(restMs, this.running ? MIN_SYNC_INTERVAL_MS : 0), now);
-  }
-
-  /** Watches poll this region's hubs with the same mirror, so it should not change hubs while there are any. */
-  get #isWatched(): boolean {
-    return this.replica.catalog.observer?.isIdle === false;
-  }
-
-  /** Returns true if a call would add nothing now. */
-  async #takeShared(): Promise<boolean> {
-    const { replica } = this;
-    const shared = this.hasClients && !this.#isWatched ? await this.copies.readShared() : null;
-    const now = Date.now();
-    if (!shared || shared.asked_at > now) return false;
-    const { asked_at: askedAt, unanswered_at: unansweredAt = null } = shared;
-    const isLater = (unansweredAt ?? askedAt) > (this.unansweredAt ?? replica.held?.heardAt ?? 0);
-    const isTaken = replica.take(shared);
-    if (isLater || (isTaken && unansweredAt === null && this.isFresh(null, now))) this.unansweredAt = unansweredAt;
-    // The stored copy may have a later revocation.
-    if (this.isInOutage(now)) await this.copies.restore(true);
-    const isEnough = isTaken && !replica.catalog.isNarrow && replica.flags.areAskedSince(askedAt);
-    if (isEnough) this.#setPace(askedAt);
-    return (isEnough && this.isFresh(MAX_FLAG_AGE_MS, now)) || this.isInOutage(now);
+  /** Waits at most `PATIENCE_MS` for a sync that begins now or later. If necessary, it starts one in the next slot. */
+  async joinNext(client: HubClient, now: Millis): Promise<void> {
+    const deadline = now + PATIENCE_MS;
+    const isDue = (): boolean => this.#startedAt < now && !this.#running;
+    if (this.#running && this.#startedAt < now) await this.join(deadline);
+    if (isDue()) await sleep(Math.max(0, Math.min(this.#slotAt, deadline) - Date.now()));
+    if (isDue() && Date.now() < deadline) this.start(client, Date.now());
+    await this.join(deadline);
   }
 
   async #call(client: HubClient, startedAt: Millis): Promise<void> {
-    this.#timer.clear();
-    this.#pace?.noteCall();
-    this.#requests = 0;
-    const syncing = this.#sync(client, this.wantedAt !== null, startedAt);
+    const [{ replica, contact, copies }, policy] = [this.#parts, this.#owner.policy()];
+    policy.beforeCall();
+    const syncing = this.#sync(client, this.#wantedAt !== null, startedAt);
     // The stored copy should be there when the waiting requests give up.
-    const early = this.hasClients && this.#o.kv ? await within(HEDGE_MS, syncing) : true;
-    const restoring =
-      early || this.copies.restore(early === false || this.#failures > 0 || !this.isFresh(null, Date.now()));
+    const early = this.#mayRestore ? await within(HEDGE_MS, syncing) : true;
+    const restoring = early || copies.restore(early === false || this.#failures > 0 || !this.isFresh(null, Date.now()));
     const wasAnswered = await syncing;
     if (!wasAnswered) await restoring;
-    if (this.startedAt !== startedAt) return;
+    if (this.#startedAt !== startedAt) return;
     const now = Date.now();
-    const pauseMs = this.#pace && !wasAnswered ? pauseAfter(this.#failures) : this.waitMs;
-    this.slotAt = Math.max(startedAt + MIN_SYNC_INTERVAL_MS, now + pauseMs);
+    const pauseMs = wasAnswered ? contact.waitMs : policy.pauseAfterFailure(this.#failures);
+    this.#slotAt = Math.max(startedAt + MIN_SYNC_INTERVAL_MS, now + pauseMs);
     this.#failures = wasAnswered ? 0 : this.#failures + 1;
-    this.unansweredAt = wasAnswered ? null : now;
-    if (wasAnswered) this.#setPace(this.replica.held?.heardAt ?? 0);
-    if (this.#o.feature?.hasMore) this.callAfter(client, REPORT_WITHIN_MS);
-    if (this.hasClients) client.keep(this.#keepCopies(client, wasAnswered));
+    contact.noteOutage(wasAnswered ? null : now);
+    if (replica.feature?.hasMore) policy.callAfter(client, REPORT_WITHIN_MS);
+    const sharing = policy.afterCall(wasAnswered);
+    if (this.#hasClients) client.keep(this.#keepCopies(client, sharing, wasAnswered));
   }
 
-  async #keepCopies(client: HubClient, wasAnswered: boolean): Promise<void> {
-    if (this.#pace?.isShared) {
-      // The note of an outage must not replace the newer catalog of another isolate.
-      if (!wasAnswered) await this.#takeShared();
-      await this.copies.share(this.#freshnessMs, this.unansweredAt);
-    }
-    if (wasAnswered) await this.copies.keep(client);
+  get #mayRestore(): boolean {
+    return this.#hasClients && this.#parts.copies.hasKv;
+  }
+
+  async #keepCopies(client: HubClient, sharing: Promise<void> | null, wasAnswered: boolean): Promise<void> {
+    if (sharing) await sharing;
+    if (wasAnswered) await this.#parts.copies.keep(client);
   }
 
   /** Makes one call, or several for a large snapshot. Returns false if no hub answers. The mirror then stays as it is. */
   async #sync(client: HubClient, withCatalog: boolean, startedAt: Millis): Promise<boolean> {
-    const { replica, sources } = this;
+    const { replica, sources, contact, reports, copies } = this.#parts;
     for (;;) {
       const askedAt = Date.now();
       let open = 0;
@@ -258,39 +201,37 @@ export class Syncer {
         const { wanted, apply } = replica.beginUpdate(hub, withCatalog, Date.now());
         // Two regions would both count the reports.
         const reply = await (open++ === 0 && !isOver
-          ? this.reports.sendWith(wanted, hub, send, client.hubs)
-          : send({ ...EMPTY_SYNC, ...this.#o.feature?.outgoing(false), ...wanted }));
+          ? reports.sendWith(wanted, hub, send, client.hubs)
+          : send({ ...EMPTY_SYNC, ...replica.feature?.outgoing(false), ...wanted }));
         open -= 1;
         if (!reply.ok) return null;
         const { synced = true, lacks } = reply.value.catalog ?? {};
         const mayKnowLess = !synced || lacks || reply.value.progress?.is_current === false;
-        if (mayKnowLess && this.hasClients && this.#o.kv) {
-          if (!replica.held) await this.copies.restore(true);
+        if (mayKnowLess && this.#mayRestore) {
+          if (!replica.held) await copies.restore(true);
           // With the catalog of a starting hub, each route would wait for hubs.
           if (!synced && replica.held?.synced) return null;
         }
         return { answer: reply.value, apply };
       });
       isOver = true;
-      if (heard === null || this.startedAt !== startedAt) return heard !== null;
-      this.hasHeard = true;
-      this.unansweredAt = null;
-      this.waitMs = heard.answer.wait_ms;
+      if (heard === null || this.#startedAt !== startedAt) return heard !== null;
+      contact.noteAnswer(heard.answer.wait_ms);
       const isComplete = heard.apply(heard.answer);
       // The rest of a snapshot may take long.
-      this.#onProgress(false);
+      this.#owner.onProgress(false);
       if (!heard.answer.flags && replica.flags.all.length > 0) sources.own.returnSoon(askedAt);
-      const hasMoved = this.isCrowded && sources.isOwn(replica.catalog.hubId) && sources.own.spread(askedAt);
+      const hasMoved = contact.isCrowded && sources.isOwn(replica.catalog.hubId) && sources.own.spread(askedAt);
       if (isComplete && !hasMoved && !replica.catalog.isNarrow) return true;
     }
   }
 
   #search(now: Millis): Search {
-    const mayBeFar = this.isPaced && this.#o.isOnCloudflare && !this.#isWatched;
-    const isAwaited = this.isPaced || this.ageMs(now) > maxCatalogAgeMs(0);
+    const { replica, contact } = this.#parts;
+    const { start, isUrgent } = this.#owner.policy().search(now);
     return {
-      start: !this.hasClients ? "here" : mayBeFar ? "nearest" : "home",
-      isUrgent: isAwaited && !this.isCrowded && !this.replica.catalog.isLoading,
+      start: this.#hasClients ? start : "here",
+      isUrgent: isUrgent && !contact.isCrowded && !replica.catalog.isLoading,
     };
   }
 }

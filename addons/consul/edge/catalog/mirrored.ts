@@ -16,11 +16,7 @@ const MAX_KEPT_LENGTH = 4 * LARGE_LENGTH;
 /** Returns the mirror if it says what a hub would have said `maxAgeMs` ago. Otherwise a hub has to be asked. */
 export function mirrorFor({ env }: ApiCall, maxAgeMs: DurationMs): Awaitable<Mirror | null> {
   if (env.addressed !== null) return null;
-  const recent = env.recentlyMirrored(maxAgeMs);
-  // While hubs are silent, the mirror may be older than the lease on its revocations.
-  const renewed = maxAgeMs > 0 ? env.renewed() : null;
-  return andThen(renewed ? renewed.then(() => recent) : recent, (held) => {
-    const verdict = env.verdict();
+  return andThen(env.checkedMirror(maxAgeMs), ({ held, verdict }) => {
     if (held && verdict === "revoked") throw new NativeError(TOKEN_REVOKED.problem);
     if (!held?.synced || !held.hasConsul || (verdict !== "valid" && verdict !== "unnamed")) return null;
     const { mirror } = held;

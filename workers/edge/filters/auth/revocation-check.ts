@@ -18,8 +18,7 @@ export async function revocationOf(c: HubContext): Promise<Refusal | null> {
  * a token that no revocation names.
  */
 export async function mirrorUnlessRevoked(c: Call, unnamed: "accept" | "ask a hub"): Promise<Reply<Held | null>> {
-  const [held] = await Promise.all([c.env.mirrored(), c.env.renewed()]);
-  const verdict = c.env.verdict();
+  const { held, verdict } = await c.env.checkedMirror(null);
   if (verdict === "revoked") return TOKEN_REVOKED;
   if (verdict === "named") return (await c.env.hubs.ask({ kind: "health" })).reply.ok ? answered(held) : TOKEN_REVOKED;
   const isAccepted = verdict === "valid" || (verdict === "unnamed" && unnamed === "accept");

@@ -13,8 +13,8 @@ test.each([
   ["named", 401],
   ["unknown", 503],
 ] as const)("while no hub answers, a token that is %s gets %d for the copy of a flag", async (verdict, status) => {
-  vi.spyOn(HubSync.prototype, "flag").mockResolvedValue({ json: "1234567890123456789", needsHub: false, heardAt: 0 });
-  vi.spyOn(HubSync.prototype, "verdict").mockReturnValue(verdict);
+  const held = { json: "1234567890123456789", needsHub: false, heardAt: 0 };
+  vi.spyOn(HubSync.prototype, "checkedFlag").mockResolvedValue({ held, verdict });
   world.says = () => "silent";
   const response = await world.sendAndWait(PATH);
   const hasValue = /"value":1234567890123456789,"data_age_ms":[1-9]/.test(await response.text());

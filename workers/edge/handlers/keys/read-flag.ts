@@ -35,8 +35,11 @@ export interface Flag {
 export async function readFlag(c: Call, key: string): Promise<Reply<Flag>> {
   const outside = keysOutside(c, key);
   if (outside) return refusal(outside);
-  const held = c.env.addressed === null ? await c.env.sync.flag(c.env.client, key) : null;
-  const verdict = c.env.verdict();
+  const { addressed, sync, client, caller } = c.env;
+  const { held, verdict } =
+    addressed === null
+      ? await sync.checkedFlag(client, key, caller)
+      : { held: null, verdict: sync.lastVerdict(caller) };
   if (verdict === "revoked") return TOKEN_REVOKED;
   const usable = verdict === "valid" || verdict === "unnamed" ? held : null;
   // The hub also checks the token.

@@ -44,10 +44,11 @@ async function destinations<T>(
     },
     deployment: {
       hosted: ["h"],
-      federation: { settings: { proxy: { privateEndpoints: false, edgeFreshnessMs: null } } },
+      federation: { settings: { proxy: { privateEndpoints: false } } },
       region: { id: "r" },
       regionUrls: new Map(),
     },
+    sync: { lagMs: 0, held: null },
     clusters: null,
     handover: FROM_CLIENT,
   } as unknown as EdgeBindings;

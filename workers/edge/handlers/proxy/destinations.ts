@@ -110,10 +110,7 @@ export class Destinations {
 
   /** An older catalog may lack a cluster that has just registered or recovered. A decision that finds none then syncs. */
   #leavesNoOthers(decision: RouteAnswer, question: RouteQuestion): boolean {
-    if (!namesAll(decision, question)) return false;
-    const { deployment, sync } = this.#c.env;
-    const paced = deployment.federation.settings.proxy.edgeFreshnessMs === null ? null : sync.held;
-    return !paced || Date.now() - paced.heardAt <= CURRENT_MS;
+    return namesAll(decision, question) && this.#c.env.sync.lagMs <= CURRENT_MS;
   }
 }
 
