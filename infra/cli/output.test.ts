@@ -1,7 +1,8 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { UnusablePath } from "../base/runtime/files.ts";
 import { InvalidTopology } from "../local/topology.ts";
-import { fail, terminalWidth } from "./output.ts";
+import { fail } from "./output.ts";
+import { terminalWidth } from "./table.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -6,17 +6,6 @@ import { UnusablePath } from "../base/runtime/files.ts";
 import { visibleJson, visibleLine, visibleText } from "./visible.ts";
 
 const DEFAULT_WIDTH = 80;
-const LEAST_WIDTH = 40;
-
-/** The terminal's width. Redirected output has no limit unless COLUMNS is set. */
-export function terminalWidth(): number {
-  const told = Number(process.env.COLUMNS);
-  // A terminal without a size, as in some containers and CI jobs, reports 0 columns.
-  return (
-    process.stdout.columns ||
-    (Number.isInteger(told) && told > 0 ? Math.max(LEAST_WIDTH, told) : Number.POSITIVE_INFINITY)
-  );
-}
 
 /** Prints `value` as JSON, or else the text that `human` returns. */
 export function print(json: boolean | undefined, value: unknown, human: () => string): void {

@@ -38,14 +38,14 @@ test("where space is short the spare columns go first, the most spare of them be
 });
 
 test("text is broken between words, and every word stays whole", () => {
-  expect(wrapped("→ a in b: 46.9 ms", 10, "  ")).toBe("→ a in b:\n  46.9 ms");
-  expect(wrapped("  http://127.0.0.1:8080/c/a", 10, "  ")).toBe("  http://127.0.0.1:8080/c/a");
+  expect(wrapped("→ a in b: 46.9 ms", "  ", 10)).toBe("→ a in b:\n  46.9 ms");
+  expect(wrapped("  http://127.0.0.1:8080/c/a", "  ", 10)).toBe("  http://127.0.0.1:8080/c/a");
   fc.assert(
     fc.property(
       fc.array(fc.stringMatching(/^[a-z]{1,9}$/), { minLength: 1 }),
       fc.integer({ min: 12, max: 40 }),
       (words, width) => {
-        const lines = wrapped(words.join(" "), width, "  ").split("\n");
+        const lines = wrapped(words.join(" "), "  ", width).split("\n");
         expect(lines.every((line) => line.length <= width)).toBe(true);
         expect(lines.flatMap((line) => line.trim().split(" "))).toEqual(words);
       },

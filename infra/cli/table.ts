@@ -12,8 +12,9 @@ export interface Column<Row> {
 
 const GAP = "  ";
 const LEAST_WIDTH = 6;
+const LEAST_TERMINAL_WIDTH = 40;
 
-export function table<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): string {
+export function table<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number = terminalWidth()): string {
   const columns = affordable(all, rows, width);
   const cells = rows.map((row) => columns.map((column) => printable(column.value(row))));
   const needed = columns.map((column) => neededBy(column, rows));
@@ -29,7 +30,11 @@ export function table<Row>(all: readonly Column<Row>[], rows: readonly Row[], wi
 const MOST_ROWS = 200;
 
 /** A table that can have thousands of rows. A terminal gets the first ones, and a pipe or a file gets all. */
-export function longTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[], width: number): string {
+export function longTable<Row>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  width: number = terminalWidth(),
+): string {
   if (!process.stdout.isTTY || rows.length <= MOST_ROWS) return table(columns, rows, width);
   const more = `and ${rows.length - MOST_ROWS} more. To see all, add | less`;
   return `${table(columns, rows.slice(0, MOST_ROWS), width)}\n${more}`;
@@ -103,7 +108,7 @@ function padded(text: string, width: number, align: "left" | "right"): string {
 }
 
 /** Wraps text with a hanging indent. Overlong words are not split, so that they can be copied. */
-export function wrapped(text: string, width: number, indent: string): string {
+export function wrapped(text: string, indent: string, width: number = terminalWidth()): string {
   const lines: string[] = [];
   let line = "";
   for (const word of text.split(/(?<=\S) /)) {
@@ -124,4 +129,14 @@ export function firstOf(items: readonly string[], most: number, hint?: string): 
 
 export function andMore(count: number, hint = ", which --json lists"): string[] {
   return count > 0 ? [`and ${count} more${hint}`] : [];
+}
+
+/** The terminal's width. Redirected output has no limit unless COLUMNS is set. */
+export function terminalWidth(): number {
+  const told = Number(process.env.COLUMNS);
+  // A terminal without a size, as in some containers and CI jobs, reports 0 columns.
+  return (
+    process.stdout.columns ||
+    (Number.isInteger(told) && told > 0 ? Math.max(LEAST_TERMINAL_WIDTH, told) : Number.POSITIVE_INFINITY)
+  );
 }

@@ -9,7 +9,7 @@ import { readText } from "../../../infra/base/runtime/files.ts";
 import { freshKey } from "../../../infra/base/runtime/secrets.ts";
 import { applyDeclaration, declarationIn } from "../../../infra/cli/commands/sites/apply.ts";
 import { hideServerSecrets } from "../../../infra/cli/hide-secrets.ts";
-import { print, progress, terminalWidth } from "../../../infra/cli/output.ts";
+import { print, progress } from "../../../infra/cli/output.ts";
 import { separateNames } from "../../../infra/cli/parse-name.ts";
 import { hasServers, SITES_FILE } from "../../../infra/cli/project.ts";
 import { table } from "../../../infra/cli/table.ts";
@@ -116,7 +116,6 @@ async function list({ json }: Options): Promise<void> {
       { title: "version", value: ({ version }) => version },
     ],
     servers,
-    terminalWidth(),
   );
   const problems = servers.flatMap(({ name, problem }) => (problem ? `${name}: ${problem}` : []));
   const voters = servers.filter(({ votes }) => votes).length;

@@ -3,7 +3,6 @@ import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import type { ActiveService } from "../../../hub-core/services/active/answers.ts";
 import { activeText } from "../../../hub-core/services/active/text.ts";
 import { call, isTransient, type Target } from "../../base/api.ts";
-import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
 import { visibleLine } from "../visible.ts";
 
@@ -24,7 +23,7 @@ export function activeParagraph(services: readonly ActiveService[]): string[] {
   const lines = services.map((active) => {
     const { namespace, service } = active;
     const name = namespace === DEFAULT_NAMESPACE ? service : `${namespace}/${service}`;
-    return wrapped(visibleLine(`${name}: ${activeText(active)}`), terminalWidth(), "  ");
+    return wrapped(visibleLine(`${name}: ${activeText(active)}`), "  ");
   });
   return lines.length === 0 ? [] : [lines.join("\n")];
 }

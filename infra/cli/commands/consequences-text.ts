@@ -1,7 +1,6 @@
 /** Shows the result of a simulation: the clients that move, their added latency, and the loads afterwards. */
 import type { Consequences } from "../../../client/answers.ts";
 import { gravestFirst } from "../../../lib/moves.ts";
-import { terminalWidth } from "../output.ts";
 import { andMore, type Column, firstOf, percent, table, wrapped } from "../table.ts";
 
 type Move = Consequences["moves"][number];
@@ -63,11 +62,10 @@ function loadsTable(loads: readonly Load[]): string {
     { title: "load", value: ({ load }) => (load ? change(load, percent) : "no capacity is known") },
   ];
   const more = andMore(loads.length - MOST_LOADS);
-  return [table(columns, loads.slice(0, MOST_LOADS), terminalWidth()), ...more].join("\n");
+  return [table(columns, loads.slice(0, MOST_LOADS)), ...more].join("\n");
 }
 
 export function movesTable(moves: readonly Move[]): string {
-  const width = terminalWidth();
   const columns: Column<Move>[] = [
     { title: "clients of", value: ({ from }) => from },
     { title: "service", value: ({ service }) => service },
@@ -84,9 +82,9 @@ export function movesTable(moves: readonly Move[]): string {
   ];
   const shown = moves.length > MOST_MOVES ? gravestFirst(moves).slice(0, MOST_MOVES) : moves;
   return [
-    table(columns, shown, width),
+    table(columns, shown),
     ...andMore(moves.length - MOST_MOVES),
-    ...notes(moves).map((note) => wrapped(note, width, "  ")),
+    ...notes(moves).map((note) => wrapped(note, "  ")),
   ].join("\n");
 }
 

@@ -1,5 +1,4 @@
 import type { ListedHub } from "../../../client/answers.ts";
-import { terminalWidth } from "../output.ts";
 import { percent, table } from "../table.ts";
 
 const TIERS = ["global", "regional", "local"];
@@ -51,7 +50,6 @@ function tableOf(sorted: readonly ListedHub[], nameOf: (hub: ListedHub) => strin
       { title: "version", value: (hub) => hub.version },
     ],
     sorted,
-    terminalWidth(),
   );
 }
 

@@ -1,6 +1,5 @@
 /** Adds open incidents to overviews of health, because a cluster can pass its check while visitors get errors. */
 import { call, isTransient, type Target } from "../../base/api.ts";
-import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
 import { visibleLine } from "../visible.ts";
 
@@ -18,7 +17,7 @@ export async function openIncidents(target: Target, namespace?: string): Promise
   if (page === null || page.status >= 500) return ["open incidents are unknown: try mpreg incidents --open"];
   if (!page.ok || page.body.incidents.length === 0) return [];
   const lines = page.body.incidents.map(({ id, severity, summary }) =>
-    wrapped(visibleLine(`${id}  ${severity}  ${summary}`), terminalWidth(), "  "),
+    wrapped(visibleLine(`${id}  ${severity}  ${summary}`), "  "),
   );
   const more = page.body.next_cursor === null ? [] : ["and more: mpreg incidents --open lists them"];
   return [["open incidents", ...lines, ...more].join("\n")];

@@ -2,8 +2,7 @@
 import type { HubStatus } from "../../../client/answers.ts";
 import { callOk, type Target } from "../../base/api.ts";
 import type { NamedHub } from "../hubs-named.ts";
-import { terminalWidth } from "../output.ts";
-import { table, wrapped } from "../table.ts";
+import { table, terminalWidth, wrapped } from "../table.ts";
 
 type GroupStatus = HubStatus["consensus"][string];
 
@@ -71,7 +70,7 @@ export function groupTable(agreement: Agreement, hubs: readonly NamedHub[]): str
 
 export function riskLines(agreement: Agreement, hubs: readonly NamedHub[]): string[] {
   const risks = groupLines(agreement, hubs).flatMap(([group, status]) => atRisk(group, status));
-  return risks.map((risk) => wrapped(risk, terminalWidth(), "  "));
+  return risks.map((risk) => wrapped(risk, "  "));
 }
 
 /** One line per group, except for regions whose hubs have all left. */

@@ -1,7 +1,6 @@
 /** Clusters as `mpreg clusters` prints them. */
 
 import type { Cluster } from "../../../../client/answers.ts";
-import { terminalWidth } from "../../output.ts";
 import { spoken } from "../../parse-time.ts";
 import { longTable, percent, properties, table } from "../../table.ts";
 import { shortValue } from "../values.ts";
@@ -20,7 +19,6 @@ export function clusterTable(clusters: readonly Cluster[]): string {
       { title: "services", value: (one) => one.services.map(({ name }) => name).join(",") },
     ],
     clusters,
-    terminalWidth(),
   );
 }
 
@@ -43,7 +41,7 @@ export function clusterDetails(cluster: Cluster): string {
     load: `${percent(cluster.load)}, ${cluster.in_flight} in flight`,
     metadata: Object.keys(metadata ?? {}).length > 0 ? shortValue(metadata) : null,
   });
-  const offers = table([{ title: "service", value: (one) => one.name }, ...OFFER_COLUMNS], services, terminalWidth());
+  const offers = table([{ title: "service", value: (one) => one.name }, ...OFFER_COLUMNS], services);
   const failing = cluster.failing_endpoints?.map(({ url, reason }) => `${url} gets no requests: ${reason}`);
   return [
     head,
@@ -73,7 +71,6 @@ function viewTable(views: NonNullable<Cluster["check_views"]>): string {
       { title: "sees", value: (one) => (one.passes ? one.detail : `failing: ${one.detail}`) },
     ],
     views,
-    terminalWidth(),
   );
 }
 

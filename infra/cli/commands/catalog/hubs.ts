@@ -4,7 +4,7 @@ import type { HubStatus, ListedHub } from "../../../../client/answers.ts";
 import { callOk, isTransient, type Target } from "../../../base/api.ts";
 import { EXIT } from "../../../base/errors.ts";
 import { nameOf } from "../../catalog.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { percent, properties, table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../../target.ts";
 import { hubTable } from "../hub-table.ts";
@@ -59,7 +59,6 @@ async function remove(id: string, options: TargetOptions): Promise<void> {
 }
 
 function details(hub: HubStatus): string[] {
-  const width = terminalWidth();
   const limits = Object.entries(hub.limits).filter(([, { max }]) => max > 0);
   return [
     properties({
@@ -71,7 +70,7 @@ function details(hub: HubStatus): string[] {
       links: hub.links.map(({ peer }) => peer).join(" ") || "none",
     }),
     Object.entries(hub.checks)
-      .map(([name, check]) => wrapped(`${name} is ${check.status}: ${check.details}`, width, "  "))
+      .map(([name, check]) => wrapped(`${name} is ${check.status}: ${check.details}`, "  "))
       .join("\n"),
     table(
       [
@@ -81,7 +80,6 @@ function details(hub: HubStatus): string[] {
         { title: "term", value: ([, { term }]) => term, align: "right" },
       ],
       Object.entries(hub.consensus),
-      width,
     ),
     table(
       [
@@ -90,7 +88,6 @@ function details(hub: HubStatus): string[] {
         { title: "share", value: ([, { used, max }]) => percent(used / max), align: "right" },
       ],
       limits.sort(([, a], [, b]) => b.used / b.max - a.used / a.max).slice(0, LIMITS_SHOWN),
-      width,
     ),
   ];
 }

@@ -5,7 +5,7 @@ import { callOk, type Target } from "../../../base/api.ts";
 import { counted } from "../../../base/plural.ts";
 import { passBallot } from "../../ballot.ts";
 import { regionAt } from "../../hubs-named.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { mpregLine } from "../../shell.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -79,7 +79,6 @@ async function list(options: TargetOptions): Promise<void> {
         { title: "alive", value: (one) => one.alive, align: "right" },
       ],
       all,
-      terminalWidth(),
     ),
   );
 }

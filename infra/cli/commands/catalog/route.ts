@@ -5,7 +5,7 @@ import type { Decision, EdgeApi } from "../../../../client/typed.ts";
 import { joinTags, splitTags } from "../../../../lib/http/tag-list.ts";
 import { call, type InputOf, problemError } from "../../../base/api.ts";
 import { CommandError } from "../../../base/errors.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { separateNames } from "../../parse-name.ts";
 import { coordinates, wholeNumber } from "../../parse-number.ts";
 import { durationMs, spoken } from "../../parse-time.ts";
@@ -115,7 +115,7 @@ export function decisionText(found: Decision, from: string | undefined, now = Da
     ...(found.synced === false ? ["  some hubs are starting or away, so this region may not know all clusters"] : []),
     `  decision ${found.decision_id}`,
   ];
-  const parts = lines.map((line) => wrapped(line, terminalWidth(), "    "));
+  const parts = lines.map((line) => wrapped(line, "    "));
   if (found.alternatives.length > 0) parts.push("", "Alternatives", choices(found.alternatives));
   if (found.explain) parts.push("", "All candidates", withLegend(candidates(found.explain.candidates)));
   if (found.explain) parts.push("", "Latencies", ...evidenceLines(found.explain.candidates, now));
@@ -151,7 +151,6 @@ function choices(list: readonly Choice[]): string {
       { title: "url", value: (choice) => choice.url },
     ],
     list,
-    terminalWidth(),
   );
 }
 
@@ -174,7 +173,7 @@ function withLegend(candidatesTable: string): string {
   const titles = candidatesTable.slice(0, candidatesTable.indexOf("\n")).split(" ");
   const legend = Object.entries(MEANINGS)
     .filter(([title]) => titles.includes(title))
-    .map(([title, meaning]) => wrapped(`${title}: ${meaning}`, terminalWidth(), "  "));
+    .map(([title, meaning]) => wrapped(`${title}: ${meaning}`, "  "));
   return [candidatesTable, "", ...legend].join("\n");
 }
 
@@ -204,7 +203,6 @@ function candidates(list: readonly Candidate[]): string {
       ...(list.some(({ load }) => load !== undefined) ? BUSYNESS : []),
     ],
     sorted,
-    terminalWidth(),
   );
 }
 
@@ -228,7 +226,7 @@ function evidenceLines(list: readonly Candidate[], now: number): string[] {
     return `${cluster_id}: ${words} ${ms(evidence.rtt_ms)} ms, ${age} ago`;
   });
   if (lines.length < eligible.length) lines.push(`${lines.length > 0 ? "the others" : "all"}: from the map of cables`);
-  return lines.map((line) => wrapped(line, terminalWidth(), "  "));
+  return lines.map((line) => wrapped(line, "  "));
 }
 
 function ageText(ageMs: number): string {

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import type { Cluster, ServiceDetail, ServicePage } from "../../../../client/answers.ts";
 import { allServices, recordOf, warnIfPartial } from "../../catalog.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { type Column, longTable, percent, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph, activeServices } from "../active-clusters.ts";
@@ -66,7 +66,7 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
     [
       serviceTable([service]),
       ...activeParagraph(active.filter((one) => one.service === service.name)),
-      table([{ title: "region", value: (one) => one.region }, ...TOTAL_COLUMNS], service.by_region, terminalWidth()),
+      table([{ title: "region", value: (one) => one.region }, ...TOTAL_COLUMNS], service.by_region),
       longTable(
         [
           { title: "cluster", value: (one) => one.cluster_id },
@@ -75,7 +75,6 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
           ...OFFER_COLUMNS,
         ],
         service.offered_by,
-        terminalWidth(),
       ),
     ].join("\n\n"),
   );
@@ -89,6 +88,5 @@ function serviceTable(services: readonly Service[]): string {
       { title: "regions", value: (one) => one.regions.join(",") },
     ],
     services,
-    terminalWidth(),
   );
 }

@@ -5,9 +5,9 @@ import type { AuditPage } from "../../../../client/answers.ts";
 import { describeReach } from "../../../../hub-core/base/telemetry/audit-reach.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { hubAt } from "../../hubs-named.ts";
-import { print, printLine, terminalWidth } from "../../output.ts";
+import { print, printLine } from "../../output.ts";
 import { pastTime } from "../../parse-time.ts";
-import { table, wrapped } from "../../table.ts";
+import { table, terminalWidth, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 
 type AuditEntry = AuditPage["entries"][number];
@@ -64,7 +64,7 @@ function reachOf({ reach }: Partial<AuditPage>, { administrative }: AuditOptions
   return describeReach(reach, !administrative).map(paragraph).join("\n");
 }
 
-const paragraph = (text: string): string => wrapped(text, terminalWidth(), "  ");
+const paragraph = (text: string): string => wrapped(text, "  ");
 
 /** Prints new entries until the process is stopped or its output is closed. */
 async function follow(target: Target, options: AuditOptions, first: AuditPage): Promise<void> {

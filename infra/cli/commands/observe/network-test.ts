@@ -15,7 +15,7 @@ import { requestTo } from "../../../agent/outgoing-request.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { fetchFault } from "../../../base/fetch-fault.ts";
 import { readFederationState } from "../../../local/federation-state.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { knownName } from "../../parse-name.ts";
 import { table } from "../../table.ts";
 import { localPlanet, regionOf, resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -241,7 +241,6 @@ function report(target: string, steps: readonly Step[]): string {
       { title: "detail", value: (step) => step.detail },
     ],
     steps,
-    terminalWidth(),
   );
   return `${target}\n${rows}`;
 }

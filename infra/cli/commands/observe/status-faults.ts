@@ -3,7 +3,6 @@
 import { askNode, runningNodes } from "../../../../addons/servers/node/node-access.ts";
 import type { Health, HubStatus, ListedHub } from "../../../../client/answers.ts";
 import { call, type Target } from "../../../base/api.ts";
-import { terminalWidth } from "../../output.ts";
 import { firstOf, wrapped } from "../../table.ts";
 import type { TargetOptions } from "../../target.ts";
 
@@ -153,6 +152,6 @@ export function damagedLines(files: readonly string[]): string[] {
 const MOST_LINES = 10;
 
 function section(title: string, lines: readonly string[]): string[] {
-  const shown = firstOf(lines, MOST_LINES).map((line) => wrapped(line.replace(/\p{Cc}/gu, "?"), terminalWidth(), "  "));
+  const shown = firstOf(lines, MOST_LINES).map((line) => wrapped(line.replace(/\p{Cc}/gu, "?"), "  "));
   return shown.length === 0 ? [] : [[title, ...shown].join("\n")];
 }

@@ -1,7 +1,6 @@
 /** The hubs, regions and groups of a large federation in one table, with a line for each region. */
 import type { ListedHub, RegistryStatus } from "../../../../client/answers.ts";
 import { counted } from "../../../base/plural.ts";
-import { terminalWidth } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { indented, inTreeOrder, stateOf } from "../hub-table.ts";
 import { type Agreement, canLose, riskLines } from "../status-groups.ts";
@@ -54,5 +53,5 @@ export function foldedTree({ hubs, summaries = [] }: RegistryStatus, agreement: 
     })),
   ];
   const legend = "Children and clusters are shown as healthy/all. --all lists every hub and group.";
-  return [table(columns, [...lines.values()], terminalWidth()), legend, ...riskLines(agreement, hubs)].join("\n");
+  return [table(columns, [...lines.values()]), legend, ...riskLines(agreement, hubs)].join("\n");
 }

@@ -9,7 +9,7 @@ import { keptDamaged } from "../../../base/runtime/hub-databases.ts";
 import { isAlive } from "../../../base/runtime/processes.ts";
 import { type FederationState, readFederationState } from "../../../local/federation-state.ts";
 import { hubAt } from "../../hubs-named.ts";
-import { print, terminalWidth, withProgress } from "../../output.ts";
+import { print, withProgress } from "../../output.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph, activeServices } from "../active-clusters.ts";
@@ -157,7 +157,7 @@ function reasons(critical: readonly CriticalCluster[]): string[] {
   const lines = critical.map(
     ({ cluster_id, region, reason }) => `${cluster_id} in ${region}${reason ? `: ${reason}` : ""}`,
   );
-  const printable = lines.map((line) => wrapped(line.replace(/\p{Cc}/gu, "?"), terminalWidth(), "  "));
+  const printable = lines.map((line) => wrapped(line.replace(/\p{Cc}/gu, "?"), "  "));
   return printable.length === 0 ? [] : [["critical clusters", ...printable].join("\n")];
 }
 
@@ -227,7 +227,7 @@ function summary(
     ...(draining > 0 ? [`${draining} draining`] : []),
     counted(registry.services, "service"),
   ];
-  const parts = [wrapped(`${target.url}: ${told.join(", ")}`, terminalWidth(), "  ")];
+  const parts = [wrapped(`${target.url}: ${told.join(", ")}`, "  ")];
   if (regions.length > 0) {
     parts.push(
       "",
@@ -242,7 +242,6 @@ function summary(
           { title: "clusters' pid", value: (line) => line.backend_pid, align: "right", spare: 2 },
         ],
         regions,
-        terminalWidth(),
       ),
     );
   }
@@ -265,7 +264,6 @@ function summary(
           { title: "as of", value: (one) => one.updated_at, spare: 1 },
         ],
         summaries,
-        terminalWidth(),
       ),
     );
   }
@@ -288,7 +286,7 @@ function weakSpotLines(found: WeakSpots | null): string[] {
   if (!found) return ["weak spots are unknown"];
   const { weak_spots: spots = [], total, unsimulated } = found;
   const lines = [
-    ...spots.slice(0, MOST_SHOWN).map(({ message }) => wrapped(message, terminalWidth(), "  ")),
+    ...spots.slice(0, MOST_SHOWN).map(({ message }) => wrapped(message, "  ")),
     ...(total > MOST_SHOWN ? [`and ${total - MOST_SHOWN} more, which --json lists`] : []),
     ...(unsimulated > 0 ? [`the loads of ${counted(unsimulated, "service")} were not simulated`] : []),
   ];

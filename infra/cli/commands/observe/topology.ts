@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Topology } from "../../../../client/answers.ts";
 import { callOk } from "../../../base/api.ts";
 import { counted } from "../../../base/plural.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { longTable } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 
@@ -35,7 +35,6 @@ function graph(topology: Topology, withClusters: boolean): string {
         { title: "position", value: ({ coordinates: at }) => `${at.latitude.toFixed(2)}, ${at.longitude.toFixed(2)}` },
       ],
       nodes,
-      terminalWidth(),
     ),
     "",
     counted(edges.length, "link"),
@@ -48,7 +47,6 @@ function graph(topology: Topology, withClusters: boolean): string {
         { title: "utilisation", value: (edge) => percent(edge.utilisation), align: "right" },
       ],
       edges,
-      terminalWidth(),
     ),
   ].join("\n");
 }

@@ -7,7 +7,7 @@ import { refuseUnwritable, UnusablePath } from "../../../base/runtime/files.ts";
 import { addressesOf } from "../../../deploy/deployable-sites.ts";
 import { deployedHosts } from "../../../deploy/deployed-hosts.ts";
 import { readFederationState } from "../../../local/federation-state.ts";
-import { endSteps, print, progress, step, terminalWidth } from "../../output.ts";
+import { endSteps, print, progress, step } from "../../output.ts";
 import { knownName, separateNames } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
 import { onStopSignal } from "../../stop-signals.ts";
@@ -134,8 +134,7 @@ function stopSignal(): AbortSignal {
 }
 
 function resultText({ check, status, expected, findings }: CheckResult): string {
-  const line = (label: string, text: string): string =>
-    wrapped(`  ${`${label}:`.padEnd(10)}${text}`, terminalWidth(), " ".repeat(12));
+  const line = (label: string, text: string): string => wrapped(`  ${`${label}:`.padEnd(10)}${text}`, " ".repeat(12));
   return [
     `${check}: ${status}`,
     line("expected", expected),

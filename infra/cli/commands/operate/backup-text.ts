@@ -2,7 +2,6 @@
 import type { Restored } from "../../../../client/answers.ts";
 import { counted } from "../../../base/plural.ts";
 import type { Summary } from "../../backup/documents.ts";
-import { terminalWidth } from "../../output.ts";
 import { table } from "../../table.ts";
 
 export function summaryText(file: string, summary: Summary): string {
@@ -18,7 +17,6 @@ export function summaryText(file: string, summary: Summary): string {
       { title: "taken at", value: (one) => one.taken_at },
     ],
     groups,
-    terminalWidth(),
   );
   const lines = [`${file}: ${federation}, ${created_at}`, "", rows];
   if (clusters !== null && eventual_keys !== null)
@@ -79,7 +77,6 @@ export function restoredText({ groups, clusters, eventual_keys }: Restored): str
       { title: "revision", value: (one) => one.revision, align: "right", spare: 2 },
     ],
     groups,
-    terminalWidth(),
   );
   const others = [
     ["clusters", clusters] as const,
@@ -99,7 +96,6 @@ export function restoredText({ groups, clusters, eventual_keys }: Restored): str
       { title: "ended since", value: (one) => one.ended, align: "right" },
     ],
     others,
-    terminalWidth(),
   );
   return `${rows}\n\n${more}`;
 }

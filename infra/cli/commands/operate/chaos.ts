@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { usageError } from "../../../base/errors.ts";
 import { control } from "../../../local/control-client.ts";
 import type { PairChange, PairState } from "../../../local/wan/control.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { percentage } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
@@ -104,6 +104,5 @@ function pairs(states: readonly PairState[]): string {
       { title: "connections", value: (pair) => pair.connections, align: "right" },
     ],
     states,
-    terminalWidth(),
   );
 }

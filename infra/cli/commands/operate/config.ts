@@ -7,7 +7,7 @@ import { callOk, nullOn, problemIn, type Target } from "../../../base/api.ts";
 import { CommandError } from "../../../base/errors.ts";
 import { passBallot } from "../../ballot.ts";
 import { nameOf } from "../../catalog.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import {
   changeableName,
   parseSetting,
@@ -66,7 +66,6 @@ async function get(typed: string | undefined, options: TargetOptions & { readonl
         { title: "value", value: valueText },
       ],
       settings,
-      terminalWidth(),
     );
   });
 }

@@ -18,7 +18,7 @@ import { readBackup } from "../../backup/backup-file.ts";
 import { type Comparison, compare } from "../../backup/compare.ts";
 import { clustersPerHub, planetFor, withoutWebhooks } from "../../backup/drill-planet.ts";
 import type { Secret } from "../../backup/seal.ts";
-import { endSteps, print, progress, step, terminalWidth } from "../../output.ts";
+import { endSteps, print, progress, step } from "../../output.ts";
 import { wholeNumber } from "../../parse-number.ts";
 import { mpregLine } from "../../shell.ts";
 import { onStopSignal } from "../../stop-signals.ts";
@@ -217,7 +217,6 @@ function told(drill: Drill): string {
       { title: "took", value: (one: Phase) => seconds(one.took_ms), align: "right" },
     ],
     phases,
-    terminalWidth(),
   );
   const times = [`recovery time (RTO): ${seconds(rto_ms)}`, `age of the restored state (RPO): ${seconds(rpo_ms)}`];
   return [...lines, rows, "", ...times].join("\n");

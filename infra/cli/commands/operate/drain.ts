@@ -6,7 +6,7 @@ import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
 import { byTier, type Drain, hasHandedOver, regionDrained, undrain } from "../../../base/rollout/hub-duties.ts";
 import { namesOf } from "../../catalog.ts";
 import { hubsNamed, type NamedHub } from "../../hubs-named.ts";
-import { endSteps, print, step, terminalWidth } from "../../output.ts";
+import { endSteps, print, step } from "../../output.ts";
 import { knownName } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
@@ -131,7 +131,6 @@ function drainTable(answers: readonly Drain[]): string {
       { title: "can stop", value: (answer) => (hasHandedOver(answer) ? "yes" : "not yet") },
     ],
     answers,
-    terminalWidth(),
   );
 }
 

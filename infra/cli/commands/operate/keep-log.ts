@@ -9,7 +9,7 @@ import { CommandError, usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import { refuseUnwritable } from "../../../base/runtime/files.ts";
 import { hideSecretFiles } from "../../../base/wrangler/secret-files.ts";
-import { print, progress, terminalWidth } from "../../output.ts";
+import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { type GroupCalls, keepLog, replicasOf, type SavedLog } from "./keep-log-steps.ts";
@@ -48,7 +48,7 @@ async function run(hub: string | undefined, options: KeepLogOptions): Promise<vo
   if (hub === undefined) {
     const replicas = await replicasOf(calls, await memberOf(target, group));
     const advice = "To keep the log of a hub, add its name to this command";
-    return print(json, { group, replicas }, () => `${table(COLUMNS, replicas, terminalWidth())}\n\n${advice}`);
+    return print(json, { group, replicas }, () => `${table(COLUMNS, replicas)}\n\n${advice}`);
   }
   const file = options.save ?? `discarded-${group}-${new Date().toISOString().replaceAll(":", "-")}.json`;
   if (existsSync(file)) throw usageError(`${file} exists, and may hold the keys of an earlier run. Name a new file`);

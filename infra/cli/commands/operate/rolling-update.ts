@@ -6,7 +6,7 @@ import { buildsOf } from "../../../base/rollout/region-health.ts";
 import { type Outcome, rollingUpdate, type UpdatedRegion } from "../../../base/rollout/rolling-update.ts";
 import { oneAtATime } from "../../../local/one-at-a-time.ts";
 import { deployedFleet, type Fleet, localFleet } from "../../fleets.ts";
-import { endSteps, print, progress, step, terminalWidth } from "../../output.ts";
+import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
 import { onStopSignal } from "../../stop-signals.ts";
 import { table } from "../../table.ts";
@@ -129,7 +129,6 @@ async function plan(regions: readonly UpdatedRegion[], build: string, options: R
         { title: "would run", value: ({ from, to }) => (from === to ? "the same" : to) },
       ],
       steps,
-      terminalWidth(),
     ),
   );
 }

@@ -3,7 +3,6 @@ import type { Bill, BillLine, Federation } from "../../../../hub-core/base/confi
 import { BILLED_FRESHNESS_MS } from "../../../../hub-core/services/traffic/feed-pace.ts";
 import { counted } from "../../../base/plural.ts";
 import type { Plan } from "../../../deploy/plan.ts";
-import { terminalWidth } from "../../output.ts";
 import { type Column, table, wrapped } from "../../table.ts";
 
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
@@ -26,7 +25,6 @@ export function billTable({
   if (!first) return "";
   const rows = [...first[1].lines.keys(), "total"] as const;
   const columns = told.flatMap(([profile, bill]) => columnsOf(profile, bill));
-  const width = terminalWidth();
   const clients =
     rps === 0
       ? `there is no ${cached ? "uncached " : ""}client traffic (set it with --rps)`
@@ -58,7 +56,7 @@ export function billTable({
     value: (row) => (row === "total" ? "" : amount(first[1].lines[row], "included")),
     align: "right",
   };
-  return [wrapped(head, width, "  "), table([item, free, ...columns], rows, width)].join("\n");
+  return [wrapped(head, "  "), table([item, free, ...columns], rows)].join("\n");
 }
 
 /** Names the total that applies, and the freshness of a site's catalog at that price. */
@@ -74,7 +72,7 @@ export function siteBillLines(plan: Plan, { settings }: Federation): string[] {
       : [
           `A drain or an apply reaches a busy site within ${seconds} s. To change that, set proxy.site_freshness in the federation file.`,
         ]),
-  ].map((line) => wrapped(line, terminalWidth(), "  "));
+  ].map((line) => wrapped(line, "  "));
 }
 
 const isAllDirect = ({ sites }: Plan): boolean => sites?.hosts.length === 0 && sites.dns_hosts.length > 0;

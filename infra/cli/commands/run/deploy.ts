@@ -51,7 +51,7 @@ import { recordKeys } from "../../../deploy/uploaded-secrets.ts";
 import { type Workspace, writeWorkspace } from "../../../deploy/workspace.ts";
 import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../../deploy/wrangler.ts";
 import { confirm } from "../../confirm.ts";
-import { endSteps, print, progress, step, terminalWidth } from "../../output.ts";
+import { endSteps, print, progress, step } from "../../output.ts";
 import { regionNamed, separateNames } from "../../parse-name.ts";
 import { durationMs } from "../../parse-time.ts";
 import { FEDERATION_FILE, projectFederation, projectSites, SECRETS_FILE, SITES_FILE } from "../../project.ts";
@@ -148,7 +148,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
     ...missingHintWarnings(deployable.federation.regions),
     ...(sites?.warnings ?? []),
   ])
-    progress(wrapped(`warning: ${warning}`, terminalWidth(), "  "));
+    progress(wrapped(`warning: ${warning}`, "  "));
   const others = [...(sites?.obstacles ?? []), nodeObstacle()].filter((each) => each !== null);
   if (options.dryRun) return dryRun({ ...deployable, obstacles: [...deployable.obstacles, ...others] }, sites, options);
 
@@ -379,7 +379,6 @@ async function dryRun(deployable: Deployable, sites: DeployableSites | null, opt
     { title: "hubs", value: ({ hubs }) => hubs, align: "right" },
     { title: "would upload", value: ({ upload }) => upload },
   ];
-  const width = terminalWidth();
   const body = {
     federation: federation.name,
     dry_run: true,
@@ -391,14 +390,14 @@ async function dryRun(deployable: Deployable, sites: DeployableSites | null, opt
   };
   print(options.json, body, () =>
     [
-      ...(checked.length > 0 ? [table(columns, checked, width)] : []),
+      ...(checked.length > 0 ? [table(columns, checked)] : []),
       ...(site
         ? [`site script ${site.script} would upload ${site.upload}`, ...site.hosts.map((host) => `  ${host}`)]
         : []),
       ...(gateway ? [`gateway ${gateway.script} would upload ${gateway.upload}`] : []),
-      ...obstacles.map((obstacle) => wrapped(`missing: ${obstacle}`, width, "  ")),
+      ...obstacles.map((obstacle) => wrapped(`missing: ${obstacle}`, "  ")),
       ...lacking.map(({ name, state }) =>
-        wrapped(`${state}: ${name} in the environment, for regions that are new`, width, "  "),
+        wrapped(`${state}: ${name} in the environment, for regions that are new`, "  "),
       ),
     ].join("\n"),
   );
@@ -453,7 +452,6 @@ function stepTable(steps: readonly RegionStep[]): string {
       { title: "secrets to set", value: ({ missingSecrets }) => missingSecrets.join(", ") || "-" },
     ],
     steps,
-    terminalWidth(),
   );
 }
 

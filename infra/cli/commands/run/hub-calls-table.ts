@@ -2,7 +2,6 @@
 import { FULL_LOCAL_HUBS, SMALL_REGION } from "../../../../hub-core/base/config/lean-hubs.ts";
 import { counted } from "../../../base/plural.ts";
 import type { Plan } from "../../../deploy/plan.ts";
-import { terminalWidth } from "../../output.ts";
 import { table, wrapped } from "../../table.ts";
 
 /** Cloudflare's soft limit for one Durable Object. */
@@ -10,9 +9,8 @@ const MAX_CALLS_PER_SECOND = 1_000;
 
 export function hubCallLines(plan: Plan): string[] {
   const { hub_calls: hubs, hub_shortages, isolates } = plan;
-  const width = terminalWidth();
   if (plan.rps + plan.site_rps + plan.heartbeat_rps === 0 && !plan.cached_reads)
-    return [wrapped("Calls per second from edges to each hub: 0 without traffic (--rps).", width, "  ")];
+    return [wrapped("Calls per second from edges to each hub: 0 without traffic (--rps).", "  ")];
   // The only region of a federation has no lean hubs (LEAN-1).
   const remedy =
     plan.regions.length === 1
@@ -25,7 +23,7 @@ export function hubCallLines(plan: Plan): string[] {
       `warning: region ${region} needs ${counted(needed, "hub")} for ${counted(isolates, "busy isolate")}, and has ${hubs}. ${remedy}, so that a change typically reaches an isolate within 1 s.`,
   );
   return [
-    wrapped(`Calls per second from edges to each hub (busy isolates in each region: ${isolates}):`, width, "  "),
+    wrapped(`Calls per second from edges to each hub (busy isolates in each region: ${isolates}):`, "  "),
     table(
       [
         { title: "hub", value: (one) => one.hub },
@@ -35,9 +33,8 @@ export function hubCallLines(plan: Plan): string[] {
         { title: "sync interval", value: (one) => `${(one.sync_interval_ms / 1_000).toFixed(2)} s`, align: "right" },
       ],
       hubs,
-      width,
     ),
-    ...(overloaded.length > 0 ? [wrapped(warning, width, "  ")] : []),
-    ...shortages.map((shortage) => wrapped(shortage, width, "  ")),
+    ...(overloaded.length > 0 ? [wrapped(warning, "  ")] : []),
+    ...shortages.map((shortage) => wrapped(shortage, "  ")),
   ];
 }

@@ -1,6 +1,5 @@
 /** The sites and the routes into private networks, as `mpreg plan` prints them. */
 import type { Plan } from "../../../deploy/plan.ts";
-import { terminalWidth } from "../../output.ts";
 import { table, wrapped } from "../../table.ts";
 
 const ON_CLOUDFLARE = [
@@ -19,7 +18,6 @@ const NEEDS = {
 
 export function siteLines(sites: Plan["sites"]): string[] {
   if (sites === null) return [];
-  const width = terminalWidth();
   const direct = sites.dns_hosts.map((host) => `${host} gets no Worker. The hubs keep its DNS records.`);
   if (sites.hosts.length === 0 && direct.length > 0) return [...direct, ""];
   return [
@@ -34,10 +32,9 @@ export function siteLines(sites: Plan["sites"]): string[] {
         },
       ],
       sites.hosts,
-      width,
     ),
     "On Cloudflare:",
-    ...ON_CLOUDFLARE.map((fact) => wrapped(`  ${fact}`, width, "    ")),
+    ...ON_CLOUDFLARE.map((fact) => wrapped(`  ${fact}`, "    ")),
     "",
   ];
 }
@@ -55,5 +52,5 @@ export function privateLines({ gateway, private_networks: networks }: Plan): str
       ? ["MPREG has not been tested with this beta of Cloudflare. Run mpreg verify after deploying."]
       : []),
   ];
-  return lines.length === 0 ? [] : [...lines.map((line) => wrapped(line, terminalWidth(), "  ")), ""];
+  return lines.length === 0 ? [] : [...lines.map((line) => wrapped(line, "  ")), ""];
 }

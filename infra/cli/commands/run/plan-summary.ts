@@ -2,7 +2,6 @@
 import type { Declaration, DeclaredService } from "../../../../hub-core/services/declaration/declaration.ts";
 import { type DeployableSites, publicHosts } from "../../../deploy/deployable-sites.ts";
 import type { Plan } from "../../../deploy/plan.ts";
-import { terminalWidth } from "../../output.ts";
 import { firstOf, wrapped } from "../../table.ts";
 import { deliveryPrices, monthlyPrice } from "./bill-table.ts";
 import type { Survives } from "./survives.ts";
@@ -29,13 +28,12 @@ export function summaryLines(sites: DeployableSites, plan: Plan, survives: Survi
       ...deliveryPrices(plan),
     ],
   };
-  const width = terminalWidth();
   return [
     ...Object.entries(sections).flatMap(([title, lines]) => [
       `${title}:`,
-      ...lines.map((line) => wrapped(`  ${line}`, width, "    ")),
+      ...lines.map((line) => wrapped(`  ${line}`, "    ")),
     ]),
-    ...[...survives.warnings, ...sites.warnings].map((warning) => wrapped(`warning: ${warning}`, width, "  ")),
+    ...[...survives.warnings, ...sites.warnings].map((warning) => wrapped(`warning: ${warning}`, "  ")),
     "",
   ];
 }

@@ -24,7 +24,7 @@ import {
 } from "../../../deploy/repository-files.ts";
 import { DEFAULT_STATE_DIR } from "../../../local/federation-state.ts";
 import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../../local/topology.ts";
-import { print, progress, terminalWidth } from "../../output.ts";
+import { print, progress } from "../../output.ts";
 import { decimal, wholeNumber } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
 import { FEDERATION_FILE, projectFederation, projectSites } from "../../project.ts";
@@ -253,11 +253,10 @@ async function valid<T>(reading: Promise<T>): Promise<T> {
 }
 
 function placeLines({ federation, topology, regions, limits, profile }: Plan): string[] {
-  const width = terminalWidth();
   const hubs = regions.reduce((sum, region) => sum + region.hubs.length, 0);
   const head = `${federation} (${topology}): ${counted(regions.length, "region")}, ${counted(hubs, "hub")}, profile ${profile ?? "none"}`;
   return [
-    wrapped(head, width, "  "),
+    wrapped(head, "  "),
     "",
     table(
       [
@@ -270,7 +269,6 @@ function placeLines({ federation, topology, regions, limits, profile }: Plan): s
         { title: "edge", value: (one) => one.url },
       ],
       regions,
-      width,
     ),
     "",
     table(
@@ -281,17 +279,15 @@ function placeLines({ federation, topology, regions, limits, profile }: Plan): s
         { title: "of", value: ({ of }) => of },
       ],
       limits,
-      width,
     ),
   ];
 }
 
 function memoryLines({ clusters, cluster_bytes, memory }: Plan): string[] {
-  const width = terminalWidth();
   const head = `Memory with ${counted(clusters, "cluster")} of ${cluster_bytes} bytes and no keys, if the hubs of a region share one isolate:`;
   return [
     "",
-    wrapped(head, width, "  "),
+    wrapped(head, "  "),
     table(
       [
         { title: "region", value: ({ region }) => region },
@@ -299,7 +295,6 @@ function memoryLines({ clusters, cluster_bytes, memory }: Plan): string[] {
         { title: "memory", value: ({ bytes }) => inMiB(bytes), align: "right" },
       ],
       memory,
-      width,
     ),
   ];
 }
@@ -318,12 +313,11 @@ function nextLines(
     `  ${deploy} --sites ${files.join(" ")}`,
   ];
   const missing = secrets.filter(({ state }) => state !== "set").map(({ name }) => name);
-  const width = terminalWidth();
   return [
     `Secrets: ${secrets.map(({ name, state }) => `${name} ${state}`).join(", ")}`,
     ...(missing.length > 0 ? ["Generate each secret once for all regions, and store it safely:"] : []),
     ...missing.map((name) => `  export ${name}=$(openssl rand -hex 32)`),
-    ...obstacles.map((obstacle) => wrapped(`missing: ${obstacle}`, width, "  ")),
+    ...obstacles.map((obstacle) => wrapped(`missing: ${obstacle}`, "  ")),
     ...(obstacles.length + missing.length === 0 ? [`Ready: ${deploy}`, ...(files.length > 0 ? forSites : [])] : []),
   ];
 }

@@ -10,8 +10,7 @@ import {
   survivalWarnings,
 } from "../../../../hub-core/base/config/index.ts";
 import { inMillionths } from "../../../../hub-core/base/voting/required-votes.ts";
-import { terminalWidth } from "../../output.ts";
-import { table, wrapped } from "../../table.ts";
+import { table, terminalWidth, wrapped } from "../../table.ts";
 import { regionNote } from "../status-groups.ts";
 
 interface GroupLine {
@@ -88,7 +87,7 @@ export function survivalLines({ survives, survives_by_size, warnings }: Survives
     ...(survives_by_size
       ? ["", "Failures that its groups tolerate, by group size:", sizeTable(survives_by_size, width)]
       : []),
-    ...warnings.map((warning) => wrapped(`warning: ${warning}`, width, "  ")),
+    ...warnings.map((warning) => wrapped(`warning: ${warning}`, "  ", width)),
   ];
 }
 

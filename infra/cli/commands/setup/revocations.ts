@@ -7,7 +7,7 @@ import { typedValue } from "../../../../hub-core/base/input/typed-value.ts";
 import { callOk, segment } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { quoted } from "../../../base/quoted.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 
@@ -83,7 +83,6 @@ async function list(options: TargetOptions): Promise<void> {
         { title: "reason", value: ({ reason }) => reason },
       ],
       revocations,
-      terminalWidth(),
     );
   });
 }

@@ -4,7 +4,7 @@ import type { Canary } from "../../../../client/sites.ts";
 import { call, callOk, isTransient, type Target } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { namespaceOption } from "../../namespace-option.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { durationMs, spoken } from "../../parse-time.ts";
 import { table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -122,7 +122,7 @@ function parseCount(text: string): number {
 }
 
 function headline({ namespace, summary }: Canary): string {
-  return wrapped(visibleLine(namespace === "default" ? summary : `${namespace}: ${summary}`), terminalWidth(), "  ");
+  return wrapped(visibleLine(namespace === "default" ? summary : `${namespace}: ${summary}`), "  ");
 }
 
 function planOf({ steps, every_ms }: Canary): string {
@@ -150,7 +150,6 @@ function details(canary: Canary): string {
       { ...compared.new, name: version },
       { ...compared.old, name: "old" },
     ],
-    terminalWidth(),
   );
   const advice = {
     running: canary.next_step_at
@@ -160,9 +159,5 @@ function details(canary: Canary): string {
     stopped: adviseOnStop(canary),
     cleared: "",
   }[canary.state];
-  return [
-    headline(canary),
-    wrapped(advice, terminalWidth(), "  "),
-    ...(compared.new.requests > 0 ? ["", figures] : []),
-  ].join("\n");
+  return [headline(canary), wrapped(advice, "  "), ...(compared.new.requests > 0 ? ["", figures] : [])].join("\n");
 }

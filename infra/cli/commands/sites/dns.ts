@@ -5,7 +5,7 @@ import type { DnsAddress, DnsHost } from "../../../../hub-core/sites/dns/answers
 import { hostFacts, recordsText, UNSHARED } from "../../../../hub-core/sites/dns/text.ts";
 import { callOk } from "../../../base/api.ts";
 import { namespaceOption } from "../../namespace-option.ts";
-import { print, progress, terminalWidth } from "../../output.ts";
+import { print, progress } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { visibleLine } from "../../visible.ts";
@@ -73,7 +73,5 @@ function hostText(shown: DnsHost): string {
   const history = changes.map(({ at, hub_id, records, reason }) =>
     visibleLine(`${at} ${hub_id}: ${recordsText(records)} (${reason})`),
   );
-  return [summary.join("\n"), table(ADDRESSES, addresses, terminalWidth()), history.join("\n")]
-    .filter(Boolean)
-    .join("\n\n");
+  return [summary.join("\n"), table(ADDRESSES, addresses), history.join("\n")].filter(Boolean).join("\n\n");
 }

@@ -5,7 +5,7 @@ import { callOk, segment } from "../../../base/api.ts";
 import { usageError } from "../../../base/errors.ts";
 import { counted } from "../../../base/plural.ts";
 import { namespaceOption } from "../../namespace-option.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { pastTime } from "../../parse-time.ts";
 import { properties, table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -74,7 +74,7 @@ function overviewOf(incident: Incident): string {
     [summary, resolution, impact].filter(Boolean).join(" "),
     [`Seen by ${witnesses.slice(0, 3).join(", ")}.`, destinationsOf(incident)].filter(Boolean).join(" "),
   ];
-  const paragraphs = lines.map((line) => wrapped(`  ${visibleLine(line)}`, terminalWidth(), "  "));
+  const paragraphs = lines.map((line) => wrapped(`  ${visibleLine(line)}`, "  "));
   return [`${id}  ${toSecond(began_at)}  ${state}  ${severity}`, ...paragraphs].join("\n");
 }
 
@@ -85,12 +85,11 @@ function destinationsOf({ traffic }: Incident): string | null {
 
 function evidenceOf(incident: Incident): string {
   const { id, state, severity, began_at, ended_at, services, faults, unlisted_faults, traffic, changes } = incident;
-  const width = terminalWidth();
   const { requests, failed, failovers } = traffic;
   const observations = faults.flatMap((fault) => fault.seen.map((seen) => ({ ...fault, ...seen })));
   const sentences = [incident.summary, incident.resolution, incident.impact, destinationsOf(incident)];
   return [
-    wrapped(visibleLine(sentences.filter(Boolean).join(" ")), width, ""),
+    wrapped(visibleLine(sentences.filter(Boolean).join(" ")), ""),
     properties({
       incident: `${id}, ${state}, ${severity}`,
       began: toSecond(began_at),
@@ -110,7 +109,6 @@ function evidenceOf(incident: Incident): string {
         { title: "observation", value: ({ detail }) => detail },
       ],
       observations,
-      width,
     ) + (unlisted_faults > 0 ? `\nand ${counted(unlisted_faults, "further fault")}` : ""),
     section(
       "Changed just before:",

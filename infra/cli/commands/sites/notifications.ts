@@ -10,7 +10,7 @@ import type {
 import { callOk } from "../../../base/api.ts";
 import { EXIT, usageError } from "../../../base/errors.ts";
 import { namespaceOption } from "../../namespace-option.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { type Column, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { receiversAt, warnOfMissingReceivers } from "./missing-receivers.ts";
@@ -93,9 +93,9 @@ function listText({ receivers, deliveries }: NotificationList): string {
     { title: "message", value: ({ summary }) => summary },
   ];
   return [
-    table(receiverColumns, receivers, terminalWidth()),
+    table(receiverColumns, receivers),
     receivers.flatMap(({ name, last_error }) => (last_error ? [`${name} is failing: ${last_error}`] : [])).join("\n"),
-    deliveries.length > 0 ? table(deliveryColumns, deliveries.slice(0, SHOWN_DELIVERIES), terminalWidth()) : "",
+    deliveries.length > 0 ? table(deliveryColumns, deliveries.slice(0, SHOWN_DELIVERIES)) : "",
   ]
     .filter((part) => part !== "")
     .join("\n\n");

@@ -4,7 +4,7 @@ import type { RecentRequests } from "../../../../hub-core/services/traffic/answe
 import { TROUBLES, type TroubledRequest } from "../../../../hub-core/services/traffic/rows.ts";
 import { call, callOk } from "../../../base/api.ts";
 import { namespaceOption } from "../../namespace-option.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { pastTime } from "../../parse-time.ts";
 import { wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -51,7 +51,7 @@ async function run(name: string | undefined, options: RequestsOptions): Promise<
       ...(requests.length === Number(limit) ? [`these are the newest ${limit}: --limit shows more`] : []),
       ...missingNotes(missing),
     ];
-    return [...requests.map(requestText), ...notes.map((note) => wrapped(note, terminalWidth(), "  "))].join("\n\n");
+    return [...requests.map(requestText), ...notes.map((note) => wrapped(note, "  "))].join("\n\n");
   });
 }
 

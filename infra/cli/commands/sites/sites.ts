@@ -4,8 +4,8 @@ import type { ListedAddress, ListedService, SiteList, SiteVersions } from "../..
 import { writeSitesFile } from "../../../../hub-core/services/files/sites-export.ts";
 import { callOk } from "../../../base/api.ts";
 import { namespaceOption } from "../../namespace-option.ts";
-import { print, progress, terminalWidth } from "../../output.ts";
-import { type Column, firstOf, longTable, table } from "../../table.ts";
+import { print, progress } from "../../output.ts";
+import { type Column, firstOf, longTable, table, terminalWidth } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 import { activeParagraph } from "../active-clusters.ts";
 import { openIncidents } from "../open-incidents.ts";
@@ -132,6 +132,5 @@ function versionsText({ namespace, versions }: SiteVersions): string {
       { title: "rollback to", value: ({ restores }) => restores, align: "right" },
     ],
     versions,
-    terminalWidth(),
   );
 }

@@ -5,7 +5,7 @@ import type { Traffic, TrafficFigures } from "../../../../hub-core/services/traf
 import { STEPS, type Step } from "../../../../hub-core/services/traffic/figures.ts";
 import { call, callOk, type InputOf, type Target } from "../../../base/api.ts";
 import { namespaceOption } from "../../namespace-option.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { pastTime } from "../../parse-time.ts";
 import { type Column, table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -104,7 +104,7 @@ function trafficText(traffic: Traffic, subject: string | undefined, byStep: bool
       uptime,
     ]),
     figuresTable(traffic.step, byStep ? points : [], (one) => minute(one.at)),
-    notes.map((note) => wrapped(note, terminalWidth(), "  ")).join("\n"),
+    notes.map((note) => wrapped(note, "  ")).join("\n"),
   ]
     .filter((part) => part !== "")
     .join("\n\n");
@@ -140,7 +140,7 @@ function figuresTable<Row extends TrafficFigures>(
     { title: "p99", value: ({ latency_ms }) => ms(latency_ms?.p99) },
   ];
   const columns = [{ title, value: name }, ...figures.map((column) => ({ ...column, align: "right" }) as const)];
-  return table([...columns, ...further], rows, terminalWidth());
+  return table([...columns, ...further], rows);
 }
 
 /** Rounding never turns a few errors into 0%, or a short outage into 100%. */

@@ -4,7 +4,7 @@ import type { Lease } from "../../../../client/answers.ts";
 import type { EdgeApi } from "../../../../client/typed.ts";
 import { allPages, callOk, type InputOf, nullOn, segment, type Target } from "../../../base/api.ts";
 import { CommandError, EXIT, usageError } from "../../../base/errors.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { durationMs, spoken } from "../../parse-time.ts";
 import { properties, table } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
@@ -128,6 +128,5 @@ function leaseTable(leases: readonly Lease[]): string {
       { title: "keys", value: keysOf },
     ],
     leases,
-    terminalWidth(),
   );
 }

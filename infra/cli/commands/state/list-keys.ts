@@ -4,7 +4,7 @@ import type { KeyPage, Merged } from "../../../../client/answers.ts";
 import { callOk, type Target } from "../../../base/api.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { warnIfPartial } from "../../catalog.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { table } from "../../table.ts";
 import { resolveTarget, type TargetOptions } from "../../target.ts";
 import { scopeOf, shortValue } from "../values.ts";
@@ -69,6 +69,5 @@ function keyTable(pages: readonly Page[], prefix: string | undefined): string {
       { title: "value", value: (one) => shortValue(one.siblings ?? one.value) },
     ],
     keys,
-    terminalWidth(),
   );
 }

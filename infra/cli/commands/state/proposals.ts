@@ -8,7 +8,7 @@ import { counted } from "../../../base/plural.ts";
 import { quoted } from "../../../base/quoted.ts";
 import { hubAt } from "../../hubs-named.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../../key-value.ts";
-import { print, terminalWidth } from "../../output.ts";
+import { print } from "../../output.ts";
 import { share, wholeNumber } from "../../parse-number.ts";
 import { durationMs } from "../../parse-time.ts";
 import { mpregLine } from "../../shell.ts";
@@ -181,7 +181,6 @@ function proposalTable(list: readonly Proposal[]): string {
       { title: "decided", value: (one) => one.decided_at, spare: 3 },
     ],
     list,
-    terminalWidth(),
   );
 }
 
@@ -206,7 +205,7 @@ function details(one: Proposal): string {
     `  ${one.kind} of ${one.key} by ${one.proposer}: ${shortValue(one.value)}`,
     `  threshold ${one.threshold}, ${counted(one.required_votes, "vote")} needed${one.voters ? ` of ${one.voters.join(", ")}` : ""}`,
     `  created ${one.created_at}, ${one.decided_at ? `decided ${one.decided_at}` : `expires ${one.expires_at}`}`,
-  ].map((line) => wrapped(line, terminalWidth(), "    "));
+  ].map((line) => wrapped(line, "    "));
   if (one.votes.length === 0) return lines.join("\n");
   const votes = table(
     [
@@ -217,7 +216,6 @@ function details(one: Proposal): string {
       { title: "reason", value: (each) => each.reason },
     ],
     one.votes,
-    terminalWidth(),
   );
   return [...lines, "", votes].join("\n");
 }
