@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { RELEASED_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { freePort } from "../ports.ts";
+import { PREVIOUS_RELEASE } from "../released/previous-release.ts";
 import { checkOut } from "./check-out.ts";
 import { until } from "./local-planet.ts";
 import { COMMAND, type Node, NodeProcesses } from "./node-process.ts";
 import { PATIENCE_MS } from "./questions.ts";
 
-const RELEASE = "f29ca6fb";
 const HUBS = ["old", "new"] as const;
 type Hub = (typeof HUBS)[number];
 const HOUR_MS = 3_600_000;
@@ -21,9 +21,9 @@ function listPackages(root: string): string[] {
 }
 
 test("decisions and keys pass between the previous release and this build, and outlast an update and a rollback", async (context) => {
-  const isMissing = spawnSync("git", ["cat-file", "-e", RELEASE], { cwd: import.meta.dirname }).status !== 0;
+  const isMissing = spawnSync("git", ["cat-file", "-e", PREVIOUS_RELEASE], { cwd: import.meta.dirname }).status !== 0;
   context.skip(isMissing, "the clone lacks this commit");
-  const [released, processes] = [checkOut(RELEASE), await NodeProcesses.open()];
+  const [released, processes] = [checkOut(PREVIOUS_RELEASE), await NodeProcesses.open()];
   context.onTestFinished(async () => {
     await processes.close();
     rmSync(released, { recursive: true, maxRetries: 5 });
