@@ -24,6 +24,12 @@ test("no other script and no shared file imports the edge", () => {
   expect(imported.filter((target) => target.startsWith("workers/edge/"))).toEqual([]);
 });
 
+test("the site Worker and the gateway run no hub, and import nothing of the shell", () => {
+  const files = ["workers/site", "workers/base/{following,proxy}", "addons/tunnels"].flatMap(sourceFiles);
+  const imported = files.filter(({ path }) => !isTest(path)).flatMap(({ imports }) => imports);
+  expect(imported.filter((target) => target.startsWith("durable-objects/"))).toEqual([]);
+});
+
 test.each([
   'import type { A } from "../../../hub-core/services/a.ts";',
   'await import("../sites/a.ts");',
