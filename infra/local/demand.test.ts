@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { profileValues } from "../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../hub-core/base/config/resolve-settings.ts";
 import { demandOf, shortageOf } from "./demand.ts";
 import { loadTopology } from "./topology.ts";
 

@@ -1,7 +1,7 @@
 /** Estimates whether this machine has enough CPU and memory for a planet. */
 import { availableParallelism, totalmem } from "node:os";
 import type { Federation } from "../../hub-core/base/config/index.ts";
-import { profileValues } from "../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../hub-core/base/config/resolve-settings.ts";
 import { startOrder } from "./start-order.ts";
 
 export interface Machine {

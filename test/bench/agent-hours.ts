@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { parse, stringify } from "yaml";
 import { type HubWork, parseFederationFile } from "../../hub-core/base/config/index.ts";
-import { profileValues } from "../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../hub-core/base/config/resolve-settings.ts";
 import { invariant } from "../../hub-core/base/types.ts";
 import { withAgents as modelledWith } from "../../infra/deploy/bill/agent-work.ts";
 import { type BilledProfile, idleWork } from "../../infra/deploy/bill/idle-work.ts";

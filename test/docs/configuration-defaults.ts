@@ -1,4 +1,4 @@
-/** The defaults that `defaultOf` cannot find. They are read from the results of parsing files that set nothing optional. */
+/** The defaults of keys outside the shared sections. They are read from the results of parsing minimal files. */
 
 import { resolveCaddy } from "../../hub-core/base/config/caddy.ts";
 import type { Parsed } from "../../hub-core/base/config/config-error.ts";
@@ -14,10 +14,7 @@ const FEDERATION_FILE = `
 federation: { name: a }
 regions: [{ id: a, ${PLACE} }]
 hubs: [{ id: a, region: a, hub_tier: global }, { id: b, region: a, hub_tier: regional, parent_hub: a }]
-clusters: [{ id: c, region: a, ${PLACE}, services: [{ name: a }] }]
-security:
-  cors: { allowed_origins: ["https://example.com"] }
-  authentication: { oidc: { issuer: "https://example.com", client_id: a } }`;
+clusters: [{ id: c, region: a, ${PLACE}, services: [{ name: a }] }]`;
 
 const NODE_FILE = `node: { id: a, region: a, hub_tier: global, ${PLACE} }`;
 
@@ -31,7 +28,6 @@ function parsed<T>(result: Parsed<T>): T {
 }
 
 const federation = parsed(parseFederationFile(FEDERATION_FILE, {}));
-const { cors, oidc } = federation.settings.security;
 const { logs, traces, invocationLogs } = resolveObservability({ traces: {} });
 const node = parsed(parseNodeFile(NODE_FILE, {}));
 const caddy = resolveCaddy({ enabled: true });
@@ -51,11 +47,6 @@ export const FILE_DEFAULTS: Readonly<Record<string, unknown>> = {
   "observability.logs.invocations": invocationLogs,
   "observability.traces.sampling_rate": traces.samplingRate,
   "observability.traces.persist": traces.persist,
-  "security.cors.allow_credentials": cors?.allowCredentials,
-  "security.cors.max_age": seconds(cors?.maxAgeMs),
-  "security.authentication.oidc.scopes": oidc?.scopes,
-  "network.listen_host": node.listenHost,
-  "network.listen_port": node.ports.listen,
   "caddy.enabled": node.caddy !== null,
   "caddy.http_port": caddy?.httpPort,
   "caddy.https_port": caddy?.httpsPort,

@@ -1,15 +1,19 @@
 import { expect, test } from "vitest";
 import { readText } from "../conventions/source-files.ts";
 import { FILE_DEFAULTS } from "./configuration-defaults.ts";
-import { defaultOf, standsAlone } from "./configuration-keys.ts";
 import { MEANINGS } from "./configuration-meanings.ts";
-import { FILE_KEYS, SHARED_KEYS } from "./configuration-reference.ts";
+import { FILE_KEYS, SHARED_KEYS, SHARED_MEANINGS } from "./configuration-reference.ts";
 
 const page = readText("docs/reference/CONFIGURATION.md");
 
 test("only keys that exist have a description or a default", () => {
   const names = [...SHARED_KEYS, ...Object.values(FILE_KEYS).flat()].map(({ name }) => name);
   expect(Object.keys({ ...MEANINGS, ...FILE_DEFAULTS }).filter((name) => !names.includes(name))).toEqual([]);
+});
+
+test("this folder repeats no description or default of hub-core/base/config/sections.ts", () => {
+  expect(Object.keys(MEANINGS).filter((name) => name in SHARED_MEANINGS)).toEqual([]);
+  expect(SHARED_KEYS.filter(({ name }) => name in FILE_DEFAULTS).map(({ name }) => name)).toEqual([]);
 });
 
 test("defaults are shown for each profile, in the units of the file", () => {
@@ -25,15 +29,7 @@ test("a registered service has the weight 1 by default, and a demo cluster's has
 test("no description states a default value, which could differ from the code's", () => {
   const statesValue = (text: string): boolean =>
     /defaults? (is|to|of) `?(\d|true|false)|\d\S*( \w+)? by default/i.test(text);
-  expect(Object.values(MEANINGS).filter(statesValue)).toEqual([]);
+  expect(Object.values({ ...MEANINGS, ...SHARED_MEANINGS }).filter(statesValue)).toEqual([]);
   for (const sample of ["The default is 100.", "Defaults to `true`.", "It is 15 s by default."])
     expect(statesValue(sample), sample).toBe(true);
-});
-
-test("hub-core/base/config/resolve-settings.ts reads every shared setting", () => {
-  // node-file.ts and ineffective-keys.ts read these.
-  const readElsewhere =
-    /^network\.(\w+_host|\w+_port|site_processes|trusted_proxies|access_log|public_addresses|advertise_url|tunnel_url|seeds|tcp_\w+|connection_pooling)$|^security\.\w+_file$/;
-  const ignored = SHARED_KEYS.filter((key) => standsAlone(key, SHARED_KEYS) && defaultOf(key, null) === undefined);
-  expect(ignored.map(({ name }) => name).filter((name) => !readElsewhere.test(name))).toEqual([]);
 });

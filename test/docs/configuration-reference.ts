@@ -1,20 +1,28 @@
 /** The generated tables of docs/reference/CONFIGURATION.md. */
 import { z } from "zod";
 import { federationFileSchema } from "../../hub-core/base/config/federation-file.ts";
-import { hotSettings } from "../../hub-core/base/config/hot-settings.ts";
 import { nodeFileSchema } from "../../hub-core/base/config/node-file.ts";
-import { bareSchema, knownKeys, schemaAt } from "../../hub-core/base/config/schema-walk.ts";
-import { sections } from "../../hub-core/base/config/sections.ts";
-import { PROFILES } from "../../hub-core/base/config/settings.ts";
+import { PROFILES } from "../../hub-core/base/config/profiles.ts";
+import { bareSchema, knownKeys } from "../../hub-core/base/config/schema-walk.ts";
+import { SECTION_KEYS, sections } from "../../hub-core/base/config/sections.ts";
 import { type Unit, unitOf } from "../../hub-core/base/config/units.ts";
 import { clusterFileSchema } from "../../hub-core/services/files/cluster-file.ts";
 import { FILE_DEFAULTS } from "./configuration-defaults.ts";
-import { defaultOf, type Key, keysOf, standsAlone } from "./configuration-keys.ts";
+import { type Key, keysOf } from "./configuration-keys.ts";
 import { MEANINGS } from "./configuration-meanings.ts";
 import { table, withGenerated } from "./markdown.ts";
 
 export const SHARED_KEYS = keysOf(sections);
 const isOwn = ({ name }: Key): boolean => !SHARED_KEYS.some((shared) => shared.name === name);
+
+/** The descriptions that the shared keys are declared with, by their names in the reference. */
+export const SHARED_MEANINGS: Readonly<Record<string, string>> = Object.fromEntries(
+  SECTION_KEYS.flatMap(({ name, meaning }) =>
+    typeof meaning === "string"
+      ? [[name, meaning]]
+      : Object.entries(meaning ?? {}).map(([key, text]) => [`${name}[].${key}`, text]),
+  ),
+);
 
 export const FILE_KEYS: Readonly<Record<string, readonly Key[]>> = {
   "Federation file": keysOf(federationFileSchema.shape).filter(isOwn),
@@ -48,9 +56,9 @@ function tableOf(keys: readonly Key[]): string {
 
 function row(key: Key): string[] {
   const { name, schema, required } = key;
-  const meaning = MEANINGS[name];
+  const meaning = SHARED_MEANINGS[name] ?? MEANINGS[name];
   if (meaning === undefined) throw new Error(`Describe the key ${name} in test/docs/configuration-meanings.ts.`);
-  const live = schemaAt(hotSettings, name.split(".")) !== undefined;
+  const live = SECTION_KEYS.some((declared) => declared.name === name && declared.isHot);
   return [
     `\`${name}\`${required ? " (required)" : ""}${live ? " **live**" : ""}`,
     valuesOf(schema),
@@ -75,18 +83,18 @@ export function valuesOf(declared: z.core.$ZodType): string {
 }
 
 function defaults(key: Key): string {
-  if (key.name in FILE_DEFAULTS) return formatted(FILE_DEFAULTS[key.name], key.schema);
-  if (isOwn(key) || !standsAlone(key, SHARED_KEYS)) return "";
-  const usual = formatted(defaultOf(key, null), key.schema);
+  const declared = SECTION_KEYS.find(({ name }) => name === key.name);
+  if (declared === undefined) return formatted(FILE_DEFAULTS[key.name], key.schema);
+  const usual = formatted(declared.defaultWith(null), key.schema);
   const exceptions = PROFILES.flatMap((profile) => {
-    const value = formatted(defaultOf(key, profile), key.schema);
+    const value = formatted(declared.defaultWith(profile), key.schema);
     return value === usual ? [] : [`${value} with \`${profile}\``];
   });
   return exceptions.length === 0 ? usual : `${exceptions.join(", ")}, otherwise ${usual}`;
 }
 
 function formatted(value: unknown, schema: z.core.$ZodType): string {
-  if (value === null || value === undefined) return "";
+  if (value === null || value === undefined || schema instanceof z.ZodRecord) return "";
   if (Array.isArray(value)) return value.map((each) => formatted(each, schema)).join(", ");
   if (typeof value !== "number") return `\`${value}\``;
   const unit = unitOf(schema);

@@ -1,5 +1,5 @@
 /** Three regions without traffic, in which a region's hubs, its clusters or both fail. */
-import type { Profile } from "../../hub-core/base/config/settings.ts";
+import type { Profile } from "../../hub-core/base/config/profiles.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { CheckOutcome } from "../../hub-core/hub/contract.ts";
 import { realHubs } from "./hub-kind.ts";

@@ -1,6 +1,6 @@
 /** Second opinions over real links, with the latency of a planet. */
 import { expect, test } from "vitest";
-import type { Profile } from "../../hub-core/base/config/settings.ts";
+import type { Profile } from "../../hub-core/base/config/profiles.ts";
 import { realHubs } from "./hub-kind.ts";
 import type { SimHub } from "./sim-hub.ts";
 import { federation } from "./topology.ts";

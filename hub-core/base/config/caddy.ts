@@ -1,7 +1,7 @@
 /** The section of a node file that lets the node run Caddy. */
 import { z } from "zod";
 import { asName } from "../input/text-fields.ts";
-import { pemFile, port } from "./sections.ts";
+import { pemFile, port } from "./value-schemas.ts";
 
 export const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
 

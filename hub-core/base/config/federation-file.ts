@@ -9,11 +9,13 @@ import { federationWarnings } from "./ineffective-keys.ts";
 import { observabilitySchema, type WrittenObservability } from "./observability.ts";
 import { federationOverrides } from "./overrides.ts";
 import { type PrivateNetwork, privateNetworksSchema } from "./private-networks.ts";
+import { PROFILES } from "./profiles.ts";
 import { readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
-import { coordinates, identifier, sections } from "./sections.ts";
-import { PROFILES, type Settings } from "./settings.ts";
+import { sections } from "./sections.ts";
+import type { Settings } from "./settings.ts";
 import { milliseconds } from "./units.ts";
+import { coordinates, identifier } from "./value-schemas.ts";
 import type { Environment } from "./variables.ts";
 import { readYaml } from "./yaml-source.ts";
 

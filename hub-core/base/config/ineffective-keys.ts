@@ -1,7 +1,6 @@
 /** Warnings about configuration keys that are accepted but have no effect. */
-import type { Sections } from "./sections.ts";
+import { ALWAYS_ON, type Sections } from "./sections.ts";
 
-const ALWAYS_ON = ["tcp_nodelay", "tcp_keepalive", "connection_pooling"] as const;
 const NODE_KEYS = [
   "site_host",
   "site_port",
@@ -38,9 +37,9 @@ export function federationWarnings(written: Sections): string[] {
   ];
 }
 
-function switchedOff({ network = {} }: Sections): string[] {
-  const keys = ALWAYS_ON.filter((key) => network[key] === false);
-  return keys.map((key) => `network.${key}: false has no effect, because it cannot be switched off`);
+function switchedOff(written: Sections): string[] {
+  const keys = ALWAYS_ON.keys.filter((key) => key.resolve({ written, profile: null }) === false);
+  return keys.map(({ name }) => `${name}: false has no effect, because it cannot be switched off`);
 }
 
 function tlsFiles({ security = {} }: Sections, reason: string): string[] {

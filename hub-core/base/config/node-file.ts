@@ -5,12 +5,14 @@ import { type CaddySettings, caddySection, resolveCaddy } from "./caddy.ts";
 import type { Parsed } from "./config-error.ts";
 import { nodeWarnings } from "./ineffective-keys.ts";
 import { type NodeOverrides, nodeOverrides } from "./overrides.ts";
+import { PROFILES } from "./profiles.ts";
 import { type Contradiction, readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
 import { isLoopback, sectionContradictions } from "./section-contradictions.ts";
-import { coordinates, identifier, port, secretKey, sections } from "./sections.ts";
+import { DEFAULT_HOST, NODE_SETTINGS, sections } from "./sections.ts";
 import { parseSeed, type Scheme, type Seed } from "./seeds.ts";
-import { PROFILES, type Settings } from "./settings.ts";
+import type { Settings } from "./settings.ts";
+import { coordinates, identifier, port, secretKey } from "./value-schemas.ts";
 import type { Environment } from "./variables.ts";
 
 export const nodeFileSchema = z.strictObject({
@@ -28,6 +30,7 @@ export const nodeFileSchema = z.strictObject({
 });
 
 type NodeFileInput = z.infer<typeof nodeFileSchema>;
+type NodeSettings = ReturnType<typeof NODE_SETTINGS.resolve>;
 
 export interface NodePorts {
   readonly listen: number;
@@ -76,9 +79,6 @@ export interface NodeFile {
   readonly warnings: readonly string[];
 }
 
-const DEFAULT_PORT = 8_080;
-const DEFAULT_HOST = "127.0.0.1";
-
 /**
  * Parses and validates a node file. `env` provides `${NAME}` variables and `MPREG_*` overrides. `flags` take precedence
  * over both.
@@ -88,12 +88,14 @@ export function parseNodeFile(text: string, env: Environment, flags: NodeOverrid
   return read.ok ? { ok: true, value: resolveNode(read.value) } : read;
 }
 
+function nodeSettingsOf(input: NodeFileInput): NodeSettings {
+  return NODE_SETTINGS.resolve({ written: input, profile: input.profile ?? null });
+}
+
 function resolveNode(input: NodeFileInput): NodeFile {
   const settings = resolveSettings(input, input.profile ?? null);
-  const network = input.network ?? {};
-  const listenHost = network.listen_host ?? DEFAULT_HOST;
-  const listen = network.listen_port ?? DEFAULT_PORT;
-  const tls = tlsFilesOf(input);
+  const own = nodeSettingsOf(input);
+  const tls = tlsFilesOf(input, own);
   const scheme = schemeOf(tls);
   return {
     hub: {
@@ -102,43 +104,41 @@ function resolveNode(input: NodeFileInput): NodeFile {
       region: input.node.region,
       coordinates: input.node.coordinates,
       parent: input.node.parent_hub ?? null,
-      address: (network.advertise_url ?? `${scheme}://${hostAndPort(listenHost, listen)}`).replace(/\/+$/, ""),
+      address: (own.advertiseUrl ?? `${scheme}://${hostAndPort(own.listenHost, own.listenPort)}`).replace(/\/+$/, ""),
     },
-    listenHost,
+    listenHost: own.listenHost,
     ports: {
-      listen,
-      gossip: network.gossip_port ?? null,
-      membership: network.membership_port ?? null,
-      consensus: network.consensus_port ?? null,
+      listen: own.listenPort,
+      gossip: own.gossipPort,
+      membership: own.membershipPort,
+      consensus: own.consensusPort,
       metrics: settings.monitoring.metricsEnabled ? settings.monitoring.metricsPort : null,
     },
-    tunnels: network.tunnel_port
-      ? { port: network.tunnel_port, url: network.tunnel_url?.replace(/\/+$/, "") ?? null }
-      : null,
+    tunnels: own.tunnelPort ? { port: own.tunnelPort, url: own.tunnelUrl?.replace(/\/+$/, "") ?? null } : null,
     sites: {
-      host: network.site_host ?? DEFAULT_HOST,
-      port: network.site_port ?? null,
-      processes: network.site_processes ?? null,
-      trustedProxies: network.trusted_proxies ?? [],
-      accessLog: network.access_log ?? null,
-      publicAddresses: network.public_addresses ?? [],
+      host: own.proxyHost ?? DEFAULT_HOST,
+      port: own.proxyPort,
+      processes: own.proxyProcesses,
+      trustedProxies: own.trustedProxies,
+      accessLog: own.accessLog,
+      publicAddresses: own.publicAddresses,
     },
-    caddy: resolveCaddy(input.caddy, network.trusted_proxies),
+    caddy: resolveCaddy(input.caddy, own.trustedProxies),
     mesh: input.mesh
       ? { port: input.mesh.port, applicationPorts: input.mesh.application_ports, serverKey: input.mesh.server_key }
       : null,
-    seeds: (network.seeds ?? []).flatMap((text) => parseSeed(text, scheme) ?? []),
+    seeds: own.seeds.flatMap((text) => parseSeed(text, scheme) ?? []),
     tls,
     settings,
     warnings: nodeWarnings(input),
   };
 }
 
-function tlsFilesOf({ security, mesh }: NodeFileInput): TlsFiles {
-  if (mesh) return { keyPair: null, ca: (security?.tls_enabled && security.ca_file) || null, isDerived: true };
-  if (!security?.tls_enabled) return { keyPair: null, ca: null };
-  const { cert_file: cert, key_file: key, ca_file: ca = null } = security;
-  return { keyPair: cert === undefined || key === undefined ? null : { cert, key }, ca };
+function tlsFilesOf({ security, mesh }: NodeFileInput, { certFile, keyFile, caFile }: NodeSettings): TlsFiles {
+  const ca = security?.tls_enabled ? caFile : null;
+  if (mesh) return { keyPair: null, ca, isDerived: true };
+  if (!security?.tls_enabled || certFile === null || keyFile === null) return { keyPair: null, ca };
+  return { keyPair: { cert: certFile, key: keyFile }, ca };
 }
 
 export function schemeOf({ keyPair, isDerived }: TlsFiles): Scheme {
@@ -192,7 +192,7 @@ function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
   const network = input.network ?? {};
   const caddy = resolveCaddy(input.caddy);
   const used: [readonly [string, string], number | undefined][] = [
-    [["network", "listen_port"], network.listen_port ?? DEFAULT_PORT],
+    [["network", "listen_port"], nodeSettingsOf(input).listenPort],
     [["network", "gossip_port"], network.gossip_port],
     [["network", "membership_port"], network.membership_port],
     [["network", "consensus_port"], network.consensus_port],
@@ -241,10 +241,11 @@ function wildcard(input: NodeFileInput): Contradiction[] {
 }
 
 /** `tls_enabled` without a certificate means that a proxy on the same machine terminates TLS. */
-function certificate({ security = {}, network = {}, mesh }: NodeFileInput): Contradiction[] {
+function certificate(input: NodeFileInput): Contradiction[] {
+  const { security = {}, mesh } = input;
   if (!security.tls_enabled && !mesh) return [];
   const missing = (["cert_file", "key_file"] as const).filter((key) => security[key] === undefined);
-  const { listen_host: host = DEFAULT_HOST, advertise_url: url = "" } = network;
+  const { listenHost: host, advertiseUrl } = nodeSettingsOf(input);
   if (mesh && missing.length < 2) {
     const message = "a node with mesh makes its own certificate: remove security.cert_file and security.key_file";
     return [{ path: ["mesh"], expected: "no certificate files", message }];
@@ -255,7 +256,7 @@ function certificate({ security = {}, network = {}, mesh }: NodeFileInput): Cont
     const message = `security.tls_enabled needs ${expected} to serve HTTPS on ${host}`;
     return [{ path: ["security", "tls_enabled"], expected, message }];
   }
-  if (!/^http:/i.test(url)) return [];
+  if (!/^http:/i.test(advertiseUrl ?? "")) return [];
   const message = "network.advertise_url must begin with https://, because this node serves HTTPS only";
   return [{ path: ["network", "advertise_url"], expected: "an https URL", message }];
 }

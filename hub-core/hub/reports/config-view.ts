@@ -1,5 +1,10 @@
 /** Reports the hub's effective configuration. */
+import type { SettingKey } from "../../base/config/declare-setting.ts";
+import { placeInHub } from "../../base/config/hot-settings.ts";
 import type { HubConfig } from "../../base/config/hub-config.ts";
+import { bareSchema } from "../../base/config/schema-walk.ts";
+import { SETTINGS } from "../../base/config/sections.ts";
+import { unitOf } from "../../base/config/units.ts";
 import type { HubId } from "../../base/types.ts";
 import type { Hub } from "../hub.ts";
 
@@ -16,59 +21,22 @@ export function configOf(hub: Pick<Hub, "config" | "decisions" | "self">): Confi
   return { hub_id: hub.self.hubId, effective: describeConfig(hub.config), agreed: hub.decisions.agreed as Sections };
 }
 
-/** Returns the settings with snake_case names. They contain no secrets. */
-export function describeConfig({
-  network,
-  gossip,
-  membership,
-  consensus,
-  registry,
-  state,
-  routing,
-  limits,
-}: HubConfig): Sections {
-  return {
-    network: { max_connections_per_node: network.maxConnections, connection_timeout_ms: network.connectionTimeoutMs },
-    gossip: {
-      interval_ms: gossip.intervalMs,
-      fanout: gossip.fanout,
-      strategy: gossip.strategy,
-      mode: gossip.mode,
-      max_message_size: gossip.maxMessageBytes,
-      compression_enabled: gossip.compression,
-      batch_size: gossip.batchSize,
-    },
-    membership: {
-      probe_interval_ms: membership.probeIntervalMs,
-      probe_timeout_ms: membership.probeTimeoutMs,
-      suspicion_timeout_ms: membership.suspicionTimeoutMs,
-      pause_tolerance_ms: membership.pauseToleranceMs,
-    },
-    consensus: { threshold: consensus.threshold, proposal_timeout_ms: consensus.proposalTimeoutMs },
-    registry: {
-      health_check_interval_ms: registry.healthCheckIntervalMs,
-      adopt_after_ms: registry.adoptAfterMs,
-      unhealthy_threshold: registry.unhealthyThreshold,
-      healthy_threshold: registry.healthyThreshold,
-      hand_back_per_second: registry.handBackPerSecond,
-      ramp_up_ms: registry.rampUpMs,
-      flap_window_ms: registry.flapWindowMs,
-    },
-    state: {
-      strategies: state.strategies,
-      max_clock_skew_ms: state.maxClockSkewMs,
-      max_keys: state.maxKeys,
-    },
-    routing: { splits: routing.splits },
-    limits: {
-      max_regional_hubs: limits.maxRegionalHubs,
-      max_child_hubs: limits.maxChildHubs,
-      max_clusters: limits.maxClusters,
-      max_graph_cache_size: limits.maxGraphCacheSize,
-      max_gossip_messages: limits.maxGossipMessages,
-      max_consensus_proposals: limits.maxConsensusProposals,
-      max_strong_bytes: limits.maxStrongBytes,
-      max_writes_per_second: limits.maxWritesPerSecond,
-    },
-  };
+const REPORTED_KEYS = SETTINGS.keys.filter(({ isReported }) => isReported);
+
+/** Returns the hot and the reported settings with snake_case names. They contain no secrets. */
+export function describeConfig(config: HubConfig): Sections {
+  const view: Record<string, Record<string, unknown>> = {};
+  for (const key of REPORTED_KEYS) {
+    const [section, field] = placeInHub(key);
+    view[section] = { ...view[section], [reportedName(key)]: Reflect.get(config[section], field) };
+  }
+  // These two come first, because `mpreg config` was released with that order.
+  const { health_check_interval_ms, adopt_after_ms, ...others } = view.registry ?? {};
+  return { ...view, registry: { health_check_interval_ms, adopt_after_ms, ...others } };
+}
+
+/** A key that files have in seconds gets the suffix `_ms`, because its value is reported in milliseconds. */
+function reportedName({ name, schema }: SettingKey): string {
+  const key = name.slice(name.lastIndexOf(".") + 1);
+  return unitOf(bareSchema(schema)) === "seconds" ? `${key}_ms` : key;
 }

@@ -1,7 +1,7 @@
 /** The values that reserved keys may have. Only hubs check them, so an edge loads no schema for `keys.ts`. */
 import { z } from "zod";
 import { hotSettings } from "../../base/config/hot-settings.ts";
-import { identifier } from "../../base/config/sections.ts";
+import { identifier } from "../../base/config/value-schemas.ts";
 import type { Json } from "../../base/types.ts";
 import type { Decided } from "./decided-keys.ts";
 import { CONFIG_KEY, isRevocation, REGIONS, RESERVED } from "./keys.ts";

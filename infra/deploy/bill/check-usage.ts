@@ -1,7 +1,7 @@
 /** Models the checks that a sites file causes, beyond those that a hub sends straight to its own clusters. */
 import type { Federation, Usage } from "../../../hub-core/base/config/index.ts";
 import { MONTH_MS } from "../../../hub-core/base/config/prices.ts";
-import { profileValues } from "../../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../../hub-core/base/config/resolve-settings.ts";
 import {
   MAX_OBSERVERS,
   MAX_OUTSIDE_URLS,

@@ -12,7 +12,7 @@ import {
   summedUsage,
   type Usage,
 } from "../../../hub-core/base/config/index.ts";
-import { profileValues } from "../../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../../hub-core/base/config/resolve-settings.ts";
 import type { ClusterShape } from "../../../hub-core/services/files/cluster-shape.ts";
 import { withAgents } from "./agent-work.ts";
 import { missesPerSecond } from "./cached-reads.ts";

@@ -3,7 +3,7 @@
  * run bench -- hub-hours` compares the model with counts from the real runtime.
  */
 import type { Federation, HubWork } from "../../../hub-core/base/config/index.ts";
-import { profileValues } from "../../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../../hub-core/base/config/resolve-settings.ts";
 import { roundTripMs } from "../../../hub-core/base/config/round-trips.ts";
 import { KEEP_COUNTS_EVERY_MS, MAX_CHECKS_AT_ONCE } from "../../../hub-core/base/machine/outbox.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";

@@ -4,7 +4,7 @@
  */
 import { type Federation, hubUsage, summedUsage, type Usage } from "../../../hub-core/base/config/index.ts";
 import { MONTH_MS } from "../../../hub-core/base/config/prices.ts";
-import { profileValues } from "../../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../../hub-core/base/config/resolve-settings.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { renewMsFor, timingOf } from "../../../hub-core/services/active/timing.ts";
 import type { BilledProfile } from "./idle-work.ts";

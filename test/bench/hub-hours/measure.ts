@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type HubWork, hubUsage, type Meter, parseFederationFile, usdOf } from "../../../hub-core/base/config/index.ts";
-import { profileValues } from "../../../hub-core/base/config/profiles.ts";
+import { profileValues } from "../../../hub-core/base/config/resolve-settings.ts";
 import { type BilledProfile, idleWork } from "../../../infra/deploy/bill/idle-work.ts";
 import { LocalPlanet } from "../../planet/local-planet.ts";
 import { withClusters } from "./clusters.ts";

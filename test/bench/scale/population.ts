@@ -1,5 +1,5 @@
 /** The clusters of all parts of the benchmark. */
-import type { Profile } from "../../../hub-core/base/config/settings.ts";
+import type { Profile } from "../../../hub-core/base/config/profiles.ts";
 import { hash32 } from "../../../hub-core/base/random.ts";
 import type { ClusterId, Coordinates, HubId, Millis, RegionId } from "../../../hub-core/base/types.ts";
 import { CLUSTER_DEFAULTS, type ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";

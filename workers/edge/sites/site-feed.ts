@@ -5,7 +5,7 @@ import type { MiddlewareHandler } from "hono";
 import { reachOf } from "../../../durable-objects/deployment/index.ts";
 import { bearerToken } from "../../../durable-objects/links/index.ts";
 import { MAX_ENTRANCE_ADDRESSES, MIN_FEED_INTERVAL_MS } from "../../../hub-core/base/config/proxy-limits.ts";
-import { ipAddress } from "../../../hub-core/base/config/sections.ts";
+import { ipAddress } from "../../../hub-core/base/config/value-schemas.ts";
 import type { Problem } from "../../../hub-core/base/problem.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { DECLARATIONS_SINCE, NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
