@@ -1,5 +1,7 @@
 /** Hub identities and configurations for tests. */
+
 import type { HubConfig, LimitsConfig, RegistryConfig } from "../../base/config/hub-config.ts";
+import { profileValues } from "../../base/config/resolve-settings.ts";
 import type { HubId, HubIdentity } from "../../base/types.ts";
 
 export function hub(
@@ -29,64 +31,25 @@ export function testConfig(
   limits: Partial<LimitsConfig> = {},
   restMs = 0,
 ): HubConfig {
+  const { network, gossip, membership, consensus, routing, state, ...defaults } = profileValues("responsive");
   return {
     hub: self,
     seeds: [],
     above: [],
     named: [self.hubId],
-    network: { maxConnections: 10, connectionTimeoutMs: 1_000, leaseMs: 600_000, restMs },
-    gossip: {
-      intervalMs: 1_000,
-      fanout: 3,
-      strategy: "hybrid",
-      mode: "push_pull",
-      maxMessageBytes: 65_536,
-      compression: true,
-      batchSize: 10,
-      hopLimit: 8,
-      coalesceMs: 2,
-      antiEntropyIntervalMs: 10_000,
-      maxInFlightBytes: 262_144,
-    },
-    membership: {
-      probeIntervalMs: 500,
-      probeTimeoutMs: 500,
-      suspicionTimeoutMs: 2_000,
-      pauseToleranceMs: 3_000,
-      indirectProbes: 3,
-      retransmitMultiplier: 4,
-      reclaimAfterMs: 86_400_000,
-      redialIntervalMs: 500,
-    },
-    consensus: { threshold: 0.6, proposalTimeoutMs: 10_000 },
-    routing: { splits: {} },
-    state: { strategies: [], maxClockSkewMs: 60_000, maxKeys: 1_000 },
+    network: { ...network, connectionTimeoutMs: 1_000, leaseMs: 600_000, restMs },
+    gossip: { ...gossip, hopLimit: 8 },
+    membership,
+    consensus,
+    routing,
+    state,
     registry: {
-      healthCheckIntervalMs: 2_000,
-      healthCheckTimeoutMs: 1_000,
-      unhealthyThreshold: 2,
-      healthyThreshold: 2,
+      ...defaults.registry,
       tombstoneTtlMs: 3_600_000,
       deregisterAfterMs: 0,
-      adoptAfterMs: 2_000,
       adoptsEarly: registry?.adoptAfterMs === undefined,
-      handBackPerSecond: 10,
-      rampUpMs: 10_000,
-      flapWindowMs: 30_000,
       ...registry,
     },
-    limits: {
-      maxRegionalHubs: 10,
-      maxChildHubs: 20,
-      maxClusters: 100,
-      maxGraphCacheSize: 1_000,
-      maxGossipMessages: 10_000,
-      maxConsensusProposals: 100,
-      maxStrongBytes: 33_554_432,
-      maxRequestsPerClient: 10_000,
-      maxWritesPerSecond: 2_000,
-      cleanupIntervalMs: 300_000,
-      ...limits,
-    },
+    limits: { ...defaults.limits, ...limits },
   };
 }

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { profileValues } from "../../base/config/resolve-settings.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
@@ -19,7 +20,7 @@ const options: LinksOptions = {
   versions: { oldest: 1, newest: 2 },
   dialTimeoutMs: 5_000,
   pauseToleranceMs: 3_000,
-  network: { maxConnections: 10, connectionTimeoutMs: 30_000, leaseMs: 840_000, restMs: 0 },
+  network: profileValues(null).network,
   frames: { maxBytes: 65_536, compression: false },
   random: new Random(1),
   metrics: new Metrics(),

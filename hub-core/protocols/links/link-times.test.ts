@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
+import { profileValues } from "../../base/config/resolve-settings.ts";
 import { LinkTimes } from "./link-times.ts";
 
-const network = { maxConnections: 10, connectionTimeoutMs: 30_000, leaseMs: 840_000 };
+const { network } = profileValues(null);
 
 test("REST-1: where hubs rest, a link is renewed on the last beat before its lease ends", () => {
   expect(new LinkTimes({ ...network, restMs: 0 }).renewAt(100)).toBe(840_100);

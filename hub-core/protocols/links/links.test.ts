@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
+import { profileValues } from "../../base/config/resolve-settings.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import { Random } from "../../base/random.ts";
 import { Metrics } from "../../base/telemetry/metrics.ts";
@@ -61,7 +62,7 @@ function linksOf(self: HubId, maxConnections = 10): Links {
     versions: { oldest: 1, newest: 2 },
     dialTimeoutMs: 5_000,
     pauseToleranceMs: 3_000,
-    network: { maxConnections, connectionTimeoutMs: 30_000, leaseMs: LEASE_MS, restMs: 0 },
+    network: { ...profileValues(null).network, maxConnections, leaseMs: LEASE_MS },
     frames: { maxBytes: MAX_BYTES, compression: true },
     random: new Random(1),
     metrics,

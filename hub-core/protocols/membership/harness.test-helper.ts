@@ -2,6 +2,7 @@
 
 import FlatQueue from "flatqueue";
 import type { MembershipConfig } from "../../base/config/hub-config.ts";
+import { profileValues } from "../../base/config/resolve-settings.ts";
 import { LocalHealth } from "../../base/load/local-health.ts";
 import { contextAt } from "../../base/machine/context.test-helper.ts";
 import type { Notice, Outbox } from "../../base/machine/outbox.ts";
@@ -15,16 +16,7 @@ import { decode, encode } from "../../base/wire/codec.ts";
 import { type Message, message } from "../../base/wire/messages.ts";
 import { Membership, type MembershipMessage } from "./membership.ts";
 
-export const RESPONSIVE: MembershipConfig = {
-  probeIntervalMs: 500,
-  probeTimeoutMs: 500,
-  suspicionTimeoutMs: 2_000,
-  pauseToleranceMs: 3_000,
-  indirectProbes: 3,
-  retransmitMultiplier: 4,
-  reclaimAfterMs: 86_400_000,
-  redialIntervalMs: 500,
-};
+export const RESPONSIVE: MembershipConfig = profileValues("responsive").membership;
 
 export const ECONOMY: MembershipConfig = {
   ...RESPONSIVE,

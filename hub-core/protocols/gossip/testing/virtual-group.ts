@@ -4,6 +4,7 @@
  */
 
 import type { GossipConfig } from "../../../base/config/hub-config.ts";
+import { profileValues } from "../../../base/config/resolve-settings.ts";
 import { LocalHealth } from "../../../base/load/local-health.ts";
 import { contextAt } from "../../../base/machine/context.test-helper.ts";
 import type { Notice, Outbox } from "../../../base/machine/outbox.ts";
@@ -22,17 +23,10 @@ import { TEST_MESSAGE_TTL_MS, TestMessages } from "../test-messages.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 export const testConfig: GossipConfig = {
-  intervalMs: 1_000,
-  fanout: 3,
-  strategy: "hybrid",
-  mode: "push_pull",
-  maxMessageBytes: 65_536,
+  ...profileValues(null).gossip,
   compression: false,
-  batchSize: 10,
   hopLimit: 16,
-  coalesceMs: 3,
   antiEntropyIntervalMs: 10_000,
-  maxInFlightBytes: 262_144,
 };
 
 export interface NetworkConditions {
