@@ -1,6 +1,6 @@
 /**
  * The description in docs/reference/CONFIGURATION.md of each key that belongs to one kind of file. The keys of the shared
- * sections have theirs in hub-core/base/config/sections.ts, apart from those at the end.
+ * sections have theirs in hub-core/base/config/sections.ts.
  */
 export const MEANINGS: Readonly<Record<string, string>> = {
   "federation.name": "The name of the federation. Hubs link only to hubs of the same federation.",
@@ -113,18 +113,4 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "agent.interval": "The time between the agent's health checks.",
   "agent.drain_timeout":
     "The longest wait for open requests when the agent stops. `proxy.edge_freshness` [extends it](../operation/DRAINS.md#edges-that-learn-of-a-drain-later).",
-
-  // These shared keys are declared with `meaning: null`, because hub-core/base may not name sites.
-  "network.site_port":
-    "A port that serves only sites, over plain HTTP, and does not depend on the hub. See [Site processes](../sites/OWN-SITES.md#site-processes).",
-  "network.site_processes": "The number of processes that serve a node's sites. The default is one for each core.",
-  "network.access_log": "The file of a node's [access log](../sites/OWN-SITES.md#access-log).",
-  "network.public_addresses":
-    "The addresses that the hubs publish in DNS for this node. The default is the host of `advertise_url`.",
-  "network.trusted_proxies":
-    "Addresses or networks of the proxies in front of a node. Its sites, and the [splits](../guides/ROUTING.md#splits) of its API, accept `X-Forwarded-For` and `X-Forwarded-Proto` only from these proxies.",
-  "proxy.site_freshness":
-    "How old the [catalog of a busy site Worker](../sites/REQUESTS.md#updates-and-the-stored-copy) may get. The default depends on the platform and the profile.",
-  "security.authorization.require_agent_tokens":
-    "If true, an operator's token cannot add a cluster or a tunnel that would receive a service's [`request_headers`](../operation/SECURITY.md#secrets-of-sites).",
 };

@@ -20,7 +20,7 @@ export const SHARED_MEANINGS: Readonly<Record<string, string>> = Object.fromEntr
   SECTION_KEYS.flatMap(({ name, meaning }) =>
     typeof meaning === "string"
       ? [[name, meaning]]
-      : Object.entries(meaning ?? {}).map(([key, text]) => [`${name}[].${key}`, text]),
+      : Object.entries(meaning).map(([key, text]) => [`${name}[].${key}`, text]),
   ),
 );
 

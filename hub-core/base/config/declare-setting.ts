@@ -10,11 +10,8 @@ export interface SettingsSource {
   readonly profile: Profile | null;
 }
 
-/**
- * The description in docs/reference/CONFIGURATION.md. A list of objects has one for each key of its entries. It is null
- * if the text names a feature that this layer may not name. test/docs/configuration-meanings.ts then has the text.
- */
-type Meaning = string | Readonly<Record<string, string>> | null;
+/** The description in docs/reference/CONFIGURATION.md. A list of objects has one for each key of its entries. */
+type Meaning = string | Readonly<Record<string, string>>;
 
 interface Options<Schema extends z.ZodType, Value> {
   /** The allowed values, without `.optional()`. A value in `seconds()` is resolved to milliseconds. */

@@ -442,7 +442,8 @@ const proxy = group({
   siteFreshnessMs: setting("proxy.site_freshness", {
     schema: freshness,
     default: null,
-    meaning: null,
+    meaning:
+      "How old the [catalog of a busy site Worker](../sites/REQUESTS.md#updates-and-the-stored-copy) may get. The default depends on the platform and the profile.",
   }),
   /** With null, an edge syncs after every request, and relies on its revocations for `REVOCATION_LEASE_MS`. */
   edgeFreshnessMs: setting("proxy.edge_freshness", {
@@ -670,7 +671,8 @@ const security = group({
     schema: z.boolean(),
     default: false,
     listedAfter: "security.authorization.rbac_enabled",
-    meaning: null,
+    meaning:
+      "If true, an operator's token cannot add a cluster or a tunnel that would receive a service's [`request_headers`](../operation/SECURITY.md#secrets-of-sites).",
   }),
   /** All other paths require at least the viewer role. */
   open: setting("security.authorization.open", {
@@ -763,7 +765,8 @@ export const NODE_SETTINGS = group({
   proxyPort: setting("network.site_port", {
     schema: port,
     default: null,
-    meaning: null,
+    meaning:
+      "A port that serves only sites, over plain HTTP, and does not depend on the hub. See [Site processes](../sites/OWN-SITES.md#site-processes).",
   }),
   tunnelPort: setting("network.tunnel_port", {
     schema: port,
@@ -780,22 +783,23 @@ export const NODE_SETTINGS = group({
   proxyProcesses: setting("network.site_processes", {
     schema: count(1, MAX_PROXY_PROCESSES),
     default: null,
-    meaning: null,
+    meaning: "The number of processes that serve a node's sites. The default is one for each core.",
   }),
   accessLog: setting("network.access_log", {
     schema: asName(z.string()).min(1),
     default: null,
-    meaning: null,
+    meaning: "The file of a node's [access log](../sites/OWN-SITES.md#access-log).",
   }),
   publicAddresses: setting("network.public_addresses", {
     schema: z.array(ipAddress).max(MAX_ENTRANCE_ADDRESSES),
     default: [],
-    meaning: null,
+    meaning: "The addresses that the hubs publish in DNS for this node. The default is the host of `advertise_url`.",
   }),
   trustedProxies: setting("network.trusted_proxies", {
     schema: z.array(addressOrNetwork).max(64),
     default: [],
-    meaning: null,
+    meaning:
+      "Addresses or networks of the proxies in front of a node. Its sites, and the [splits](../guides/ROUTING.md#splits) of its API, accept `X-Forwarded-For` and `X-Forwarded-Proto` only from these proxies.",
   }),
   advertiseUrl: setting("network.advertise_url", {
     schema: httpUrl(),
