@@ -22,7 +22,6 @@ import {
   invalid,
   problemBody,
   problemHeaders,
-  type RequestHead,
   requestIdOf,
 } from "../filters/http/index.ts";
 import { isolateOf } from "../filters/isolate.ts";
@@ -33,11 +32,7 @@ import { isGateway } from "../handlers/proxy/visitor.ts";
 import { addressOf, askedOf, FROM_CLIENT, type Handover } from "../hub-client/index.ts";
 import { gateReport, tooManyRequests } from "./admission.ts";
 import { Apps } from "./apps.ts";
-import { directFlag } from "./direct/flag.ts";
-import { directKey } from "./direct/key.ts";
-import { directLookUp } from "./direct/look-up.ts";
-import { directProxy } from "./direct/proxy.ts";
-import { directRoute } from "./direct/route.ts";
+import { type ReceivedRequest, serveDirectly } from "./direct/index.ts";
 import type { EdgeFeature } from "./feature.ts";
 import { forwardTo } from "./forward.ts";
 
@@ -67,11 +62,8 @@ export function edgeWith(feature: EdgeFeature | null): Edge {
   return edge;
 }
 
-interface Incoming {
+interface Incoming extends ReceivedRequest {
   readonly edge: Edge;
-  readonly request: Request;
-  readonly head: RequestHead;
-  readonly target: Pick<URL, "pathname" | "search">;
 }
 
 type Address = ReturnType<typeof addressOf>;
@@ -162,15 +154,7 @@ function dispatch(incoming: Incoming, { hub, path }: Address, handover: Handover
   const addressed = hub === null ? request : new Request(withPath(head.url, path), request);
   if (hasTicket(target.search) && !isGateway(head.headers, bindings))
     return dispatchTicket(apps, addressed, bindings, scope);
-  if (hub === null)
-    return (
-      directRoute(head, target, bindings) ??
-      directProxy(request, head, path, bindings, ctx) ??
-      directFlag(head, path, bindings) ??
-      directLookUp(head, path, bindings) ??
-      directKey(request, head, path, bindings) ??
-      apps.fetch(request, bindings, ctx)
-    );
+  if (hub === null) return serveDirectly(incoming, bindings, ctx) ?? apps.fetch(request, bindings, ctx);
   const isHosted = isolate.deployment.hosted.includes(hub);
   return isHosted ? apps.fetch(addressed, bindings, ctx) : forwardTo(hub, addressed, bindings, scope);
 }

@@ -10,11 +10,7 @@ import type { Request as HubRequest } from "../../../../hub-core/hub/index.ts";
 import { isolateMetrics } from "../../../base/telemetry/index.ts";
 import { apps, handle } from "../../app.test-helper.ts";
 import { EdgeRouter } from "../../isolate/edge-router.ts";
-import * as flag from "./flag.ts";
-import * as key from "./key.ts";
-import * as lookUp from "./look-up.ts";
-import * as proxy from "./proxy.ts";
-import * as direct from "./route.ts";
+import * as direct from "./index.ts";
 
 const KEY = "the key that signs the tokens of this test's users";
 const NOW = Date.UTC(2026, 0, 1);
@@ -111,15 +107,9 @@ async function loaded(env: Env): Promise<Env> {
 
 async function seenOnBothPaths(env: Env, path: string, sent: Sent = {}): ReturnType<typeof seen> {
   const usual = await seen(env, path, sent);
-  const off = [
-    vi.spyOn(direct, "directRoute"),
-    vi.spyOn(proxy, "directProxy"),
-    vi.spyOn(flag, "directFlag"),
-    vi.spyOn(lookUp, "directLookUp"),
-    vi.spyOn(key, "directKey"),
-  ].map((spy) => spy.mockReturnValue(null));
+  const off = vi.spyOn(direct, "serveDirectly").mockReturnValue(null);
   const full = await seen(env, path, sent);
-  for (const spy of off) spy.mockRestore();
+  off.mockRestore();
   expect({ ...usual, isDirect: false }).toEqual(full);
   return usual;
 }
