@@ -1,5 +1,7 @@
 /** The payloads of hub and cluster watch events. Load is omitted, because it changes constantly. */
+
 import { shownFaults } from "../hub-core/base/checks/endpoints.ts";
+import { byLabel, labelOf } from "../hub-core/base/cluster-labels.ts";
 import type { ClusterView, HubView } from "../hub-core/base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../hub-core/base/namespaces.ts";
 import { isoTime } from "../hub-core/base/time/iso-time.ts";
@@ -55,7 +57,7 @@ function cluster({ view }: Extract<CatalogEntry, { kind: "clusters" }>) {
     region: record.region,
     coordinates: at(record.coordinates),
     namespace: record.namespace,
-    jurisdiction: record.jurisdiction,
+    ...byLabel((name) => labelOf(record, name)),
     state: record.state,
     reason: record.reason,
     state_since_at: isoTime(record.stateSince),

@@ -1,6 +1,7 @@
 /** The settings of a Service, from its annotations. */
 
 import { z } from "zod";
+import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import { LAST_TIER } from "../../hub-core/base/input/ranking-metadata.ts";
 import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
 import { urlOf } from "../../hub-core/base/network/endpoint-address.ts";
@@ -52,7 +53,7 @@ const annotationsSchema = z.strictObject({
   tags: list(tagSchema, 32).optional(),
   weight: whole(0, 1_000_000).optional(),
   priority: whole(0, LAST_TIER).optional(),
-  jurisdiction: idSchema.optional(),
+  ...byLabel(() => idSchema.optional()),
   port: z.string().optional(),
   scheme: z.string().toLowerCase().pipe(z.enum(SCHEMES)).optional(),
   endpoint: list(endpointUrlSchema, MAX_ENDPOINTS).optional(),

@@ -1,4 +1,5 @@
 /** Registers a cluster for every annotated Service. */
+
 import { createHash, randomUUID } from "node:crypto";
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -6,6 +7,7 @@ import pLimit from "p-limit";
 import { Edges } from "../../client/edges.ts";
 import { ProblemError, problemOf } from "../../client/errors.ts";
 import { ifMatch } from "../../client/instance.ts";
+import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import { isHttp, tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
 import { healthCheckOf, type Registration } from "../../hub-core/services/declaration/registrations.ts";
@@ -239,12 +241,12 @@ function registrationOf(
   settings: Settings,
   { coordinates, namespace }: AgentContext,
 ): Registration {
-  const { service, version, tags, weight, priority, check, ttl, jurisdiction } = settings;
+  const { service, version, tags, weight, priority, check, ttl } = settings;
   return {
     cluster_id: id,
     coordinates: coordinates ?? undefined,
     namespace: namespace ?? undefined,
-    jurisdiction,
+    ...byLabel((name) => settings[name]),
     endpoints: urls.map((url) => ({ url })),
     services: [{ name: service, version, tags, weight }],
     health_check: check && healthCheckOf(check, urls),

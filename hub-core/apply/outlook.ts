@@ -4,6 +4,7 @@ import { canonical } from "../base/json/canonical-json.ts";
 import type { CatalogView, ClusterView } from "../base/machine/catalog-view.ts";
 import type { Json } from "../base/types.ts";
 import type { ClusterRecord } from "../base/wire/catalog.ts";
+import { definedInExtension } from "../catalog/registry/index.ts";
 import type { Declaration } from "../services/declaration/declaration.ts";
 import { sitesByHost } from "../services/declaration/hosts.ts";
 import { type Server, type ServingState, serversOf, serviceAt } from "../services/serving/serving.ts";
@@ -52,7 +53,8 @@ export function catalogWith(
     const present = catalog.cluster(record.clusterId);
     if (!present || isUntried(record, catalog))
       return { owner: record.homeHub, vouched: true, record: { ...record, state: untried } };
-    const { state, reason, draining, maintenance, extension } = present.record;
+    const { state, reason, draining, maintenance } = present.record;
+    const extension = { ...present.record.extension, ...definedInExtension(record) };
     return { ...present, record: { ...record, state, reason, draining, maintenance, extension } };
   });
   const declared = Map.groupBy(views, ({ record }) => record.services[0]?.name);

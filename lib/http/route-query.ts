@@ -2,13 +2,14 @@
  * The parameters of a routing question. `GET /api/route` takes them from the query, the proxies from headers, and a local
  * router from its caller. The rules use no schema library, because loading one takes longer than a first route.
  */
+import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import { ID, optionNamed, TAG } from "../../hub-core/base/input/names.ts";
 import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
 import { MAX_PATHS_OF_SERVICE } from "../../hub-core/catalog/routing/evidence.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, type RouteQuestion, STRATEGIES } from "../../hub-core/catalog/routing/index.ts";
 import { MEASURED_FORM, measuredPathOf } from "../paths/measured-parameter.ts";
 import { choice, decimal, Fault, list, name, type Parameter, text, whole } from "./parameters.ts";
-import { splitTags } from "./tag-list.ts";
+import { joinTags, splitTags } from "./tag-list.ts";
 
 const MAX_TAGS = 32;
 const VERSION_FORM = "a version or a range: 1.2.3, 1.2, 1.x, ^1.2, ~1.2.3, >=1.2 <2, 1.x || 3.x";
@@ -26,6 +27,7 @@ const version: Parameter<string> = {
 
 const commas = (items: string): string[] => items.split(",");
 
+/** `test/routing/parameters.isolated.test.ts` sends each parameter along every path to a router. */
 export const ROUTE_PARAMETERS = {
   service: name(ID),
   lat: decimal(-90, 90),
@@ -35,7 +37,7 @@ export const ROUTE_PARAMETERS = {
   tag: list(name(TAG).read, MAX_TAGS, (tag) => [tag]),
   version,
   namespace: name(ID),
-  jurisdiction: name(ID),
+  ...byLabel(() => name(ID)),
   exclude: list(name(ID).read, MAX_EXCLUDED, commas),
   measured: list((path) => measuredPathOf(path) ?? new Fault(MEASURED_FORM), MAX_PATHS_OF_SERVICE, commas),
   sticky: text(256),
@@ -106,7 +108,7 @@ export function constraintsIn(query: RouteQuery): Omit<RouteQuestion, "position"
     tags: query.tag ? [...(query.tags ?? []), ...query.tag] : (query.tags ?? []),
     version: query.version ?? null,
     namespace: query.namespace ?? null,
-    jurisdiction: query.jurisdiction ?? null,
+    ...byLabel((label) => query[label] ?? null),
     exclude: query.exclude ?? [],
     sticky: query.sticky ?? null,
     limit: query.limit,
@@ -114,6 +116,34 @@ export function constraintsIn(query: RouteQuery): Omit<RouteQuestion, "position"
     explain: query.explain === "1",
     strategy: query.strategy,
   };
+}
+
+/** Returns the query of `GET /api/route` that asks a proxy's question. */
+export function encodeQuestion(question: RouteQuestion): URLSearchParams {
+  const { position, tags, exclude } = question;
+  const query: Record<ParameterName, string | number | null> = {
+    service: question.service,
+    lat: position.latitude,
+    lon: position.longitude,
+    // The position and the tags include these two.
+    from: null,
+    tag: null,
+    tags: tags.length > 0 ? joinTags(tags) : null,
+    version: question.version,
+    namespace: question.namespace,
+    ...byLabel((label) => question[label] ?? null),
+    exclude: exclude.length > 0 ? exclude.join() : null,
+    // The caller of a proxy cannot state measurements.
+    measured: null,
+    sticky: question.sticky,
+    limit: question.limit,
+    max_age_ms: question.maxAgeMs,
+    explain: question.explain ? 1 : 0,
+    strategy: question.strategy,
+  };
+  return new URLSearchParams(
+    Object.entries(query).flatMap(([name, value]) => (value === null ? [] : [[name, `${value}`]])),
+  );
 }
 
 const MOST_NAMED = 16;

@@ -1,9 +1,16 @@
 /** Reads a call of `/proxy`. Its `x-mpreg-*` routing headers mirror the parameters of `GET /api/route`. */
+import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import type { Coordinates } from "../../hub-core/base/types.ts";
 import { invalid } from "../http/problem.ts";
 import type { HeaderReader } from "../http/request-head.ts";
-import { type QueryFault, type RouteQuery, readRouteQuery } from "../http/route-query.ts";
+import {
+  type ParameterName,
+  type QueryFault,
+  ROUTE_DEFAULTS,
+  type RouteQuery,
+  readRouteQuery,
+} from "../http/route-query.ts";
 import { type RequestedPath, requestedPath } from "./requested-path.ts";
 import type { Spillable } from "./spilling/queues.ts";
 import { MAX_PASSES, passesOf } from "./upstream-request.ts";
@@ -14,22 +21,37 @@ interface ProxyCall {
   readonly position: Coordinates | null;
 }
 
-const NAMES = [
-  "tags",
-  "tag",
-  "version",
-  "namespace",
-  "jurisdiction",
-  "exclude",
-  "sticky",
-  "strategy",
-  "max_age_ms",
-] as const;
+/** How the caller of a proxy sets each parameter. With a steering header, it influences which cluster it gets. */
+const SET_BY: Readonly<Record<ParameterName, "steering header" | "header" | "path" | "position header" | null>> = {
+  service: "path",
+  lat: "position header",
+  lon: "position header",
+  tags: "steering header",
+  tag: "steering header",
+  version: "steering header",
+  namespace: "header",
+  ...byLabel(() => "steering header" as const),
+  exclude: "steering header",
+  // The caller can try keys until one leads to a version.
+  sticky: "steering header",
+  strategy: "steering header",
+  max_age_ms: "header",
+  from: null,
+  measured: null,
+  limit: null,
+  explain: null,
+};
 
-export const CONSTRAINT_HEADERS = Object.fromEntries(
-  NAMES.map((name) => [name, `x-mpreg-${name.replaceAll("_", "-")}`]),
-) as Readonly<Record<(typeof NAMES)[number], string>>;
-const CONSTRAINTS = NAMES.map((name) => ({ name, header: CONSTRAINT_HEADERS[name] }));
+const NAMES = Object.keys(SET_BY) as readonly ParameterName[];
+const STEERING = NAMES.filter((name) => SET_BY[name] === "steering header");
+const CONSTRAINTS = NAMES.filter((name) => SET_BY[name] === "header" || STEERING.includes(name)).map((name) => ({
+  name,
+  header: `x-mpreg-${name.replaceAll("_", "-")}`,
+}));
+
+export const CONSTRAINT_HEADERS: Readonly<Record<string, string>> = Object.fromEntries(
+  CONSTRAINTS.map(({ name, header }) => [name, header]),
+);
 
 export const POSITION_HEADER = "x-mpreg-position";
 const INVALID_POSITION = invalid([
@@ -60,11 +82,13 @@ function positionOf(text: string): Coordinates | null {
     : null;
 }
 
-/** Whether the caller influences which cluster it gets. With `sticky`, it can try keys until one leads to a version. */
-export function isSteered({ version, tags, tag, exclude, jurisdiction, sticky, strategy }: RouteQuery): boolean {
-  return (
-    Boolean(version || tags?.length || tag?.length || exclude?.length || jurisdiction || sticky) || strategy !== "best"
-  );
+/** Whether the caller influences which cluster it gets. */
+export function isSteered(query: RouteQuery): boolean {
+  const defaults: Partial<RouteQuery> = ROUTE_DEFAULTS;
+  return STEERING.some((name) => {
+    const value = query[name];
+    return Array.isArray(value) ? value.length > 0 : value !== defaults[name];
+  });
 }
 
 function constraintsOf(service: string, headers: HeaderReader): RouteQuery | QueryFault[] {
@@ -79,7 +103,7 @@ function constraintsOf(service: string, headers: HeaderReader): RouteQuery | Que
 /** Reports validation errors under the header names that the client used. */
 function faultsOf(faults: readonly QueryFault[]): { readonly path: string; readonly message: string }[] {
   return faults.map(({ name, message }) => {
-    const header = CONSTRAINT_HEADERS[name as keyof typeof CONSTRAINT_HEADERS] as string | undefined;
+    const header = CONSTRAINT_HEADERS[name];
     return { path: header === undefined ? "path.service" : `header.${header}`, message };
   });
 }

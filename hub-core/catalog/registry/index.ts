@@ -4,7 +4,7 @@ export { decisionsOf } from "./conversion/records.ts";
 export { CATALOG_BYTES } from "./limits.ts";
 export { windowsOf } from "./model/windows.ts";
 export type { DeclaredSet } from "./owned/declared-clusters.ts";
-export { definitionOf } from "./owned/definition.ts";
+export { definedInExtension, definitionOf } from "./owned/definition.ts";
 export { footprintOf } from "./owned/footprint.ts";
 export type { Readiness } from "./owned/owned-cluster.ts";
 export { type ClusterRegistration, recordOf } from "./owned/registration.ts";

@@ -2,8 +2,10 @@
  * The one answer to "may this cluster get clients?" (ROUTE-8). The router ranks the clusters that `admit` leaves. Lists
  * without an order, such as Consul's, take the best of them from `first-choices.ts`.
  */
+
 import { standingOf } from "../../base/checks/endpoints.ts";
 import { mayServeInWindow } from "../../base/checks/window.ts";
+import { LABEL_NAMES } from "../../base/cluster-labels.ts";
 import type { ClusterId, Millis } from "../../base/types.ts";
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import type { Candidate, CandidateTable } from "./candidate-table.ts";
@@ -15,7 +17,7 @@ export const RULES = [
   "version",
   "tags",
   "namespace",
-  "jurisdiction",
+  ...LABEL_NAMES,
   "tunnel",
   "split",
   "standby",

@@ -4,19 +4,19 @@
  */
 
 import { usableEndpoints } from "../../base/checks/endpoints.ts";
+import { type ByLabel, byLabel, type LabelName, labelOf } from "../../base/cluster-labels.ts";
 import { versionMatcher } from "../../base/input/version-range.ts";
 import { areAllDirect, isDirect, isTunnelled } from "../../base/network/endpoint-address.ts";
 import { type ClusterRecord, packedCluster } from "../../base/wire/catalog.ts";
 import type { RuleName } from "./admission.ts";
 import type { Candidate } from "./candidate-table.ts";
 
-export interface Filters {
+/** A required label accepts only the clusters that declare it, in any letter case. Older builds omit the newer labels. */
+export interface Filters extends Partial<ByLabel<string | null>> {
   /** A semver range. Null accepts any service, including one without a version. */
   readonly version: string | null;
   /** The service must have all of these tags. */
   readonly tags: readonly string[];
-  /** Accept only clusters that declare this jurisdiction, in any letter case. */
-  readonly jurisdiction: string | null;
   /** Accept only the clusters of this region, given in lower case. */
   readonly region?: string | null;
   /** True if the asker forwards the request itself, and may use tunnels. A client cannot reach a tunnelled cluster. */
@@ -26,10 +26,9 @@ export interface Filters {
 }
 
 /** The attribute of a candidate that each filter examines. */
-interface Traits {
+interface Traits extends ByLabel<string | undefined> {
   readonly version: string | null;
   readonly tags: readonly string[];
-  readonly jurisdiction: string | undefined;
   readonly region: string;
   readonly tunnels: boolean;
   readonly family: "ipv4" | "ipv6" | null;
@@ -62,12 +61,7 @@ const FILTERS: { readonly [Name in keyof Required<Filters>]: Filter<Name> } = {
     read: ({ offered }) => offered.tags,
     accept: (wanted) => (tags) => wanted.every((tag) => tags.includes(tag)),
   },
-  jurisdiction: {
-    rule: "jurisdiction",
-    read: ({ cluster }) => cluster.record.jurisdiction?.toLowerCase(),
-    // Fail closed: a cluster that declares no jurisdiction matches none.
-    accept: (wanted) => (jurisdiction) => wanted === null || jurisdiction === wanted.toLowerCase(),
-  },
+  ...byLabel(labelFilter),
   region: {
     rule: "excluded",
     read: ({ cluster }) => cluster.record.region.toLowerCase(),
@@ -89,6 +83,18 @@ const FILTERS: { readonly [Name in keyof Required<Filters>]: Filter<Name> } = {
     accept: (wanted) => (family) => !wanted || (wanted === "any" ? family !== null : family === wanted),
   },
 };
+
+function labelFilter(name: LabelName): Filter<LabelName> {
+  return {
+    rule: name,
+    read: ({ cluster }) => labelOf(cluster.record, name)?.toLowerCase(),
+    // Fail closed: a cluster without the label matches no value.
+    accept:
+      (wanted = null) =>
+      (label) =>
+        wanted === null || label === wanted.toLowerCase(),
+  };
+}
 
 /** Reads the encoded endpoints, because decoding them takes longer than all else in a table's row. An empty list has one byte. */
 function hasUsualEndpoints(record: ClusterRecord): boolean {

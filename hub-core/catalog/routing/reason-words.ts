@@ -1,4 +1,5 @@
 /** Phrases that explain why a cluster gets no clients or fewer clients. Each completes a sentence about the cluster. */
+import { byLabel, CLUSTER_LABELS } from "../../base/cluster-labels.ts";
 import type { RuleName } from "./admission.ts";
 import type { SpillReason } from "./shares.ts";
 
@@ -8,7 +9,7 @@ const REMOVED: Readonly<Record<RuleName, string>> = {
   version: "has another version",
   tags: "lacks a requested tag",
   namespace: "is in another namespace",
-  jurisdiction: "is outside the jurisdiction",
+  ...byLabel((name) => CLUSTER_LABELS[name].mismatch),
   tunnel: "has no address, and is reached only through a site or a public proxy",
   split: "serves another arm of the traffic split",
   standby: "is not the active cluster",

@@ -4,6 +4,7 @@
  */
 
 import { z } from "zod";
+import { byLabel, CLUSTER_LABELS } from "../../base/cluster-labels.ts";
 import { CHECK, SHORT_CHECK } from "../../base/config/keys/check.ts";
 import { endpoint, SHORT_KEYS } from "../../base/config/keys/cluster.ts";
 import { type FileForm, mapping, plain, secret } from "../../base/config/keys/key.ts";
@@ -63,7 +64,10 @@ export const CLUSTER = {
   ttl: SHORT_KEYS.ttl,
   deregister_after: SHORT_KEYS.deregister_after,
   namespace: plain(idSchema.optional(), "The cluster's namespace. A sites file accepts only its own.", FILE_ONLY),
-  jurisdiction: plain(idSchema.optional(), "The legal area in which the cluster runs, such as `eu`."),
+  ...byLabel((name) => {
+    const { meaning, example } = CLUSTER_LABELS[name];
+    return plain(idSchema.optional(), `${meaning}, such as \`${example}\`.`);
+  }),
 };
 
 const promotion = mapping({

@@ -1,4 +1,5 @@
 /** Turns declared clusters into registrations, so that the registry treats them like all others. */
+import { byLabel, type GivenLabels } from "../../base/cluster-labels.ts";
 import { type HealthCheck, healthCheckOf } from "../../base/config/keys/health-check.ts";
 import type { Coordinates } from "../../base/types.ts";
 import type { Declaration, DeclaredCluster } from "./declaration.ts";
@@ -10,7 +11,7 @@ export interface Offer extends Pick<DeclaredCluster, "version" | "tags" | "weigh
 }
 
 /** A body of `POST /api/clusters`. */
-export interface Registration {
+export interface Registration extends GivenLabels {
   readonly cluster_id: string;
   readonly region?: string | undefined;
   readonly coordinates?: Coordinates | undefined;
@@ -20,7 +21,6 @@ export interface Registration {
   readonly ttl_ms?: number | undefined;
   readonly deregister_after_ms?: number | undefined;
   readonly metadata?: { readonly routing: { readonly priority: number } } | undefined;
-  readonly jurisdiction?: string | undefined;
   readonly namespace?: string | undefined;
 }
 
@@ -40,8 +40,7 @@ export function registrationsOf({ namespace, services }: Declaration): Registrat
 
 /** The cluster's version, tags, weight and capacity apply to each service that has none of its own. */
 export function clusterRegistration(cluster: DeclaredCluster, offers: readonly Offer[]): Registration {
-  const { id, region, coordinates, endpoints, check, priority, jurisdiction, version, tags, weight, capacity } =
-    cluster;
+  const { id, region, coordinates, endpoints, check, priority, version, tags, weight, capacity } = cluster;
   const urls = endpoints.map(({ url }) => url);
   return {
     cluster_id: id,
@@ -51,6 +50,6 @@ export function clusterRegistration(cluster: DeclaredCluster, offers: readonly O
     services: offers.map((offer) => ({ version, tags, weight, capacity, ...offer })),
     health_check: check && healthCheckOf(check, urls),
     metadata: priority === undefined ? undefined : { routing: { priority } },
-    jurisdiction,
+    ...byLabel((name) => cluster[name]),
   };
 }

@@ -1,5 +1,7 @@
 /** The file of `mpreg register`: a cluster file, a cluster's description alone, or the body of `POST /api/clusters`. */
+
 import { z } from "zod";
+import { byLabel } from "../../base/cluster-labels.ts";
 import { dotted, MAX_ERRORS, type Parsed } from "../../base/config/config-error.ts";
 import type { Values } from "../../base/config/keys/key.ts";
 import { LONG_ONLY, shortFormsSchema, withLongForms } from "../../base/config/keys/short-forms.ts";
@@ -15,6 +17,7 @@ import {
   offerFields,
   strictCoordinatesSchema,
 } from "../../base/input/schemas.ts";
+import type { registrationSchema } from "../../catalog/registry/index.ts";
 import { clusterSchema, withoutTunnel } from "./cluster-description.ts";
 import { clusterFileContradictions, clusterFileSchema, registrationIn } from "./cluster-file.ts";
 
@@ -37,10 +40,10 @@ const apiBody = z.strictObject({
   health_check: z.strictObject({ url: httpUrlSchema, ...checkFields }),
   ttl_ms: z.number(),
   deregister_after_ms: z.number(),
-  jurisdiction: idSchema,
+  ...byLabel(() => idSchema),
   namespace: idSchema,
   metadata: z.unknown(),
-});
+} satisfies Record<keyof typeof registrationSchema.shape, z.ZodType>);
 
 const API_ONLY = [...LONG_ONLY, "metadata", "healthy"];
 const AGENT_KEYS = ["health", "load", "edges", "token", "token_file", "agent"];

@@ -1,4 +1,5 @@
 /** Separates the fields that a registration or a declaration defines from those that hubs maintain. */
+import type { LabelName } from "../../../base/cluster-labels.ts";
 import { canonical } from "../../../base/json/canonical-json.ts";
 import type { Json } from "../../../base/types.ts";
 import { asCarried, type ClusterRecord, type OfferedService } from "../../../base/wire/catalog.ts";
@@ -62,7 +63,10 @@ const SERVICE: IsDefined<OfferedService> = {
   demand: false,
 };
 
-const EXTENSION: IsDefined<ClusterRecord["extension"]> = {
+type Extension = ClusterRecord["extension"];
+
+/** Labels are always defined. */
+const EXTENSION: IsDefined<Omit<Extension, LabelName>> = {
   allowsLastResort: false,
   healthInWindow: false,
   unknown: false,
@@ -74,8 +78,13 @@ export function definitionOf(record: ClusterRecord): string {
     ...pickDefined(record, CLUSTER),
     coordinates: { ...asCarried(record.coordinates) },
     services: record.services.map((service) => pickDefined(service, SERVICE)),
-    extension: pickDefined(record.extension, EXTENSION),
+    extension: definedInExtension(record) as Json,
   });
+}
+
+export function definedInExtension({ extension }: ClusterRecord): Partial<Extension> {
+  const isDefined = (name: string): boolean => EXTENSION[name as keyof typeof EXTENSION] ?? true;
+  return Object.fromEntries(Object.entries(extension).filter(([name]) => isDefined(name)));
 }
 
 function pickDefined<T>(value: T, table: IsDefined<T>): Record<string, Json> {

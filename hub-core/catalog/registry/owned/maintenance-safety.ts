@@ -1,4 +1,5 @@
 /** Checks whether the other clusters can carry a cluster's load during its maintenance. */
+import { LABEL_NAMES, labelOf } from "../../../base/cluster-labels.ts";
 import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
 import type { OfferedService } from "../../../base/wire/catalog.ts";
@@ -108,13 +109,16 @@ function unmetRestrictions(leaving: ClusterView, others: readonly ClusterView[],
 }
 
 function restrictionsMet(cluster: ClusterView, service: string): string[] {
-  const { region, jurisdiction } = cluster.record;
+  const { record } = cluster;
   const { version, tags = [] } = offered(cluster, service) ?? {};
   return [
     ...(version ? [`version ${version}`] : []),
     ...tags.map((tag) => `tag ${tag}`),
-    ...(jurisdiction ? [`jurisdiction ${jurisdiction.toLowerCase()}`] : []),
-    `region ${region}`,
+    ...LABEL_NAMES.flatMap((name) => {
+      const label = labelOf(record, name);
+      return label ? `${name} ${label.toLowerCase()}` : [];
+    }),
+    `region ${record.region}`,
   ];
 }
 

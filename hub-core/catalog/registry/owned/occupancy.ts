@@ -1,4 +1,5 @@
 /** Counts what this hub's own records take of the catalog, publishes that, and adds up the counts of all hubs (REG-105). */
+
 import type { HubView } from "../../../base/machine/catalog-view.ts";
 import type { Context } from "../../../base/machine/outbox.ts";
 import { Beat } from "../../../base/time/beat.ts";
@@ -18,6 +19,7 @@ import { heldUntil } from "../conversion/records.ts";
 import { withoutLoad } from "../health/stored-load.ts";
 import { CATALOG_BYTES, LEAST_CLUSTER_BYTES, MAX_UNCONFIRMED } from "../limits.ts";
 import { recordSize } from "../records/own-log.ts";
+import { definedInExtension } from "./definition.ts";
 import type { Uses } from "./parts.ts";
 
 type Options = Uses<"store" | "log" | "seqCeiling">;
@@ -218,9 +220,10 @@ export function amountsIn({ shares }: OccupancyRecord, namespace?: string): Amou
 export function spaceOf(record: ClusterRecord): number {
   const { clusterId, namespace, region, coordinates, endpoints, services, jurisdiction } = withoutLoad(record);
   const { healthCheck, checkOptions, metadata } = record;
+  const extension = { ...CLUSTER_DEFAULTS.extension, ...definedInExtension(record) };
   const size = recordSize(recordKeys.cluster(clusterId), {
     ...{ ...CLUSTER_DEFAULTS, homeHub: "", clusterId, namespace, region, coordinates, jurisdiction },
-    ...{ endpoints, services, healthCheck, checkOptions, metadata },
+    ...{ endpoints, services, healthCheck, checkOptions, metadata, extension },
   });
   return Math.max(LEAST_CLUSTER_BYTES, Number(size));
 }

@@ -1,6 +1,7 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
 
 import { revealFailure } from "../../../base/checks/window.ts";
+import { type GivenLabels, withLabels } from "../../../base/cluster-labels.ts";
 import type { RegistryConfig } from "../../../base/config/hub-config.ts";
 import { nodeAddressOf } from "../../../base/network/endpoint-address.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
@@ -28,7 +29,7 @@ import { recordSize } from "../records/own-log.ts";
 import { carries } from "./owned-cluster.ts";
 import type { Uses } from "./parts.ts";
 
-export interface ClusterRegistration {
+export interface ClusterRegistration extends GivenLabels {
   readonly clusterId: ClusterId;
   readonly region?: RegionId | undefined;
   readonly coordinates?: Coordinates | undefined;
@@ -51,7 +52,6 @@ export interface ClusterRegistration {
   /** Overrides `registry.deregister_after`. With 0, the cluster is never removed automatically. */
   readonly deregisterAfterMs?: number | undefined;
   readonly metadata?: Json | undefined;
-  readonly jurisdiction?: string | undefined;
   readonly namespace?: string | undefined;
   /** Only the socket of an agent sets it. */
   readonly reportsReadiness?: boolean;
@@ -132,7 +132,6 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
       : null,
     ttlMs: cluster.ttlMs ?? null,
     namespace: cluster.namespace ?? DEFAULT_NAMESPACE,
-    jurisdiction: cluster.jurisdiction ?? null,
     metadata: cluster.metadata ?? null,
     updatedAt: now,
     registeredAt: context.registration,
@@ -143,7 +142,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     agent: cluster.reportsReadiness === undefined ? "none" : "known",
     failingEndpoints: former ? inheritedFaults(former, urls, cluster.ttlMs !== undefined) : [],
   };
-  const record = withDecisions(defined, context.decisions);
+  const record = withDecisions(withLabels(defined, cluster), context.decisions);
   if (known || !former) return record;
   return { ...record, ...stateAfter(revealFailure(former), record, config.rampUpMs) };
 }

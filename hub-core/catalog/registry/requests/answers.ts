@@ -2,6 +2,7 @@
 
 import { type FailingEndpoint, shownFaults } from "../../../base/checks/endpoints.ts";
 import { writtenCheckOptions } from "../../../base/checks/options.ts";
+import { type ByLabel, byLabel, labelOf } from "../../../base/cluster-labels.ts";
 import type { CatalogView, ClusterView, HubView } from "../../../base/machine/catalog-view.ts";
 import { greatCircleKm } from "../../../base/network/great-circle.ts";
 import type { Listing } from "../../../base/problem.ts";
@@ -64,7 +65,7 @@ interface CheckAnswer {
   readonly body_contains?: string | undefined;
 }
 
-export interface ClusterAnswer {
+export interface ClusterAnswer extends ByLabel<string | null> {
   readonly cluster_id: string;
   readonly hub_id: HubId;
   readonly home_hub_id: HubId;
@@ -86,7 +87,6 @@ export interface ClusterAnswer {
   /** True if the cluster is declared instead of registered. */
   readonly declared: boolean;
   readonly namespace: string;
-  readonly jurisdiction: string | null;
   /** Absent on local hubs for clusters of other regions, whose records arrive without full metadata. */
   readonly metadata?: Json;
   readonly state: ClusterState;
@@ -251,7 +251,7 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     deregister_after_ms: record.deregisterAfterMs,
     declared: record.declaredIn > 0,
     namespace: record.namespace,
-    jurisdiction: record.jurisdiction,
+    ...byLabel((name) => labelOf(record, name)),
     ...(form === "whole" ? { metadata: record.metadata } : {}),
     state: record.state,
     reason: record.reason,

@@ -1,6 +1,8 @@
 /** API schemas for registrations and heartbeats, and their conversion to the registry's types. */
+
 import { z } from "zod";
 import { checkOptionsOf } from "../../../base/checks/options.ts";
+import { byLabel, CLUSTER_LABELS } from "../../../base/cluster-labels.ts";
 import { SHORT_FIELDS, withLongForms, withoutShortForms } from "../../../base/config/keys/short-forms.ts";
 import { describedAs } from "../../../base/input/described-as.ts";
 import { checkFields } from "../../../base/input/http-schemas.ts";
@@ -104,7 +106,11 @@ export const registrationSchema = z.strictObject({
   metadata: boundedJson(z.record(z.string(), anyJson), METADATA_BYTES)
     .optional()
     .meta({ type: "object", description: `At most ${METADATA_BYTES} bytes of JSON` }),
-  jurisdiction: idSchema.optional().meta({ description: "A label, such as `eu`, that a route can require" }),
+  ...byLabel((name) =>
+    idSchema
+      .optional()
+      .meta({ description: `A label, such as \`${CLUSTER_LABELS[name].example}\`, that a route can require` }),
+  ),
   namespace: idSchema
     .optional()
     .meta({ description: `The namespace of the cluster and its services. Default: ${DEFAULT_NAMESPACE}` }),
@@ -191,7 +197,7 @@ export function registrationOf(body: z.output<typeof registrationSchema>): Clust
     ttlMs: body.ttl_ms,
     deregisterAfterMs: body.deregister_after_ms,
     metadata: body.metadata as Json | undefined,
-    jurisdiction: body.jurisdiction,
+    ...byLabel((name) => body[name]),
     namespace: body.namespace,
   };
 }

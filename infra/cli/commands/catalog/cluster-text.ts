@@ -1,6 +1,7 @@
 /** Clusters as `mpreg clusters` prints them. */
 
 import type { Cluster } from "../../../../client/answers.ts";
+import { byLabel } from "../../../../hub-core/base/cluster-labels.ts";
 import { spoken } from "../../parse-time.ts";
 import { longTable, percent, properties, table } from "../../table.ts";
 import { shortValue } from "../values.ts";
@@ -33,7 +34,7 @@ export function clusterDetails(cluster: Cluster): string {
     region: cluster.region,
     hub: hub_id === home_hub_id ? hub_id : `${hub_id}, adopted from ${home_hub_id}`,
     namespace: cluster.namespace,
-    jurisdiction: cluster.jurisdiction,
+    ...byLabel((name) => cluster[name]),
     endpoints: cluster.endpoints.map(({ url }) => url).join(" "),
     "health check": check ? checkText(check) : "none",
     "heartbeat TTL": ttl_ms && spoken(ttl_ms),

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { Decision, EdgeApi } from "../../../../client/typed.ts";
+import { byLabel, CLUSTER_LABELS, type GivenLabels, LABEL_NAMES } from "../../../../hub-core/base/cluster-labels.ts";
 import { joinTags, splitTags } from "../../../../lib/http/tag-list.ts";
 import { call, type InputOf, problemError } from "../../../base/api.ts";
 import { CommandError } from "../../../base/errors.ts";
@@ -12,7 +13,7 @@ import { durationMs, spoken } from "../../parse-time.ts";
 import { type Column, table, wrapped } from "../../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../../target.ts";
 
-interface RouteOptions extends TargetOptions {
+interface RouteOptions extends TargetOptions, GivenLabels {
   readonly service: string;
   readonly from?: string;
   readonly lat?: string;
@@ -21,7 +22,6 @@ interface RouteOptions extends TargetOptions {
   readonly tag?: readonly string[];
   readonly serviceVersion?: string;
   readonly namespace?: string;
-  readonly jurisdiction?: string;
   readonly exclude?: string;
   readonly sticky?: string;
   readonly limit?: string;
@@ -48,8 +48,9 @@ export function routeCommand(command: Command): Command {
       tag,
     ])
     .option("--service-version <version>", "a version or a range, such as ^2.4")
-    .option("--namespace <namespace>", "the namespace that the cluster must be in")
-    .option("--jurisdiction <jurisdiction>", "the jurisdiction that the cluster must be in")
+    .option("--namespace <namespace>", "the namespace that the cluster must be in");
+  for (const name of LABEL_NAMES) command.option(`--${name} <${name}>`, CLUSTER_LABELS[name].flagHelp);
+  command
     .option("--exclude <ids>", "clusters to avoid, separated by commas")
     .option("--sticky <key>", "the same key goes to the same cluster")
     .option("--limit <n>", "the most clusters to return")
@@ -90,7 +91,7 @@ export function query(options: Omit<RouteOptions, "stateDir">): RouteQuery {
     tags: joinTags([...splitTags(options.tags ?? ""), ...(options.tag ?? [])]) || undefined,
     version: options.serviceVersion?.trim(),
     namespace: options.namespace?.trim(),
-    jurisdiction: options.jurisdiction?.trim(),
+    ...byLabel((name) => options[name]?.trim()),
     exclude: options.exclude && separateNames(options.exclude).join(),
     sticky: options.sticky,
     limit: options.limit && String(wholeNumber(options.limit, "--limit", { least: 1 })),

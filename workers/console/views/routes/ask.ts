@@ -1,21 +1,30 @@
 /** Requests the route that the URL describes, or replays a past decision. */
+
 import type { InferResponseType } from "hono/client";
+import { byLabel, CLUSTER_LABELS } from "../../../../hub-core/base/cluster-labels.ts";
+import type { ParameterName } from "../../../../lib/http/route-query.ts";
 import type { ProblemBody } from "../../../edge/filters/http/index.ts";
 import { answer, api, Refused } from "../../api.ts";
 
-export const NAMES = [
-  "service",
-  "from",
-  "lat",
-  "lon",
-  "strategy",
-  "version",
-  "tags",
-  "exclude",
-  "sticky",
-  "jurisdiction",
-  "namespace",
-] as const;
+const MAIN_FIELDS = ["service", "from", "lat", "lon", "strategy"] as const;
+type WithoutField = "tag" | "measured" | "limit" | "max_age_ms" | "explain";
+type FilterName = Exclude<ParameterName, (typeof MAIN_FIELDS)[number] | WithoutField>;
+
+/** The optional parameters of the form. */
+export const FILTER_FIELDS: Readonly<Record<FilterName, { readonly title: string; readonly example: string }>> = {
+  version: { title: "Version", example: "^2.0" },
+  tags: { title: "Tags", example: "gpu,gold" },
+  exclude: { title: "Exclude clusters", example: "london-1" },
+  sticky: { title: "Sticky key", example: "user-7" },
+  ...byLabel((name) => ({
+    title: name.charAt(0).toUpperCase() + name.slice(1),
+    example: CLUSTER_LABELS[name].example,
+  })),
+  namespace: { title: "Namespace", example: "default" },
+};
+
+export const FILTER_NAMES = Object.keys(FILTER_FIELDS) as readonly FilterName[];
+export const NAMES = [...MAIN_FIELDS, ...FILTER_NAMES];
 export type Question = Readonly<Partial<Record<(typeof NAMES)[number], string | null>>>;
 
 export type Decision = InferResponseType<typeof api.route.$get, 200>;

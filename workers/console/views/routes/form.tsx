@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { setQuery } from "../../address.ts";
 import type { Planet } from "../../planet.ts";
 import { useServices } from "../../services.ts";
-import type { Question } from "./ask.ts";
+import { FILTER_FIELDS, FILTER_NAMES, type Question } from "./ask.ts";
 import { parsePlace } from "./place.ts";
 
 const STRATEGIES = {
@@ -12,23 +12,13 @@ const STRATEGIES = {
   weighted: "by weight",
 } as const;
 
-/** Optional routing constraints, each with a label and a placeholder. */
-const RULES = {
-  version: ["Version", "^2.0"],
-  tags: ["Tags", "gpu,gold"],
-  exclude: ["Exclude clusters", "london-1"],
-  sticky: ["Sticky key", "user-7"],
-  jurisdiction: ["Jurisdiction", "eu"],
-  namespace: ["Namespace", "default"],
-} as const;
-
 /** Each change updates the URL, which triggers a new route request. */
 export function QuestionForm({ question, planet }: { question: Question; planet: Planet }) {
   const services = useServices() ?? [];
   const known = question.service && !services.includes(question.service) ? [question.service, ...services] : services;
   const set = (changes: Record<string, string | null>): void =>
     setQuery({ decision: null, ...changes }, { step: true });
-  const isDetailed = Object.keys(RULES).some((name) => question[name as keyof typeof RULES]);
+  const isDetailed = FILTER_NAMES.some((name) => question[name]);
   const place = question.lat && question.lon ? `${question.lat}, ${question.lon}` : (question.from ?? "");
   const regions = [...new Set(planet.nodes.map(({ region }) => region))];
   return (
@@ -74,12 +64,12 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
       <details open={isDetailed}>
         <summary>Filters</summary>
         <div>
-          {Object.entries(RULES).map(([name, [title, example]]) => (
+          {FILTER_NAMES.map((name) => (
             <Field
               key={name}
-              title={title}
-              value={question[name as keyof typeof RULES] ?? ""}
-              example={example}
+              title={FILTER_FIELDS[name].title}
+              value={question[name] ?? ""}
+              example={FILTER_FIELDS[name].example}
               onCommit={(text) => set({ [name]: text || null })}
             />
           ))}

@@ -8,7 +8,7 @@ import {
   type RouteQuestion,
 } from "../../../../../hub-core/catalog/routing/index.ts";
 import { type ReplyTo, TOKEN_REVOKED } from "../../../../../hub-core/hub/index.ts";
-import { joinTags } from "../../../../../lib/http/tag-list.ts";
+import { encodeQuestion } from "../../../../../lib/http/route-query.ts";
 import { within } from "../../../../../lib/waits.ts";
 import { type Awaitable, andThen } from "../../../../base/awaitable.ts";
 import type { Telemetry } from "../../../../base/telemetry/index.ts";
@@ -56,7 +56,7 @@ async function hubsDecision(
     return answeredBy(c, isBetter ? theirs : counted(c, own));
   }
   // For a proxied request, another region must receive a route query instead of the original request.
-  const instead = c.req.path === ROUTE_PATH ? null : reading(c, `${ROUTE_PATH}?${queryOf(question)}`);
+  const instead = c.req.path === ROUTE_PATH ? null : reading(c, `${ROUTE_PATH}?${encodeQuestion(question)}`);
   const to = forRoute(own === null ? "none" : isIncomplete(own.reply) ? "incomplete" : "complete");
   const asking = ask(c, { kind: "route", question }, { to, ...(instead && { instead }) });
   const fallback = own ? isAway(await asking) && own : await laterDecision(c, question, asking);
@@ -81,29 +81,6 @@ async function laterDecision(
 
 function isAway(reply: ReplyTo<"route">): boolean {
   return !reply.ok && (reply.problem.code === "hub_unreachable" || reply.problem.code === "hub_left");
-}
-
-/** Encodes `question` as the query of `GET /api/route`. */
-export function queryOf(question: RouteQuestion): URLSearchParams {
-  const { position, tags, exclude, maxAgeMs, explain, limit, ...rest } = question;
-  const given = {
-    service: rest.service,
-    lat: position.latitude,
-    lon: position.longitude,
-    tags: tags.length > 0 ? joinTags(tags) : null,
-    version: rest.version,
-    namespace: rest.namespace,
-    jurisdiction: rest.jurisdiction,
-    exclude: exclude.length > 0 ? exclude.join() : null,
-    sticky: rest.sticky,
-    limit,
-    max_age_ms: maxAgeMs,
-    explain: explain ? 1 : 0,
-    strategy: rest.strategy,
-  };
-  return new URLSearchParams(
-    Object.entries(given).flatMap(([name, value]) => (value === null ? [] : [[name, `${value}`]])),
-  );
 }
 
 /** Returns 403 if the route is outside the token's namespaces. Anonymous callers have no such limit. */

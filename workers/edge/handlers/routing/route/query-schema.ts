@@ -1,9 +1,12 @@
 /** Presents the rules of `lib/http/route-query.ts` as schemas, for Hono's validation and the OpenAPI document. */
+
 import { z } from "@hono/zod-openapi";
+import { byLabel } from "../../../../../hub-core/base/cluster-labels.ts";
 import { DEFAULT_NAMESPACE } from "../../../../../hub-core/base/types.ts";
 import { Fault, type Parameter } from "../../../../../lib/http/parameters.ts";
 import {
   contradictionsIn,
+  type ParameterName,
   ROUTE_DEFAULTS,
   ROUTE_PARAMETERS,
   type RouteQuery,
@@ -61,7 +64,7 @@ export const routeQuerySchema = z
       description: "An exact version or an npm-style range: ^1.2, ~1.2.3, 1.x, >=1.2 <2, 1.x || 3.x, *",
     }).optional(),
     namespace: schemaOf(rules.namespace, { description: `Default: ${DEFAULT_NAMESPACE}` }).optional(),
-    jurisdiction: schemaOf(rules.jurisdiction).optional(),
+    ...byLabel((name) => schemaOf(rules[name]).optional()),
     exclude: listSchemaOf(rules.exclude, "Comma-separated ids of clusters to avoid"),
     measured: listSchemaOf(rules.measured, `The caller's own round trips, for this answer only: ${MEASURED_FORM}`),
     sticky: schemaOf(rules.sticky).optional(),
@@ -73,5 +76,5 @@ export const routeQuerySchema = z
     strategy: schemaOf<Strategy, Strategy>(rules.strategy, { default: ROUTE_DEFAULTS.strategy }).default(
       ROUTE_DEFAULTS.strategy,
     ),
-  })
+  } satisfies Record<ParameterName, z.ZodType>)
   .superRefine(refuseContradictions);
