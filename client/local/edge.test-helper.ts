@@ -25,6 +25,7 @@ const CONTEXT = { waitUntil: () => undefined } as unknown as ExecutionContext;
 export class TestEdge {
   readonly edges = ["https://edge.example"];
   readonly catalog = new MemoryCatalog().putHub(HUB);
+  readonly env: Env;
   readonly paths: string[] = [];
   readonly hubCalls: HubRequest["kind"][] = [];
   readonly revoked: string[] = [];
@@ -44,7 +45,7 @@ export class TestEdge {
       askAll: async (requests: HubRequest[]) => requests.map((request) => this.#answer(request)),
       gather: async () => undefined,
     };
-    const env: Env = {
+    this.env = {
       HUB: { idFromName: (name: string) => name, get: () => stub } as unknown as Env["HUB"],
       MPREG_REGION: "us-east",
       MPREG_FEDERATION: `${FEDERATION}proxy: ${proxy}`,
@@ -57,7 +58,7 @@ export class TestEdge {
       this.paths.push(new URL(request.url).pathname);
       if (this.isDown) throw new TypeError("fetch failed");
       if (this.sliceStatus && request.method === "POST") return new Response(null, { status: this.sliceStatus });
-      return handle(request, env, CONTEXT);
+      return handle(request, this.env, CONTEXT);
     });
     onTestFinished(() => void vi.restoreAllMocks());
   }
