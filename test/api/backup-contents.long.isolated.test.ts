@@ -1,5 +1,7 @@
 /** Backup and restore of clusters, eventual keys and pending proposals. */
+
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import type { registrationSchema } from "../../hub-core/catalog/registry/index.ts";
 import type { Backup } from "../../workers/edge/handlers/admin/backup/schemas.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
@@ -67,7 +69,7 @@ test("a cluster comes back with every field that a registration accepts", async 
     ttl_ms: DAY,
     deregister_after_ms: 0,
     metadata: { owner: "Zoë", serial: JSON.rawJSON("12345678901234567890.10") },
-    jurisdiction: "us",
+    ...byLabel(() => "us"),
     namespace: "shop",
   } satisfies Record<keyof typeof registrationSchema.shape, unknown>;
   await write(edge, "POST", "/api/clusters", full);

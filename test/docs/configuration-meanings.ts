@@ -1,3 +1,5 @@
+import { CLUSTER_LABELS } from "../../hub-core/base/cluster-labels.ts";
+
 /**
  * The description in docs/reference/CONFIGURATION.md of each key that belongs to one kind of file. The keys of the shared
  * sections have theirs in hub-core/base/config/sections.ts.
@@ -94,7 +96,12 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "cluster.deregister_after":
     "The cluster is removed after this much [downtime](../operation/BACKUPS.md#clusters-that-are-down), at least 10 s. 0 means never. The default is `registry.deregister_after`.",
   "cluster.namespace": "The cluster's [namespace](../operation/SECURITY.md#namespaces).",
-  "cluster.jurisdiction": "A label, such as `eu`, that routing requests can require.",
+  ...Object.fromEntries(
+    Object.entries(CLUSTER_LABELS).map(([name, { example }]) => [
+      `cluster.${name}`,
+      `A label, such as \`${example}\`, that routing requests can require.`,
+    ]),
+  ),
   "services[].name": "The name that clients ask for.",
   "services[].version": "The version of the service.",
   "services[].tags":

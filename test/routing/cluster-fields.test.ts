@@ -1,6 +1,8 @@
 /** The compiler demands every field and every filter in the samples, so these tests name a place that loses a new one. */
 import { describe, expect, test } from "vitest";
 import type { z } from "zod";
+import { catalogWith } from "../../hub-core/apply/outlook.ts";
+import { declaration, service } from "../../hub-core/apply/sites.test-helper.ts";
 import { byLabel, CLUSTER_LABELS, LABEL_NAMES, withLabels } from "../../hub-core/base/cluster-labels.ts";
 import type { Parsed } from "../../hub-core/base/config/config-error.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
@@ -20,14 +22,12 @@ import type { RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
 import { routerOver } from "../../hub-core/catalog/routing/testing/router.ts";
-import { catalogWith } from "../../hub-core/sites/apply/outlook.ts";
-import { declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
-import type { DeclaredCluster } from "../../hub-core/sites/declaration/declaration.ts";
-import { registrationsOf } from "../../hub-core/sites/declaration/registrations.ts";
-import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
-import { readRegistration } from "../../hub-core/sites/files/registration-file.ts";
-import { writeSitesFile } from "../../hub-core/sites/files/sites-export.ts";
-import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
+import type { DeclaredCluster } from "../../hub-core/services/declaration/declaration.ts";
+import { registrationsOf } from "../../hub-core/services/declaration/registrations.ts";
+import { parseClusterFile } from "../../hub-core/services/files/cluster-file.ts";
+import { readRegistration } from "../../hub-core/services/files/registration-file.ts";
+import { writeSitesFile } from "../../hub-core/services/files/sites-export.ts";
+import { parseSitesFile } from "../../hub-core/services/files/sites-file.ts";
 import { put } from "../../lib/catalog-events.ts";
 
 const HERE = { latitude: 0, longitude: 0 };

@@ -15,7 +15,7 @@ import { type RouteQuestion, Router } from "../../hub-core/catalog/routing/index
 import { clusterView } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { runParts } from "../../infra/agent/part.ts";
 import { serveRouting } from "../../infra/agent/routing/server.ts";
-import { query as queryOfFlags, routeCommand } from "../../infra/cli/commands/route.ts";
+import { query as queryOfFlags, routeCommand } from "../../infra/cli/commands/catalog/route.ts";
 import type { ParameterName } from "../../lib/http/route-query.ts";
 import { apps } from "../../workers/edge/app.test-helper.ts";
 import { edgeWorld } from "../../workers/edge/dispatch/edge-world.test-helper.ts";
@@ -139,26 +139,27 @@ async function inSession(path: string): Promise<RouteQuestion[]> {
   return [...routed, ...host.ask.mock.calls.flatMap(([, asked]) => (asked.kind === "route" ? asked.question : []))];
 }
 
-/** The client's type must name every parameter, except `tag`, which `tags` covers, and `measured`, which it sets itself. */
-type Typed = Pick<ClientQuestion, Exclude<ParameterName, "tag" | "measured">>;
+// The client's published types cannot import the parameters. It needs no `tag` beside `tags`, and sets `measured` itself.
+type Untyped = Exclude<ParameterName, keyof ClientQuestion | "tag" | "measured">;
+({}) satisfies Record<Untyped, "a field of RouteQuestion in client/route.ts">;
 
 function byClient(given: Given, isLocal: boolean): Promise<RouteQuestion[]> {
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const localRouting = isLocal && { signal: stop.signal };
   const client = connect({ edges: edge.edges, token: TOKEN, probes: false, localRouting });
-  return routedDuring(() => client.route(given as Typed));
+  return routedDuring(() => client.route(given as ClientQuestion));
 }
 
 function madeLocally(questions: readonly RouteQuestion[]): RouteQuestion[] {
   return questions.filter(({ decisionId }) => decisionId?.startsWith("local-"));
 }
 
-const routePath = (given: Given): string => `/api/route?${new URLSearchParams(toQuery(given as Typed))}`;
+const routePath = (given: Given): string => `/api/route?${new URLSearchParams(toQuery(given as ClientQuestion))}`;
 const proxyPath = ({ service }: Given): string => `/proxy/${service}/`;
 
 function proxyHeaders(given: Given): Record<string, string> {
-  const { service: _, lat, lon, ...others } = toQuery(given as Typed);
+  const { service: _, lat, lon, ...others } = toQuery(given as ClientQuestion);
   const texts = Object.entries({ ...others, ...(lat && { position: `${lat},${lon}` }) });
   return Object.fromEntries(texts.map(([name, text]) => [`x-mpreg-${name.replaceAll("_", "-")}`, text]));
 }
@@ -167,7 +168,7 @@ const RENAMED_FLAGS: Readonly<Record<string, string>> = { version: "service-vers
 
 /** Returns the parameters that `mpreg route` sends for these flags. */
 function byCommand(given: Given): Given {
-  const flags = Object.entries(toQuery(given as Typed)).map(([name, text]) => {
+  const flags = Object.entries(toQuery(given as ClientQuestion)).map(([name, text]) => {
     const flag = `--${RENAMED_FLAGS[name] ?? name.replaceAll("_", "-")}`;
     return given[name as ParameterName] === true ? flag : `${flag}=${text}`;
   });

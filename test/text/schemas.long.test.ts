@@ -1,9 +1,11 @@
 /** Every text field says what it holds, and a value means the same in a file, in the API and in an export. */
+
 import type { OpenAPIHono } from "@hono/zod-openapi";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { withoutSecrets } from "../../hub-core/apply/secrets.ts";
+import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import { federationFileSchema, parseFederationFile } from "../../hub-core/base/config/federation-file.ts";
 import { nodeFileSchema, parseNodeFile } from "../../hub-core/base/config/node-file.ts";
 import { valueAt } from "../../hub-core/base/config/schema-errors.ts";
@@ -87,7 +89,7 @@ const SAMPLES = [
   service({ ca: `-----BEGIN CERTIFICATE-----\n${"A".repeat(64)}\n-----END CERTIFICATE-----\n` }),
   service({ failover: "single_active", promotion: { type: "webhook", ...HOOK } }),
   ...CHECKS.flatMap((check) => [service({ check }), cluster({ check })]),
-  cluster({ region: "north", version: "blue", tags: ["fast"], jurisdiction: "eu" }),
+  cluster({ region: "north", version: "blue", tags: ["fast"], ...byLabel(() => "eu") }),
   cluster({ place: "Dublin" }),
   { dns: { provider: "rfc2136", server: "ns.example", zone: "shop.example", key_name: "update", secret: SIGNING } },
   { dns: { provider: "webhook", ...HOOK } },

@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { PASSES_IN_WINDOW } from "../../hub-core/base/checks/window.ts";
 import { REQUESTS_PER_REPORT } from "../../hub-core/base/time/freshness.ts";
+import { CLUSTER_DEFAULTS } from "../../hub-core/base/wire/catalog.ts";
 import { errorsOf, requestsOf, sumOf } from "../../hub-core/services/traffic/figures.ts";
 import { Follower } from "./follower.ts";
 import { TestRegion } from "./region.test-helper.ts";
@@ -206,7 +207,7 @@ test("REG-160: a cluster that recovers in its window is a last resort, also from
   const { catalog } = world.region;
   const maintenance = { startsAt: 0, endsAt: Date.now() + MONTH_MS };
   for (const healthInWindow of [null, PASSES_IN_WINDOW]) {
-    const extension = { allowsLastResort: true, healthInWindow, unknown: "" };
+    const extension = { ...CLUSTER_DEFAULTS.extension, allowsLastResort: true, healthInWindow };
     for (const view of [...catalog.clusters()])
       catalog.putCluster({ ...view, record: { ...view.record, state: "maintenance", maintenance, extension } });
     world.hubsDo(undefined);

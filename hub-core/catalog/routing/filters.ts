@@ -43,14 +43,16 @@ export interface TraitColumns {
   readonly columns: { readonly [Name in keyof Traits]: readonly Traits[Name][] };
 }
 
-interface Filter<Name extends keyof Filters> {
+interface Filter<Wanted, Trait> {
   readonly rule: RuleName;
-  read(candidate: Candidate): Traits[Name];
-  accept(wanted: Filters[Name]): (trait: Traits[Name]) => boolean;
+  read(candidate: Candidate): Trait;
+  accept(wanted: Wanted): (trait: Trait) => boolean;
 }
 
+type FilterOf<Name extends keyof Filters> = Filter<Filters[Name], Traits[Name]>;
+
 /** The first filter that refuses a candidate gives the reason. */
-const FILTERS: { readonly [Name in keyof Required<Filters>]: Filter<Name> } = {
+const FILTERS: { readonly [Name in keyof Required<Filters>]: FilterOf<Name> } = {
   version: {
     rule: "version",
     read: ({ offered }) => offered.version,
@@ -84,7 +86,7 @@ const FILTERS: { readonly [Name in keyof Required<Filters>]: Filter<Name> } = {
   },
 };
 
-function labelFilter(name: LabelName): Filter<LabelName> {
+function labelFilter(name: LabelName): Filter<string | null | undefined, string | undefined> {
   return {
     rule: name,
     read: ({ cluster }) => labelOf(cluster.record, name)?.toLowerCase(),
@@ -141,7 +143,7 @@ export function filtersKey(filters: Filters): string {
 export function applyFilters(traits: TraitColumns, filters: Filters): (RuleName | null)[] {
   const rules = new Array<RuleName | null>(traits.count).fill(null);
   NAMES.forEach(<Name extends keyof Filters>(name: Name): void => {
-    const { rule, accept }: Filter<Name> = FILTERS[name];
+    const { rule, accept }: FilterOf<Name> = FILTERS[name];
     const accepts = accept(filters[name]);
     for (let at = 0; at < traits.count; at++) rules[at] ??= accepts(traitAt(traits, name, at)) ? null : rule;
   });

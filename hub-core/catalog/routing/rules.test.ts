@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { versionRange } from "../../base/input/version-range.ts";
+import { CLUSTER_DEFAULTS } from "../../base/wire/catalog.ts";
 import { RULES, type RuleName } from "./admission.ts";
 import { buildCandidateTable, type CandidateTable } from "./candidate-table.ts";
 import { type Constraints, evaluateRules, removedBy } from "./rules.ts";
@@ -166,9 +167,9 @@ const inWindow = (state: "passing" | "critical"): ClusterSpec => ({
     state: "maintenance",
     maintenance: { startsAt: 0, endsAt: 100 },
     extension: {
+      ...CLUSTER_DEFAULTS.extension,
       allowsLastResort: true,
       healthInWindow: { state, reason: "", cause: null, failure: null },
-      unknown: "",
     },
   },
 });

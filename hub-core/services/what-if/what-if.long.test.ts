@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { CLUSTER_DEFAULTS } from "../../base/wire/catalog.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../catalog/routing/testing/memory-catalog.ts";
 import { policyOf, type Scope, streamsOf, whatIf } from "./index.ts";
 
@@ -224,7 +225,7 @@ test("ROUTE-67: the current traffic of too many places is merged, and not refuse
 });
 
 test("a drain is unsafe if it leaves only a cluster in a window", () => {
-  const extension = { allowsLastResort: true, healthInWindow: null, unknown: "" };
+  const extension = { ...CLUSTER_DEFAULTS.extension, allowsLastResort: true };
   const record = { region: "ap", maintenance: { startsAt: 0, endsAt: 2 * NOW }, extension };
   const view = catalog(0.1).putCluster(clusterView("tokyo", { owner: "h0", at: TOKYO, record }));
   expect(asked(view, { drain: ["paris", "lyon"] }).reply).toMatchObject({
