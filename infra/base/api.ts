@@ -6,7 +6,7 @@ import { type Problem, ProblemError, reasonOf, UnreachableError } from "../../cl
 import { proxyPageHint } from "../../client/forward-proxy.ts";
 import { keyFault } from "../../client/state.ts";
 import { type BodyOf, type EdgeApi, PATHS_ONLY, typed } from "../../client/typed.ts";
-import { PLATFORM_STATUSES } from "../../hub-core/base/checks/outcome.ts";
+import { PLATFORM_STATUSES } from "../../hub-core/base/checks/platform-statuses.ts";
 import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import { cloudflareRefusal } from "../../lib/http/cloudflare-refusal.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";

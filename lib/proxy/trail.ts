@@ -1,5 +1,5 @@
 /** The history of one request, in words for an operator. A request that goes well builds no text. */
-import { PLATFORM_STATUSES } from "../../hub-core/base/checks/outcome.ts";
+import { PLATFORM_STATUSES } from "../../hub-core/base/checks/platform-statuses.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { TroubledRequest } from "../../hub-core/services/traffic/rows.ts";
 import type { Attempt } from "./attempt.ts";

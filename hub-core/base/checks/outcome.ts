@@ -1,7 +1,9 @@
 /** The outcome of a health check, and its judgement. Hubs and agents use the same ones. */
+
 import type { DurationMs } from "../types.ts";
 import type { CheckFailure } from "../wire/causes.ts";
 import type { CheckOptions } from "../wire/check-options.ts";
+import { PLATFORM_STATUSES } from "./platform-statuses.ts";
 
 export interface HttpCheck {
   readonly url: string;
@@ -65,18 +67,7 @@ export const UNHEALTHY_THRESHOLD: number = 2;
 /** Maximum number of response bytes that a check reads. A longer response passes only if it declares its length. */
 export const MAX_CHECK_BYTES = 1_048_576;
 
-/** Status codes that Cloudflare generates when it gets no response from the service. */
-export const PLATFORM_STATUSES: Readonly<Record<number, string>> = {
-  521: "the service refused the connection",
-  522: "no connection in time",
-  523: "the service cannot be reached",
-  524: "no answer in time",
-  525: "the TLS handshake failed",
-  526: "its TLS certificate is not valid",
-  530: "its host cannot be found",
-};
-
-/** Those of them for which the local runtime throws at once. */
+/** Those of `PLATFORM_STATUSES` for which the local runtime throws at once. */
 const FAILED_CONNECTIONS: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
 
 const BODY_FAULTS: Readonly<Record<BodyFault, (address: string, timeoutMs: DurationMs) => string>> = {

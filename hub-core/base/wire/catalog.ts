@@ -31,12 +31,14 @@ import {
   text,
   uint,
   union,
+  type Variant,
+  variant,
 } from "./codec.ts";
 import { decisions, period } from "./decisions.ts";
 import { extension } from "./extension.ts";
 import { startOfLifetime } from "./lifetime.ts";
 import { packedStruct } from "./packed.ts";
-import { type Carried, coreKind, hubsKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
+import { type Carried, hubsKind, PRIORITIES, type RecordRules } from "./record-kind.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 import {
   AGENT_TOKENS_SINCE,
@@ -194,8 +196,44 @@ export const recordKeys = {
 /** A hub is in two groups at most. */
 const MAX_LEADERSHIPS = 2;
 
-export const hubRecord = coreKind({
-  tag: 1,
+export const hubVariant = variant(1, {
+  tier: oneOf(TIERS),
+  region: id,
+  coordinates,
+  parent: nullable(id),
+  address: url,
+  incarnation: uint,
+  /** Number of clusters that the hub owns. `capacity` is the maximum. */
+  clusters: uint,
+  capacity: uint,
+  load,
+  draining: bool,
+  softwareVersion: text(64),
+  startedAt: uint,
+  /** If the hub is cut off from the rest of the global group, the time of its last contact. Otherwise null. */
+  cutOffSince: since(2, nullable(uint), null),
+  /** The hub's replica id (see `StoredIdentity.replica`), or 0 if unknown. */
+  replica: since(2, uint, 0),
+  /** The Raft logs that the hub replicates, followed by the splits that it has met (see `SelfRecords`). */
+  logs: since(2, list(struct({ group: id, lineage: uint }), 4), []),
+  /** The newest protocol version that the hub supports. */
+  protocol: since(3, uint, 2),
+  /** The groups that the hub claims to coordinate. */
+  leads: since(2, list(leadership, MAX_LEADERSHIPS), []),
+  /** True while the hub shuts down. It is then `draining` too. */
+  leaving: since(LEAVING_SINCE, bool, false),
+  /** The stamp of the newest declaration that the hub knows, or 0. */
+  declaredStamp: since(DECLARATIONS_SINCE, uint, 0),
+  /** True while the hub lacks the details of other regions. */
+  isLean: since(LEAN_SINCE, bool, false),
+  /** The data centre in which Cloudflare runs the hub, with its airport code. Null if unknown. */
+  dataCentre: since(EVIDENCE_SINCE, nullable(struct({ code: id, coordinates })), null),
+  /** True while the hub is `leaving` only until its next start. */
+  keepsVote: since(KEPT_VOTES_SINCE, bool, false),
+});
+
+const hubRecord = /* @__PURE__ */ hubsKind(() => ({
+  ...hubVariant,
   since: 1,
   key: recordKeys.hub,
   lifetime: "withdrawable",
@@ -205,42 +243,7 @@ export const hubRecord = coreKind({
   reach: "everywhere",
   recovery: "ignore",
   isVoidIfLost: false,
-  fields: {
-    tier: oneOf(TIERS),
-    region: id,
-    coordinates,
-    parent: nullable(id),
-    address: url,
-    incarnation: uint,
-    /** Number of clusters that the hub owns. `capacity` is the maximum. */
-    clusters: uint,
-    capacity: uint,
-    load,
-    draining: bool,
-    softwareVersion: text(64),
-    startedAt: uint,
-    /** If the hub is cut off from the rest of the global group, the time of its last contact. Otherwise null. */
-    cutOffSince: since(2, nullable(uint), null),
-    /** The hub's replica id (see `StoredIdentity.replica`), or 0 if unknown. */
-    replica: since(2, uint, 0),
-    /** The Raft logs that the hub replicates, followed by the splits that it has met (see `SelfRecords`). */
-    logs: since(2, list(struct({ group: id, lineage: uint }), 4), []),
-    /** The newest protocol version that the hub supports. */
-    protocol: since(3, uint, 2),
-    /** The groups that the hub claims to coordinate. */
-    leads: since(2, list(leadership, MAX_LEADERSHIPS), []),
-    /** True while the hub shuts down. It is then `draining` too. */
-    leaving: since(LEAVING_SINCE, bool, false),
-    /** The stamp of the newest declaration that the hub knows, or 0. */
-    declaredStamp: since(DECLARATIONS_SINCE, uint, 0),
-    /** True while the hub lacks the details of other regions. */
-    isLean: since(LEAN_SINCE, bool, false),
-    /** The data centre in which Cloudflare runs the hub, with its airport code. Null if unknown. */
-    dataCentre: since(EVIDENCE_SINCE, nullable(struct({ code: id, coordinates })), null),
-    /** True while the hub is `leaving` only until its next start. */
-    keepsVote: since(KEPT_VOTES_SINCE, bool, false),
-  },
-});
+}));
 
 /** New optional fields of a cluster go at the end of this list. */
 const extensionFields = {
@@ -256,7 +259,7 @@ const extensionFields = {
     }),
   ),
 };
-const NO_EXTENSION = { allowsLastResort: false, healthInWindow: null, unknown: "" } as const;
+export const NO_EXTENSION = { allowsLastResort: false, healthInWindow: null, unknown: "" } as const;
 
 const clusterFields = {
   clusterId: id,
@@ -354,8 +357,15 @@ export function isReducible(record: Cluster): boolean {
   return rankingMetadata(metadata) === null || Object.keys(metadata).length > 1;
 }
 
-export const clusterRecord = coreKind({
+export const clusterVariant: Variant<typeof clusterFields> = {
   tag: 2,
+  older: { below: DECISIONS_SINCE, complete: (record): unknown => packedCluster.pack(withCausesInText(record)) },
+  fields: clusterFields,
+  layout: packedCluster,
+};
+
+const clusterRecord = /* @__PURE__ */ hubsKind(() => ({
+  ...clusterVariant,
   since: 1,
   key: { prefix: "cluster/", fits: (key, { clusterId }) => key === recordKeys.cluster(clusterId) },
   lifetime: "withdrawable",
@@ -366,10 +376,7 @@ export const clusterRecord = coreKind({
   // The hub registers the cluster again instead, if it has room.
   recovery: "withdraw",
   isVoidIfLost: true,
-  older: { below: DECISIONS_SINCE, complete: (record): unknown => packedCluster.pack(withCausesInText(record)) },
-  fields: clusterFields,
-  layout: packedCluster,
-});
+}));
 
 export const OFFER_CHARS = 512;
 
@@ -461,8 +468,15 @@ const hubStateRecord = /* @__PURE__ */ hubsKind(() => ({
 }));
 
 /** Round trips measured by the origin over its own links. */
-export const linksRecord = coreKind({
-  tag: 5,
+export const linksVariant = variant(5, {
+  links: list(struct({ peer: id, rttMs: rtt, loss: load, utilisation: since(2, load, 0) }), 64),
+  updatedAt: uint,
+  /** True if the hub keeps no sockets open. A ping may then open connections, so its time is only an upper bound. */
+  areBounds: since(EVIDENCE_SINCE, bool, false),
+});
+
+const linksRecord = /* @__PURE__ */ hubsKind(() => ({
+  ...linksVariant,
   since: 1,
   key: recordKeys.links,
   lifetime: "withdrawable",
@@ -472,17 +486,22 @@ export const linksRecord = coreKind({
   reach: "everywhere",
   recovery: "ignore",
   isVoidIfLost: true,
-  fields: {
-    links: list(struct({ peer: id, rttMs: rtt, loss: load, utilisation: since(2, load, 0) }), 64),
-    updatedAt: uint,
-    /** True if the hub keeps no sockets open. A ping may then open connections, so its time is only an upper bound. */
-    areBounds: since(EVIDENCE_SINCE, bool, false),
-  },
-});
+}));
 
 /** A round-trip time from a place, region, hub or cluster to a hub or cluster. */
-export const latencyRecord = coreKind({
-  tag: 6,
+export const latencyVariant = variant(6, {
+  from: id,
+  /** Where `from` is, when that is known. */
+  coordinates: nullable(coordinates),
+  to: id,
+  rttMs: rtt,
+  observedAt: uint,
+  /** The number of callers that have measured the time, or 0 if it was reported through the API. */
+  callers: since(EVIDENCE_SINCE, uint, 0),
+});
+
+const latencyRecord = /* @__PURE__ */ hubsKind(() => ({
+  ...latencyVariant,
   since: 1,
   key: { prefix: "latency/", fits: (key, { from, to }) => key === recordKeys.latency(from, to) },
   lifetime: "withdrawable",
@@ -492,17 +511,7 @@ export const latencyRecord = coreKind({
   reach: "everywhere",
   recovery: "withdraw",
   isVoidIfLost: true,
-  fields: {
-    from: id,
-    /** Where `from` is, when that is known. */
-    coordinates: nullable(coordinates),
-    to: id,
-    rttMs: rtt,
-    observedAt: uint,
-    /** The number of callers that have measured the time, or 0 if it was reported through the API. */
-    callers: since(EVIDENCE_SINCE, uint, 0),
-  },
-});
+}));
 
 export const MAX_SPILLING = 512;
 

@@ -67,14 +67,7 @@ export interface RecordRules<B = object> {
   readonly isVoidIfLost: boolean;
 }
 
-/** Declares a kind that the federation itself reads. */
-export function coreKind<F extends Fields>(
-  declaration: Variant<F> & NoInfer<RecordRules<StructOf<F>>>,
-): Variant<F> & RecordRules<StructOf<F>> {
-  return declaration;
-}
-
-/** Like `coreKind`, for a kind that only hubs read. A bundler can then leave its fields out of a proxy's script. */
+/** Declares a kind of the federation itself. Only hubs need its rules, so a bundler can leave it out of a proxy's script. */
 export function hubsKind<F extends Fields>(
   declare: () => Variant<F> & NoInfer<RecordRules<StructOf<F>>>,
 ): Variant<F> & RecordRules<StructOf<F>> {

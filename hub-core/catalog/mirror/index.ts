@@ -27,4 +27,4 @@ export {
   keepLastResorts,
   type SliceUpdate,
 } from "./slice-updates.ts";
-export { fromStoredSlice, type Supplement, toStoredSlice } from "./stored-form.ts";
+export { fromStoredSlice, type Supplement, toStoredMirror, toStoredSlice } from "./stored-form.ts";

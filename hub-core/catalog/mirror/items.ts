@@ -3,15 +3,15 @@ import { rankingMetadata } from "../../base/input/ranking-metadata.ts";
 import type { ClusterView, HubView } from "../../base/machine/catalog-view.ts";
 import { type HubId, type Json, TIERS } from "../../base/types.ts";
 import {
-  clusterRecord,
+  clusterVariant,
   coordinates,
   type HubRecord,
-  hubRecord,
+  hubVariant,
   id,
   type LatencyRecord,
   type LinksRecord,
-  latencyRecord,
-  linksRecord,
+  latencyVariant,
+  linksVariant,
   memberState,
   metadataWith,
   packedCluster,
@@ -33,10 +33,10 @@ import {
 import { EVIDENCE_SINCE } from "../../base/wire/versions.ts";
 import { measuringPlace } from "../view/position-of.ts";
 
-const clusterBody = union({ cluster: clusterRecord });
+const clusterBody = union({ cluster: clusterVariant });
 
-const { isLean: _, dataCentre: __, keepsVote: ___, ...routedFields } = hubRecord.fields;
-const routedHub = union({ hub: variant(hubRecord.tag, routedFields) });
+const { isLean: _, dataCentre: __, keepsVote: ___, ...routedFields } = hubVariant.fields;
+const routedHub = union({ hub: variant(hubVariant.tag, routedFields) });
 
 /** Leaves out the newer fields, so that earlier builds read the slices that this one has stored. */
 const hubBody: Codec<HubRecord> = {
@@ -61,8 +61,8 @@ const item = union({
     record: nullable(hubBody),
   }),
   cluster: variant(2, { owner: id, vouched: bool, record: clusterBody }),
-  links: variant(3, { origin: id, record: union({ links: linksRecord }) }),
-  latency: variant(4, { origin: id, record: union({ latency: latencyRecord }) }),
+  links: variant(3, { origin: id, record: union({ links: linksVariant }) }),
+  latency: variant(4, { origin: id, record: union({ latency: latencyVariant }) }),
   /** The coordinator of the group under `parent`; `hubId` is null if there is none. */
   coordinator: variant(5, { parent: id, hubId: nullable(id) }),
   gone: variant(6, { what: oneOf(KINDS), name: text(512) }),

@@ -3,12 +3,11 @@
 import type { CatalogView, ClusterSource, ClusterView, Coordinator, HubView } from "../../base/machine/catalog-view.ts";
 import { type ClusterId, type HubId, type Millis, type RegionId, unreachable } from "../../base/types.ts";
 import type { LatencyRecord, LinksRecord, SummaryRecord } from "../../base/wire/catalog.ts";
-import { RELEASED_VERSION } from "../../base/wire/versions.ts";
 import { ChangeJournal } from "../view/change-journal.ts";
 import { HeldClusters } from "./held-clusters.ts";
-import { decodeItems, encodeItems, type Item, latencyItem, latencyName, linksItem } from "./items.ts";
+import { decodeItems, type Item, latencyName } from "./items.ts";
 import type { MirrorAnswer, MirrorPosition } from "./mirror-source.ts";
-import { readSupplement, supplementFor } from "./stored-form.ts";
+import { readSupplement } from "./stored-form.ts";
 
 const JOURNAL_ENTRIES = 4_096;
 
@@ -125,6 +124,11 @@ export class Mirror implements CatalogView {
     return hubId === undefined ? null : { hubId, group: null, term: 0, since: null };
   }
 
+  /** Pairs of a parent and its coordinator. */
+  coordinators(): Iterable<[HubId, HubId]> {
+    return this.#coordinators;
+  }
+
   clusters(): Iterable<ClusterView> {
     return this.#clusters.values();
   }
@@ -169,29 +173,6 @@ export class Mirror implements CatalogView {
   /** The services of a partial mirror, or null for a whole one. */
   get covered(): string[] | null {
     return this.#services && [...this.#services].sort();
-  }
-
-  /** A snapshot from which another isolate can build this mirror. */
-  export(): MirrorAnswer {
-    const services = this.covered;
-    const items: Item[] = [
-      ...Array.from(this.#hubs.values(), ({ view, since }): Item => ({ kind: "hub", ...view, since })),
-      ...Array.from(this.#coordinators, ([parent, hubId]): Item => ({ kind: "coordinator", parent, hubId })),
-      ...Array.from(this.links(), ({ origin, record }) => linksItem(origin, record)),
-      ...Array.from(this.latencies(), ({ origin, record }) => latencyItem(origin, record)),
-      ...Array.from(this.clusters(), (view): Item => ({ kind: "cluster", ...view })),
-    ];
-    return {
-      hub_id: this.hubId,
-      protocol_version: RELEASED_VERSION,
-      version: this.#version,
-      network_version: this.#networkVersion,
-      changed_at: this.#changedAt,
-      whole: encodeItems(items, RELEASED_VERSION),
-      supplement: supplementFor(items),
-      changes: NOTHING,
-      ...(services && { only: { services, sums: [] } }),
-    };
   }
 
   #cover(only: MirrorAnswer["only"]): void {

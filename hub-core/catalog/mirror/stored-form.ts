@@ -1,7 +1,9 @@
 /** Copies of the catalog are stored in the previous release's version, so that a rollback finds them readable. */
-import { CLUSTER_DEFAULTS } from "../../base/wire/catalog.ts";
+import { NO_EXTENSION } from "../../base/wire/catalog.ts";
 import { NEWEST_VERSION, RELEASED_VERSION } from "../../base/wire/versions.ts";
-import { decodeItems, encodeItems, type Item } from "./items.ts";
+import { decodeItems, encodeItems, type Item, latencyItem, linksItem } from "./items.ts";
+import type { Mirror } from "./mirror.ts";
+import type { MirrorAnswer } from "./mirror-source.ts";
 import { binaryOf, bytesOf, piecesOf, type SliceUpdate } from "./slice-updates.ts";
 
 /** Repeats the clusters that lose fields in the stored version. The previous release ignores it. */
@@ -12,16 +14,37 @@ export interface Supplement {
 
 type StoredSlice = SliceUpdate & { readonly supplement?: Supplement | undefined };
 
-export function supplementFor(items: readonly Item[]): Supplement {
-  const extended = items.filter(
-    (item) => item.kind === "cluster" && item.record.extension !== CLUSTER_DEFAULTS.extension,
-  );
+function supplementFor(items: readonly Item[]): Supplement {
+  const extended = items.filter((item) => item.kind === "cluster" && item.record.extension !== NO_EXTENSION);
   return { protocol_version: NEWEST_VERSION, items: btoa(binaryOf(encodeItems(extended, NEWEST_VERSION))) };
 }
 
 export function readSupplement(supplement: Supplement | undefined): Iterable<Item> {
   if (!supplement || supplement.protocol_version > NEWEST_VERSION) return [];
   return decodeItems(bytesOf(supplement.items), supplement.protocol_version);
+}
+
+/** A snapshot from which another isolate can build the mirror. */
+export function toStoredMirror(mirror: Mirror): MirrorAnswer {
+  const services = mirror.covered;
+  const items: Item[] = [
+    ...Array.from(mirror.hubs(), (view): Item => ({ kind: "hub", ...view, since: mirror.hubSince(view.hubId) })),
+    ...Array.from(mirror.coordinators(), ([parent, hubId]): Item => ({ kind: "coordinator", parent, hubId })),
+    ...Array.from(mirror.links(), ({ origin, record }) => linksItem(origin, record)),
+    ...Array.from(mirror.latencies(), ({ origin, record }) => latencyItem(origin, record)),
+    ...Array.from(mirror.clusters(), (view): Item => ({ kind: "cluster", ...view })),
+  ];
+  return {
+    hub_id: mirror.hubId,
+    protocol_version: RELEASED_VERSION,
+    version: mirror.version,
+    network_version: mirror.networkVersion,
+    changed_at: mirror.changedAt,
+    whole: encodeItems(items, RELEASED_VERSION),
+    supplement: supplementFor(items),
+    changes: new Uint8Array(),
+    ...(services && { only: { services, sums: [] } }),
+  };
 }
 
 /** `slice` must be complete. */

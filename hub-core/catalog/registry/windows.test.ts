@@ -5,7 +5,15 @@ import { type ClusterRecord, recordBody } from "../../base/wire/catalog.ts";
 import { decode, encode } from "../../base/wire/codec.ts";
 import { MAX_WINDOWS } from "../../base/wire/decisions.ts";
 import { NEWEST_VERSION, RELEASED_VERSION, WINDOW_PLANS_SINCE } from "../../base/wire/versions.ts";
-import { fromStoredSlice, Mirror, MirrorSource, SliceCopy, SliceSource, toStoredSlice } from "../mirror/index.ts";
+import {
+  fromStoredSlice,
+  Mirror,
+  MirrorSource,
+  SliceCopy,
+  SliceSource,
+  toStoredMirror,
+  toStoredSlice,
+} from "../mirror/index.ts";
 import { decodeItems, encodeItems } from "../mirror/items.ts";
 import { decisionsOf } from "./conversion/records.ts";
 import { windowsOf } from "./model/windows.ts";
@@ -92,9 +100,9 @@ test("REG-160: stored copies keep the last resort, and are readable without it",
   plan(0, 600);
   const { catalog } = world.registry("g");
   const servesIn = (mirror: Mirror): boolean => mayServeInWindow(mirror.cluster("a")?.record as ClusterRecord);
-  const exported = new Mirror(
-    new MirrorSource("g", catalog).since({ standing: null, protocolVersion: NEWEST_VERSION }),
-  ).export();
+  const exported = toStoredMirror(
+    new Mirror(new MirrorSource("g", catalog).since({ standing: null, protocolVersion: NEWEST_VERSION })),
+  );
   const sections = new SliceSource(catalog).sections(["web"], null, NEWEST_VERSION);
   const stored = toStoredSlice({ sections, protocol_version: NEWEST_VERSION, changed_at: 0 });
   expect([exported.protocol_version, stored.protocol_version]).toEqual([RELEASED_VERSION, RELEASED_VERSION]);

@@ -2,6 +2,7 @@
 import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
+import { toStoredMirror } from "../../../hub-core/catalog/mirror/index.ts";
 import { digestOf, essenceOf } from "../../base/following/essence.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";
@@ -124,7 +125,7 @@ export class Replica {
       ...this.feature?.received,
       ...this.revoked.received,
       catalog: {
-        ...mirror.export(),
+        ...toStoredMirror(mirror),
         ...status,
         ...(sites && { sites }),
         ...(cutOffSince !== null && { cut_off_since: cutOffSince }),
