@@ -13,9 +13,9 @@ import {
 } from "../http/route-query.ts";
 import { type RequestedPath, requestedPath } from "./requested-path.ts";
 import type { Spillable } from "./spilling/queues.ts";
-import { MAX_PASSES, passesOf } from "./upstream-request.ts";
+import { MAX_PASSES, passesOf, proxyLoop } from "./upstream-request.ts";
 
-interface ProxyCall {
+export interface ProxyCall {
   readonly path: RequestedPath;
   readonly query: RouteQuery;
   readonly position: Coordinates | null;
@@ -69,9 +69,7 @@ export function readCall(url: URL, service: string, headers: HeaderReader): Prob
   const stated = headers.get(POSITION_HEADER);
   const position = stated === null ? null : positionOf(stated);
   if (stated !== null && !position) return INVALID_POSITION;
-  if (passesOf(headers) < MAX_PASSES) return { path, query, position };
-  const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
-  return { status: 508, code: "proxy_loop", detail };
+  return passesOf(headers) < MAX_PASSES ? { path, query, position } : proxyLoop(service);
 }
 
 function positionOf(text: string): Coordinates | null {

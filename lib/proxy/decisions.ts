@@ -25,7 +25,8 @@ export interface Facts {
   readonly hasDelay: boolean;
   /** Half of the timeout has passed. */
   readonly isOverdue: boolean;
-  readonly isSite: boolean;
+  /** The rule of that name in `PassageRules`. */
+  readonly resendsReads: boolean;
   /** No region answers, so the catalog may be old. */
   readonly isCutOff: boolean;
   readonly hasAffinity: boolean;
@@ -63,8 +64,8 @@ export const DECISIONS = {
   /** Does the same endpoint get the request again after a connection error? It may just have closed an idle connection. */
   resend: [
     [{ body: "stream" }, false],
-    [{ isSite: true, isSafe: true, hasAffinity: true }, true],
-    [{ isSite: true, isSafe: true, hasNext: false }, true],
+    [{ resendsReads: true, isSafe: true, hasAffinity: true }, true],
+    [{ resendsReads: true, isSafe: true, hasNext: false }, true],
     [{}, false],
   ],
   /** May a second cluster get the request while the first still has it? */
@@ -72,7 +73,7 @@ export const DECISIONS = {
     [{ isRead: true, body: "none", hasNext: true, isExhausted: false }, true],
     [{}, false],
   ],
-  /** Does a site hedge now? A slow read may be a long poll, which a second cluster would answer with "unknown session". */
+  /** Is a checked read hedged now? A slow read may be a long poll, which a second cluster would answer with "unknown session". */
   hedgeVisitor: [
     // Without hubs that judge whether the cluster hangs, only a visitor who has a session to lose keeps waiting.
     [{ isCutOff: true, holdsSession: true, isOverdue: false }, false],
@@ -99,7 +100,7 @@ export const DECISIONS = {
     [{ holdsSession: true, isRefusing: false }, true],
     [{}, false],
   ],
-  /** Does the visitor get a cookie for the cluster that answered? */
+  /** Does the visitor get a cookie for the endpoint that answered, if the visitor's cookie names no endpoint or another? */
   pin: [
     // If every cluster answers 503, the last one that was tried is no better than the visitor's own.
     [{ ending: "failed" }, false],
@@ -107,8 +108,7 @@ export const DECISIONS = {
     [{ ending: "erred" }, false],
     // One request that another endpoint had to answer does not end a session. Without hubs, nothing else could end it.
     [{ isKept: true, isRefusing: false, isCutOff: false }, false],
-    [{ holdsSession: false }, true],
-    [{}, false],
+    [{}, true],
   ],
 } as const satisfies Record<string, readonly Row[]>;
 

@@ -23,7 +23,10 @@ export const KEPT_FOR_FAILURES = 0.5;
 /** All requests of this isolate or process share it. */
 const sharedBudget = new Budget(PROXY_RETRIES);
 
-type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
+export type ProxyLimits = Pick<
+  Settings["proxy"],
+  "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart"
+>;
 
 export interface Call<A extends Answer> {
   readonly method: string;
@@ -32,7 +35,7 @@ export interface Call<A extends Answer> {
   readonly isAnsweredOnce?: boolean;
   /** Aborts when the client disconnects. Null leaves it to the runtime, which then cancels the whole request. */
   readonly gone: Signal | null;
-  readonly limits: Limits;
+  readonly limits: ProxyLimits;
   readonly transport: Transport<A>;
   readonly now: () => Millis;
   readonly observer?: Observer | undefined;
@@ -130,7 +133,7 @@ export async function firstAnswer<A extends Answer>(
       // The head of a gRPC call shows only that the endpoint accepts connections.
       if (ended.answer?.endsWithStatus && !outliers.isDown(attempt.key)) return;
       if (ended.answer || ended.ending === "failed" || !gone?.aborted)
-        judge(attempt, ended, payload, isFull ? { ...choice, mayEject: false } : choice, now());
+        judge(attempt, ended, payload, choice, now(), isFull === true);
     });
     running.push(attempt);
     call.trail?.attempts.push(attempt);
@@ -215,7 +218,14 @@ function resultOf({ ending, answer }: Ended<Answer>, payload: Payload): Result {
 }
 
 /** Decides what an attempt says about its cluster. */
-function judge(attempt: Attempt<Answer>, ended: Ended<Answer>, payload: Payload, choice: Choice, now: Millis): void {
+function judge(
+  attempt: Attempt<Answer>,
+  ended: Ended<Answer>,
+  payload: Payload,
+  choice: Choice,
+  now: Millis,
+  isFull = false,
+): void {
   const { target, key, askedAt } = attempt;
   const { outliers, times } = choice.stats;
   let { ending, answer } = ended;
@@ -227,8 +237,9 @@ function judge(attempt: Attempt<Answer>, ended: Ended<Answer>, payload: Payload,
   const tookMs = (attempt.endedAt ?? now) - askedAt;
   const isCached = answer !== null && isFromCache(answer);
   if (isCached) outliers.bypassed(key);
+  const circumstances = isFull ? { page: choice.page, mayEject: false } : choice;
   const isEjected =
-    !isCached && !mayBeTheClient && isCausedByCluster(ending) && outliers.note(key, ending, now, tookMs, choice);
+    !isCached && !mayBeTheClient && isCausedByCluster(ending) && outliers.note(key, ending, now, tookMs, circumstances);
   const isDoubtful = isEjected || (!mayBeTheClient && ["unsent", "broken", "failed"].includes(ending));
   if (ending === "answered") times?.add(tookMs);
   choice.judged?.(target, { ending, tookMs, answer, isEjected, isDoubtful });

@@ -79,9 +79,9 @@ export function isSameEndpoint(a: Named, b: Named): boolean {
   return a.cluster_id === b.cluster_id && a.url === b.url;
 }
 
-/** What a site knows about a request. */
+/** What the caller knows about a request. */
 export interface Circumstances {
-  readonly page?: string;
+  readonly page?: string | undefined;
   /** With false, only a refused connection ejects. */
   readonly mayEject?: boolean;
 }

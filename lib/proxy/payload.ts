@@ -16,7 +16,7 @@ export type Upload =
   | { readonly body: object | null; payload(maxBytes: number, now: () => Millis): Promise<Payload | BodyFault> };
 
 /** Only one of `body` and `arrayBuffer` is read. */
-interface WebUpload {
+export interface WebUpload {
   readonly method: string;
   readonly headers: HeaderReader;
   readonly body: ReadableStream | null;

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { PROXY_RULES, SITE_RULES } from "../visit/rules.ts";
 import { Outliers } from "./outliers.ts";
 import type { Upload } from "./payload.ts";
 import { forward } from "./pipeline.ts";
@@ -12,7 +13,7 @@ async function phases(send: Transport<Answer>["send"], body: ReadableStream | nu
   await forward({
     request: { method, body, headers: { get: () => null }, arrayBuffer: async () => new ArrayBuffer(0) },
     method,
-    isSite: false,
+    rules: PROXY_RULES,
     isUpgrade: false,
     gone: null,
     now: Date.now,
@@ -68,7 +69,7 @@ async function writes(atA: Answer | "hangs", ms: number, request?: Upload): Prom
     await forward<Answer, void>({
       request: request ?? new Request("https://shop.example"),
       method: "POST",
-      isSite: true,
+      rules: SITE_RULES,
       isUpgrade: false,
       gone: client.signal,
       now: () => now,

@@ -13,10 +13,22 @@ import { type Answer, type BodyEnd, Unsent, type Watch } from "./transport.ts";
 /** A page without Content-Length looks like a stream, so a response gets this long before it is closed. */
 const PAGE_MS: DurationMs = 1_000;
 
-/** One request, and all that differs between a site, `/proxy` and the agent. `R` is the response to the client. */
+/** The rows of `lib/visit/rules.ts` that the pipeline reads. */
+export interface PassageRules {
+  /** Whether a read that must stay at its endpoint is sent there again after a connection error. */
+  readonly resendsReads: boolean;
+  /** Whether a page with which Cloudflare reports that it cannot reach an origin becomes a failure. */
+  readonly hidesCloudflareErrors: boolean;
+  /** Whether the client gets a status outside 200 to 599, if the transport can pass it on. */
+  readonly passesAnyStatus: boolean;
+  /** Whether `ended` is called. */
+  readonly countsBrokenBodies: boolean;
+}
+
+/** One request, with a method for each phase. `R` is the response to the client. */
 export interface Passage<A extends Answer, R = unknown> extends Call<A> {
   readonly request: Upload;
-  readonly isSite: boolean;
+  readonly rules: PassageRules;
   /** After it has returned `Leases`, it is called again with the active cluster. Null means that there is no cluster. */
   choose(active?: ClusterId): Promise<Choice | Leases | null>;
   answer(answer: A, outcome: Outcome): R | Promise<R>;
@@ -87,9 +99,10 @@ async function awaitFence({ keeper, source }: Leases): Promise<Fence | undefined
 }
 
 function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choice: Choice, fence?: Fence): Send<A> {
-  const { method, isSite, transport, now } = passage;
+  const { method, transport, now } = passage;
+  const { resendsReads } = passage.rules;
   const { named, stats, hasAffinity = false, isLastResort } = choice;
-  const facts = { isSite, hasAffinity, isSafe: isSafe(method), body: payload.kind, hasNext: named.length > 1 };
+  const facts = { resendsReads, hasAffinity, isSafe: isSafe(method), body: payload.kind, hasNext: named.length > 1 };
   const mustKnow = isLastResort || payload.kind === "stream" || !facts.isSafe;
   const broken = payload.kind === "stream" ? payload.broken : null;
   const plain: Send<A> = (target, control) => {
@@ -110,28 +123,30 @@ function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choic
 
 function followed<A extends Answer>(passage: Passage<A>, outcome: Outcome<A>): A {
   const { transport, observer, method } = passage;
+  const { countsBrokenBodies } = passage.rules;
   const answer = outcome.answer as A;
   const isWanted =
     outcome.judgeEnd ||
     observer?.awaitsBody(outcome.target) ||
-    (transport.followsAll && passage.ended && hasFiniteBody(method, answer));
+    (transport.followsAll && countsBrokenBodies && hasFiniteBody(method, answer));
   if (!isWanted || !transport.follow) return answer;
   return transport.follow(answer, (end) => {
     outcome.judgeEnd?.(end);
     observer?.ended(outcome.target, end);
-    passage.ended?.(end, outcome);
+    if (countsBrokenBodies) passage.ended?.(end, outcome);
   });
 }
 
 function failureOf(passage: Passage<Answer>, payload: Payload, { answer, ending }: Outcome): Failure | null {
-  const { method, gone, isSite, isUpgrade } = passage;
+  const { method, gone, rules, isUpgrade } = passage;
   if (gone?.aborted) return "gone";
   if (payload.kind === "stream" && payload.broken?.aborted) return payload.broken.reason as BodyFault;
   // An application that needs a length has seen an empty body, and the visitor must not take that for success.
   if (payload.kind === "stream" && payload.isUnread?.() && answer && isSuccess(answer)) return "broken";
-  // A site shows its own page instead of the one with which Cloudflare reports that it cannot reach an origin.
-  if (answer && !(isSite && isOfCloudflare(answer)))
-    return isFinalStatus(answer.status) || (isSite && answer.isOwn) || (answer.status === 101 && isUpgrade)
+  if (answer && !(rules.hidesCloudflareErrors && isOfCloudflare(answer)))
+    return isFinalStatus(answer.status) ||
+      (rules.passesAnyStatus && answer.isOwn) ||
+      (answer.status === 101 && isUpgrade)
       ? null
       : "invalid";
   if (ending === "timeout" || answer?.status === ORIGIN_TIMEOUT) return "timeout";

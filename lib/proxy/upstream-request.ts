@@ -1,10 +1,10 @@
-/** Builds the URL and headers of the request that the proxy sends to a cluster. */
+/** The URL of the request that a proxy sends to a cluster, and what a proxy reads from the client's headers. */
 import { decodeJwt } from "jose";
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import { isForFederation, isIssuer, type OidcConfig } from "../../hub-core/base/network/oidc.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
 import { bearerToken, TOKEN_HEADER } from "../http/bearer-token.ts";
-import { HeaderCopy, type HeaderEditor, type HeaderReader, type NamedHeaders } from "../http/request-head.ts";
-import { REQUEST_ID_HEADER } from "../http/request-id.ts";
+import type { HeaderReader } from "../http/request-head.ts";
 import { endpointOf } from "./endpoint.ts";
 import type { RequestedPath } from "./requested-path.ts";
 
@@ -20,12 +20,8 @@ export const HOP_BY_HOP = [
   "transfer-encoding",
   "upgrade",
 ];
-/** Other headers with which a client could spoof the original host or URL. */
-export const OTHER_FORWARDED =
-  /^(forwarded|x-forwarded-(?!(for|host|proto)$).*|x-original-(host|url)|x-rewrite-url|x-host)$/;
-/** Internal headers of MPREG and Cloudflare, which clusters do not receive. */
-const OWN = /^(x-mpreg-|cf-)/;
-const PSEUDONYM = "1.1 mpreg";
+/** What a proxy adds to `Via`. */
+export const VIA_ENTRY = "1.1 mpreg";
 /** Hop limit. It stops loops when a cluster's address points back at an edge. */
 export const MAX_PASSES = 3;
 
@@ -37,79 +33,21 @@ export function upstreamUrl(address: string, { rest, search }: Pick<RequestedPat
   return `${base}/${rest}${both === "" ? search : `?${both}`}`;
 }
 
-type Received = Pick<Request, "headers" | "cf">;
-
 export const ORIGIN_HEADER = "x-mpreg-origin";
 export const ADDRESS_HEADER = "x-mpreg-client-address";
+/** A caller may repeat a request whose error lacks this header, because no cluster has got it. */
+export const ATTEMPTS_HEADER = "x-mpreg-attempts";
 
-/** The client of a caller that passes the response on. */
-export interface Visitor {
-  /** The visitor sees the service at the root of this origin. */
-  readonly origin: URL;
-  readonly address: string | null;
-}
+/** Identifies this federation's own tokens. */
+type OwnTokens = Pick<Federation["settings"]["security"], "issuer" | "audience"> & {
+  readonly oidc?: OidcConfig | null;
+};
 
-export interface Passing {
-  /** The request id, which the client also receives. */
-  readonly requestId: string;
-  /** Identifies this federation's own tokens, which are stripped. Other tokens are passed to the cluster. */
-  readonly tokens: Pick<Federation["settings"]["security"], "issuer" | "audience"> & {
-    readonly oidc?: OidcConfig | null;
-  };
-  /** True if `authorization` is already known to hold one of them. */
-  readonly isVerified?: boolean;
-  readonly visitor?: Visitor | null;
-}
-
-/** `given` is a copy of the request's headers, if the caller already has one. */
-export function upstreamHeaders(
-  request: Received,
-  url: URL,
-  passing: Passing,
-  given: HeaderCopy = new HeaderCopy(request.headers),
-): Headers {
-  const headers = new Headers(request.headers);
-  rewriteRequest(headers, given, peerOf(request.cf), url, passing);
-  if (isWebSocket(given)) headers.set("upgrade", "websocket");
-  return headers;
-}
-
-/** Changes `headers`, which is a copy of `given`, into those for the cluster. */
-export function rewriteRequest(
-  headers: HeaderEditor,
-  given: NamedHeaders,
-  peer: string | null,
-  url: URL,
-  { requestId, tokens, isVerified, visitor }: Passing,
-): void {
-  // Trust `cf-connecting-ip` only on Cloudflare. Elsewhere any client can set it.
-  const known = visitor ? visitor.address : peer === null ? given.get("cf-connecting-ip") : null;
-  const isFirstProxy = Boolean(visitor) || known !== null;
-  const hopByHop = hopByHopOf(given);
-  for (const name of given.names) {
-    // Services build links from these headers. On Cloudflare no trusted proxy is in front, so drop the client's values.
-    const isSpoofed = isFirstProxy && OTHER_FORWARDED.test(name);
-    if (name === "host" || isSpoofed || hopByHop.includes(name) || OWN.test(name)) headers.delete(name);
-  }
-  const authorization = given.get("authorization");
-  const isRepeated = authorization !== null && authorization === given.get(TOKEN_HEADER);
-  if (isVerified || isRepeated || isOurs(bearerToken(authorization), tokens)) headers.delete("authorization");
-  const kept = (name: string): string | null => (hopByHop.includes(name) ? null : given.get(name));
-  const client = known ?? peer;
-  const passed = kept("x-forwarded-for");
-  // Earlier entries are client-controlled. The last one is the address that the edge saw.
-  if (client !== null && passed?.split(",").at(-1)?.trim() !== client) {
-    headers.set("x-forwarded-for", passed === null ? client : `${passed}, ${client}`);
-  }
-  // Cloudflare appends to `x-forwarded-for` on the way to a proxied host, so no position in that list is reliable.
-  if (client !== null) headers.set(ADDRESS_HEADER, client);
-  else if (visitor) headers.delete("x-forwarded-for");
-  const isSaid = (name: string): boolean => !isFirstProxy && kept(name) !== null;
-  headers.set(REQUEST_ID_HEADER, requestId);
-  if (!isSaid("x-forwarded-host"))
-    headers.set("x-forwarded-host", visitor?.origin.host ?? given.get("host") ?? url.host);
-  if (!isSaid("x-forwarded-proto")) headers.set("x-forwarded-proto", (visitor?.origin ?? url).protocol.slice(0, -1));
-  headers.append("via", PSEUDONYM);
+/** Whether `authorization` holds a token of this federation. Other tokens are meant for the cluster. */
+export function hasOwnToken(headers: HeaderReader, tokens: OwnTokens): boolean {
+  const authorization = headers.get("authorization");
+  if (authorization === null) return false;
+  return authorization === headers.get(TOKEN_HEADER) || isOurs(bearerToken(authorization), tokens);
 }
 
 /** Whether a cluster can tell who the client is. `cookies` are the ones that the cluster gets. */
@@ -126,8 +64,13 @@ export function passesOf(headers: HeaderReader): number {
     headers
       .get("via")
       ?.split(",")
-      .filter((hop) => hop.trim() === PSEUDONYM).length ?? 0
+      .filter((hop) => hop.trim() === VIA_ENTRY).length ?? 0
   );
+}
+
+export function proxyLoop(service: string): Problem {
+  const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
+  return { status: 508, code: "proxy_loop", detail };
 }
 
 /** The standard hop-by-hop headers and those listed in `Connection`. */
@@ -148,7 +91,7 @@ export function peerOf(cf: Request["cf"]): string | null {
 }
 
 /** Compares only issuer and audience. Stripping a token does not require verifying it. */
-function isOurs(token: string | null, { issuer, audience, oidc }: Passing["tokens"]): boolean {
+function isOurs(token: string | null, { issuer, audience, oidc }: OwnTokens): boolean {
   if (token?.split(".").length !== 3) return false;
   try {
     const { iss, aud, azp } = decodeJwt(token);

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { Session, type SessionOptions } from "../../infra/cli/verify/session.ts";
 import { sites } from "../../infra/cli/verify/sites.ts";
-import { plainPage } from "../../workers/site/pages.ts";
+import { plainPage } from "../../lib/visit/pages.ts";
 
 test.each([
   ["the application's own 404", new Response("no such page", { status: 404 }), "ok", "answered 404"],

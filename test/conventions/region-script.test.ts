@@ -1,3 +1,4 @@
+import { SourceMap, type SourceMapping } from "node:module";
 import { posix } from "node:path";
 import { expect, test } from "vitest";
 import { WORKER_ENTRY } from "../../infra/base/layout.ts";
@@ -71,6 +72,31 @@ test("a first proxied request adds only the proxy", () => {
   const [route, loaded] = [loadedWith(...FIRST_ROUTE), loadedWith(...FIRST_ROUTE, ...proxy)];
   expect(packagesOf(loaded)).toEqual(packagesOf(route));
   expect(bytesOf(loaded) - bytesOf(route)).toBeLessThan(60_000);
+});
+
+/** The bytes of a module that come from source files in `folder`. */
+function bytesFrom(folder: string, name: string): number {
+  if (!sourcesOf(name).some((path) => path.startsWith(folder))) return 0;
+  const map = new SourceMap(JSON.parse(uploaded[`${name}.map`] as string));
+  let bytes = 0;
+  for (const [line, text] of (uploaded[name] as string).split("\n").entries())
+    for (let column = 0; column < text.length; column++) {
+      const { originalSource }: Partial<SourceMapping> = map.findEntry(line, column);
+      if (originalSource?.startsWith(folder)) bytes += 1;
+    }
+  return bytes;
+}
+
+test("the code of a visit is loaded at the first visit, and only the part that the edge's rules name", () => {
+  const ofVisit = (modules: string[]): string[] =>
+    modules.flatMap(sourcesOf).filter((path) => path.startsWith("lib/visit/"));
+  const loaded = loadedWith(...FIRST_ROUTE, "workers/edge/handlers/proxy/passage.ts");
+  expect(ofVisit(loadedWith(...FIRST_ROUTE))).toEqual([]);
+  expect(ofVisit(loaded)).toContain("lib/visit/proxied-visit.ts");
+  expect(ofVisit(loaded).filter((path) => /\/(pages|sampling|measured)\.ts/.test(path))).toEqual([]);
+  const bytes = loaded.reduce((sum, name) => sum + bytesFrom("lib/visit/", name), 0);
+  expect(bytes).toBeGreaterThan(0);
+  expect(bytes).toBeLessThan(18_000);
 });
 
 test("an upload stays small, because the runtime reads all of it at the start", () => {

@@ -3,7 +3,7 @@ import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { NO_BODY } from "../../lib/proxy/payload.ts";
 import type { Answer, Transport } from "../../lib/proxy/transport.ts";
-import type { Visit } from "./visit.ts";
+import type { Visit } from "../../lib/visit/visit.ts";
 
 /** A token has at least 128 bits, in base64url (RFC 8555 §8.3). */
 const CHALLENGE = /^\/\.well-known\/acme-challenge\/[\w-]{22,128}$/;

@@ -31,11 +31,12 @@ import { Outliers } from "../../lib/proxy/outliers.ts";
 import { OVERRIDES } from "../../lib/proxy/overrides.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { Queues } from "../../lib/proxy/spilling/queues.ts";
+import { Affinity } from "../../lib/visit/affinity.ts";
+import { Endpoints } from "../../lib/visit/endpoints.ts";
+import { Sampler } from "../../lib/visit/sampler.ts";
+import type { ClusterStanding } from "../../lib/visit/source.ts";
 import { digestOf, essenceOf } from "../base/following/essence.ts";
-import { Affinity } from "./affinity.ts";
-import { Endpoints } from "./endpoints.ts";
 import type { SiteEnv } from "./env.ts";
-import { Sampler } from "./sampler.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface ServedSite extends Pick<SiteRules["sites"][number], "redirect_to" | "https_only" | "pass"> {
@@ -59,7 +60,7 @@ export interface Service {
 }
 
 /** The visitor for whom clusters are chosen. */
-interface Asker {
+export interface SiteAsker {
   readonly position: Position;
   /** Selects the side of a traffic split. */
   readonly address: string | null;
@@ -68,13 +69,6 @@ interface Asker {
   /** The only cluster that may be used, if the service is `single_active`. */
   readonly active?: ClusterId | undefined;
 }
-
-/**
- * - `usable`: the cluster may keep the visitors that it has.
- * - `failing`: its checks fail, so it is tried only as a last resort.
- * - `closed`: an operator has taken it out of use, or it is gone.
- */
-export type Standing = "usable" | "failing" | "closed";
 
 /** Each service has a table, and a column and a ranking for each position. The router also bounds their total size. */
 const MAX_CACHED = 20_000;
@@ -122,7 +116,7 @@ export class SiteCatalog {
   }
 
   /** The router's choice and its alternatives, without those that this Worker may not fetch. */
-  best(service: Service, asker: Asker, exclude: readonly ClusterId[], now: Millis): Target[] {
+  best(service: Service, asker: SiteAsker, exclude: readonly ClusterId[], now: Millis): Target[] {
     const { position, address, sticky, active } = asker;
     const { name } = service.rules;
     const { splits, asked_at: askedAt = now } = this.snapshot;
@@ -155,7 +149,7 @@ export class SiteCatalog {
    * The clusters that the router leaves out although no operator has closed them, by priority and distance. Their checks
    * may be wrong, or they may have recovered since the last update.
    */
-  lastResorts(service: Service, { position, active }: Asker, exclude: readonly ClusterId[], now: Millis): Target[] {
+  lastResorts(service: Service, { position, active }: SiteAsker, exclude: readonly ClusterId[], now: Millis): Target[] {
     if (active !== undefined) return exclude.includes(active) ? [] : this.#activeTargets(service, active, now);
     const km = ({ record }: ClusterView): number => arcKm(unitVector(position), unitVector(record.coordinates));
     const stopped = ({ record }: ClusterView): number => Number(this.isStopped(service, record.clusterId));
@@ -168,7 +162,7 @@ export class SiteCatalog {
   }
 
   /** A draining cluster is usable only for the sessions that it holds. */
-  standing({ namespace, rules }: Service, cluster: ClusterId, now: Millis): Standing {
+  standing({ namespace, rules }: Service, cluster: ClusterId, now: Millis): ClusterStanding {
     const record = this.#copy.mirror.cluster(cluster)?.record;
     const offered = record?.services.find(({ name }) => name === rules.name);
     if (!record || !offered || record.namespace !== namespace || offered.capacity === 0) return "closed";

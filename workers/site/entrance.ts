@@ -1,9 +1,9 @@
 /** The answers that a site gives instead of its application: redirects, and the page during maintenance. */
 import { PASS_NAME } from "../../hub-core/services/store/feed.ts";
 import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
+import { Page, plainPage } from "../../lib/visit/pages.ts";
+import type { Visit } from "../../lib/visit/visit.ts";
 import type { ServedSite } from "./catalog.ts";
-import { Page, plainPage } from "./pages.ts";
-import type { Visit } from "./visit.ts";
 
 const PASS_COOKIE = new RegExp(`(?:^|[;,] *)${PASS_NAME}=(\\w+)`);
 const PASS_PARAMETER = new RegExp(`[?&]${PASS_NAME}=(\\w+)`);

@@ -1,41 +1,35 @@
 /** A visitor of the site Worker, whose request is sent with `fetch`. */
 import { sentHost } from "../../hub-core/services/declaration/host-header.ts";
-import { isSafe } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { overridden, overridesOf } from "../../lib/proxy/overrides.ts";
-import type { Upload } from "../../lib/proxy/payload.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { relayed } from "../../lib/proxy/relays.ts";
 import { Unsent } from "../../lib/proxy/transport.ts";
 import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
+import type { AnswerEdit, RequestEdit } from "../../lib/visit/messages.ts";
 import { FetchTransport, UNCACHED } from "../base/proxy/transport.ts";
 import type { Scope } from "./follower.ts";
-import { measured } from "./measured.ts";
-import type { Visit } from "./visit.ts";
+import type { SiteVisit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
 /** Cloudflare's cache ignores `Vary` by default. Its keys contain the site's host, so sites never mix. */
 const CACHE: RequestInitCfProperties = { vary: { default: { action: "passthrough" } } };
 
 export class FetchVisitor implements Visitor<Response> {
-  readonly request: Upload;
-  readonly visit: Visit;
+  readonly request: Request;
+  readonly visit: SiteVisit;
   readonly isUpgrade: boolean;
   /** Listening to the request's signal would cost about a tenth of the throughput. */
   readonly gone = null;
-  readonly #request: Request;
 
-  constructor(request: Request, visit: Visit) {
-    const body = !isSafe(visit.method) && visit.headers.get("content-length") === null && request.body;
-    this.request = body ? { body, payload: (maxBytes, now) => measured(request, maxBytes, now) } : request;
-    this.#request = request;
+  constructor(request: Request, visit: SiteVisit) {
+    this.request = request;
     this.visit = visit;
     this.isUpgrade = isWebSocket(visit.headers);
   }
 
-  transport({ site, service, path, rewrite }: Outbound, { env, log }: Scope): FetchTransport {
-    const { visit } = this;
-    const request = this.#request;
+  transport({ site, service, path }: Outbound, rewrite: RequestEdit, { env, log }: Scope): FetchTransport {
+    const { visit, request } = this;
     const { method, scheme, authority } = visit;
     const headers = new Headers(request.headers);
     rewrite(headers);
@@ -91,7 +85,9 @@ export class FetchVisitor implements Visitor<Response> {
     });
   }
 
-  editable(answer: Response): Response {
-    return new Response(answer.body, answer);
+  edited(answer: Response, edit: AnswerEdit): Response {
+    const ours = new Response(answer.body, answer);
+    edit(ours.headers);
+    return ours;
   }
 }

@@ -30,7 +30,7 @@ import { type ServedSite, SiteCatalog } from "./catalog.ts";
 import { regionsToCall, type SiteEnv } from "./env.ts";
 import { completed, isBehind, type Snapshot, timingOf } from "./snapshot.ts";
 import { cacheEntryOf, storeOf } from "./stored-copy.ts";
-import type { Visit } from "./visit.ts";
+import type { SiteVisit } from "./visit.ts";
 
 /** The request on whose behalf the follower works. */
 export interface Scope {
@@ -89,14 +89,9 @@ export class Follower {
 
   /**
    * Plans an update, but not for this moment. It would miss the requests that follow, such as the files of a page, and
-   * the last ones before an isolate ends would need a call of their own.
+   * the last ones before an isolate ends would need a call of their own. Call it again after a response has been counted.
    */
-  updateSoon(scope: Scope, from: Coordinates | null): void {
-    this.afterResponse(scope, from, Date.now());
-  }
-
-  /** Call after a response has been counted. */
-  afterResponse(scope: Scope, from: Coordinates | null, now: Millis): void {
+  updateSoon(scope: Scope, from: Coordinates | null, now: Millis = Date.now()): void {
     this.#watchClock(now);
     this.#pace.noteRequest(this.traffic, now);
     this.#plan(scope, from, MIN_FEED_INTERVAL_MS, now);
@@ -154,7 +149,7 @@ export class Follower {
   }
 
   /** An unknown host needs an update that starts after the visit, because it may just have been applied. */
-  async awaitSite({ host, position }: Visit, scope: Scope): Promise<ServedSite | undefined> {
+  async awaitSite({ host, position }: SiteVisit, scope: Scope): Promise<ServedSite | undefined> {
     const before = this.#started;
     if (this.#mustWait()) await this.#replaceExpired(position, scope);
     await this.#waitUntil(() => this.#finished > before || this.#catalog?.siteOf(host) !== undefined, position, scope);
@@ -172,7 +167,7 @@ export class Follower {
    * Waits for an update if the catalog is old, as it is in an isolate that has had no visitors for a while. With
    * `needsNext`, only an update that starts after this call is recent enough.
    */
-  awaitRecent(visit: Visit, scope: Scope, needsNext?: boolean): Promise<void> {
+  awaitRecent(visit: SiteVisit, scope: Scope, needsNext?: boolean): Promise<void> {
     const before = this.#started;
     return this.#waitUntil(
       () => (needsNext ? this.#finished > before : Date.now() < this.#pace.recentUntil + UPDATE_MS),

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { selected } from "../../hub-core/services/traffic/request-list.ts";
-import { plainPage } from "./pages.ts";
+import { plainPage } from "../../lib/visit/pages.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 
 const CRITICAL = { record: { state: "critical" } } as const;

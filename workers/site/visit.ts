@@ -1,6 +1,5 @@
 /** The facts about a request that need no catalog. No header of the visitor is trusted. */
 
-import type { Millis } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import { hostName } from "../../hub-core/services/declaration/hosts.ts";
 import { countryOf } from "../../hub-core/services/traffic/figures.ts";
@@ -8,24 +7,11 @@ import type { SiteRegion } from "../../hub-core/sites/site-hosts.ts";
 import { HeaderCopy, type NamedHeaders } from "../../lib/http/request-head.ts";
 import { requestIdOf } from "../../lib/http/request-id.ts";
 import { peerOf } from "../../lib/proxy/upstream-request.ts";
+import type { Visit } from "../../lib/visit/visit.ts";
 import { coordinatesOf } from "../base/position/network-position.ts";
 import { nearestRegions, regionsOf, type SiteEnv } from "./env.ts";
 
-export interface Visit {
-  readonly id: string;
-  readonly arrivedAt: Millis;
-  readonly method: string;
-  readonly headers: NamedHeaders;
-  readonly scheme: string;
-  /** The host and the port, as the visitor wrote them. */
-  readonly authority: string;
-  /** The name by which the site is found. */
-  readonly host: string;
-  readonly path: string;
-  /** The query including `?`, or empty. */
-  readonly search: string;
-  /** The visitor's IP address, if it is known. */
-  readonly address: string | null;
+export interface SiteVisit extends Visit {
   readonly position: Position;
   /** The name under which the request counts in the traffic's origins. */
   readonly origin: string;
@@ -34,7 +20,7 @@ export interface Visit {
 /** Parts of a path that `fetch` would resolve. They must not lead out of a prefix, or out of an endpoint's own path. */
 const UNRESOLVED = /\/(\.|%2e)|\\/i;
 
-export function visitOf(request: Request, env: SiteEnv): Visit {
+export function visitOf(request: Request, env: SiteEnv): SiteVisit {
   return visitFrom(request, new HeaderCopy(request.headers), env);
 }
 
@@ -43,7 +29,7 @@ export function visitFrom(
   { url, method, cf }: Pick<Request, "url" | "method" | "cf">,
   headers: NamedHeaders,
   env: SiteEnv,
-): Visit {
+): SiteVisit {
   // Parsing the URL would take longer than choosing the cluster.
   const hostAt = url.indexOf("://") + 3;
   const pathAt = url.indexOf("/", hostAt);

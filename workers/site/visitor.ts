@@ -1,17 +1,17 @@
 /** All that differs between the site Worker and a site process on Node. */
 
-import type { HeaderEditor } from "../../lib/http/request-head.ts";
 import type { Upload } from "../../lib/proxy/payload.ts";
 import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
 import type { Trail } from "../../lib/proxy/trail.ts";
 import type { Answer, Signal, Transport } from "../../lib/proxy/transport.ts";
+import type { AnswerEdit, RequestEdit } from "../../lib/visit/messages.ts";
 import type { Service } from "./catalog.ts";
 import type { Scope } from "./follower.ts";
-import type { Visit } from "./visit.ts";
+import type { SiteVisit } from "./visit.ts";
 
 /** One request in the types of its runtime. `A` is a cluster's response. */
 export interface Visitor<A extends Answer> {
-  readonly visit: Visit;
+  readonly visit: SiteVisit;
   readonly request: Upload;
   readonly isUpgrade: boolean;
   readonly gone: Signal | null;
@@ -19,9 +19,10 @@ export interface Visitor<A extends Answer> {
   trail?: Trail;
   /** Calls `listener` after the last byte of the response. A Worker cannot see that. */
   whenDone?(listener: () => void): void;
-  transport(outbound: Outbound, scope: Scope): Transport<A>;
-  /** Returns the response with headers that may be changed. */
-  editable(answer: A): A & { readonly headers: HeaderEditor };
+  /** `rewrite` changes a copy of the visitor's headers into those for the cluster. */
+  transport(outbound: Outbound, rewrite: RequestEdit, scope: Scope): Transport<A>;
+  /** Returns the response with changed headers. */
+  edited(answer: A, edit: AnswerEdit): A;
 }
 
 export interface Outbound {
@@ -31,6 +32,4 @@ export interface Outbound {
   readonly path: Pick<RequestedPath, "rest" | "search">;
   /** True if every path of the site leads to this service. */
   readonly isWholeSite: boolean;
-  /** Changes a copy of the visitor's headers into those for the cluster. */
-  rewrite(headers: HeaderEditor): void;
 }

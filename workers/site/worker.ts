@@ -5,12 +5,12 @@ import { OUTSIDE_HEADER } from "../../hub-core/sites/outside/check.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import { consoleLog, logLevelOf } from "../../lib/logs/log.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
+import { Page, plainPage } from "../../lib/visit/pages.ts";
+import { enterSite } from "./door.ts";
 import { turnedAway } from "./entrance.ts";
 import type { SiteEnv } from "./env.ts";
 import { FetchVisitor } from "./fetch-visitor.ts";
 import { Follower, type Scope } from "./follower.ts";
-import { serve } from "./forward.ts";
-import { Page, plainPage } from "./pages.ts";
 import { visitOf } from "./visit.ts";
 import type { Visitor } from "./visitor.ts";
 
@@ -45,7 +45,7 @@ export function siteWorker(): SiteWorker {
       }
       const site = follower.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
       follower.updateSoon(scope, visit.position);
-      if (site?.service) return await serve(visitor, site, site.service, follower, scope);
+      if (site?.service) return await enterSite(visitor, site, site.service, follower, scope);
       return (site && turnedAway(visit, site)) ?? plainPage(follower.catalog ? 404 : 503, id);
     } catch (error) {
       id ??= randomUuid();

@@ -1,4 +1,4 @@
-/** The agent's part in each phase of a proxied request, which goes directly to the best cluster. */
+/** Reads a request to the agent's `/proxy`, and hands it to `lib/visit`. It goes directly to the best cluster. */
 
 import { isUtf8 } from "node:buffer";
 import type { Socket } from "node:net";
@@ -9,31 +9,34 @@ import type { PathLearner } from "../../../client/paths/learner.ts";
 import { connectThrough, connectToProxy, proxyHeaders } from "../../../client/proxy-socket.ts";
 import type { RouteQuery } from "../../../client/route.ts";
 import { steadyNow } from "../../../client/steady-clock.ts";
-import type { Decision } from "../../../client/typed.ts";
-import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import { REQUEST_ID_HEADER, requestIdOf } from "../../../lib/http/request-id.ts";
-import { clustersIn, type Target, withSiblings } from "../../../lib/proxy/candidates.ts";
-import { CONSTRAINT_HEADERS, readCall, spillableOf } from "../../../lib/proxy/constraints.ts";
+import { CONSTRAINT_HEADERS, readCall } from "../../../lib/proxy/constraints.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
-import { forward, type Leases } from "../../../lib/proxy/pipeline.ts";
-import { problemOf } from "../../../lib/proxy/problems.ts";
+import type { ProxyLimits } from "../../../lib/proxy/failover.ts";
+import type { Leases } from "../../../lib/proxy/pipeline.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
-import { breadthFor, statsOf } from "../../../lib/proxy/service-stats.ts";
-import { ATTEMPTS_HEADER, provenanceOf, rewriteAnswer } from "../../../lib/proxy/upstream-answer.ts";
-import { hasCredentials, rewriteRequest, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
+import { breadthFor } from "../../../lib/proxy/service-stats.ts";
+import { Trail } from "../../../lib/proxy/trail.ts";
+import { hasOwnToken, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import { LeaseKeeper, type LeaseSource } from "../../../lib/single-active/lease-keeper.ts";
+import { attemptsOf, type ProblemAnswer } from "../../../lib/visit/problems.ts";
+import { type Door, ProxiedVisit } from "../../../lib/visit/proxied-visit.ts";
+import { visitOfCaller } from "../../../lib/visit/proxy-call.ts";
+import { PROXY_RULES } from "../../../lib/visit/rules.ts";
+import { defaultService, type VisitedService } from "../../../lib/visit/visit.ts";
 import { escapedBytes, type HeaderList } from "../../base/http/header-list.ts";
 import type { Incoming } from "../../base/http/incoming.ts";
 import type { Sender } from "../../base/http/messages.ts";
 import { cachedOrigin, Origin, originOf } from "../../base/http/origin.ts";
-import { NodeTransport, type Route } from "../../base/http/transport.ts";
+import { type ClusterAnswer, NodeTransport, type Route } from "../../base/http/transport.ts";
 import { uploadOf } from "../../base/http/upload.ts";
 import { errorOf, noCatalog, problemFor, sendJson } from "./answers.ts";
+import { AgentSource } from "./source.ts";
 
 /** Adds the agent's position and namespace to a query that has none. */
 type WithDefaults = (query: RouteQuery) => RouteQuery;
-type Settings = NonNullable<LocalRouter["proxy"]>;
+type Settings = NonNullable<Awaited<ReturnType<LocalRouter["proxyFor"]>>>;
 
 /** Clusters per decision. If all of them fail, a further decision excludes them. */
 const CANDIDATES = 8;
@@ -64,83 +67,24 @@ export class LocalProxy {
     const query: RouteQuery = { ...asked, limit: String(breadthFor(namespace, service, CANDIDATES, steadyNow())) };
     const settings = await this.#router.proxyFor(namespace, service);
     if (!settings) throw noCatalog(this.#router.failure);
-    const requestId = requestIdOf(given);
-    const headers = given.clone();
-    rewriteRequest(headers, given, incoming.address, url, { requestId, tokens: settings.tokens });
-    const own = this.#learner.own(query);
-    let decision: Decision;
-    /** Decides again until the route has a cluster that this proxy can reach. */
-    const findUsable = (route: Decision | null, passed: readonly string[], failed: readonly string[]): Target[] => {
-      if (!route) return [];
-      decision = route;
-      const targets = targetsOf(route, settings, this.#router, query);
-      return targets.length > 0 ? targets : findOthers([...passed, ...clustersIn(route)], failed);
-    };
-    const findOthers = (passed: readonly string[], failed: readonly string[]): Target[] => {
-      const exclude = [query.exclude ?? "", ...passed].join();
-      return findUsable(this.#router.routeFromCopy({ ...query, exclude }, own, failed), passed, failed);
-    };
-    // An error can follow an attempt whose outcome it does not know, for example after a lease has ended.
-    let ended = 0;
-    const attempts = (): Record<string, string> => (ended === 0 ? {} : { [ATTEMPTS_HEADER]: String(ended) });
-    await forward({
-      request: uploadOf(incoming),
-      method,
-      isSite: false,
-      isUpgrade: incoming.upgrade !== null,
-      isAnsweredOnce: !settings.retry_with_credentials && hasCredentials(headers),
-      gone: incoming,
-      now: steadyNow,
-      limits: {
-        timeoutMs: settings.timeout_ms,
-        maxRequestBytes: settings.max_request_bytes,
-        hedgeAfter: settings.hedge_after_p95 ? "p95" : settings.hedge_after_ms,
-        maxAttempts: settings.max_attempts,
-        retryPart: settings.retry_budget,
-      },
-      transport: new NodeTransport(incoming, headers, (target) => routeTo(target.url, path)),
-      choose: async (active) => {
-        if (!active || decision.chosen.cluster_id !== active) decision = await this.#router.route(query, own);
-        if (!active && decision.active) return this.#leasesOf(namespace, service, query);
-        return {
-          named: findUsable(decision, [], []),
-          stats: statsOf(namespace, service),
-          spillable: spillableOf(call),
-          others: async (tried) => findOthers(tried, tried),
-          judged: ({ cluster_id: clusterId }, { ending, answer, tookMs }) => {
-            ended += 1;
-            // The learner would attribute the time to the stated position, and not to this machine.
-            if (ending === "answered" && answer && !position)
-              this.#learner.answered(query, decision, { clusterId, tookMs, headers: answer.headers });
-          },
-        };
-      },
-      answer(exchange, outcome) {
-        const mapping = {
-          endpoint: outcome.target.url,
-          under: path.prefix,
-          publicHost: headers.get("x-forwarded-host"),
-          isBelow: url.pathname.length > path.prefix.length,
-          location: absolute(exchange.headers.get("location"), upstreamUrl(outcome.target.url, path)),
-          isSandboxed: settings.sandbox_pages,
-        };
-        exchange.deliver(incoming, (theirs) => {
-          rewriteAnswer(theirs, provenanceOf(outcome, decision.decision_id), mapping);
-          theirs.set(REQUEST_ID_HEADER, requestId);
-        });
-      },
-      refuse(failure, outcome) {
-        if (failure === "gone") return;
-        const { problem } = errorOf(
-          problemOf(failure, outcome, { method, decision, maxRequestBytes: settings.max_request_bytes }),
-        );
-        sendJson(incoming, problem.status, problem, outcome ? provenanceOf(outcome, decision.decision_id) : attempts());
-      },
-    }).catch((error: unknown) => {
-      if (ended === 0 || incoming.isAnswered) throw error;
-      const problem = problemFor(error);
-      sendJson(incoming, problem.status, problem, attempts());
+    const id = requestIdOf(given);
+    const request = { id, method, headers: given, url, path, hasOwnToken: hasOwnToken(given, settings.tokens) };
+    const visit = visitOfCaller(request, incoming.address);
+    const source = new AgentSource(this.#router, this.#learner, {
+      call,
+      query,
+      trail: new Trail(visit, namespace, service),
+      mayBePrivate: settings.private_endpoints !== false,
+      leases: () => this.#leasesOf(namespace, service, query),
     });
+    const context = { visit, service: serviceOf(namespace, service, settings, path), rules: PROXY_RULES, source };
+    try {
+      await new ProxiedVisit(context, doorOf(incoming, path, id)).carry();
+    } catch (error) {
+      if (source.trail.attempts.length === 0 || incoming.isAnswered) throw error;
+      const problem = problemFor(error);
+      sendJson(incoming, problem.status, problem, attemptsOf(source.trail));
+    }
   }
 
   #leasesOf(namespace: string, service: string, query: RouteQuery): Leases {
@@ -162,6 +106,46 @@ export class LocalProxy {
   }
 }
 
+function serviceOf(namespace: string, name: string, settings: Settings, path: RequestedPath): VisitedService {
+  const limits: ProxyLimits = {
+    timeoutMs: settings.timeout_ms,
+    maxRequestBytes: settings.max_request_bytes,
+    hedgeAfter: settings.hedge_after_p95 ? "p95" : settings.hedge_after_ms,
+    maxAttempts: settings.max_attempts,
+    retryPart: settings.retry_budget,
+  };
+  return {
+    ...defaultService(namespace, name, limits),
+    prefix: path.prefix,
+    retriesWithCredentials: settings.retry_with_credentials === true,
+    isSandboxed: settings.sandbox_pages,
+  };
+}
+
+function doorOf(incoming: Incoming, path: RequestedPath, requestId: string): Door<ClusterAnswer, ProblemAnswer, void> {
+  return {
+    request: uploadOf(incoming),
+    isUpgrade: incoming.upgrade !== null,
+    gone: incoming,
+    now: steadyNow,
+    transport(rewrite) {
+      const headers = incoming.headers.clone();
+      rewrite(headers);
+      return new NodeTransport(incoming, headers, (target) => routeTo(target.url, path));
+    },
+    locationOf: (answer, target) => absolute(answer.headers.get("location"), upstreamUrl(target.url, path)),
+    respond(answer, edit) {
+      answer.deliver(incoming, (headers) => {
+        edit?.(headers);
+        headers.set(REQUEST_ID_HEADER, requestId);
+      });
+    },
+    respondWithError({ status, problem, headers }) {
+      if (problem) sendJson(incoming, status, errorOf(problem).problem, headers);
+    },
+  };
+}
+
 /** Reads a header as UTF-8, as an edge does. Other bytes count as Latin-1, which Node's `fetch` sends. */
 function textOf(headers: HeaderList, name: string): string | null {
   const value = headers.get(name);
@@ -176,18 +160,6 @@ function queryOf(service: string, headers: HeaderList): RouteQuery {
     service,
     ...Object.fromEntries(given.map(([name, header]) => [name, textOf(headers, header)])),
   };
-}
-
-/** An agent runs inside the private network, so it uses private addresses unless the federation forbids them. */
-function targetsOf(
-  { service, chosen, alternatives }: Decision,
-  { private_endpoints }: Settings,
-  router: LocalRouter,
-  { sticky }: RouteQuery,
-): Target[] {
-  return withSiblings([chosen, ...alternatives], (id) => router.endpointsOf(id, service), sticky ?? null).filter(
-    ({ url }) => isHttp(url) && (private_endpoints !== false || endpointOf(url).isPublic),
-  );
 }
 
 function absolute(location: string | null, base: string): string | null {

@@ -8,7 +8,7 @@ import {
   type Sample,
   WAITING_MARKS_MS,
 } from "../../../hub-core/services/traffic/samples.ts";
-import { Sampler } from "../../../workers/site/sampler.ts";
+import { Sampler } from "../../../lib/visit/sampler.ts";
 
 interface Asked {
   readonly copy: string;

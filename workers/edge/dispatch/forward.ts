@@ -1,8 +1,7 @@
 import type { Problem } from "../../../hub-core/base/problem.ts";
 import type { HubId } from "../../../hub-core/base/types.ts";
 import { endingOf } from "../../../lib/proxy/ending.ts";
-import { ATTEMPTS_HEADER } from "../../../lib/proxy/upstream-answer.ts";
-import { ADDRESS_HEADER } from "../../../lib/proxy/upstream-request.ts";
+import { ADDRESS_HEADER, ATTEMPTS_HEADER } from "../../../lib/proxy/upstream-request.ts";
 import { refuseRemoteWhenAuthIsOff } from "../filters/auth/index.ts";
 import type { EdgeBindings } from "../filters/edge-env.ts";
 import type { HttpProblem } from "../filters/http/index.ts";

@@ -3,7 +3,7 @@ import { mkdir, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Incoming } from "../../../../infra/base/http/incoming.ts";
 import { bare, type Trail } from "../../../../lib/proxy/trail.ts";
-import type { Visit } from "../../../../workers/site/visit.ts";
+import type { SiteVisit } from "../../../../workers/site/visit.ts";
 
 const FLUSH_AFTER_MS = 200;
 const MAX_WAITING_CHARS = 8 * 1_048_576;
@@ -19,7 +19,7 @@ export class AccessLog {
   }
 
   /** Call when the exchange has ended. */
-  add({ answer, aborted }: Pick<Incoming, "answer" | "aborted">, visit: Visit, trail: Trail | undefined): void {
+  add({ answer, aborted }: Pick<Incoming, "answer" | "aborted">, visit: SiteVisit, trail: Trail | undefined): void {
     this.#isBehind ||= this.#waiting.length > MAX_WAITING_CHARS;
     if (this.#isBehind) return;
     if (this.#waiting === "") setTimeout(() => this.flush(), FLUSH_AFTER_MS).unref();

@@ -8,7 +8,8 @@ import { uploadOf } from "../../../../infra/base/http/upload.ts";
 import { endpointOf } from "../../../../lib/proxy/endpoint.ts";
 import type { Upload } from "../../../../lib/proxy/payload.ts";
 import { upstreamUrl } from "../../../../lib/proxy/upstream-request.ts";
-import type { Visit } from "../../../../workers/site/visit.ts";
+import type { AnswerEdit, RequestEdit } from "../../../../lib/visit/messages.ts";
+import type { SiteVisit } from "../../../../workers/site/visit.ts";
 import type { Outbound, Visitor } from "../../../../workers/site/visitor.ts";
 import type { MeshClient } from "../../mesh/mesh-client.ts";
 import { type Gateway, tunnelSender } from "./tunnel-sender.ts";
@@ -21,7 +22,7 @@ export interface Network {
 }
 
 export class NodeVisitor implements Visitor<ClusterAnswer> {
-  readonly visit: Visit;
+  readonly visit: SiteVisit;
   readonly request: Upload;
   readonly isUpgrade: boolean;
   readonly gone: Incoming;
@@ -29,7 +30,7 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
   readonly #network: Network;
 
   /** `written` is the path and the query before any normalisation. */
-  constructor(incoming: Incoming, visit: Visit, written: string, network: Network) {
+  constructor(incoming: Incoming, visit: SiteVisit, written: string, network: Network) {
     this.visit = visit;
     this.request = uploadOf(incoming, true);
     this.isUpgrade = incoming.upgrade !== null;
@@ -38,7 +39,7 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
     this.#network = network;
   }
 
-  transport({ service: { namespace, rules }, path, isWholeSite, rewrite }: Outbound): NodeTransport {
+  transport({ service: { namespace, rules }, path, isWholeSite }: Outbound, rewrite: RequestEdit): NodeTransport {
     const { gateway, mesh, isPublicOnly } = this.#network;
     const headers = this.gone.headers.clone();
     rewrite(headers);
@@ -61,7 +62,8 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
     this.gone.whenDone(listener);
   }
 
-  editable(answer: ClusterAnswer): ClusterAnswer {
+  edited(answer: ClusterAnswer, edit: AnswerEdit): ClusterAnswer {
+    edit(answer.headers);
     return answer;
   }
 }

@@ -6,8 +6,8 @@ import { type Incoming, ownAnswer } from "../../../../infra/base/http/incoming.t
 import { allowsBody } from "../../../../infra/base/http/message-reader.ts";
 import { ClusterAnswer } from "../../../../infra/base/http/transport.ts";
 import { requestIdOf } from "../../../../lib/http/request-id.ts";
+import { type Page, plainPage } from "../../../../lib/visit/pages.ts";
 import type { SiteEnv } from "../../../../workers/site/env.ts";
-import { type Page, plainPage } from "../../../../workers/site/pages.ts";
 import { visitFrom } from "../../../../workers/site/visit.ts";
 import type { Visitor } from "../../../../workers/site/visitor.ts";
 import { siteWorker } from "../../../../workers/site/worker.ts";

@@ -1,8 +1,8 @@
 /** Behind a proxy such as Caddy, the visitor's address and scheme are in the proxy's headers. */
 import ipaddr from "ipaddr.js";
-import type { Visit } from "../../../../workers/site/visit.ts";
+import type { SiteVisit } from "../../../../workers/site/visit.ts";
 
-type Seen = Pick<Visit, "headers" | "address" | "scheme">;
+type Seen = Pick<SiteVisit, "headers" | "address" | "scheme">;
 
 /** `proxies` are addresses or networks. Returns a function that corrects the visits which come from them. */
 export function behindProxies(proxies: readonly string[]): <V extends Seen>(visit: V) => V {

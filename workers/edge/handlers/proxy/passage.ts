@@ -1,44 +1,28 @@
-/** An edge's part in each phase of a proxied request. */
+/** Reads a request to `/proxy`, and hands it to `lib/visit`. */
 
-import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
-import { noActiveCluster } from "../../../../hub-core/catalog/routing/index.ts";
-import { clustersServing, isHealthy } from "../../../../hub-core/catalog/view/service-health.ts";
-import type { Target } from "../../../../lib/proxy/candidates.ts";
-import { isSteered, readCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
+import type { RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
+import { type ProxyCall, readCall } from "../../../../lib/proxy/constraints.ts";
 import { isSafe } from "../../../../lib/proxy/decisions.ts";
-import { endpointOf } from "../../../../lib/proxy/endpoint.ts";
-import type { AttemptEnd, Outcome } from "../../../../lib/proxy/failover.ts";
 import { locationOf } from "../../../../lib/proxy/header-bytes.ts";
 import { withCheckedLength } from "../../../../lib/proxy/payload.ts";
-import { forward } from "../../../../lib/proxy/pipeline.ts";
-import { problemOf } from "../../../../lib/proxy/problems.ts";
-import { breadthFor, statsOf } from "../../../../lib/proxy/service-stats.ts";
+import type { RequestedPath } from "../../../../lib/proxy/requested-path.ts";
 import { Trail } from "../../../../lib/proxy/trail.ts";
-import {
-  ATTEMPTS_HEADER,
-  DATA_AGE_HEADER,
-  provenanceOf,
-  rewriteAnswer,
-} from "../../../../lib/proxy/upstream-answer.ts";
-import { hasCredentials, isWebSocket, ORIGIN_HEADER, upstreamHeaders } from "../../../../lib/proxy/upstream-request.ts";
+import { hasOwnToken, isWebSocket, peerOf } from "../../../../lib/proxy/upstream-request.ts";
+import { attemptsOf, type ProblemAnswer } from "../../../../lib/visit/problems.ts";
+import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts";
+import { type StatedVisitor, visitOfCaller, visitOfStated } from "../../../../lib/visit/proxy-call.ts";
+import { FETCH_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
+import { defaultService, type Visit, type VisitedService } from "../../../../lib/visit/visit.ts";
 import { FetchTransport, UNCACHED } from "../../../base/proxy/transport.ts";
 import { opens } from "../../filters/auth/index.ts";
-import type { Call } from "../../filters/edge-env.ts";
+import type { Call, EdgeBindings } from "../../filters/edge-env.ts";
 import { networkOf } from "../../filters/http/client-rate.ts";
 import { defect, type HttpProblem, type RequestHead } from "../../filters/http/index.ts";
-import { decisionOf, questionOf } from "../routing/route/index.ts";
-import { CANDIDATES, Destinations } from "./destinations.ts";
-import { learnPath } from "./path-learning.ts";
+import { questionOf } from "../routing/route/index.ts";
+import { CANDIDATES } from "./destinations.ts";
+import { EdgeSource } from "./source.ts";
 import { isGateway, visitorOf } from "./visitor.ts";
-
-/** Status for a client disconnect, as in nginx. It appears only in logs and metrics. */
-const CLIENT_GONE = 499;
-const SHOWS_SECRETS: Problem = {
-  status: 405,
-  code: "method_not_allowed",
-  detail: "The response to TRACE would repeat the service's request_headers. Use another method.",
-};
 
 export const PROXY_ROUTE = "/proxy/:service/*";
 export const PROXY_PERMISSION = opens("/proxy");
@@ -52,151 +36,131 @@ export interface Proxied {
   sendProblem(problem: HttpProblem, headers?: Record<string, string>): Response;
 }
 
-export async function carry(c: Call, { request, head, service, ctx, sendProblem }: Proxied): Promise<Response> {
-  const { method, url: address, headers: given } = head;
-  const url = new URL(address);
-  const call = readCall(url, service, given);
+/** How a request has reached the service. */
+interface Arrival {
+  readonly rules: VisitRules<ProblemAnswer>;
+  readonly visit: Visit;
+  /** The path below which the visitor sees the service. */
+  readonly prefix: string;
+  /** The visitor's network, which selects the side of a traffic split. */
+  readonly clientAddress: EdgeBindings["clientAddress"];
+}
+
+export async function carry(c: Call, proxied: Proxied): Promise<Response> {
+  const { env } = c;
+  const { request, head, service: name, sendProblem } = proxied;
+  const url = new URL(head.url);
+  const call = readCall(url, name, head.headers);
   if ("code" in call) return sendProblem(call);
-  const visitor = visitorOf(given, c.env);
-  if (visitor && "code" in visitor) return sendProblem(visitor);
-  const { path, query, position } = call;
-  const isPassedOn = isGateway(given, c.env);
-  const { binding, caller, clusters, privateNetworks: networks, feature, deployment } = c.env;
-  const { proxy, security } = deployment.federation.settings;
-  const { log } = c.env.telemetry;
-  const clientAddress = visitor?.address ? networkOf(visitor.address) : c.env.clientAddress;
-  const from = position ? ({ ...position, source: "request" } as const) : c.env.network;
-  const asked = questionOf({ ...query, limit: CANDIDATES }, from, { clientAddress, binding });
-  const namespace = asked.namespace ?? DEFAULT_NAMESPACE;
+  const stated = visitorOf(head.headers, env);
+  if (stated && "code" in stated) return sendProblem(stated);
+  const { rules, visit, prefix, clientAddress } = arrivalOf(env, proxied, url, call.path, stated);
+  const question = questionFor(env, call, clientAddress);
+  const namespace = question.namespace ?? DEFAULT_NAMESPACE;
   // The first requests of an isolate arrive before the rules of services.
-  if (feature?.rules === null) await c.env.mirrored(service);
-  const declared = feature?.rules?.proxySettings(namespace, service, proxy);
-  const limits = declared ?? proxy;
-  const added = feature?.rules?.proxyHeaders(namespace, service);
-  if (method === "TRACE" && Object.keys(added ?? {}).length > 0) return sendProblem(SHOWS_SECRETS);
-  const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
-  c.env.paths.location.observe({ headers: given, binding }, request.cf);
-  const direct = c.env.paths.informed(asked, true);
-  const limit = breadthFor(namespace, service, CANDIDATES, Date.now());
-  const question = { ...direct, limit, ...(tunnels && { tunnels: true }) };
-  const isVerified = !isPassedOn && caller.expiresAt !== undefined;
-  const passing = { requestId: caller.requestId, tokens: security, isVerified, visitor };
-  const headers = upstreamHeaders(request, url, passing, given);
-  // The federation's token is gone by now, and the service's own headers are not the client's.
-  const isAnsweredOnce = !declared?.retriesWithCredentials && hasCredentials(headers);
-  for (const name in added) headers.set(name, added[name] as string);
-  let destinations: Destinations;
-  let refusal: Problem | undefined;
-  const trail = new Trail(
-    { id: caller.requestId, host: "", method, path: url.pathname, arrivedAt: Date.now() },
-    namespace,
-    service,
-  );
-  // An error can follow an attempt whose outcome it does not know, for example after a lease has ended.
-  const attempts = (): Record<string, string> =>
-    trail.attempts.length === 0 ? {} : { [ATTEMPTS_HEADER]: String(trail.attempts.length) };
-  const provenance = (outcome: Outcome): Record<string, string> => {
-    const { decision } = destinations;
-    const stated = provenanceOf(outcome, decision.decision_id);
-    if ("synced" in decision && decision.synced === false)
-      stated[DATA_AGE_HEADER] = String(Math.round(decision.data_age_ms));
-    return stated;
+  if (env.feature?.rules === null) await env.mirrored(name);
+  const { service, isPublic } = serviceOf(env, namespace, name, prefix);
+  const traced = { id: visit.id, host: "", method: visit.method, path: url.pathname, arrivedAt: Date.now() };
+  const trail = new Trail(traced, namespace, name);
+  env.paths.location.observe({ headers: head.headers, binding: env.binding }, request.cf);
+  const source = new EdgeSource(c, { call, question, trail, isPublic, rules, cf: request.cf });
+  const door = doorOf(env, proxied, call.path, rules, isPublic ? namespace : null);
+  const carried = new ProxiedVisit({ visit, service, rules, source }, door);
+  try {
+    return await carried.carry();
+  } catch (error) {
+    return sendProblem(defect(env.telemetry, url.pathname, error), attemptsOf(trail));
+  }
+}
+
+/** Picks the column of the rules. No later code asks whether the caller has stated a visitor. */
+function arrivalOf(
+  env: EdgeBindings,
+  { request, head: { method, headers } }: Proxied,
+  url: URL,
+  path: RequestedPath,
+  stated: StatedVisitor | null,
+): Arrival {
+  const { caller, deployment, addressed } = env;
+  const isVerified = !isGateway(headers, env) && caller.expiresAt !== undefined;
+  const isOurs = isVerified || hasOwnToken(headers, deployment.federation.settings.security);
+  const asked = { id: caller.requestId, method, headers, url, path, hasOwnToken: isOurs };
+  if (stated) {
+    const clientAddress = stated.address ? networkOf(stated.address) : env.clientAddress;
+    return { rules: FETCH_RULES, visit: visitOfStated(asked, stated, !env.binding), prefix: "", clientAddress };
+  }
+  const mount = addressed === null ? "" : `/hubs/${encodeURIComponent(addressed)}`;
+  const visit = visitOfCaller(asked, peerOf(request.cf), mount);
+  return { rules: PROXY_RULES, visit, prefix: mount + path.prefix, clientAddress: env.clientAddress };
+}
+
+function questionFor(
+  { network, binding }: EdgeBindings,
+  { query, position }: ProxyCall,
+  clientAddress: Arrival["clientAddress"],
+): RouteQuestion {
+  const from = position ? ({ ...position, source: "request" } as const) : network;
+  return questionOf({ ...query, limit: CANDIDATES }, from, { clientAddress, binding });
+}
+
+/** `/proxy` is open to everyone, so only a public service gets its secrets, its tunnels and its private networks. */
+function serviceOf(
+  { feature, deployment }: EdgeBindings,
+  namespace: string,
+  name: string,
+  prefix: string,
+): { readonly service: VisitedService; readonly isPublic: boolean } {
+  const { proxy } = deployment.federation.settings;
+  const declared = feature?.rules?.proxySettings(namespace, name, proxy);
+  const secrets = feature?.rules?.proxyHeaders(namespace, name);
+  const service = {
+    ...defaultService(namespace, name, proxy),
+    ...(declared && { limits: declared, retriesWithCredentials: declared.retriesWithCredentials }),
+    ...(secrets && { secrets }),
+    prefix,
+    isSandboxed: proxy.sandboxPages,
   };
-  // A Worker that is tested on workerd should see writes fail over as they do on Cloudflare.
-  const provesAlways = (binding !== undefined || visitor !== null) && !isSafe(method);
-  return forward<Response, Response>({
-    trail,
-    request: isPassedOn ? withCheckedLength(request) : request,
-    method,
-    limits,
-    isSite: false,
-    isUpgrade: isWebSocket(given),
-    isAnsweredOnce,
+  return { service, isPublic: secrets !== undefined };
+}
+
+/** The request may use the tunnels of the namespace `tunnelsOf`. */
+function doorOf(
+  env: EdgeBindings,
+  { request, head: { method, headers: given }, ctx, sendProblem }: Proxied,
+  path: RequestedPath,
+  rules: VisitRules,
+  tunnelsOf: string | null,
+): Door<Response, ProblemAnswer, Response> {
+  const isUpgrade = isWebSocket(given);
+  return {
+    request: isGateway(given, env) ? withCheckedLength(request) : request,
+    isUpgrade,
     gone: request.signal,
-    now: Date.now,
-    transport: new FetchTransport({
-      request,
-      method,
-      path,
-      headers,
-      clusters,
-      tunnels,
-      networks,
-      cf: UNCACHED,
-      log,
-      provesAlways,
-    }),
-    async choose(active) {
-      if (!active || destinations.named[0]?.cluster_id !== active) {
-        const reply = await decisionOf(c, question);
-        if (!reply.ok) {
-          refusal = (active ? noActiveCluster(service) : reply).problem;
-          return null;
-        }
-        destinations = new Destinations(c, question, reply.value, added !== undefined);
-      }
-      const { named, decision } = destinations;
-      const leases = !active && decision.active && feature?.leases(c.env.client);
-      if (leases) return { keeper: leases.keeper, source: leases.source({ namespace, service }) };
-      return {
-        named: destinations.withSiblings(named.length > 0 ? named : await destinations.beyondNamed()),
-        stats: statsOf(namespace, service),
-        spillable: spillableOf(call),
-        others: async (than) => destinations.withSiblings(await destinations.others(than)),
-        judged: (target, end) => learn(c, destinations, target, end),
-      };
+    transport(rewrite) {
+      const headers = new Headers(request.headers);
+      rewrite(headers);
+      if (isUpgrade) headers.set("upgrade", "websocket");
+      return new FetchTransport({
+        request,
+        method,
+        path,
+        headers,
+        clusters: env.clusters,
+        tunnels: tunnelsOf !== null && env.tunnels ? { env: env.tunnels, namespace: tunnelsOf } : null,
+        networks: env.privateNetworks,
+        cf: UNCACHED,
+        log: env.telemetry.log,
+        // A Worker that is tested on workerd should see writes fail over as they do on Cloudflare.
+        provesAlways: (env.binding !== undefined || rules.provesEveryWrite) && !isSafe(method),
+      });
     },
-    async answer(answer, outcome) {
-      const prefix = c.env.addressed === null ? "" : `/hubs/${encodeURIComponent(c.env.addressed)}`;
-      const mapping = {
-        endpoint: endpointOf(outcome.target.url).base,
-        under: `${prefix}${path.prefix}`,
-        publicHost: headers.get("x-forwarded-host"),
-        isBelow: url.pathname.length > path.prefix.length,
-        location: answer.headers.has("location") ? await locationOf(answer, ctx) : null,
-        isSandboxed: proxy.sandboxPages,
-        ownOrigin: visitor?.origin,
-      };
+    locationOf: (answer) => locationOf(answer, ctx),
+    respond(answer, edit) {
       const ours = new Response(answer.body, answer);
-      rewriteAnswer(ours.headers, provenance(outcome), mapping, answer.url);
-      // A cache must not show this page, which has no sandbox, at the edge's own origin.
-      if (visitor && !binding) ours.headers.append("vary", ORIGIN_HEADER);
+      edit?.(ours.headers);
       return ours;
     },
-    refuse(failure, outcome) {
-      trail.fault = failure;
-      if (failure === "gone") return new Response(null, { status: CLIENT_GONE, headers: attempts() });
-      const decision = destinations?.decision;
-      const problem = refusal ?? problemOf(failure, outcome, { ...limits, method, decision });
-      return sendProblem(problem, outcome ? provenance(outcome) : attempts());
-    },
-    async count(response, tried, tookMs, status = response.status) {
-      // The client chooses the service and the namespace, so a request counts only if the catalog has them.
-      // Healthy standbys do not help a caller that only the active cluster may serve.
-      const lacksActive = !isSteered(query) && feature?.rules?.isSingleActive(namespace, service);
-      if (tried.length === 0 && !(status === 503 && (lacksActive || (await isDown(c, namespace, service))))) return;
-      trail.status = status;
-      const country = request.cf?.country;
-      // A caller can pick a cluster by stating its position.
-      const isPicked = isSteered(query) || (position !== null && !visitor);
-      feature?.proxied({ namespace, service, trail, status, tried, tookMs, isSteered: isPicked, country });
-    },
-  }).catch((error: unknown) => sendProblem(defect(c.env.telemetry, url.pathname, error), attempts()));
-}
-
-function learn(c: Call, destinations: Destinations, target: Target, end: AttemptEnd): void {
-  const { telemetry } = c.env;
-  telemetry.metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
-  if (end.isEjected) telemetry.metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
-  if (end.isDoubtful) c.env.reporter.unreachable(target.cluster_id, target.hub_id);
-  const { decision } = destinations;
-  if (end.ending !== "answered" || !end.answer || decision.active) return;
-  learnPath(c.env, { destinations, clusterId: target.cluster_id, tookMs: end.tookMs, headers: end.answer.headers });
-}
-
-/** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */
-async function isDown({ env }: Call, namespace: string, service: string): Promise<boolean> {
-  const held = await env.mirrored(service);
-  const clusters = held ? clustersServing(held.mirror, namespace, service) : [];
-  return clusters.length > 0 && !clusters.some((cluster) => isHealthy(cluster, service));
+    respondWithError: ({ status, problem, headers }) =>
+      problem ? sendProblem(problem, headers) : new Response(null, { status, headers }),
+  };
 }

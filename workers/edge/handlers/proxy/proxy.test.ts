@@ -1,17 +1,46 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Budget } from "../../../../hub-core/base/load/budget.ts";
+import { HeaderCopy } from "../../../../lib/http/request-head.ts";
 import { mayRepeat } from "../../../../lib/proxy/decisions.ts";
 import { endingOf } from "../../../../lib/proxy/ending.ts";
 import { endpointOf } from "../../../../lib/proxy/endpoint.ts";
 import { KEPT_FOR_FAILURES, PROXY_RETRIES } from "../../../../lib/proxy/failover.ts";
-import { cookiesUnder, cookieUnder, relocated, rewriteAnswer } from "../../../../lib/proxy/upstream-answer.ts";
-import { passesOf, upstreamHeaders, upstreamUrl } from "../../../../lib/proxy/upstream-request.ts";
+import { hasOwnToken, passesOf, peerOf, upstreamUrl } from "../../../../lib/proxy/upstream-request.ts";
+import { answerEdit, rewriteRequest } from "../../../../lib/visit/messages.ts";
+import { cookiesUnder, cookieUnder, relocated } from "../../../../lib/visit/prefixed.ts";
+import { visitOfCaller, visitOfStated } from "../../../../lib/visit/proxy-call.ts";
+import { FETCH_RULES, PROXY_RULES } from "../../../../lib/visit/rules.ts";
+import type { VisitedService } from "../../../../lib/visit/visit.ts";
 import { endingOfError } from "../../../base/proxy/transport.ts";
 
 const ASKED = new URL("https://edge.example/proxy/s/");
 const ISSUER = "mpreg-federation";
-const PASSING = { requestId: "r1", tokens: { issuer: ISSUER, audience: null } };
+const PASSING = { requestId: "r1", tokens: { issuer: ISSUER, audience: null as string | null } };
+const PATH = { prefix: "/proxy/s", rest: "", search: "" };
+const CALL = {
+  id: "r1",
+  method: "GET",
+  headers: new HeaderCopy(new Map()),
+  url: ASKED,
+  path: PATH,
+  hasOwnToken: false,
+};
+
+function upstreamHeaders(request: Request, url: URL, { requestId: id, tokens }: typeof PASSING): Headers {
+  const given = new HeaderCopy(request.headers);
+  const call = { ...CALL, id, headers: given, url, hasOwnToken: hasOwnToken(given, tokens) };
+  const headers = new Headers(request.headers);
+  rewriteRequest(headers, visitOfCaller(call, peerOf(request.cf)), {} as VisitedService, PROXY_RULES);
+  return headers;
+}
+
+function rewriteAnswer(headers: Headers, endpoint: string, isSandboxed: boolean, origin?: URL): void {
+  const visit = origin ? visitOfStated(CALL, { origin, address: null }) : visitOfCaller(CALL, null);
+  const service = { prefix: origin ? "" : PATH.prefix, isSandboxed };
+  const mapping = { visit, service, endpoint, sent: new Headers(), answer: { status: 302 } };
+  answerEdit(origin ? FETCH_RULES : PROXY_RULES, mapping, { location: headers.get("location") })?.(headers);
+}
 
 test.each([
   ["http://10.0.0.1:80/c/a", "v1/items%2F1", "?q=1", "http://10.0.0.1/c/a/v1/items%2F1?q=1"],
@@ -121,8 +150,7 @@ test("origin-wide response headers are removed", () => {
   const headers = new Headers({ "service-worker-allowed": "/", "clear-site-data": '"*"', etag: '"1"' });
   for (const cookie of ["a=1; Path=/", "b=2; Expires=Thu, 01 Jan 2026 00:00:00 GMT"])
     headers.append("set-cookie", cookie);
-  const mapping = { endpoint: "http://c.example", under: "/proxy/s", isBelow: true, location: null, isSandboxed: true };
-  rewriteAnswer(headers, {}, mapping);
+  rewriteAnswer(headers, "http://c.example", true);
   expect(headers.getSetCookie()).toEqual([
     "a=1; Path=/proxy/s",
     "b=2; Expires=Thu, 01 Jan 2026 00:00:00 GMT; Path=/proxy/s",
@@ -148,8 +176,7 @@ test("cookies with bytes that are not UTF-8 stay as they came, unless they could
 test("a service's page runs in its own origin regardless of its headers, unless all services are trusted", () => {
   const policy = (isSandboxed: boolean) => {
     const page = new Response("<script>", { headers: { "content-security-policy": "default-src 'self'" } });
-    const mapping = { endpoint: "http://c.example", under: "/proxy/s", isBelow: true, location: null, isSandboxed };
-    rewriteAnswer(page.headers, {}, mapping);
+    rewriteAnswer(page.headers, "http://c.example", isSandboxed);
     return page.headers.get("content-security-policy");
   };
   expect(policy(true)).toMatch(/^default-src 'self', sandbox (?!.*allow-same-origin)/);
@@ -251,7 +278,6 @@ test.each([
   ["alt-svc", 'h3=":81"', null],
 ])("at the visitor's origin, %s: %s becomes %s", (name, value, expected) => {
   const headers = new Headers({ [name]: value });
-  const place = { endpoint: "http://a.example:81/base", under: "/proxy/s", ownOrigin: new URL("https://shop.example") };
-  rewriteAnswer(headers, {}, { ...place, isBelow: true, isSandboxed: true, location: headers.get("location") });
+  rewriteAnswer(headers, "http://a.example:81/base", true, new URL("https://shop.example"));
   expect(headers.get(name)).toBe(expected);
 });

@@ -2,7 +2,8 @@
 import ipaddr from "ipaddr.js";
 import type { Problem } from "../../../../hub-core/base/problem.ts";
 import { TOKEN_HEADER } from "../../../../lib/http/bearer-token.ts";
-import { ADDRESS_HEADER, ORIGIN_HEADER, type Visitor } from "../../../../lib/proxy/upstream-request.ts";
+import { ADDRESS_HEADER, ORIGIN_HEADER } from "../../../../lib/proxy/upstream-request.ts";
+import type { StatedVisitor } from "../../../../lib/visit/proxy-call.ts";
 import type { EdgeBindings } from "../../filters/edge-env.ts";
 import { type HeaderReader, invalid } from "../../filters/http/index.ts";
 import { isForwarded } from "../../hub-client/index.ts";
@@ -10,7 +11,7 @@ import { isForwarded } from "../../hub-client/index.ts";
 type Identity = Pick<EdgeBindings, "binding" | "caller" | "handover">;
 
 /** Services build links from the origin, and may trust the address. So a stranger must not be able to state them. */
-export function visitorOf(headers: HeaderReader, env: Identity): Visitor | Problem | null {
+export function visitorOf(headers: HeaderReader, env: Identity): StatedVisitor | Problem | null {
   const stated = headers.get(ORIGIN_HEADER);
   if (stated === null || !isGateway(headers, env) || env.caller.role === null) return null;
   const origin = URL.canParse(stated) ? new URL(stated) : null;

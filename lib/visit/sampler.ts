@@ -4,8 +4,8 @@ import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import { RateLimit } from "../../hub-core/base/time/rate-limit.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { type Sample, TRIALS_APART_MS, WAITING_MARKS_MS } from "../../hub-core/services/traffic/samples.ts";
-import type { Target } from "../../lib/proxy/candidates.ts";
-import { keyOf } from "../../lib/proxy/outliers.ts";
+import type { Target } from "../proxy/candidates.ts";
+import { keyOf } from "../proxy/outliers.ts";
 
 const SAMPLES = { perSecond: () => 4, burstMs: 5_000 };
 /** How long and how often an endpoint is avoided before a visitor tries it. */

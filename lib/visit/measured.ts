@@ -1,7 +1,16 @@
 /** Finds the length of a chunked upload by waiting for its end. A Worker has only memory for that. */
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
-import { SILENT_MS, watchForLive } from "../../lib/proxy/live-upload.ts";
-import { type BodyFault, counted, MOST_KEPT_BYTES, type Payload } from "../../lib/proxy/payload.ts";
+import { isSafe } from "../proxy/decisions.ts";
+import { SILENT_MS, watchForLive } from "../proxy/live-upload.ts";
+import {
+  type BodyFault,
+  counted,
+  MOST_KEPT_BYTES,
+  type Payload,
+  type Upload,
+  type WebUpload,
+} from "../proxy/payload.ts";
+import type { Visit } from "./visit.ts";
 
 /** For all uploads of an isolate, which has 128 MB. */
 const MAX_HELD_BYTES = 32 * 2 ** 20;
@@ -21,8 +30,14 @@ function heldBytes(now: Millis): number {
   return sum;
 }
 
+/** An upload that makes its own payload, as those on Node do, also measures itself. */
+export function withMeasuredLength(upload: Upload, { method, headers }: Visit): Upload {
+  if (isSafe(method) || headers.get("content-length") !== null || "payload" in upload || !upload.body) return upload;
+  return { body: upload.body, payload: (maxBytes, now) => measured(upload, maxBytes, now) };
+}
+
 /** A live stream and an upload that does not fit get no length. */
-export async function measured(request: Request, maxBytes: number, now: () => Millis): Promise<Payload | BodyFault> {
+async function measured(request: WebUpload, maxBytes: number, now: () => Millis): Promise<Payload | BodyFault> {
   const reader = (request.body as ReadableStream<Uint8Array>).getReader();
   const pieces: Uint8Array<ArrayBuffer>[] = [];
   const share = { bytes: 0, movedAt: 0 };

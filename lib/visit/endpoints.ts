@@ -7,9 +7,9 @@ import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, Millis } from "../../hub-core/base/types.ts";
 import { type Caution, RETURN_MS, SUSPICION_MS } from "../../hub-core/services/traffic/samples.ts";
-import { type Target, type Weighted, withSiblings } from "../../lib/proxy/candidates.ts";
-import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
-import { isSameEndpoint } from "../../lib/proxy/outliers.ts";
+import { type Target, type Weighted, withSiblings } from "../proxy/candidates.ts";
+import { mayFetch, type Reach } from "../proxy/endpoint.ts";
+import { isSameEndpoint } from "../proxy/outliers.ts";
 
 export type Cautioned = Target & Caution;
 

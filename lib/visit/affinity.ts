@@ -6,9 +6,11 @@
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
-import { hmac } from "../../lib/http/hmac.ts";
-import type { Target } from "../../lib/proxy/candidates.ts";
-import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";
+import { hmac } from "../http/hmac.ts";
+import type { Target } from "../proxy/candidates.ts";
+import { hasLostBytes } from "../proxy/header-bytes.ts";
+import type { Answer } from "../proxy/transport.ts";
+import type { HealthSource } from "./source.ts";
 import type { Visit } from "./visit.ts";
 
 /** 96 bits, in base64. */
@@ -25,6 +27,7 @@ export class Affinity {
   readonly #name: string;
   readonly #formerName: string;
   readonly #reach: Reach;
+  readonly #isRenewed: boolean;
   /** By the cookie's value. A cluster's signature alone finds its first endpoint, for a cookie whose endpoint is gone. */
   #targets = new Map<string, Target>();
   /** By `nameOf`. */
@@ -33,10 +36,12 @@ export class Affinity {
   version = -1;
 
   /** `service` includes the namespace. */
-  constructor(service: string, key: string, reach: Reach = {}) {
+  constructor(service: string, key: string, declared?: Reach) {
+    const reach = declared ?? {};
     this.#service = service;
     this.#key = key;
     this.#reach = reach;
+    this.#isRenewed = declared !== undefined;
     this.#formerName = cookieName(service);
     // A browser keeps cookies of different reach side by side, and the older would hide the newer under the same name.
     this.#name = cookieName(service + (reach.domain ?? "") + (reach.partitioned ? " partitioned" : ""));
@@ -65,9 +70,12 @@ export class Affinity {
     return valueNamed(this.#nameAt(visit), cookies) ?? valueNamed(former, cookies);
   }
 
-  /** False if the value's own endpoint is gone, so that `targetOf` gives another one of its cluster. */
-  isCurrent(value: string): boolean {
-    return this.#targets.has(value);
+  /** Whether a visitor who has stayed at the endpoint that `value` names gets the cookie again with `answer`. */
+  needsRenewal(value: string, { headers }: Answer): boolean {
+    // The value's own endpoint is gone, so that `targetOf` has given another one of its cluster.
+    if (!this.#targets.has(value)) return true;
+    // A cookie with a lifetime is renewed with the application's own, so that it does not end before the session.
+    return this.#isRenewed && Boolean(headers.get("set-cookie"));
   }
 
   targetOf(value: string): Target | undefined {
@@ -105,8 +113,37 @@ export class Affinity {
   }
 }
 
+export interface VisitorSession {
+  readonly affinity: Affinity;
+  /** The value of the visitor's cookie. */
+  readonly value: string | undefined;
+  /** The endpoint that holds the session. Undefined for a new visitor, or if the endpoint is gone. */
+  readonly pinned: Target | undefined;
+}
+
+export async function findSession(affinity: Affinity, visit: Visit, health: HealthSource): Promise<VisitorSession> {
+  const value = affinity.valueIn(visit);
+  let pinned = value === undefined ? undefined : await pinnedBy(value, health);
+  if (!pinned) for (const server of serversIn(visit)) pinned = (await health.pinned(server)) ?? pinned;
+  return { affinity, value, pinned };
+}
+
+async function pinnedBy(value: string, health: HealthSource): Promise<Target | undefined> {
+  const pinned = await health.pinned(value);
+  const isEjected = pinned && health.endpoints.cautionOf(pinned, Date.now())?.state === "ejected";
+  if (pinned && !isEjected && health.standing(pinned.cluster_id) === "usable") return pinned;
+  // An isolate with a newer catalog may have set the cookie, so an old catalog must not end the session.
+  await health.awaitRecent();
+  return health.pinned(value);
+}
+
+/** A browser may send several requests before it has the cookie. This key gives them all the same cluster. */
+export function stickyKeyOf({ address, headers }: Visit): string {
+  return `${address} ${headers.get("user-agent")}`;
+}
+
 /** The servers in all affinity cookies, because an edit may have changed the cookie's name. Browsers send the newest last. */
-export function serversIn({ headers }: Visit): string[] {
+function serversIn({ headers }: Visit): string[] {
   return (
     headers
       .get("cookie")

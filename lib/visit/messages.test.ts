@@ -1,11 +1,21 @@
 import { expect, test } from "vitest";
-import { HeaderCopy } from "../../lib/http/request-head.ts";
-import { FetchVisitor } from "./fetch-visitor.ts";
-import { visitorAnswer } from "./messages.ts";
+import { answerEdit } from "./messages.ts";
+import { SITE_RULES } from "./rules.ts";
 import type { Visit } from "./visit.ts";
 
 const VISIT = { scheme: "https", authority: "shop.example:8443", host: "shop.example" } as Visit;
-const VISITOR = new FetchVisitor(new Request("https://shop.example"), { ...VISIT, headers: new HeaderCopy(new Map()) });
+
+interface Changes {
+  readonly endpoint: string;
+  readonly prefix: string;
+  readonly cookie: string | null;
+}
+
+function visitorAnswer(answer: Response, visit: Visit, { endpoint, prefix, cookie }: Changes): Response {
+  const mapping = { visit, service: { prefix }, endpoint, sent: new Headers(), answer };
+  answerEdit(SITE_RULES, mapping, { location: answer.headers.get("location"), cookie })?.(answer.headers);
+  return answer;
+}
 
 test.each([
   ["http://10.0.0.5:3000", "http://shop.example:3000/sub/", "https://shop.example:8443/files/sub/"],
@@ -15,13 +25,13 @@ test.each([
   ["http://10.0.0.5", "https://shop.example/sub/", "https://shop.example/sub/"],
 ])("a redirect from %s to %s arrives as %s", (endpoint, location, expected) => {
   const answer = new Response(null, { status: 301, headers: { location } });
-  const { headers } = visitorAnswer(answer, VISITOR, { endpoint, stripped: "/files", cookie: null });
+  const { headers } = visitorAnswer(answer, VISIT, { endpoint, prefix: "/files", cookie: null });
   expect(headers.get("location")).toBe(expected);
 });
 
 test("a response that begins a session gets the affinity cookie, even if it has a lifetime", () => {
   const answer = new Response(null, { headers: { "cache-control": "max-age=60", "set-cookie": "session=1" } });
-  const { headers } = visitorAnswer(answer, VISITOR, { endpoint: "http://10.0.0.5", stripped: null, cookie: "ours=1" });
+  const { headers } = visitorAnswer(answer, VISIT, { endpoint: "http://10.0.0.5", prefix: "", cookie: "ours=1" });
   expect(headers.getSetCookie()).toEqual(["session=1", "ours=1"]);
 });
 
@@ -35,10 +45,8 @@ test.each([
   ["GET", "http://shop.example/wiki", "http://shop.example/wiki"],
   ["GET", "http://shop.example.test/", "http://shop.example.test/"],
 ])("after %s /wiki over https, a redirect to %s arrives as %s", (method, location, expected) => {
-  const visit = { ...VISITOR.visit, method, scheme: "https", authority: "shop.example", path: "/wiki", search: "" };
+  const visit = { ...VISIT, method, scheme: "https", authority: "shop.example", path: "/wiki", search: "" };
   const answer = new Response(null, { status: 302, headers: { location } });
-  const changes = { endpoint: "http://10.0.0.5:3000", stripped: null, cookie: null };
-  expect(visitorAnswer(answer, new FetchVisitor(new Request(location), visit), changes).headers.get("location")).toBe(
-    expected,
-  );
+  const changes = { endpoint: "http://10.0.0.5:3000", prefix: "", cookie: null };
+  expect(visitorAnswer(answer, visit, changes).headers.get("location")).toBe(expected);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { IDLE_MS } from "../../hub-core/services/passive-health/sick-endpoint.ts";
-import type { Target } from "../../lib/proxy/candidates.ts";
+import type { Target } from "../proxy/candidates.ts";
 import { Sampler } from "./sampler.ts";
 
 const TARGET = { cluster_id: "a", url: "http://a.example" } as Target;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { HeaderCopy } from "../../lib/http/request-head.ts";
+import { HeaderCopy } from "../http/request-head.ts";
 import { Affinity } from "./affinity.ts";
 import type { Visit } from "./visit.ts";
 

@@ -1,5 +1,6 @@
 /** The pages that visitors get when the application's own response is missing. They name no cluster and no address. */
-import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
+import { REQUEST_ID_HEADER } from "../http/request-id.ts";
+import type { VisitRefusal } from "./proxied-visit.ts";
 
 /** A response of our own. It is no `Response`, because Node would load all of `fetch` for one. */
 export class Page {
@@ -30,7 +31,28 @@ const TEXTS = {
   508: ["Loop detected", "This site forwards requests to itself."],
 } as const;
 
+/** 503 says that the site is down. It must not hide that a cluster was merely slow, or may have processed a write. */
+const STATUS_OF = {
+  gone: 400,
+  incomplete: 400,
+  unexpected: 400,
+  secrets: 405,
+  "too-large": 413,
+  broken: 502,
+  invalid: 502,
+  "no-cluster": 503,
+  "no-lease": 503,
+  unreachable: 503,
+  timeout: 504,
+  loop: 508,
+} as const;
+
 const RETRY_AFTER_SECONDS = "10";
+
+export function errorPage({ fault, context: { visit, service } }: VisitRefusal): Page {
+  const status = STATUS_OF[fault];
+  return plainPage(status, visit.id, status === 503 ? service.downPage : null);
+}
 
 /** `html` replaces the plain text with the site's own page. A request's id has no character that HTML reserves. */
 export function plainPage(status: keyof typeof TEXTS, id: string, html?: string | null): Page {

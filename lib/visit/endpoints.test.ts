@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { clusterRecord } from "../../hub-core/catalog/registry/records/records.test-helper.ts";
-import type { Reach } from "../../lib/proxy/endpoint.ts";
+import type { Reach } from "../proxy/endpoint.ts";
 import { Endpoints } from "./endpoints.ts";
 
 test.each([

@@ -1,0 +1,233 @@
+/** Decides which clusters a request tries, and when it gives up waiting for one. */
+
+import { hash32 } from "../../hub-core/base/random.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { SUSPICION_MS } from "../../hub-core/services/traffic/samples.ts";
+import type { Target } from "../proxy/candidates.ts";
+import { DECISIONS, decide } from "../proxy/decisions.ts";
+import { isOfCloudflare } from "../proxy/ending.ts";
+import type { AttemptEnd, Choice, Outcome } from "../proxy/failover.ts";
+import { isSameEndpoint, keyOf, type Outliers } from "../proxy/outliers.ts";
+import type { ServiceStats } from "../proxy/service-stats.ts";
+import type { Spillable } from "../proxy/spilling/queues.ts";
+import type { Answer } from "../proxy/transport.ts";
+import { stickyKeyOf, type VisitorSession } from "./affinity.ts";
+import type { Cautioned } from "./endpoints.ts";
+import type { VisitContext } from "./proxied-visit.ts";
+import type { Trial } from "./sampling.ts";
+import { type HealthSource, healthOf } from "./source.ts";
+import { kindOf } from "./visit.ts";
+
+/** How often a read that waits for its response checks whether its cluster has failed meanwhile. */
+export const RECONSIDER_MS: DurationMs = 2_000;
+const MAX_PEERS_TRIED = 32;
+
+/** A service that is really down must neither delay every visitor nor use up the early calls of other services. */
+const WAIT_AGAIN_MS: DurationMs = 30_000;
+/** When a wait last found no replacement. The key is a service's outliers, because they outlast the catalog. */
+const futileWaitAt = new WeakMap<Outliers, Millis>();
+
+/** The result of the phase `choose`. A request gets a new one with each lease. Without protections, it is the router's order. */
+export class VisitChoice implements Choice {
+  readonly named: readonly Target[];
+  readonly stats: ServiceStats;
+  readonly page: string | undefined;
+  readonly mayEject: boolean;
+  readonly spillable: Spillable | undefined;
+  readonly hasAffinity: boolean;
+  readonly isLastResort: boolean;
+  readonly keepsFirst: boolean;
+  readonly trial: Trial;
+  readonly #context: VisitContext;
+  readonly #session: VisitorSession | null;
+  readonly #active: ClusterId | undefined;
+  /** The endpoints of the first ranking, or else the last resorts. */
+  readonly #open: readonly Target[];
+  /** The endpoint of the visitor's session, if the visitor stays there. */
+  readonly #kept: Target | null;
+  readonly #tried: ClusterId[] = [];
+  /** An application's own 503 is worth more than the failure of a cluster that is probably down. */
+  #hasAnswer = false;
+  #mayBeReplaced: boolean;
+
+  /** `session` is null if the service has no affinity. */
+  constructor(context: VisitContext, ranked: Target[], session: VisitorSession | null, active?: ClusterId) {
+    const { visit, service, rules, source } = context;
+    const pinned = session?.pinned;
+    this.#context = context;
+    this.#session = session;
+    this.#active = active;
+    this.stats = source.stats;
+
+    // A visitor whose endpoint is ejected has no session left to lose.
+    const first = this.#ordered(ranked, [], !pinned || this.#isEjected(pinned));
+    const kept = pinned && this.#mayKeep(pinned, first) ? pinned : null;
+    const open = this.#orLastResorts(first);
+    this.#kept = kept;
+    this.#open = open;
+    this.#mayBeReplaced = first.length > 0 && !active;
+
+    const own = kept ?? first[0];
+    const doubt = own && this.#cautionOf(own);
+    // Only a visitor can show that a peer does better. The cookie stays as it is.
+    const triesPeer = doubt?.failsAll && !active && (kept || doubt.state === "failing");
+    const peer = triesPeer ? this.#peerFor(doubt, first[0]) : undefined;
+    const lead = peer ?? kept;
+    this.trial = peer ? "peer" : (kept ? doubt?.failsAll : doubt) ? "doubted" : null;
+    this.named = lead ? [lead, ...open.filter((each) => !isSameEndpoint(each, lead))] : open;
+    this.keepsFirst = kept
+      ? decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: this.#isRefusing() })
+      : peer !== undefined;
+
+    // A session stays, and a doubted endpoint needs its trials.
+    const mayHost = (other: Target): boolean => !lead && !doubt && !this.#cautionOf(other);
+    this.spillable = source.spillable && { ...source.spillable, mayHost };
+    this.page = rules.tellsPagesApart ? visit.path : undefined;
+    this.mayEject = service.mayEject;
+    this.hasAffinity = session !== null;
+    this.isLastResort = first.length === 0;
+  }
+
+  async others(than: readonly ClusterId[]): Promise<Target[]> {
+    const { rules, source } = this.#context;
+    const others = this.#orLastResorts(this.#ordered(await source.rankOthers(than, this.#active), than));
+    if (others.length > 0 || this.#hasAnswer || !rules.awaitsCatalog) return others;
+    return this.#orLastResorts(await this.#fromNewerCatalog(than));
+  }
+
+  mayHedge(slow: Target, waitedMs: DurationMs): boolean {
+    const { rules, service } = this.#context;
+    if (rules.slowRead === "hedged") return true;
+    const health = this.#health;
+    if (waitedMs < 2 * RECONSIDER_MS && !this.stats.outliers.respondedRecently(keyOf(slow), Date.now()))
+      health.reportUnreachable(slow);
+    health.keepFresh();
+    return decide(DECISIONS.hedgeVisitor, {
+      isCutOff: health.isCutOff,
+      isOverdue: waitedMs >= service.limits.timeoutMs / 2,
+      isKept: this.#mayKeep(slow, this.#best([])),
+      hasAffinity: this.hasAffinity,
+      holdsSession: slow === this.#kept,
+    });
+  }
+
+  judged(target: Target, end: AttemptEnd): void {
+    this.#tried.push(target.cluster_id);
+    if (end.answer) this.#hasAnswer = !isOfCloudflare(end.answer);
+    this.#context.source.judged(target, end);
+  }
+
+  /** The `Set-Cookie` header that keeps the visitor at the endpoint that has answered. Null if the visitor needs none. */
+  cookieFor(answer: Answer, { target, ending }: Outcome): Promise<string> | null {
+    if (!this.#session) return null;
+    const { affinity, value = "", pinned } = this.#session;
+    const isDue =
+      target === pinned
+        ? affinity.needsRenewal(value, answer)
+        : decide(DECISIONS.pin, {
+            ending,
+            isKept: this.#kept !== null && this.#mayKeep(this.#kept, [target]),
+            isRefusing: this.#isRefusing(),
+            isCutOff: this.#health.isCutOff,
+          });
+    return isDue ? affinity.cookieFor(target, this.#context.visit) : null;
+  }
+
+  get #health(): HealthSource {
+    return healthOf(this.#context.source);
+  }
+
+  #cautionOf(target: Target): Cautioned | undefined {
+    return this.#context.rules.takesCautions ? this.#health.endpoints.cautionOf(target, Date.now()) : undefined;
+  }
+
+  #isEjected(target: Target): boolean {
+    return this.#cautionOf(target)?.state === "ejected";
+  }
+
+  #isRefusing(): boolean {
+    return this.#kept !== null && this.stats.outliers.isRefusing(keyOf(this.#kept));
+  }
+
+  #best(than: readonly ClusterId[]): Target[] {
+    return this.#ordered(this.#health.rankAtOnce(than, this.#active), than);
+  }
+
+  /** Puts doubted endpoints last, and leaves out the ejected ones unless there is no other. */
+  #ordered(found: Target[], than: readonly ClusterId[], mayTry = false): Target[] {
+    const { visit, rules } = this.#context;
+    if (!rules.takesCautions || this.#active) return found;
+    const health = this.#health;
+    const { endpoints } = health;
+    if (endpoints.cautioned.length === 0) return found;
+    const now = Date.now();
+    const draw = this.#session ? hash32(stickyKeyOf(visit)) / 2 ** 32 : Math.random();
+    const isFine = (target: Target): boolean => !endpoints.isAvoided(target, draw, now);
+    // The router names only one side of a split.
+    const more = found.some(isFine) ? [] : health.rankAtOnce([...than, ...found.map(({ cluster_id }) => cluster_id)]);
+    const all = [...found, ...more.filter(({ cluster_id }) => !health.isStopped(cluster_id))];
+    const [top] = all;
+    const isTrial =
+      mayTry &&
+      top &&
+      !isFine(top) &&
+      health.sampler.tries(top, this.#cautionOf(top)?.state === "suspect", endpoints.isTelling(kindOf(visit)), now);
+    const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && !this.#isEjected(each))];
+    if (isTrial) return [top, ...open.filter((each) => each !== top)];
+    return open.length > 0 || this.#hasAnswer ? open : found;
+  }
+
+  #orLastResorts(found: Target[]): Target[] {
+    if (found.length > 0 || this.#hasAnswer || !this.#context.rules.triesLastResorts) return found;
+    return this.#health.lastResorts(this.#tried, this.#active);
+  }
+
+  #mayKeep(target: Target, others: readonly Target[]): boolean {
+    const { cluster_id } = target;
+    if (this.#active) return cluster_id === this.#active;
+    const health = this.#health;
+    const hasBetter = others.length > 0;
+    const isSick = this.#isEjected(target) && others.some((other) => !this.#isEjected(other));
+    const standing = isSick || (hasBetter && health.isStopped(cluster_id)) ? "stopped" : health.standing(cluster_id);
+    return decide(DECISIONS.keep, { standing, hasBetter, isCutOff: health.isCutOff });
+  }
+
+  /** The peer that gets a request which would almost certainly fail at `own` (PASSIVE-10). */
+  #peerFor(own: Cautioned, preferred: Target | undefined): Target | undefined {
+    const health = this.#health;
+    const now = Date.now();
+    const isDue = (target: Target): boolean => health.sampler.tries(target, true, true, now);
+    const isLost = own.kinds.includes(kindOf(this.#context.visit)) && Math.abs(now - own.changedAt) <= SUSPICION_MS;
+    if (!isLost || isDue(own)) return undefined;
+    if (own.state === "suspect" && preferred && !this.#cautionOf(preferred)) return preferred;
+    // No peer is known to work, and any of them may be repaired first. The router names only a few at a time.
+    for (const passed: ClusterId[] = []; passed.length < MAX_PEERS_TRIED; ) {
+      const next = health.rankAtOnce(passed);
+      const due = next.find((each) => !isSameEndpoint(each, own) && !health.isStopped(each.cluster_id) && isDue(each));
+      if (due || next.length === 0) return due;
+      passed.push(...next.map(({ cluster_id }) => cluster_id));
+    }
+    return undefined;
+  }
+
+  /** An old catalog may lack the one cluster that works, because it was added or undrained since. */
+  async #fromNewerCatalog(than: readonly ClusterId[]): Promise<Target[]> {
+    const { outliers } = this.stats;
+    const now = Date.now();
+    // If clusters that seemed healthy have failed, even a recent catalog may have missed a deployment.
+    const isUnexpected = this.#mayBeReplaced && this.#tried.length > 0;
+    const needsNext = isUnexpected && now - (futileWaitAt.get(outliers) ?? 0) >= WAIT_AGAIN_MS;
+    await this.#health.awaitRecent(needsNext);
+    const found = this.#best(than);
+    if (!isUnexpected || found.length > 0) return found;
+    this.#mayBeReplaced = false;
+    // These clusters have moved to another address.
+    const moved = this.#best([]).filter(
+      (target) =>
+        this.#open.some((each) => each.cluster_id === target.cluster_id) &&
+        !this.#open.some((each) => isSameEndpoint(each, target)),
+    );
+    if (needsNext && moved.length === 0) futileWaitAt.set(outliers, now);
+    return moved;
+  }
+}

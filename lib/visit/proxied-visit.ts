@@ -1,0 +1,203 @@
+/** The class that carries every request to a service. It has one method for each phase, in the order of the phases. */
+
+import type { Problem } from "../../hub-core/base/problem.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { HeaderEditor, HeaderReader } from "../http/request-head.ts";
+import type { Target } from "../proxy/candidates.ts";
+import { endingOf, hasFiniteBody, isFailure } from "../proxy/ending.ts";
+import type { Outcome, ProxyLimits } from "../proxy/failover.ts";
+import type { Upload } from "../proxy/payload.ts";
+import { type Failure, forward, type Leases, type Passage } from "../proxy/pipeline.ts";
+import type { Trail } from "../proxy/trail.ts";
+import type { Answer, BodyEnd, Signal, Transport } from "../proxy/transport.ts";
+import { MAX_PASSES } from "../proxy/upstream-request.ts";
+import { findSession, type VisitorSession } from "./affinity.ts";
+import { RECONSIDER_MS, VisitChoice } from "./choice.ts";
+import { type AnswerEdit, answerEdit, hopsOf, type RequestEdit, rewriteRequest } from "./messages.ts";
+import type { VisitRules } from "./rules.ts";
+import type { Sampling } from "./sampling.ts";
+import { healthOf, type VisitSource } from "./source.ts";
+import type { Visit, VisitedService } from "./visit.ts";
+
+/** All that is known about a visit when it begins. */
+export interface VisitContext<E = unknown> {
+  readonly visit: Visit;
+  readonly service: VisitedService;
+  readonly rules: VisitRules<E>;
+  readonly source: VisitSource;
+}
+
+/** A request in the types of its runtime. `A` is a cluster's response, `E` an error, and `R` what the visitor gets. */
+export interface Door<A extends Answer, E, R> {
+  readonly request: Upload;
+  readonly isUpgrade: boolean;
+  /** Aborts when the visitor disconnects. Null leaves it to the runtime. */
+  readonly gone: Signal | null;
+  /** The clock for deadlines, if it is not `Date.now`. */
+  readonly now?: () => Millis;
+  /** Calls `rewrite` at once, and sends its result with each attempt. */
+  transport(rewrite: RequestEdit): Transport<A>;
+  /** Reads the `Location` of a response that has one, if its bytes need more than `headers.get`. */
+  locationOf?(answer: A, target: Target): string | null | Promise<string | null>;
+  /** `edit` is null if the response stays as it is. */
+  respond(answer: A, edit: AnswerEdit | null): R;
+  respondWithError(error: E): R;
+  /** Calls `listener` after the last byte of the response. A Worker cannot see that. */
+  readonly whenDone?: ((listener: () => void) => void) | undefined;
+}
+
+/** Why the visitor gets no response of a cluster. */
+export interface VisitRefusal {
+  readonly fault: Failure | "loop" | "secrets";
+  /** Null if no cluster was tried. */
+  readonly outcome: Outcome | null;
+  /** The router's reason for naming no cluster. */
+  readonly problem: Problem | null;
+  readonly context: VisitContext;
+}
+
+export class ProxiedVisit<A extends Answer, E extends { readonly status: number }, R> implements Passage<A, R> {
+  readonly rules: VisitRules<E>;
+  readonly method: string;
+  readonly request: Upload;
+  readonly isUpgrade: boolean;
+  readonly gone: Signal | null;
+  readonly now: () => Millis;
+  readonly limits: ProxyLimits;
+  readonly trail: Trail;
+  readonly observer: Sampling | undefined;
+  readonly transport: Transport<A>;
+  readonly #context: VisitContext<E>;
+  readonly #door: Door<A, E, R>;
+
+  /** The results of `rewrite`. */
+  isAnsweredOnce = false;
+  #sent: HeaderReader;
+  /** The results of `choose`. */
+  #session: VisitorSession | null = null;
+  #choice: VisitChoice | null = null;
+  #problem: Problem | null = null;
+  /** The result of `answer`. */
+  #answer: A | null = null;
+
+  constructor(context: VisitContext<E>, door: Door<A, E, R>) {
+    const { visit, service, rules, source } = context;
+    const { limits } = service;
+    this.#context = context;
+    this.#door = door;
+    this.#sent = visit.headers;
+    this.rules = rules;
+    this.method = visit.method;
+    this.request = rules.chunkedUploads?.(door.request, visit) ?? door.request;
+    this.isUpgrade = door.isUpgrade;
+    this.gone = door.gone;
+    this.now = door.now ?? Date.now;
+    this.limits =
+      rules.slowRead === "checked" ? { ...limits, hedgeAfter: Math.min(RECONSIDER_MS, limits.timeoutMs / 2) } : limits;
+    this.trail = source.trail;
+    this.observer = rules.sampling && !service.isInMaintenance ? new rules.sampling(context) : undefined;
+    this.transport = this.connect();
+  }
+
+  /** Runs all phases. */
+  carry(): R | Promise<R> {
+    const fault = this.#screen();
+    if (fault === null) return this.rules.reportsUnderWay ? this.#reportedUnderWay(forward(this)) : forward(this);
+    const response = this.#door.respondWithError(this.#errorFor(fault, null));
+    void this.count(response, [], 0);
+    return response;
+  }
+
+  /** Makes a transport that sends the rewritten request. */
+  connect(): Transport<A> {
+    return this.#door.transport((headers) => this.#rewrite(headers));
+  }
+
+  #rewrite(headers: HeaderEditor): void {
+    const { visit, service, rules } = this.#context;
+    rewriteRequest(headers, visit, service, rules);
+    // The service's own headers are added afterwards, because they are not the visitor's credentials.
+    this.isAnsweredOnce = !service.retriesWithCredentials && rules.isSignedIn(visit, headers);
+    for (const name in service.secrets) headers.set(name, service.secrets[name] as string);
+    this.#sent = headers;
+  }
+
+  #screen(): "loop" | "secrets" | null {
+    const { visit, service, rules } = this.#context;
+    // `readCall` has counted the entries of `Via` before the service was looked up.
+    if (rules.loopMark === "hops" && hopsOf(visit) > MAX_PASSES) return "loop";
+    // The response to TRACE repeats the request's headers.
+    return visit.method === "TRACE" && Object.keys(service.secrets).length > 0 ? "secrets" : null;
+  }
+
+  async choose(active?: ClusterId): Promise<VisitChoice | Leases | null> {
+    const { visit, service, rules, source } = this.#context;
+    if (!active && rules.affinity === "cookie" && service.affinity)
+      this.#session = await findSession(service.affinity, visit, healthOf(source));
+    const ranked = await source.rank(active);
+    if ("keeper" in ranked) return ranked;
+    if ("code" in ranked) {
+      this.#problem = ranked;
+      return null;
+    }
+    this.#choice = new VisitChoice(this.#context, ranked, this.#session, active);
+    if (this.observer) this.observer.trial = this.#choice.trial;
+    return this.#choice;
+  }
+
+  async answer(answer: A, outcome: Outcome): Promise<R> {
+    const { visit, service, rules, source } = this.#context;
+    const { target } = outcome;
+    this.#answer = answer;
+    const cookie = this.#session && (await this.#choice?.cookieFor(answer, outcome));
+    let location = answer.headers.get("location");
+    if (location !== null && this.#door.locationOf) location = await this.#door.locationOf(answer, target);
+    const mapping = { visit, service, endpoint: target.url, sent: this.#sent, answer };
+    const provenance = rules.provenance?.(outcome, source);
+    return this.#door.respond(answer, answerEdit(rules, mapping, { location, cookie, provenance }));
+  }
+
+  refuse(failure: Failure, outcome: Outcome | null): R {
+    const error = this.#errorFor(failure, outcome);
+    this.#context.source.refused?.(failure, error.status, outcome);
+    return this.#door.respondWithError(error);
+  }
+
+  count(_response: R, tried: readonly ClusterId[], tookMs: DurationMs, status?: number): void | Promise<void> {
+    if (status !== undefined) this.trail.status = status;
+    return this.#context.source.count?.(this.trail.status as number, tried, tookMs);
+  }
+
+  ended(end: BodyEnd, { answer, target }: Outcome): void {
+    if (!answer || isFailure(endingOf(answer))) return;
+    const { trail } = this;
+    const health = healthOf(this.#context.source);
+    if (isFailure(endingOf(answer, end))) {
+      health.countBroken(target.cluster_id);
+      trail.fault = end === "cut" ? end : "erred";
+    } else {
+      // Without a length, a pause may belong to a stream.
+      if (end !== "stalled" || !answer.headers.get("content-length")) return;
+      trail.isStalled = true;
+    }
+    if (trail.status !== null) health.reportTrouble();
+  }
+
+  #errorFor(fault: VisitRefusal["fault"], outcome: Outcome | null): E {
+    const error = this.rules.errors({ fault, outcome, problem: this.#problem, context: this.#context });
+    this.trail.fault = fault;
+    this.trail.status = error.status;
+    return error;
+  }
+
+  /** Reports the request until its response ends. A stream without an end counts only until it begins. */
+  async #reportedUnderWay(pending: Promise<R>): Promise<R> {
+    const stop = healthOf(this.#context.source).reportUnderWay();
+    try {
+      return await pending;
+    } finally {
+      if (this.#door.whenDone && this.#answer && hasFiniteBody(this.method, this.#answer)) this.#door.whenDone(stop);
+      else stop();
+    }
+  }
+}

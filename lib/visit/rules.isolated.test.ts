@@ -1,0 +1,351 @@
+/** States each row of the table through the class, with a door, a source and clusters that are plain objects. */
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { hash32 } from "../../hub-core/base/random.ts";
+import { clusterRecord } from "../../hub-core/catalog/registry/records/records.test-helper.ts";
+import type { Caution } from "../../hub-core/services/traffic/samples.ts";
+import { HeaderCopy } from "../http/request-head.ts";
+import type { Target } from "../proxy/candidates.ts";
+import { keyOf, Outliers } from "../proxy/outliers.ts";
+import { Trail } from "../proxy/trail.ts";
+import { type Answer, Unsent } from "../proxy/transport.ts";
+import { Affinity } from "./affinity.ts";
+import { Endpoints } from "./endpoints.ts";
+import { Page } from "./pages.ts";
+import type { ProblemAnswer } from "./problems.ts";
+import { type Door, ProxiedVisit } from "./proxied-visit.ts";
+import { FETCH_RULES, PROXY_RULES, SITE_RULES, type VisitRules } from "./rules.ts";
+import { Sampler } from "./sampler.ts";
+import type { HealthSource, VisitSource } from "./source.ts";
+import { defaultService, type Visit, type VisitedService } from "./visit.ts";
+
+type Rules = VisitRules<Page | ProblemAnswer>;
+type Reply = Answer & { readonly headers: Headers };
+
+const targetOf = (id: string): Target => ({ cluster_id: id, hub_id: "hub", url: `https://${id}.example/base` });
+const [A, B] = [targetOf("a"), targetOf("b")];
+const LIMITS = { timeoutMs: 60_000, maxRequestBytes: 1_000, maxAttempts: 3, hedgeAfter: 5_000, retryPart: 1 };
+const reply = (status = 200, headers: Record<string, string> = {}): Reply => ({
+  status,
+  headers: new Headers(headers),
+});
+const after = (ms: number): Promise<Reply> => new Promise((resolve) => setTimeout(() => resolve(reply()), ms));
+
+interface Scene {
+  readonly headers?: Record<string, string>;
+  readonly visit?: Partial<Visit>;
+  readonly service?: Partial<VisitedService>;
+  readonly body?: string;
+  /** The router's ranking. It is `a` and `b` by default, and `later` after an update of the catalog. */
+  readonly ranked?: Target[];
+  readonly later?: Target[];
+  readonly lastResorts?: Target[];
+  readonly cautions?: Caution[];
+  readonly outliers?: Outliers;
+  /** The cluster `a` answers with this. `b` always answers 200. */
+  readonly atA?: () => Reply | Promise<Reply>;
+  readonly isBodyCut?: boolean;
+}
+
+interface Seen {
+  /** The headers that the clusters got. */
+  readonly sent: Headers;
+  /** The clusters in the order of their attempts. */
+  tried: string;
+  payload: string;
+  /** The names of the source's reports. */
+  readonly reports: string[];
+  answer?: Reply;
+  error?: Page | ProblemAnswer;
+}
+
+function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
+  let { ranked = [A, B] } = scene;
+  const outside = (targets: Target[], than: readonly string[]): Target[] =>
+    targets.filter(({ cluster_id }) => !than.includes(cluster_id));
+  const clusters = [A, B].map(({ cluster_id: clusterId, url }) => ({
+    owner: "hub",
+    vouched: true,
+    record: clusterRecord({ clusterId, endpoints: [{ url, weight: 1 }] }),
+  }));
+  const health: HealthSource = {
+    isCutOff: false,
+    endpoints: new Endpoints(clusters, scene.cautions ?? [], { mayBePrivate: true, mayBeBare: true }),
+    sampler: new Sampler(),
+    rankAtOnce: (than) => outside(ranked, than),
+    lastResorts: (than) => outside(scene.lastResorts ?? [], than),
+    standing: () => "usable",
+    isStopped: () => false,
+    hasCanary: () => false,
+    pinned: async () => undefined,
+    async awaitRecent() {
+      ranked = scene.later ?? ranked;
+    },
+    keepFresh: () => undefined,
+    reportUnreachable: () => undefined,
+    reportTrouble: () => undefined,
+    reportUnderWay() {
+      reports.push("under way");
+      return () => void reports.push("done");
+    },
+    countBroken: () => void reports.push("broken"),
+    hasRoomForSample: () => true,
+    sample: () => void reports.push("sample"),
+    keep: () => undefined,
+  };
+  return {
+    health,
+    trail: new Trail(visit, "default", "web"),
+    stats: { outliers: scene.outliers ?? new Outliers() },
+    spillable: undefined,
+    decision: { service: "web", decision_id: "d1", chosen: A },
+    rank: async () => ranked,
+    rankOthers: health.rankAtOnce,
+    judged: () => undefined,
+  };
+}
+
+/** Carries a request for `https://shop.example/app/page`, where the service has the prefix `/app`. */
+async function carry(rules: Rules, scene: Scene = {}): Promise<Seen> {
+  const headers = new Headers(scene.headers);
+  const method = scene.body === undefined ? "GET" : "POST";
+  const visit: Visit = {
+    id: "r1",
+    arrivedAt: Date.now(),
+    method,
+    headers: new HeaderCopy(headers),
+    scheme: "https",
+    authority: "shop.example",
+    host: "shop.example",
+    path: "/app/page",
+    search: "",
+    address: "203.0.113.9",
+    ...scene.visit,
+  };
+  const seen: Seen = { sent: new Headers(headers), tried: "", payload: "", reports: [] };
+  const door: Door<Reply, Page | ProblemAnswer, void> = {
+    request: new Request("https://shop.example", { method, body: scene.body ?? null }),
+    isUpgrade: false,
+    gone: null,
+    transport(rewrite) {
+      rewrite(seen.sent);
+      return {
+        async send({ cluster_id }, _, { payload }) {
+          seen.tried += cluster_id;
+          seen.payload = payload.kind;
+          return (cluster_id === "a" && (await scene.atA?.())) || reply();
+        },
+        followsAll: true,
+        follow(answer, ended) {
+          ended(scene.isBodyCut ? "cut" : "complete");
+          return answer;
+        },
+        discard: () => undefined,
+        tie: (answer) => answer,
+      };
+    },
+    respond(answer, edit) {
+      edit?.(answer.headers);
+      seen.answer = answer;
+    },
+    respondWithError(error) {
+      seen.error = error;
+    },
+  };
+  const service = { ...defaultService("default", "web", LIMITS), prefix: "/app", ...scene.service };
+  await new ProxiedVisit({ visit, service, rules, source: sourceOf(scene, visit, seen.reports) }, door).carry();
+  return seen;
+}
+
+/** Lets the time pass that `pending` needs. */
+async function waited(pending: Promise<Seen>): Promise<Seen> {
+  await vi.advanceTimersByTimeAsync(LIMITS.timeoutMs);
+  return pending;
+}
+
+const refuses = (): Promise<Reply> => Promise.reject(new Unsent());
+const sentWith = async (rules: Rules, headers: Record<string, string>, visit: Partial<Visit> = {}): Promise<Headers> =>
+  (await carry(rules, { headers, visit })).sent;
+const answerTo = async (rules: Rules, answer: Reply, scene: Scene = {}): Promise<Headers | undefined> =>
+  (await carry(rules, { atA: () => answer, ...scene })).answer?.headers;
+
+/** What a visit shows of one rule, and what that is for a site, for `mpreg.fetch` and for plain `/proxy`. */
+type Row = readonly [observe: (rules: Rules) => Promise<unknown>, site: unknown, fetch: unknown, proxy: unknown];
+
+/** Only the edge reads the two rules that are left out, and `test/api/visit-rules.isolated.test.ts` states them. */
+const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">, Row> = {
+  forgedHeaders: [
+    async (rules) => {
+      const forged = { forwarded: "host=evil.example", "x-client-ip": "10.0.0.1" };
+      const sent = await sentWith(rules, forged, { mayFollowProxy: true });
+      return Object.keys(forged).filter((name) => sent.has(name));
+    },
+    [],
+    ["x-client-ip"],
+    ["forwarded", "x-client-ip"],
+  ],
+  keepsCfHeaders: [async (rules) => (await sentWith(rules, { "cf-ray": "1" })).has("cf-ray"), true, false, false],
+  keepsHost: [async (rules) => (await sentWith(rules, { host: "shop.example" })).has("host"), true, false, false],
+  forwardedFor: [
+    async (rules) => (await sentWith(rules, { "x-forwarded-for": "10.0.0.1" })).get("x-forwarded-for"),
+    "203.0.113.9",
+    "10.0.0.1, 203.0.113.9",
+    "10.0.0.1, 203.0.113.9",
+  ],
+  addressHeader: [
+    async (rules) => {
+      const sent = await sentWith(rules, {});
+      return ["x-real-ip", "x-mpreg-client-address"].filter((name) => sent.get(name) === "203.0.113.9").join();
+    },
+    "x-real-ip",
+    "x-mpreg-client-address",
+    "x-mpreg-client-address",
+  ],
+  sendsPrefix: [async (rules) => (await sentWith(rules, {})).get("x-forwarded-prefix"), "/app", null, null],
+  loopMark: [
+    async (rules) => {
+      const sent = await sentWith(rules, { "x-mpreg-hops": "1" });
+      const { error } = await carry(rules, { headers: { "x-mpreg-hops": "3" } });
+      return [sent.get("x-mpreg-hops"), sent.get("via"), error?.status];
+    },
+    ["2", null, 508],
+    [null, "1.1 mpreg", undefined],
+    [null, "1.1 mpreg", undefined],
+  ],
+  chunkedUploads: [async (rules) => (await carry(rules, { body: "order" })).payload, "kept", "stream", "stream"],
+
+  affinity: [
+    async (rules) => {
+      const scene = { service: { affinity: new Affinity("web", "key") }, headers: { cookie: "mpreg-pass=1; a=2" } };
+      const { sent, answer } = await carry(rules, scene);
+      return [sent.get("cookie"), answer?.headers.has("set-cookie")];
+    },
+    ["a=2", true],
+    ["mpreg-pass=1; a=2", false],
+    ["mpreg-pass=1; a=2", false],
+  ],
+  triesLastResorts: [async (rules) => (await carry(rules, { ranked: [], lastResorts: [B] })).tried, "b", "", ""],
+  awaitsCatalog: [
+    async (rules) => (await carry(rules, { ranked: [A], later: [A, B], body: "", atA: refuses })).tried,
+    "ab",
+    "a",
+    "a",
+  ],
+  takesCautions: [
+    async (rules) => {
+      const endpoint = { namespace: "default", service: "web", cluster: "a", endpoint: hash32(A.url) };
+      const cautions = [{ ...endpoint, state: "ejected" as const, changedAt: Date.now(), kinds: [] }];
+      return (await carry(rules, { cautions })).tried;
+    },
+    "b",
+    "a",
+    "a",
+  ],
+  sampling: [
+    async (rules) => (await carry(rules, { atA: () => reply(500) })).reports.includes("sample"),
+    true,
+    false,
+    false,
+  ],
+  slowRead: [async (rules) => (await waited(carry(rules, { atA: () => after(10_000) }))).tried, "a", "ab", "ab"],
+  isSignedIn: [
+    async (rules) => {
+      const scene = { headers: { authorization: "Bearer ours" }, visit: { hasOwnToken: true }, atA: () => reply(503) };
+      return (await carry(rules, scene)).tried;
+    },
+    "a",
+    "ab",
+    "ab",
+  ],
+  tellsPagesApart: [
+    async (rules) => {
+      const outliers = new Outliers();
+      await carry(rules, { outliers, visit: { path: "/app/works" } });
+      for (let n = 0; n < 20; n++) await carry(rules, { outliers, atA: () => reply(500) });
+      return outliers.isOut(keyOf(A), false, Date.now()) ? "ejected" : "kept";
+    },
+    "kept",
+    "ejected",
+    "ejected",
+  ],
+  resendsReads: [async (rules) => (await carry(rules, { ranked: [A], atA: refuses })).tried, "aa", "a", "a"],
+
+  redirects: [
+    async (rules) => (await answerTo(rules, reply(302, { location: `${A.url}/login` })))?.get("location"),
+    "https://shop.example/app/login",
+    "https://shop.example/login",
+    "/app/login",
+  ],
+  scope: [
+    async (rules) => {
+      const answer = reply(200, { "set-cookie": "a=1; Path=/base/cart" });
+      const headers = await answerTo(rules, answer, { service: { isSandboxed: true }, visit: { mayPassCache: true } });
+      return [headers?.get("set-cookie"), headers?.has("content-security-policy"), headers?.get("vary")];
+    },
+    ["a=1; Path=/base/cart", false, null],
+    ["a=1; Path=/cart", false, "x-mpreg-origin"],
+    ["a=1; Path=/app/cart", true, null],
+  ],
+  provenance: [async (rules) => (await answerTo(rules, reply()))?.get("x-mpreg-cluster"), null, "a", "a"],
+  errors: [
+    async (rules) => {
+      const { error } = await carry(rules, { ranked: [A], atA: refuses });
+      return [error?.status, error instanceof Page ? error.headers["content-type"] : error?.problem?.code];
+    },
+    [503, "text/html; charset=utf-8"],
+    [502, "cluster_unreachable"],
+    [502, "cluster_unreachable"],
+  ],
+  hidesCloudflareErrors: [
+    async (rules) => (await carry(rules, { ranked: [A], atA: () => reply(521) })).answer?.status,
+    undefined,
+    521,
+    521,
+  ],
+  passesAnyStatus: [
+    async (rules) => (await carry(rules, { atA: () => ({ ...reply(799), isOwn: true }) })).answer?.status,
+    799,
+    undefined,
+    undefined,
+  ],
+
+  reportsUnderWay: [
+    async (rules) => (await carry(rules)).reports.filter((report) => report !== "sample"),
+    ["under way", "done"],
+    [],
+    [],
+  ],
+  countsBrokenBodies: [
+    async (rules) => (await carry(rules, { isBodyCut: true })).reports.includes("broken"),
+    true,
+    false,
+    false,
+  ],
+};
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] }));
+afterEach(() => void vi.useRealTimers());
+
+const COLUMNS: readonly Rules[] = [SITE_RULES, FETCH_RULES, PROXY_RULES];
+
+describe.each(Object.entries(TABLE))("%s", (name, [observe, ...expected]) => {
+  test("a site, mpreg.fetch and plain /proxy each behave as the table says", async () => {
+    for (const [at, rules] of COLUMNS.entries()) expect(await observe(rules)).toEqual(expected[at]);
+  });
+
+  test("this rule alone makes the difference", async () => {
+    for (const [at, rules] of COLUMNS.entries())
+      expect(await observe({ ...FETCH_RULES, [name]: rules[name as keyof Rules] })).toEqual(expected[at]);
+  });
+});
+
+test.each([
+  ["a site", SITE_RULES],
+  ["mpreg.fetch", FETCH_RULES],
+  ["plain /proxy", PROXY_RULES],
+])("behind %s, a cluster gets the service's secrets, and TRACE cannot show them", async (_, rules: Rules) => {
+  const service = { secrets: { "x-origin-secret": "s3cret" } };
+  const { sent } = await carry(rules, { service, headers: { "x-origin-secret": "forged" } });
+  expect(sent.get("x-origin-secret")).toBe("s3cret");
+  const { tried, error } = await carry(rules, { service, visit: { method: "TRACE" } });
+  expect([tried, error?.status]).toEqual(["", 405]);
+});

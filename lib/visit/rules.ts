@@ -1,0 +1,196 @@
+/**
+ * The table of all differences between the ways in which a request reaches a service. `VisitRules` and the pipeline's
+ * `PassageRules` explain the rows, and the three columns follow. Each column is a constant of its own, so that a script
+ * contains only the code that its columns name.
+ */
+
+import type { HeaderReader } from "../http/request-head.ts";
+import type { Outcome } from "../proxy/failover.ts";
+import type { Upload } from "../proxy/payload.ts";
+import type { PassageRules } from "../proxy/pipeline.ts";
+import { ADDRESS_HEADER } from "../proxy/upstream-request.ts";
+import { withMeasuredLength } from "./measured.ts";
+import {
+  type AnswerHeaders,
+  appendVisitor,
+  hasReceivedCredentials,
+  hasSentCredentials,
+  type Mapping,
+  onlyVisitor,
+  provenanceOf,
+} from "./messages.ts";
+import { atOwnOrigin, redirectToRoot, repairedRedirect } from "./own-origin.ts";
+import { errorPage, type Page } from "./pages.ts";
+import { isolatedUnderPrefix, redirectUnderPrefix } from "./prefixed.ts";
+import { errorProblem, type ProblemAnswer } from "./problems.ts";
+import type { VisitRefusal } from "./proxied-visit.ts";
+import { Sampling } from "./sampling.ts";
+import type { VisitSource } from "./source.ts";
+import type { Visit } from "./visit.ts";
+
+/** `E` is the error that the visitor gets instead of a cluster's response. */
+export interface VisitRules<E = unknown> extends PassageRules {
+  // The request to the cluster
+
+  /**
+   * The client's headers that are dropped because applications believe them.
+   * - `all`: those of any proxy, and the service's `request_headers`, also when they are spelled with underscores.
+   * - `forwarded`: those that name a host or a URL.
+   * - `forwardedOnCloudflare`: the same, but only where no proxy of the operator can be in front.
+   */
+  readonly forgedHeaders: "all" | "forwarded" | "forwardedOnCloudflare";
+  /** Whether Cloudflare's `cf-*` headers reach the cluster. */
+  readonly keepsCfHeaders: boolean;
+  /** Whether the transport gets the visitor's `Host`. */
+  readonly keepsHost: boolean;
+  /** Returns `X-Forwarded-For`. Null leaves `earlier`, which is the value that has arrived. */
+  readonly forwardedFor: (address: string, earlier: string | null) => string | null;
+  /** The header that contains only the visitor's address. */
+  readonly addressHeader: string;
+  /** Whether the cluster gets `X-Forwarded-Prefix`. */
+  readonly sendsPrefix: boolean;
+  /** How passes through a proxy are counted. `Via` makes nginx stop compressing its responses. */
+  readonly loopMark: "hops" | "via";
+  /** Gives a chunked upload a length. With null, it is streamed. */
+  readonly chunkedUploads: ((upload: Upload, visit: Visit) => Upload) | null;
+
+  // Choosing and sending. The protections, from `affinity` to a checked `slowRead`, need the source's `health`.
+
+  /** Whether a service's `affinity` keeps a visitor at one endpoint. The router itself reads a sticky header. */
+  readonly affinity: "cookie" | "none";
+  /** Whether clusters are tried when the checks of all fail. */
+  readonly triesLastResorts: boolean;
+  /** Whether a request that has no cluster left waits for a newer catalog. */
+  readonly awaitsCatalog: boolean;
+  /** Whether the hubs' verdicts reorder endpoints. An isolate's own ejections always do. */
+  readonly takesCautions: boolean;
+  /** Reports some attempts to the hubs, which judge endpoints and canaries by them. */
+  readonly sampling: typeof Sampling | null;
+  /** A slow read is `hedged` after the limits' delay, or `checked` every 2 s and hedged only if its cluster has failed. */
+  readonly slowRead: "checked" | "hedged";
+  /** Whether a cluster can tell who the visitor is. Such a request is not repeated once a cluster has answered it. */
+  readonly isSignedIn: (visit: Visit, sent: HeaderReader) => boolean;
+  /** Whether a self-hosted edge tests the connection before every write, so that writes fail over as on Cloudflare. */
+  readonly provesEveryWrite: boolean;
+  /** Whether an isolate tells one failing page from a failing endpoint. */
+  readonly tellsPagesApart: boolean;
+
+  // The response to the visitor
+
+  /** Returns the `Location` for the visitor. Null leaves it as it is. */
+  readonly redirects: (location: string, mapping: Mapping) => string | null;
+  /** Changes the cookies, and the headers that concern a whole origin. */
+  readonly scope: ((headers: AnswerHeaders, mapping: Mapping) => void) | null;
+  /** Returns the headers that name the cluster and the decision. */
+  readonly provenance: ((outcome: Outcome, source: VisitSource) => Record<string, string>) | null;
+  readonly errors: (refusal: VisitRefusal) => E;
+
+  // Counting. `reportsUnderWay` and `countsBrokenBodies` need `health` too.
+
+  /** Whether a long request is reported until it ends, so that `drain --wait` waits for it. */
+  readonly reportsUnderWay: boolean;
+  /** Whether a request with `x-mpreg-position` counts as one whose caller has picked its cluster. */
+  readonly positionSteers: boolean;
+}
+
+/** A visitor of a site. */
+export const SITE_RULES: VisitRules<Page> = {
+  forgedHeaders: "all",
+  keepsCfHeaders: true,
+  keepsHost: true,
+  forwardedFor: onlyVisitor,
+  addressHeader: "x-real-ip",
+  sendsPrefix: true,
+  loopMark: "hops",
+  chunkedUploads: withMeasuredLength,
+
+  affinity: "cookie",
+  triesLastResorts: true,
+  awaitsCatalog: true,
+  takesCautions: true,
+  sampling: Sampling,
+  slowRead: "checked",
+  isSignedIn: hasReceivedCredentials,
+  provesEveryWrite: false,
+  tellsPagesApart: true,
+  resendsReads: true,
+
+  redirects: repairedRedirect,
+  scope: null,
+  provenance: null,
+  errors: errorPage,
+  hidesCloudflareErrors: true,
+  passesAnyStatus: true,
+
+  reportsUnderWay: true,
+  positionSteers: false,
+  countsBrokenBodies: true,
+};
+
+/** A visitor whose request a Worker passes on with `mpreg.fetch`. */
+export const FETCH_RULES: VisitRules<ProblemAnswer> = {
+  forgedHeaders: "forwarded",
+  keepsCfHeaders: false,
+  keepsHost: false,
+  forwardedFor: appendVisitor,
+  addressHeader: ADDRESS_HEADER,
+  sendsPrefix: false,
+  loopMark: "via",
+  chunkedUploads: null,
+
+  affinity: "none",
+  triesLastResorts: false,
+  awaitsCatalog: false,
+  takesCautions: false,
+  sampling: null,
+  slowRead: "hedged",
+  isSignedIn: hasSentCredentials,
+  provesEveryWrite: true,
+  tellsPagesApart: false,
+  resendsReads: false,
+
+  redirects: redirectToRoot,
+  scope: atOwnOrigin,
+  provenance: provenanceOf,
+  errors: errorProblem,
+  hidesCloudflareErrors: false,
+  passesAnyStatus: false,
+
+  reportsUnderWay: false,
+  positionSteers: false,
+  countsBrokenBodies: false,
+};
+
+/** A caller of plain `/proxy`, at an edge or in the agent. */
+export const PROXY_RULES: VisitRules<ProblemAnswer> = {
+  forgedHeaders: "forwardedOnCloudflare",
+  keepsCfHeaders: false,
+  keepsHost: false,
+  forwardedFor: appendVisitor,
+  addressHeader: ADDRESS_HEADER,
+  sendsPrefix: false,
+  loopMark: "via",
+  chunkedUploads: null,
+
+  affinity: "none",
+  triesLastResorts: false,
+  awaitsCatalog: false,
+  takesCautions: false,
+  sampling: null,
+  slowRead: "hedged",
+  isSignedIn: hasSentCredentials,
+  provesEveryWrite: false,
+  tellsPagesApart: false,
+  resendsReads: false,
+
+  redirects: redirectUnderPrefix,
+  scope: isolatedUnderPrefix,
+  provenance: provenanceOf,
+  errors: errorProblem,
+  hidesCloudflareErrors: false,
+  passesAnyStatus: false,
+
+  reportsUnderWay: false,
+  positionSteers: true,
+  countsBrokenBodies: false,
+};

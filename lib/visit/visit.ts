@@ -1,0 +1,84 @@
+/** The facts about a request, and about the service that it visits. */
+
+import { hash32 } from "../../hub-core/base/random.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
+import { FIRST_WRITE_KIND } from "../../hub-core/services/traffic/samples.ts";
+import type { NamedHeaders } from "../http/request-head.ts";
+import type { ProxyLimits } from "../proxy/failover.ts";
+import type { Affinity } from "./affinity.ts";
+
+/** A request as its visitor has made it. */
+export interface Visit {
+  readonly id: string;
+  readonly arrivedAt: Millis;
+  readonly method: string;
+  readonly headers: NamedHeaders;
+  readonly scheme: string;
+  /** The host and the port, as the visitor wrote them. */
+  readonly authority: string;
+  /** The host without the port. */
+  readonly host: string;
+  /** It begins with the service's `prefix`. */
+  readonly path: string;
+  /** The query including `?`, or empty. */
+  readonly search: string;
+  /** The visitor's IP address, if it is known. */
+  readonly address: string | null;
+  /** True if the request has not come through Cloudflare, so that a proxy of the operator may be in front. */
+  readonly mayFollowProxy?: boolean;
+  /** True if the caller that states the visitor has come over HTTP, so that a cache may lie in between. */
+  readonly mayPassCache?: boolean;
+  /** True if `authorization` holds a token of this federation, which no cluster may get. */
+  readonly hasOwnToken?: boolean;
+}
+
+/** A service's declaration, and its place at the address that the visitor has used. */
+export interface VisitedService {
+  readonly namespace: string;
+  readonly name: string;
+  readonly limits: ProxyLimits;
+  /** The path below which the visitor sees the service. It is empty at the root. */
+  readonly prefix: string;
+  /** The service's `request_headers`. */
+  readonly secrets: Readonly<Record<string, string>>;
+  readonly retriesWithCredentials: boolean;
+  readonly affinity: Affinity | null;
+  /** False with `passive_health: false`. Only a refused connection then ejects an endpoint. */
+  readonly mayEject: boolean;
+  /** True if no copy can be behind Cloudflare, which refuses `cf-connecting-ip` from outside. */
+  readonly isPrivate: boolean;
+  /** True during maintenance. Errors that the team meets then must not raise an alarm afterwards. */
+  readonly isInMaintenance: boolean;
+  /** The text of the `when_down` page. */
+  readonly downPage: string | null;
+  /** Gives pages an opaque origin, so that they cannot read the console's token or call other services with cookies. */
+  readonly isSandboxed?: boolean;
+}
+
+const NO_SECRETS: VisitedService["secrets"] = {};
+
+/** The rules of a service that no sites file declares. A declaration replaces some of them. */
+export function defaultService(namespace: string, name: string, limits: ProxyLimits): VisitedService {
+  return {
+    namespace,
+    name,
+    limits,
+    prefix: "",
+    secrets: NO_SECRETS,
+    retriesWithCredentials: false,
+    affinity: null,
+    mayEject: true,
+    isPrivate: false,
+    isInMaintenance: false,
+    downPage: null,
+    isSandboxed: false,
+  };
+}
+
+/** Segments with a digit are taken for ids. The query's names tell a long poll from the handshake at the same path. */
+export function kindOf({ method, path, search }: Visit): number {
+  const segments = path.split("/", 8).filter((segment) => segment !== "" && !/\d/.test(segment));
+  const type = /\.[a-z]\w{1,4}$/.exec(path.slice(-6))?.[0] ?? "";
+  const hash = hash32(`${method} ${segments.slice(0, 3).join("/")} ${type} ${search.replace(/=[^&]*|\d/g, "")}`);
+  return (hash >>> 1) + (/^(POST|PUT|PATCH|DELETE)$/.test(method) ? FIRST_WRITE_KIND : 0);
+}

@@ -1,0 +1,118 @@
+/** Answers a visit's questions with the edge's routing decisions, and passes its reports to the isolate. */
+
+import type { Problem } from "../../../../hub-core/base/problem.ts";
+import type { ClusterId, DurationMs } from "../../../../hub-core/base/types.ts";
+import { noActiveCluster, type RouteAnswer, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
+import { clustersServing, isHealthy } from "../../../../hub-core/catalog/view/service-health.ts";
+import type { Target } from "../../../../lib/proxy/candidates.ts";
+import { isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
+import type { AttemptEnd } from "../../../../lib/proxy/failover.ts";
+import type { Leases } from "../../../../lib/proxy/pipeline.ts";
+import { breadthFor, type ServiceStats, statsOf } from "../../../../lib/proxy/service-stats.ts";
+import type { Spillable } from "../../../../lib/proxy/spilling/queues.ts";
+import type { Trail } from "../../../../lib/proxy/trail.ts";
+import type { VisitRules } from "../../../../lib/visit/rules.ts";
+import type { VisitSource } from "../../../../lib/visit/source.ts";
+import type { Call } from "../../filters/edge-env.ts";
+import { decisionOf } from "../routing/route/index.ts";
+import { CANDIDATES, Destinations } from "./destinations.ts";
+import { learnPath } from "./path-learning.ts";
+
+interface Asked {
+  readonly call: ProxyCall;
+  readonly question: RouteQuestion;
+  readonly trail: Trail;
+  /** True if the request may use the service's tunnels and private networks. */
+  readonly isPublic: boolean;
+  readonly rules: Pick<VisitRules, "positionSteers">;
+  readonly cf: Request["cf"];
+}
+
+export class EdgeSource implements VisitSource {
+  readonly trail: Trail;
+  readonly spillable: Spillable | undefined;
+  readonly #c: Call;
+  readonly #asked: Asked;
+  /** The caller's question, with what this isolate has learned. */
+  readonly #question: RouteQuestion;
+  /** Set by `rank`, which precedes `rankOthers` and `judged`. */
+  #destinations: Destinations | undefined;
+
+  constructor(c: Call, asked: Asked) {
+    const { call, question, trail, isPublic } = asked;
+    this.#c = c;
+    this.#asked = asked;
+    this.trail = trail;
+    this.spillable = spillableOf(call);
+    this.#question = {
+      ...c.env.paths.informed(question, true),
+      limit: breadthFor(trail.namespace, trail.service, CANDIDATES, Date.now()),
+      ...(isPublic && c.env.tunnels && { tunnels: true }),
+    };
+  }
+
+  get stats(): ServiceStats {
+    return statsOf(this.trail.namespace, this.trail.service);
+  }
+
+  get decision(): RouteAnswer | undefined {
+    return this.#destinations?.decision;
+  }
+
+  get staleMs(): DurationMs | undefined {
+    const { decision } = this;
+    return decision && "synced" in decision && decision.synced === false ? decision.data_age_ms : undefined;
+  }
+
+  async rank(active?: ClusterId): Promise<Target[] | Leases | Problem> {
+    const { namespace, service } = this.trail;
+    const { feature, client } = this.#c.env;
+    if (!active || this.#destinations?.named[0]?.cluster_id !== active) {
+      const reply = await decisionOf(this.#c, this.#question);
+      if (!reply.ok) return (active ? noActiveCluster(service) : reply).problem;
+      this.#destinations = new Destinations(this.#c, this.#question, reply.value, this.#asked.isPublic);
+    }
+    const destinations = this.#destinations as Destinations;
+    const { named, decision } = destinations;
+    const leases = !active && decision.active && feature?.leases(client);
+    if (leases) return { keeper: leases.keeper, source: leases.source({ namespace, service }) };
+    return destinations.withSiblings(named.length > 0 ? named : await destinations.beyondNamed());
+  }
+
+  async rankOthers(than: readonly ClusterId[]): Promise<Target[]> {
+    const destinations = this.#destinations as Destinations;
+    return destinations.withSiblings(await destinations.others(than));
+  }
+
+  judged({ cluster_id: clusterId, hub_id: hubId }: Target, end: AttemptEnd): void {
+    const { env } = this.#c;
+    const { metrics } = env.telemetry;
+    const destinations = this.#destinations as Destinations;
+    metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
+    if (end.isEjected) metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
+    if (end.isDoubtful) env.reporter.unreachable(clusterId, hubId);
+    if (end.ending !== "answered" || !end.answer || destinations.decision.active) return;
+    learnPath(env, { destinations, clusterId, tookMs: end.tookMs, headers: end.answer.headers });
+  }
+
+  async count(status: number, tried: readonly ClusterId[], tookMs: DurationMs): Promise<void> {
+    const { call, trail, rules, cf } = this.#asked;
+    const { namespace, service } = trail;
+    const { feature } = this.#c.env;
+    const isFiltered = isSteered(call.query);
+    // Healthy standbys do not help a caller that only the active cluster may serve.
+    const lacksActive = !isFiltered && feature?.rules?.isSingleActive(namespace, service);
+    // The client chooses the service and the namespace, so a request counts only if the catalog has them.
+    if (tried.length === 0 && !(status === 503 && (lacksActive || (await this.#isDown())))) return;
+    const isPicked = isFiltered || (call.position !== null && rules.positionSteers);
+    feature?.proxied({ namespace, service, trail, status, tried, tookMs, isSteered: isPicked, country: cf?.country });
+  }
+
+  /** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */
+  async #isDown(): Promise<boolean> {
+    const { namespace, service } = this.trail;
+    const held = await this.#c.env.mirrored(service);
+    const clusters = held ? clustersServing(held.mirror, namespace, service) : [];
+    return clusters.length > 0 && !clusters.some((cluster) => isHealthy(cluster, service));
+  }
+}
