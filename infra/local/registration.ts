@@ -4,6 +4,7 @@ import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { USER_AGENT } from "../../client/user-agent.ts";
+import { LABEL_NAMES } from "../../hub-core/base/cluster-labels.ts";
 import type { FederationCluster } from "../../hub-core/base/config/index.ts";
 import { NEARLY_FULL } from "../../hub-core/base/load/nearly-full.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
@@ -107,7 +108,7 @@ export function registration(cluster: FederationCluster, url: string): Record<st
     })),
     health_check: { url: `${url}/health`, interval_ms: CHECK_INTERVAL_MS, timeout_ms: CHECK_TIMEOUT_MS },
     ...(cluster.namespace === null ? {} : { namespace: cluster.namespace }),
-    ...(cluster.jurisdiction === null ? {} : { jurisdiction: cluster.jurisdiction }),
+    ...Object.fromEntries(LABEL_NAMES.filter((name) => cluster[name] !== null).map((name) => [name, cluster[name]])),
   };
 }
 

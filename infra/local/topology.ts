@@ -1,5 +1,6 @@
 /** The federation file of a local planet, and the distances between its regions. */
 import { join } from "node:path";
+import { LABEL_NAMES } from "../../hub-core/base/cluster-labels.ts";
 import {
   type ConfigError,
   type Federation,
@@ -58,9 +59,10 @@ export function regionPairsOf(federation: Federation): RegionPair[] {
 }
 
 /** Returns why hubs would reject the cluster, or null. The API validates these fields more strictly than the file. */
-export function registrationFault({ services, jurisdiction }: FederationCluster): string | null {
+export function registrationFault(cluster: FederationCluster): string | null {
+  const { services } = cluster;
   const fields = [
-    ["jurisdiction", idSchema, [jurisdiction]],
+    ...LABEL_NAMES.map((name) => [name, idSchema, [cluster[name]]] as const),
     ["version", versionSchema, services.map(({ version }) => version)],
     ["tag", tagSchema, services.flatMap(({ tags }) => tags)],
   ] as const;

@@ -35,7 +35,12 @@ export const MEANINGS: Readonly<Record<string, string>> = {
     "The relative share of clients among equally good clusters. The default differs from that of a [cluster file](#cluster-file).",
   "clusters[].services[].capacity": "The number of concurrent requests that the service can handle.",
   "clusters[].namespace": "The namespace of the demo cluster.",
-  "clusters[].jurisdiction": "A label, such as `eu`, that routing requests can require.",
+  ...Object.fromEntries(
+    Object.entries(CLUSTER_LABELS).map(([name, { example }]) => [
+      `clusters[].${name}`,
+      `A label, such as \`${example}\`, that routing requests can require.`,
+    ]),
+  ),
   "observability.logs.sampling_rate": "The share of invocations whose log lines Cloudflare collects. 0 turns logs off.",
   "observability.logs.otlp_destinations":
     "The destinations to which Cloudflare [exports](../operation/MONITORING.md#export-logs-and-traces) logs.",

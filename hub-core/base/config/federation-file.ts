@@ -1,5 +1,6 @@
 /** The federation file, which lists all regions, hubs and clusters, and their common settings. */
 import { z } from "zod";
+import { type ByLabel, byLabel } from "../cluster-labels.ts";
 import { asName } from "../input/text-fields.ts";
 import { type Coordinates, type HubId, invariant, type RegionId, TIERS, type Tier } from "../types.ts";
 import type { Parsed } from "./config-error.ts";
@@ -73,7 +74,7 @@ const cluster = z.strictObject({
   coordinates,
   services: z.array(service).min(1).max(128),
   namespace: identifier.optional(),
-  jurisdiction: asName(z.string()).min(1).max(128).optional(),
+  ...byLabel(() => asName(z.string()).min(1).max(128).optional()),
 });
 
 const latency = z.strictObject({
@@ -131,13 +132,12 @@ export interface FederationService {
   readonly capacity: number | null;
 }
 
-export interface FederationCluster {
+export interface FederationCluster extends ByLabel<string | null> {
   readonly id: string;
   readonly region: RegionId;
   readonly coordinates: Coordinates;
   readonly services: readonly FederationService[];
   readonly namespace: string | null;
-  readonly jurisdiction: string | null;
 }
 
 /** A resolved federation file. It must be plain JSON, because it is passed to the edges serialized. */
@@ -214,7 +214,7 @@ function resolveFederation(input: FederationFileInput): Federation {
         capacity: offered.capacity ?? null,
       })),
       namespace: entry.namespace ?? null,
-      jurisdiction: entry.jurisdiction ?? null,
+      ...byLabel((name) => entry[name] ?? null),
     })),
     latency: (input.latency ?? []).map((pair) => ({ between: pair.between, rttMs: pair.rtt_ms })),
     settings: settingsOf(input),
