@@ -7,7 +7,7 @@ import { sourceFiles } from "../conventions/source-files.ts";
 const STATUS = /(?:refused\(\s*|status: )([45]\d\d)\b/g;
 
 test("every error status has a title", () => {
-  const sources = ["addons", "hub-core", "workers"]
+  const sources = ["addons", "hub-core", "lib", "workers"]
     .flatMap(sourceFiles)
     .filter(({ path }) => !path.endsWith(".test.ts"));
   const statuses = new Set(sources.flatMap(({ text }) => [...text.matchAll(STATUS)].map((match) => Number(match[1]))));

@@ -2,17 +2,27 @@ import { matchesGlob } from "node:path";
 import { describe, expect, test } from "vitest";
 import { isTest, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
-/** Each part of an add-on follows the rules of the top folder that it extends. */
-const ADDON_PARTS: Readonly<Record<string, string>> = {
-  "addons/*/{formats,protocol}/**": "lib",
-  "addons/*/{edge,gateway}/**": "workers",
-  "addons/*/{agent,commands,deploy,mesh,node}/**": "infra",
-  "addons/kubernetes/*": "infra",
-};
+/** Each part of an add-on follows the rules of the folder that it extends, as if it lay at the path on the right. */
+const ADDON_PLACES: readonly (readonly [RegExp, string])[] = [
+  [/^addons\/(\w+)\/(?:formats|protocol)\//, "lib/$1/"],
+  [/^addons\/tunnels\/(?:gateway\/|edge\/(?=send))/, "workers/tunnels/"],
+  [/^addons\/tunnels\/edge\//, "workers/edge/tunnels/"],
+  [/^addons\/(\w+)\/edge\//, "workers/edge/handlers/$1/"],
+  [/^addons\/(\w+)\/agent\//, "infra/agent/$1/"],
+  [/^addons\/kubernetes\//, "infra/agent/kubernetes/"],
+  [/^addons\/\w+\/commands\//, "infra/cli/commands/"],
+  [/^addons\/servers\/mesh\//, "infra/base/mesh/"],
+  [/^addons\/servers\/node\//, "infra/node/"],
+  [/^addons\/servers\/deploy\//, "infra/deploy/servers/"],
+];
 
-const topOf = (path: string): string =>
-  Object.entries(ADDON_PARTS).find(([parts]) => matchesGlob(path, parts))?.[1] ?? (path.split("/")[0] as string);
-const folderOf = (path: string): string => path.split("/").slice(0, 2).join("/");
+function placeOf(path: string): string {
+  const [part, place] = ADDON_PLACES.find(([each]) => each.test(path)) ?? ["", ""];
+  return path.replace(part, place);
+}
+
+const topOf = (path: string): string => placeOf(path).split("/")[0] as string;
+const folderOf = (path: string): string => placeOf(path).split("/").slice(0, 2).join("/");
 const addonOf = (path: string): string | undefined => /^addons\/([^/]+)/.exec(path)?.[1];
 
 /** The other top folders that each top folder may import. */
@@ -291,7 +301,9 @@ const RULES: readonly Rule[] = [
   {
     title: "the command line is no library",
     folders: ["infra", "addons"],
-    offences: exceptTests(({ path, imports }) => imports.filter((target) => isCommand(target) && !isCommand(path))),
+    offences: exceptTests(({ path, imports }) =>
+      imports.filter((target) => folderOf(target) === "infra/cli" && folderOf(path) !== "infra/cli"),
+    ),
     samples: [
       ["infra/local/a.ts", 'import { a } from "../cli/a.ts";'],
       ["addons/servers/node/a.ts", 'import { a } from "../commands/a.ts";'],
@@ -321,10 +333,6 @@ const RULES: readonly Rule[] = [
     ].map((text) => ["hub-core/hub/a.ts", text]),
   },
 ];
-
-function isCommand(path: string): boolean {
-  return matchesGlob(path, "{infra/cli,addons/*/commands}/**");
-}
 
 function isException(path: string, target: string): boolean {
   return EXCEPTIONS.some(({ from, to }) => path.startsWith(from) && target.startsWith(to));
@@ -367,10 +375,8 @@ function cyclicImports(files: readonly SourceFile[]): string[] {
   const steps = new Map<string, Map<string, string>>();
   for (const { path, imports } of files.filter((file) => !isTest(file.path))) {
     for (const target of imports) {
-      const siblings = siblingsOf(path, target);
-      // An add-on builds on the core, so its entry points run against that direction.
-      const isEntry = !addonOf(path) && addonOf(target);
-      if (!siblings || isEntry || isException(path, target)) continue;
+      const siblings = siblingsOf(placeOf(path), placeOf(target));
+      if (!siblings || isException(path, target)) continue;
       const [from, to] = siblings;
       steps.set(from, (steps.get(from) ?? new Map<string, string>()).set(to, `${path} → ${target}`));
     }
@@ -394,6 +400,20 @@ describe("sibling folders import in one direction", () => {
       sourceFile("lib/b/y.ts", 'import type { Y } from "../a/y.ts";'),
     ];
     expect(cyclicImports(sample)).toEqual(["lib/a/deep/x.ts → lib/b/x.ts", "lib/b/y.ts → lib/a/y.ts"]);
+  });
+
+  test.each([
+    [
+      "infra/base/runtime/a.ts",
+      "../../../addons/servers/node/a.ts",
+      "addons/servers/node/b.ts",
+      "../../../infra/base/b.ts",
+    ],
+    ["addons/servers/mesh/a.ts", "../../../infra/deploy/a.ts", "infra/deploy/b.ts", "../base/b.ts"],
+    ["addons/dns/edge/a.ts", "../../../workers/edge/dispatch/a.ts", "workers/edge/dispatch/b.ts", "../handlers/b.ts"],
+  ])("rejects %s with %s, because an add-on is a part of the folder that it extends", (path, target, other, back) => {
+    const sample = [sourceFile(path, `import "${target}";`), sourceFile(other, `import "${back}";`)];
+    expect(cyclicImports(sample)).toHaveLength(2);
   });
 
   test("rejects a cycle of three folders, but not a chain", () => {

@@ -32,7 +32,7 @@ test("a name that no code uses is found", () => {
 });
 
 function bypassesLogger({ path, text }: SourceFile): boolean {
-  return !/^durable-objects\/logs\/|\/main\.ts$/.test(path) && /\bconsole\.\w/.test(text);
+  return !/^lib\/logs\/|\/main\.ts$/.test(path) && /\bconsole\.\w/.test(text);
 }
 
 test("only the logger writes to the console", () => {
