@@ -11,7 +11,9 @@ import { apiDocument } from "../../workers/edge/app.test-helper.ts";
 import { until } from "../planet/local-planet.ts";
 import { FEDERATION, Planet, type Region, SOON } from "./region.ts";
 
-const ENV = readFileSync(join(import.meta.dirname, "../../durable-objects/deployment/env.ts"), "utf8");
+const ENV = ["lib/env.ts", "durable-objects/deployment/env.ts"]
+  .map((path) => readFileSync(join(import.meta.dirname, "../..", path), "utf8"))
+  .join("");
 /** Read from the source, so that a new secret is covered automatically. */
 const NAMES = [...ENV.matchAll(/readonly (\w*(?:KEY|SECRET|TOKEN|PASSWORD)\w*)\??:/g)].map(([, name]) => name ?? "");
 const marked = (name: string): string => `marked-${name.toLowerCase().replaceAll("_", "-")}-0123456789abcdef`;
