@@ -27,7 +27,7 @@ const WAIT_AGAIN_MS: DurationMs = 30_000;
 /** When a wait last found no replacement. The key is a service's outliers, because they outlast the catalog. */
 const futileWaitAt = new WeakMap<Outliers, Millis>();
 
-/** The result of the phase `choose`. A request gets a new one with each lease. Without protections, it is the router's order. */
+/** The result of the phase `choose`. A request gets a new one with each lease. Most rules only change the router's order. */
 export class VisitChoice implements Choice {
   readonly named: readonly Target[];
   readonly stats: ServiceStats;

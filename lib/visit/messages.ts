@@ -82,12 +82,12 @@ function removeAffinity(headers: HeaderEditor, cookies: string | null): void {
 }
 
 /** Our own cookies are no credentials. */
-export function hasReceivedCredentials({ headers }: Visit): boolean {
+export function visitorHasCredentials({ headers }: Visit): boolean {
   return hasCredentials(headers, withoutAffinity(headers.get("cookie") ?? ""));
 }
 
 /** The federation's token is no credential, and `sent` no longer has it. */
-export function hasSentCredentials(_visit: Visit, sent: HeaderReader): boolean {
+export function clusterGetsCredentials(_visit: Visit, sent: HeaderReader): boolean {
   return hasCredentials(sent);
 }
 

@@ -1,4 +1,4 @@
-/** The class that carries every request to a service. It has one method for each phase, in the order of the phases. */
+/** The class that carries every request to a service. Its methods are the phases, in their order. `lib/proxy` sends the attempts. */
 
 import type { Problem } from "../../hub-core/base/problem.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";

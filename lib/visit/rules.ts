@@ -1,5 +1,6 @@
 /**
- * The table of all differences between the ways in which a request reaches a service. `VisitRules` and the pipeline's
+ * The table of the differences in how a site, `mpreg.fetch` and plain `/proxy` treat a request.
+ * `VisitRules` and the pipeline's
  * `PassageRules` explain the rows, and the three columns follow. Each column is a constant of its own, so that a script
  * contains only the code that its columns name.
  */
@@ -13,11 +14,11 @@ import { withMeasuredLength } from "./measured.ts";
 import {
   type AnswerHeaders,
   appendVisitor,
-  hasReceivedCredentials,
-  hasSentCredentials,
+  clusterGetsCredentials,
   type Mapping,
   onlyVisitor,
   provenanceOf,
+  visitorHasCredentials,
 } from "./messages.ts";
 import { atOwnOrigin, redirectToRoot, repairedRedirect } from "./own-origin.ts";
 import { errorPage, type Page } from "./pages.ts";
@@ -39,7 +40,7 @@ export interface VisitRules<E = unknown> extends PassageRules {
    * - `forwardedOnCloudflare`: the same, but only where no proxy of the operator can be in front.
    */
   readonly forgedHeaders: "all" | "forwarded" | "forwardedOnCloudflare";
-  /** Whether Cloudflare's `cf-*` headers reach the cluster. */
+  /** Whether Cloudflare's `cf-*` headers reach the cluster. A private service then also gets `cf-connecting-ip`. */
   readonly keepsCfHeaders: boolean;
   /** Whether the transport gets the visitor's `Host`. */
   readonly keepsHost: boolean;
@@ -54,7 +55,7 @@ export interface VisitRules<E = unknown> extends PassageRules {
   /** Gives a chunked upload a length. With null, it is streamed. */
   readonly chunkedUploads: ((upload: Upload, visit: Visit) => Upload) | null;
 
-  // Choosing and sending. The protections, from `affinity` to a checked `slowRead`, need the source's `health`.
+  // Choosing and sending. A site's values from `affinity` to `slowRead` need the source's `health`.
 
   /** Whether a service's `affinity` keeps a visitor at one endpoint. The router itself reads a sticky header. */
   readonly affinity: "cookie" | "none";
@@ -66,7 +67,7 @@ export interface VisitRules<E = unknown> extends PassageRules {
   readonly takesCautions: boolean;
   /** Reports some attempts to the hubs, which judge endpoints and canaries by them. */
   readonly sampling: typeof Sampling | null;
-  /** A slow read is `hedged` after the limits' delay, or `checked` every 2 s and hedged only if its cluster has failed. */
+  /** A slow read is `hedged` after the limits' delay, or `checked` at least every 2 s by `DECISIONS.hedgeVisitor`. */
   readonly slowRead: "checked" | "hedged";
   /** Whether a cluster can tell who the visitor is. Such a request is not repeated once a cluster has answered it. */
   readonly isSignedIn: (visit: Visit, sent: HeaderReader) => boolean;
@@ -110,7 +111,7 @@ export const SITE_RULES: VisitRules<Page> = {
   takesCautions: true,
   sampling: Sampling,
   slowRead: "checked",
-  isSignedIn: hasReceivedCredentials,
+  isSignedIn: visitorHasCredentials,
   provesEveryWrite: false,
   tellsPagesApart: true,
   resendsReads: true,
@@ -144,7 +145,7 @@ export const FETCH_RULES: VisitRules<ProblemAnswer> = {
   takesCautions: false,
   sampling: null,
   slowRead: "hedged",
-  isSignedIn: hasSentCredentials,
+  isSignedIn: clusterGetsCredentials,
   provesEveryWrite: true,
   tellsPagesApart: false,
   resendsReads: false,
@@ -178,7 +179,7 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   takesCautions: false,
   sampling: null,
   slowRead: "hedged",
-  isSignedIn: hasSentCredentials,
+  isSignedIn: clusterGetsCredentials,
   provesEveryWrite: false,
   tellsPagesApart: false,
   resendsReads: false,

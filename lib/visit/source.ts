@@ -23,11 +23,11 @@ export interface VisitSource {
   readonly decision?: StatedDecision | undefined;
   /** The age of the catalog behind `decision`, if that catalog is not in sync. */
   readonly staleMs?: DurationMs | undefined;
-  /** The protections in `rules.ts` need it. */
+  /** Some values of the rules need it. `rules.ts` names them. */
   readonly health?: HealthSource;
   /**
    * Returns the best endpoints, or why the router has none. For a `single_active` service it returns the leases, and is
-   * called again with the active cluster.
+   * called again with the active cluster. A source that asks over HTTP may throw instead.
    */
   rank(active?: ClusterId): Promise<Target[] | Leases | Problem>;
   /** Returns the best endpoints of the other clusters. */

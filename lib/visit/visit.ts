@@ -28,7 +28,7 @@ export interface Visit {
   readonly mayFollowProxy?: boolean;
   /** True if the caller that states the visitor has come over HTTP, so that a cache may lie in between. */
   readonly mayPassCache?: boolean;
-  /** True if `authorization` holds a token of this federation, which no cluster may get. */
+  /** True if `authorization` holds a token of this federation, which is then removed. A site does not look for one. */
   readonly hasOwnToken?: boolean;
 }
 
@@ -39,7 +39,7 @@ export interface VisitedService {
   readonly limits: ProxyLimits;
   /** The path below which the visitor sees the service. It is empty at the root. */
   readonly prefix: string;
-  /** The service's `request_headers`. */
+  /** The service's `request_headers`, if this request may carry them. */
   readonly secrets: Readonly<Record<string, string>>;
   readonly retriesWithCredentials: boolean;
   readonly affinity: Affinity | null;
@@ -47,7 +47,7 @@ export interface VisitedService {
   readonly mayEject: boolean;
   /** True if no copy can be behind Cloudflare, which refuses `cf-connecting-ip` from outside. */
   readonly isPrivate: boolean;
-  /** True during maintenance. Errors that the team meets then must not raise an alarm afterwards. */
+  /** True during maintenance. No samples are taken then, so that the team's errors do not eject an endpoint. */
   readonly isInMaintenance: boolean;
   /** The text of the `when_down` page. */
   readonly downPage: string | null;

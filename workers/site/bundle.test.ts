@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 
 const MAX_BYTES = 198_000;
 const PACKAGES = ["flatqueue", "ipaddr.js", "semver"];
-const TOO_LARGE = /^hub-core\/(hub|protocols|catalog\/registry|base\/config\/places)\/|^workers\/(edge|console)\//;
+const TOO_LARGE =
+  /^hub-core\/(hub|protocols|catalog\/registry|base\/config\/places)\/|^workers\/(edge|console)\/|^lib\/visit\/(prefixed|problems|proxy-call)\.ts/;
 
 /** The size of the minified script, and the files in it that do not belong there. */
 async function bundle(contents: string): Promise<{ bytes: number; intruders: string[] }> {
