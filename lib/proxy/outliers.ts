@@ -79,7 +79,7 @@ export function isSameEndpoint(a: Named, b: Named): boolean {
   return a.cluster_id === b.cluster_id && a.url === b.url;
 }
 
-/** What the caller knows about a request. */
+/** The facts that the caller knows about a request. */
 export interface Circumstances {
   readonly page?: string | undefined;
   /** With false, only a refused connection ejects. */

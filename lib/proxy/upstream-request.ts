@@ -20,7 +20,7 @@ export const HOP_BY_HOP = [
   "transfer-encoding",
   "upgrade",
 ];
-/** What a proxy adds to `Via`. */
+/** The entry that a proxy adds to `Via`. */
 export const VIA_ENTRY = "1.1 mpreg";
 /** Hop limit. It stops loops when a cluster's address points back at an edge. */
 export const MAX_PASSES = 3;

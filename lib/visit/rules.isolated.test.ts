@@ -168,7 +168,7 @@ const sentWith = async (rules: Rules, headers: Record<string, string>, visit: Pa
 const answerTo = async (rules: Rules, answer: Reply, scene: Scene = {}): Promise<Headers | undefined> =>
   (await carry(rules, { atA: () => answer, ...scene })).answer?.headers;
 
-/** What a visit shows of one rule, and what that is for a site, for `mpreg.fetch` and for plain `/proxy`. */
+/** The observable effect of one rule, and its value for a site, for `mpreg.fetch` and for plain `/proxy`. */
 type Row = readonly [observe: (rules: Rules) => Promise<unknown>, site: unknown, fetch: unknown, proxy: unknown];
 
 /** Only the edge reads the two rules that are left out, and `test/api/visit-rules.isolated.test.ts` states them. */

@@ -1,4 +1,4 @@
-/** What a visit learns from the federation, and what it reports to it. A source serves one request to one service. */
+/** A source gives a visit the federation's ranking, and takes its reports. It serves one request to one service. */
 
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { type ClusterId, type DurationMs, invariant } from "../../hub-core/base/types.ts";
@@ -15,7 +15,7 @@ import type { Sampler } from "./sampler.ts";
 
 export interface VisitSource {
   readonly trail: Trail;
-  /** What this isolate has seen of the service's endpoints. It is read only after `rank` has found the service. */
+  /** This isolate's observations of the service's endpoints. They are read only after `rank` has found the service. */
   readonly stats: ServiceStats;
   /** Undefined if the request ignores load. */
   readonly spillable: Spillable | undefined;
