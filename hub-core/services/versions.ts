@@ -15,3 +15,5 @@ export const FORWARDING_KEYS_SINCE = 11;
 export const MAIL_SINCE = 11;
 export const DNS_SINCE = 11;
 export const OUTAGES_SINCE = 16;
+/** Verdicts and incidents about visited services that have no site. An older hub writes every verdict into a record. */
+export const VISITS_SINCE = 17;

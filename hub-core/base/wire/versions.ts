@@ -28,12 +28,13 @@
  *    Adds a hub's `keepsVote`, and the `isRemoved` of a hub's state.
  * 16: Adds the `extension` of records, the `plans` of a cluster's windows, the `receipts` of its writes, and relayed
  *    messages that name their version.
+ * 17: Adds nothing outside features.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  * Features keep their own lists of what a version adds to them.
  */
 export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 16;
+export const NEWEST_VERSION = 17;
 export const AGENT_TOKENS_SINCE = 11;
 export const COMPRESSION_SINCE = 2;
 export const ADVANCE_SINCE = 3;
