@@ -41,7 +41,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   start: "How much CPU time do a new isolate's start and first request take?",
   surges: "Does a busy, dead or slow copy give its excess to the others? (simulated, or next to HAProxy)",
   tunnel: "How much does a tunnel add to a request and to a download?",
-  visitors: "Do the visitors of the README's Worker wait or fail, and what is the bill? (simulated)",
+  visitors: "Do the visitors of the README's Worker wait or fail, does a bad copy lose them, and what is the bill?",
 };
 
 const SWITCHES = [
@@ -54,6 +54,7 @@ const SWITCHES = [
   "--meters",
   "--full",
   "--write",
+  "--timeline",
   "--trace",
   "--workerd",
 ];

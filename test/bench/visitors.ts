@@ -1,26 +1,53 @@
 /**
- * Measures what the visitors of a deployment get that follows the guides, and fails if an aim is missed.
- * `npm run bench -- visitors [--only=steady,cut-off --callers=worker,http,routes,site --rps=1,10,100 --freshness=10s|none
- * --no-cache --meters --seed=1 --seeds=5 --quick --json]`
+ * Measures what the visitors of a deployment get that follows the guides, and fails if an aim is missed. It prints two
+ * tables. An option of one table leaves the other one out.
+ *   npm run bench -- visitors [--seed=1 --seeds=5 --quick --json]
+ *     situations: [--only=steady,cut-off --callers=worker,http,routes,site --rps=1,10,100 --freshness=10s|none --no-cache
+ *       --meters]
+ *     events: [--events=all|slow,hangs,calm --settings=quiet,busy,site,world-1,world-10,world-100 --seconds=600 --timeline
+ *       --processes=1 --workerd --write]
  *
- * It runs on the simulated platform of bill/, whose README has the assumptions. The README's Worker has one binding, to
- * us-east, and HTTP callers use the URL of that region. An isolate of the user's Worker keeps calling the same isolate of
- * the edge. An answer is wrong if it ignores a change after 60 s, or if its copy is more than twice as far as the best
- * one, plus 30 ms. Bills differ by about 5 % between runs. A full run needs ten minutes of CPU time.
+ * It runs on the simulated platform of bill/, whose README has the assumptions. A seed always gives the same figures. The
+ * README's Worker has one binding, to us-east, and HTTP callers use the URL of that region. An isolate of the user's
+ * Worker keeps calling the same isolate of the edge.
+ *
+ * In the situations, hubs fail and the catalog changes. An answer is wrong if it ignores a change after 60 s, or if its
+ * copy is more than twice as far as the best one, plus 30 ms. Bills differ by about 5 % between seeds. All situations
+ * need ten minutes of CPU time.
+ *
+ * In the events, one of three copies goes bad, or only seems to. visitors/events/list.ts has the events and the settings,
+ * and aims.ts beside it has the limits. `--events` also takes the name of a promise, such as `avoided`.
+ * - The copies have a check and no agent. They are registered, or declared for the site. A page takes 100 to 300 ms.
+ * - The seed chooses the cities, the bad copy, the visitors and the time until the next check.
+ * - A third of the visits each are GETs, signed-in GETs and POSTs. They arrive at random, from 40 s before the event on.
+ * - Only the visits near the bad copy count. A visit is harmed if it fails, or takes 1 s longer than its page usually does.
+ * - The judge sees only the visitors' answers, the copies' requests, the operator's alerts and the number of calls to hubs.
+ * - Some aims compare with version 0.5.0. To record it, copy test/bench into a checkout of it, and run with `--write`.
+ * `--timeline` prints the harmed and the moved visits of each 10 s. `--workerd` plays the same scenes in real time, on
+ * workerd and behind Caddy and HAProxy (`--settings=quiet,busy,caddy,haproxy`). It needs an idle machine.
  */
 import { parseArgs } from "node:util";
 import { chosen, measured, refuse } from "./bill/rows.ts";
 import { printReport, thisMachine } from "./table.ts";
 import { missedAims, percent } from "./visitors/aims.ts";
+import { judgeEvents, wholeNumber } from "./visitors/events/main.ts";
 import type { Result, Run } from "./visitors/run.ts";
 import { CALLERS, SITUATIONS, type Situation } from "./visitors/situations.ts";
 
-const { values } = parseArgs({
+const { values, tokens } = parseArgs({
+  tokens: true,
   options: {
     only: { type: "string" },
     callers: { type: "string" },
     rps: { type: "string" },
     freshness: { type: "string" },
+    events: { type: "string" },
+    settings: { type: "string" },
+    seconds: { type: "string" },
+    processes: { type: "string" },
+    timeline: { type: "boolean", default: false },
+    workerd: { type: "boolean", default: false },
+    write: { type: "boolean", default: false },
     seed: { type: "string", default: "1" },
     seeds: { type: "string", default: "1" },
     "no-cache": { type: "boolean", default: false },
@@ -30,8 +57,11 @@ const { values } = parseArgs({
   },
 });
 
-if (!/^[1-9]\d*$/.test(values.seeds)) refuse(`--seeds takes a whole number of at least 1, not ${values.seeds}`);
-const seeds = Array.from({ length: Number(values.seeds) }, (_, at) => Number(values.seed) + at);
+const firstSeed = wholeNumber("seed", values.seed);
+const seeds = Array.from({ length: wholeNumber("seeds", values.seeds) }, (_, at) => firstSeed + at);
+const isGiven = (...names: string[]): boolean => tokens.some((it) => it.kind === "option" && names.includes(it.name));
+const wantsSituations = isGiven("only", "callers", "rps", "freshness", "no-cache", "meters");
+const wantsEvents = isGiven("events", "settings", "seconds", "processes", "timeline", "workerd", "write");
 
 function runsOf(situation: string): Run[] {
   const usual = SITUATIONS[situation] as Situation;
@@ -81,26 +111,32 @@ function metersOf({ bills, ...run }: Result): string[] {
   });
 }
 
-const names = Object.keys(SITUATIONS);
-const runs = (chosen("only", values.only, names) ?? names).flatMap(runsOf);
-const results = await measured<Result>("visitors/run.ts", runs, (it) => console.error(rowOf(it).join(" | ")));
-const missed = results.flatMap((it) => missedAims(it, results).map((aim) => `MISSED in ${nameOf(it)}: ${aim}`));
-printReport(
-  {
-    title: `Visitors in 100 data centres, ${values["no-cache"] ? "without" : "with"} the Cache API`,
-    machine: thisMachine(),
-    columns: Object.keys(COLUMNS),
-    rows: results.map(rowOf),
-    notes: [
-      "wait: the visits that wait for a hub. trips: their mean number of round trips to hubs",
-      "several, far: the waiting calls that make several round trips, and those that go beyond the nearest region",
-      "p50, p99: the time that MPREG adds, without CPU time. followed: the last visit that ignored a change",
-      "one object: the round trip in ms to one Durable Object in us-east. slow: the visits with over 1 s added",
-      "USD, plan: the counted and the estimated bill for a month, without the user's own Worker",
-      ...(values.meters ? results.flatMap(metersOf) : []),
-      ...missed,
-    ],
-  },
-  values.json,
-);
-if (missed.length > 0) process.exitCode = 1;
+/** Returns whether all aims are met. */
+async function judgeSituations(): Promise<boolean> {
+  const names = Object.keys(SITUATIONS);
+  const runs = (chosen("only", values.only, names) ?? names).flatMap(runsOf);
+  const results = await measured<Result>("visitors/run.ts", runs, (it) => console.error(rowOf(it).join(" | ")));
+  const missed = results.flatMap((it) => missedAims(it, results).map((aim) => `MISSED in ${nameOf(it)}: ${aim}`));
+  printReport(
+    {
+      title: `Visitors in 100 data centres, ${values["no-cache"] ? "without" : "with"} the Cache API`,
+      machine: thisMachine(),
+      columns: Object.keys(COLUMNS),
+      rows: results.map(rowOf),
+      notes: [
+        "wait: the visits that wait for a hub. trips: their mean number of round trips to hubs",
+        "several, far: the waiting calls that make several round trips, and those that go beyond the nearest region",
+        "p50, p99: the time that MPREG adds, without CPU time. followed: the last visit that ignored a change",
+        "one object: the round trip in ms to one Durable Object in us-east. slow: the visits with over 1 s added",
+        "USD, plan: the counted and the estimated bill for a month, without the user's own Worker",
+        ...(values.meters ? results.flatMap(metersOf) : []),
+        ...missed,
+      ],
+    },
+    values.json,
+  );
+  return missed.length === 0;
+}
+
+if ((wantsSituations || !wantsEvents) && !(await judgeSituations())) process.exitCode = 1;
+if ((wantsEvents || !wantsSituations) && !(await judgeEvents(values, seeds))) process.exitCode = 1;

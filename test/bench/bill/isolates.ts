@@ -9,6 +9,8 @@ export interface IsolateRules {
   readonly meanLifeMs: DurationMs;
   /** This part loses its background work when it ends. The others finish that work first, as after a deployment. */
   readonly killed: number;
+  /** Replaces `Math.random` for one script in one data centre, so that other code cannot change its draws. */
+  draw?(subject: string): number;
 }
 
 export type Handler = (request: Request, ctx: ExecutionContext) => Response | Promise<Response>;
@@ -53,8 +55,10 @@ export class Isolates {
   invoke(script: Script, request: Request, place: Coordinates, props?: unknown): Promise<Response> {
     const scheduler = this.#scheduler;
     // A call through a binding stays on the caller's machine.
-    const machine = (props ? scheduler.owner.machine : undefined) ?? Math.floor(Math.random() * this.#rules.count);
-    const isolate = this.#isolateAt(`${place.latitude} ${place.longitude} ${script.name} ${machine}`);
+    const subject = `${place.latitude} ${place.longitude} ${script.name}`;
+    const { count, draw = Math.random } = this.#rules;
+    const machine = (props ? scheduler.owner.machine : undefined) ?? Math.floor(draw(subject) * count);
+    const isolate = this.#isolateAt(`${subject} ${machine}`);
     let answeredAt = Infinity;
     let kept = 0;
     const waitUntil = (work: Promise<unknown>): void => {
@@ -79,10 +83,10 @@ export class Isolates {
 
   #isolateAt(key: string): Isolate {
     const { now } = this.#scheduler;
-    const { meanLifeMs, killed } = this.#rules;
+    const { meanLifeMs, killed, draw = Math.random } = this.#rules;
     if (now >= (this.#running.get(key)?.endsAt ?? 0)) {
-      const endsAt = now - meanLifeMs * Math.log(Math.random());
-      this.#running.set(key, { endsAt, isKilled: Math.random() < killed, state: [], unanswered: 0 });
+      const endsAt = now - meanLifeMs * Math.log(draw(key));
+      this.#running.set(key, { endsAt, isKilled: draw(key) < killed, state: [], unanswered: 0 });
     }
     return this.#running.get(key) as Isolate;
   }

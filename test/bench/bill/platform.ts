@@ -3,7 +3,6 @@ import { parse } from "smol-toml";
 import type { Env } from "../../../durable-objects/deployment/index.ts";
 import { hubUsage, resolveObservability, summedUsage, type Usage } from "../../../hub-core/base/config/index.ts";
 import { MONTH_MS } from "../../../hub-core/base/config/prices.ts";
-import { fibreRttMs } from "../../../hub-core/base/network/great-circle.ts";
 import { LOG_LEVELS } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { telemetryUsage } from "../../../infra/deploy/bill/expected-bill.ts";
@@ -13,6 +12,7 @@ import { renderWranglerToml } from "../../../infra/deploy/wrangler-toml.ts";
 import { OVERRIDES, type Overrides } from "../../../lib/proxy/overrides.ts";
 import { relayHostOf } from "../../../lib/proxy/relays.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
+import { cableRoundTripMs } from "./cables.ts";
 import { HubHost } from "./hub-host.ts";
 import { type IsolateRules, Isolates, type Script } from "./isolates.ts";
 import type { Owner, Scheduler } from "./scheduler.ts";
@@ -29,6 +29,8 @@ export interface Server {
   answer(request: Request): Response | Promise<Response>;
   /** Whether it accepts a bare TCP connection. */
   readonly isListening?: boolean;
+  /** It drops all packets, as a server without power does, so a connection is neither accepted nor refused. */
+  readonly isSilent?: boolean;
   /** The time that a slow path adds to a round trip from `place`. */
   detourMs?(place: Coordinates): DurationMs;
 }
@@ -66,6 +68,8 @@ export class Platform {
   /** By the coordinates of a region. */
   readonly outages = new Map<Coordinates, Outage>();
   readonly isolates: Isolates;
+  /** All calls to hubs so far, including those between hubs. */
+  hubCalls = 0;
   readonly #relays = new Map<string, SiteEnv>();
   readonly #scheduler: Scheduler;
   readonly #deployable: Deployable;
@@ -203,6 +207,7 @@ export class Platform {
     const call =
       (method: string) =>
       (...input: unknown[]) => {
+        this.hubCalls += 1;
         const outage = this.outages.get(hub.place);
         if (outage === "hang") return lostCall();
         if (outage === "fail")
@@ -260,8 +265,11 @@ export class Platform {
 
   #connect(address: string | SocketAddress): object {
     const server = this.servers.get(typeof address === "string" ? address.replace(/:\d+$/, "") : address.hostname);
-    if (!server?.isListening) throw new Error("Connection refused");
-    const opened = this.#scheduler.call(this.#wayTo(server), server, () => ({}));
+    if (!server?.isListening && !server?.isSilent) throw new Error("Connection refused");
+    const opened = server.isSilent
+      ? lostCall(SILENCE_MS)
+      : this.#scheduler.call(this.#wayTo(server), server, () => ({}));
+    opened.catch(() => undefined);
     return { opened, closed: opened, close: async () => undefined };
   }
 
@@ -285,9 +293,8 @@ export class Platform {
   }
 }
 
-/** Cables are about 1.7 times as long as the great circle. Each direction takes whole milliseconds. */
 export function roundTripMs(from: Coordinates, to: Pick<Server, "place" | "detourMs">): DurationMs {
-  return 2 * Math.round(2 + (1.7 * fibreRttMs(from, to.place) + (to.detourMs?.(from) ?? 0)) / 2);
+  return cableRoundTripMs(from, to.place, to.detourMs?.(from));
 }
 
 /** The client is in the city of its data centre. */
@@ -314,8 +321,8 @@ async function withLength(request: Request): Promise<Request> {
   return new Request(request, { body });
 }
 
-function lostCall(): Promise<never> {
-  return new Promise((_, reject) => setTimeout(() => reject(new Error("Network connection lost")), 60_000));
+function lostCall(afterMs: DurationMs = 60_000): Promise<never> {
+  return new Promise((_, reject) => setTimeout(() => reject(new Error("Network connection lost")), afterMs));
 }
 
 function noCounts() {

@@ -31,7 +31,7 @@ export async function measured<Result>(
   const queue = runs.entries();
   const results: Result[] = [];
   const work = async (): Promise<void> => {
-    const child = fork(join(import.meta.dirname, "..", program), { env, execArgv });
+    const child = fork(join(import.meta.dirname, "..", program), { env, execArgv, serialization: "advanced" });
     child.on("exit", (code) => code === 0 || refuse("A row could not be measured."));
     await once(child, "message");
     for (const [at, run] of queue) {

@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { threadCpuUsage } from "node:process";
 import { setImmediate as realTurn } from "node:timers/promises";
+import type { Random } from "../../../hub-core/base/random.ts";
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { EventHeap } from "../../simulation/clock/event-heap.ts";
 import { cipherAtOnce } from "./ciphers.ts";
@@ -158,6 +159,20 @@ export class Scheduler {
   clear(): void {
     this.now = Math.ceil(this.now / 3_600_000) * 3_600_000;
     this.#events = new EventHeap();
+  }
+
+  /** Makes a run independent of the runs before it, and of the ids that hubs and edges would draw. */
+  restart(random: Random): void {
+    this.now = performance.timeOrigin;
+    this.clear();
+    Math.random = () => (random.uint32() + 0.5) / 2 ** 32;
+    Object.assign(crypto, {
+      randomUUID: () => "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replace(/x/g, () => random.below(16).toString(16)),
+      getRandomValues(values: Uint8Array | Uint32Array) {
+        values.set(values.map(() => random.uint32()));
+        return values;
+      },
+    });
   }
 
   #noteWait(hubAt: Coordinates | null, startedAt: Millis): void {

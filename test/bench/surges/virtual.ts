@@ -28,7 +28,7 @@ const CHUNKS = 20;
 
 async function measure(run: Run): Promise<Result> {
   const random = new Random(run.seed);
-  startAfresh(random);
+  scheduler.restart(random);
   const platform = new Platform(DEPLOYED, run.caller === "isolates" ? QUIET : BUSY, scheduler);
   const loop = new Loop(run, planOf(run), "web");
   const { places } = loop.plan;
@@ -52,20 +52,6 @@ async function measure(run: Run): Promise<Result> {
     roundTripMs(places[run.caller === "one-edge" ? 0 : home] as DataCentre, { place: places[copy] as DataCentre });
   const send = await callerOf(loop, platform, tripMs);
   return resultOf(run, loop.plan, await scheduler.finish(() => loop.play(send)), tripMs);
-}
-
-/** A row must not depend on the rows before it, or on the ids that hubs and edges draw. */
-function startAfresh(random: Random): void {
-  scheduler.now = performance.timeOrigin;
-  scheduler.clear();
-  Math.random = () => (random.uint32() + 0.5) / 2 ** 32;
-  Object.assign(crypto, {
-    randomUUID: () => "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replace(/x/g, () => random.below(16).toString(16)),
-    getRandomValues(values: Uint8Array | Uint32Array) {
-      values.set(values.map(() => random.uint32()));
-      return values;
-    },
-  });
 }
 
 async function answer(loop: Loop, copy: number, request: Request): Promise<Response> {

@@ -62,11 +62,9 @@ function trafficOf({ caller, rps }: Run): Traffic {
 }
 
 async function measure(run: Run, scheduler: Scheduler): Promise<Result> {
-  const random = new Random(run.seed);
-  Math.random = () => (random.uint32() + 0.5) / 2 ** 32;
+  scheduler.restart(new Random(run.seed));
   // With a generator of their own, the control gets the same visitors.
   const arrivals = new Random(run.seed + 1);
-  scheduler.clear();
   const situation = SITUATIONS[run.situation] as Situation;
   const places = situation.colo ? [dataCentre(situation.colo)] : DATA_CENTRES;
   const shop = new Shop(run, situation.isolates ?? siteIsolates(run.rps / places.length), scheduler);

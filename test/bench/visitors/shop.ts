@@ -1,7 +1,4 @@
 /** A deployed federation with four copies of `checkout`. It knows what has really happened, and judges each answer by that. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { parseDocument } from "yaml";
 import type { Federation } from "../../../hub-core/base/config/index.ts";
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { issueToken } from "../../../infra/base/runtime/tokens.ts";
@@ -22,8 +19,9 @@ import {
 } from "../bill/platform.ts";
 import type { Scheduler } from "../bill/scheduler.ts";
 import { dataCentre } from "./data-centres.ts";
+import { FLAG, federationFile, registrationOf, usesToken } from "./deployment.ts";
 import { type Caller, COPIES } from "./situations.ts";
-import { ROOT, userWorker } from "./user-worker.ts";
+import { userWorker } from "./user-worker.ts";
 
 export interface Setting {
   readonly caller: Caller;
@@ -53,7 +51,6 @@ export interface Visit extends Delay {
 interface Copy extends Server {
   readonly id: string;
   isListening: boolean;
-  /** It drops all packets, as a server without power does. */
   isSilent?: boolean;
   /** When it died, was drained or became slow. */
   unfitAt: Millis;
@@ -68,7 +65,6 @@ const PAUSE_MS: DurationMs = 30;
 /** Two regions both count as the nearest if their round trips differ by less than this. */
 const SAME_DISTANCE_MS: DurationMs = 5;
 const HOST = "www.shop.test";
-const FLAG = "/api/state/shop/flags/closed";
 const COPY_HEADER = "x-copy";
 const VISIT_HEADER = "x-visit";
 
@@ -90,7 +86,7 @@ export class Shop {
   #revokedAt: Millis = Infinity;
 
   constructor(setting: Setting, isolates: number, scheduler: Scheduler) {
-    const deployed = deployable(federationFile(setting), "federation.yaml");
+    const deployed = deployable(String(federationFile(setting.caller, setting.freshness)), "federation.yaml");
     const rules = { count: isolates, meanLifeMs: ISOLATE_LIFE_MS, killed: KILLED_ISOLATES };
     this.platform = new Platform(deployed, rules, scheduler, setting.hasCache);
     this.federation = deployed.federation;
@@ -244,15 +240,7 @@ export class Shop {
   }
 
   async #register(): Promise<void> {
-    for (const copy of this.#copies.values())
-      await this.#operate("/api/clusters", {
-        cluster_id: copy.id,
-        namespace: "shop",
-        coordinates: copy.place,
-        services: [{ name: "checkout" }],
-        endpoints: [{ url: urlOf(copy) }],
-        health_check: { url: `${urlOf(copy)}/health` },
-      });
+    for (const copy of this.#copies.values()) await this.#operate("/api/clusters", registrationOf(copy, urlOf(copy)));
     await this.#operate(FLAG, false, "PUT");
   }
 
@@ -275,18 +263,5 @@ export class Shop {
   }
 }
 
-const usesToken = (caller: Caller): boolean => caller === "http" || caller === "routes";
 const idOf = (colo: string): string => `checkout-${colo.toLowerCase()}`;
 const urlOf = ({ id }: Copy): string => `https://${id}.shop.test`;
-
-/** Returns the file of the caller's guide, with the subdomain that the guide asks for. */
-function federationFile({ caller, freshness }: Setting): string {
-  const path = usesToken(caller) ? "infra/topologies/three-regions.yaml" : "examples/worker/mpreg-federation.yaml";
-  const file = parseDocument(readFileSync(join(ROOT, path), "utf8"));
-  const key = ["proxy", "edge_freshness"];
-  file.setIn(["federation", "workers_subdomain"], "acme");
-  if (freshness) file.setIn(key, freshness);
-  if (freshness === "none") file.deleteIn(key);
-  if (caller === "site" && file.hasIn(key)) file.setIn(["proxy", "site_freshness"], file.getIn(key));
-  return String(file);
-}

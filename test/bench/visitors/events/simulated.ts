@@ -1,0 +1,170 @@
+/** Measures each run that its parent sends. It needs a process of its own, because it replaces the clock and `fetch`. */
+import { hash32, Random } from "../../../../hub-core/base/random.ts";
+import type { DurationMs, Millis } from "../../../../hub-core/base/types.ts";
+import { ISOLATE_LIFE_MS } from "../../../../infra/deploy/bill/site-calls.ts";
+import { deployable } from "../../../../infra/deploy/deployable.ts";
+import { sleep } from "../../../../lib/waits.ts";
+import { callApi, declarationOf, KILLED_ISOLATES } from "../../bill/count.ts";
+import type { IsolateRules } from "../../bill/isolates.ts";
+import { arrivingAt, Platform, type Server, SILENCE_MS } from "../../bill/platform.ts";
+import { Scheduler } from "../../bill/scheduler.ts";
+import { FLAG, federationFile, README_WORKER, registrationOf, type UserWorker } from "../deployment.ts";
+import { userWorker } from "../user-worker.ts";
+import { CHECK_PATH, type Copy } from "./copy.ts";
+import { MINUTE_MS, type Result, resultOf } from "./figures.ts";
+import type { Run } from "./list.ts";
+import { COPY_HEADER, OTHER_SERVICES, Scene, type Send, VISIT_HEADER, WARM_UP_MS } from "./scene.ts";
+
+const ELECTIONS_MS: DurationMs = 30_000;
+/** Together with the warm-up, this is longer than a new cluster's ramp-up. */
+const COPIES_SETTLE_MS: DurationMs = 60_000;
+const RECEIVER = { name: "operator", type: "slack", url: "https://chat.shop.test/" };
+
+const OTHER_WORKER: UserWorker = {
+  name: "other",
+  services: README_WORKER.services.map((it) => ({ ...it, props: { role: "operator", namespaces: ["other"] } })),
+  source: `
+    import { env } from "cloudflare:workers";
+    import { connect } from "mpreg/worker";
+    const mpreg = connect({ binding: env.MPREG });
+    export default { fetch: (request) => mpreg.fetch(new URL(request.url).hostname.split(".")[0], request) };`,
+};
+
+const urlOf = ({ id }: Copy): string => `https://${id}.copies.test`;
+const hostOf = (service: string, namespace: string): string => `${service}.${namespace}.test`;
+
+async function measure(run: Run): Promise<Result> {
+  scheduler.restart(new Random(run.seed));
+  const scene = new Scene(run);
+  const [first] = scene.copies;
+  const file = federationFile(scene.setting.front === "site" ? "site" : "worker");
+  // By default, /proxy is open to callers without a token.
+  if (scene.event.intruder === "anonymous") file.deleteIn(["security", "authorization", "open"]);
+  const deployed = deployable(String(file), "federation.yaml");
+  const { federation } = deployed;
+  const platform = new Platform(deployed, isolateRules(scene), scheduler);
+  for (const copy of [...scene.copies, ...scene.strangers])
+    platform.servers.set(new URL(urlOf(copy)).host, serverOf(scene, copy));
+  let toldAt: Millis | undefined;
+  platform.servers.set(new URL(RECEIVER.url).host, {
+    place: first.place,
+    async answer(request) {
+      if ((await request.text()).includes(first.id) && scheduler.now >= scene.beganAt) toldAt ??= scheduler.now;
+      return new Response("ok");
+    },
+  });
+
+  await scheduler.run(ELECTIONS_MS);
+  for (const [path, body, method = "POST"] of setupOf(scene))
+    await scheduler.finish(() => callApi(federation, path, body, { method, region: 1 }));
+  // The seed decides how long before the next check the event begins.
+  const phaseMs = new Random(run.seed + 2_000).below(federation.settings.registry.healthCheckIntervalMs);
+  await scheduler.run(COPIES_SETTLE_MS + phaseMs);
+
+  const countCalls = async (): Promise<number> => {
+    await sleep(WARM_UP_MS);
+    const before = platform.hubCalls;
+    await sleep(run.seconds * 1_000);
+    return ((platform.hubCalls - before) * MINUTE_MS) / (run.seconds * 1_000);
+  };
+  const send = senderOf(scene, platform, federation.regions[0]?.url as string);
+  const [outcomes, hubCalls] = await scheduler.finish(() => Promise.all([scene.play(send), countCalls()]));
+  const toldS = ((toldAt ?? Number.NaN) - scene.beganAt) / 1_000;
+  return resultOf(run, outcomes, first.id, { hubCalls, toldS, checks: scene.checks });
+}
+
+/** Each version of the product gets the same isolates for a seed. */
+function isolateRules({ run, setting }: Scene): IsolateRules {
+  const generators = new Map<string, Random>();
+  return {
+    count: setting.isolates,
+    meanLifeMs: setting.isolates === 1 ? Infinity : ISOLATE_LIFE_MS,
+    killed: KILLED_ISOLATES,
+    draw(subject) {
+      const random = generators.get(subject) ?? new Random(hash32(subject, run.seed));
+      generators.set(subject, random);
+      return (random.uint32() + 0.5) / 2 ** 32;
+    },
+  };
+}
+
+/** Returns the operator's calls. */
+function setupOf({ copies, strangers, setting }: Scene): [path: string, body: unknown, method?: string][] {
+  const apply = (file: object): [string, unknown] => [
+    "/api/sites/apply",
+    { declaration: declarationOf(JSON.stringify(file)) },
+  ];
+  const shop = { namespace: "shop", notifications: [RECEIVER] };
+  if (setting.front === "site")
+    return [
+      apply({ ...shop, ...sitesOf("shop", ["checkout"], copies) }),
+      ...(strangers.length > 0 ? [apply({ namespace: "other", ...sitesOf("other", OTHER_SERVICES, strangers) })] : []),
+    ];
+  const registrations = [
+    ...copies.map((it) => registrationOf(it, urlOf(it))),
+    ...strangers.map((it) => registrationOf(it, urlOf(it), "other", OTHER_SERVICES)),
+  ];
+  return [
+    ...registrations.map((it): [string, unknown] => ["/api/clusters", it]),
+    [FLAG, false, "PUT"],
+    apply({ ...shop, services: [] }),
+  ];
+}
+
+function sitesOf(namespace: string, names: readonly string[], copies: readonly Copy[]): object {
+  const clustersOf = (name: string): object[] =>
+    copies.map((copy) => ({
+      id: names.length === 1 ? copy.id : `${copy.id}-${name}`,
+      coordinates: { latitude: copy.place.latitude, longitude: copy.place.longitude },
+      endpoints: [urlOf(copy)],
+    }));
+  return {
+    sites: names.map((service) => ({ hosts: [hostOf(service, namespace)], service })),
+    services: names.map((name) => ({ name, host_header: "endpoint", check: CHECK_PATH, clusters: clustersOf(name) })),
+  };
+}
+
+/** The statuses from 520 on are Cloudflare's, for a broken, a refused and an unanswered connection. */
+function serverOf(scene: Scene, copy: Copy): Server {
+  return {
+    place: copy.place,
+    get isListening() {
+      return copy.link === "up";
+    },
+    get isSilent() {
+      return copy.link === "drops";
+    },
+    async answer({ url, headers }) {
+      if (copy.link === "refuses") return new Response(null, { status: 521 });
+      if (copy.link === "drops") return sleep(SILENCE_MS).then(() => new Response(null, { status: 522 }));
+      const status = await scene.serve(copy, new URL(url).pathname, headers.get(VISIT_HEADER));
+      return new Response(null, this.isListening ? { status, headers: { [COPY_HEADER]: copy.id } } : { status: 520 });
+    },
+  };
+}
+
+function senderOf({ setting }: Scene, platform: Platform, edge: string): Send {
+  const workerOf = (user: UserWorker) => userWorker((...to) => ({ fetch: platform.bind(...to) }), scheduler, user);
+  const deliver = (...[{ sender, service, path, from }, message]: Parameters<Send>): Promise<Response> => {
+    if (sender === "anonymous") {
+      const headers = { ...message.headers, "x-mpreg-namespace": "shop" };
+      return platform.call(new Request(`${edge}/proxy/${service}${path}`, { ...message, headers }), from);
+    }
+    const isStranger = sender === "namespace";
+    const request = new Request(`https://${hostOf(service, isStranger ? "other" : "shop")}${path}`, message);
+    if (setting.front === "site") return platform.visit(request, from);
+    return platform.isolates.invoke(
+      workerOf(isStranger ? OTHER_WORKER : README_WORKER),
+      arrivingAt(from, request),
+      from,
+    );
+  };
+  return async (visit, message) => {
+    const { status, headers } = await deliver(visit, message);
+    return { status, copy: headers.get(COPY_HEADER) };
+  };
+}
+
+const scheduler = new Scheduler();
+process.on("message", async (run: Run) => process.send?.(await measure(run)));
+process.send?.("ready");
