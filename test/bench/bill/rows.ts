@@ -4,6 +4,15 @@ import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 
+/** Rare collections and early compiling shorten a run. */
+const FAST_FLAGS = [
+  "--single-threaded-gc",
+  "--min-semi-space-size=64",
+  "--initial-old-space-size=1024",
+  "--always-sparkplug",
+  "--no-flush-bytecode",
+];
+
 export function refuse(message: string): never {
   console.error(message);
   process.exit(2);
@@ -27,7 +36,7 @@ export async function measured<Result>(
   processes = availableParallelism(),
 ): Promise<Result[]> {
   const env = { ...process.env, NODE_COMPILE_CACHE: join(import.meta.dirname, "../../../node_modules/.cache/bench") };
-  const execArgv = [...process.execArgv, "--single-threaded-gc", "--min-semi-space-size=64"];
+  const execArgv = [...process.execArgv, ...FAST_FLAGS];
   const queue = runs.entries();
   const results: Result[] = [];
   const work = async (): Promise<void> => {

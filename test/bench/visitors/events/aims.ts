@@ -41,7 +41,7 @@ export function missedAims(seeds: readonly Result[], released: Released): string
       ["% moved", worst("moved"), 1],
       ["calls to hubs in a minute, as the mean", mean(of("hubCalls")), before("hubCalls") * (1 + CALLS_NOISE)],
     ],
-    "no worse": [["% moved, as the mean", mean(of("moved")), before("moved") + MOVED_NOISE]],
+    "no-worse": [["% moved, as the mean", mean(of("moved")), before("moved") + MOVED_NOISE]],
     unmoved: [["% moved", worst("moved"), 0]],
   };
   const always: Aim[] = [
@@ -61,5 +61,5 @@ export function releasedOf(runs: readonly Run[], released: Released): (Released[
 }
 
 export function isComparedWithRelease({ event, setting }: Run): boolean {
-  return ["calm", "no worse"].includes(EVENTS[event].promised) && SETTINGS[setting].isJudged === true;
+  return ["calm", "no-worse"].includes(EVENTS[event].promised) && SETTINGS[setting].isJudged === true;
 }

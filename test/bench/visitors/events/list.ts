@@ -32,7 +32,7 @@ export type SettingName = keyof typeof settings;
 export const SETTINGS: Readonly<Record<SettingName, Setting>> = settings;
 
 /** aims.ts has the limits for each promise. */
-export type Promised = "avoided" | "left" | "served" | "spread" | "back" | "calm" | "no worse" | "unmoved";
+export type Promised = "avoided" | "left" | "served" | "spread" | "back" | "calm" | "no-worse" | "unmoved";
 
 export interface Event {
   readonly promised: Promised;
@@ -108,7 +108,7 @@ const events = {
   "slow-pages": { ...CALM, slowReads: { kind: "report", share: 0.05 } },
   "long-polls": { ...CALM, slowReads: { kind: "poll", share: 0.15 } },
   pauses: { ...CALM, happen: (_, all, random) => all.map((copy) => pauseOften(copy, random)) },
-  "all-slow": everywhere("no worse", { slowdown: 10 }),
+  "all-slow": everywhere("no-worse", { slowdown: 10 }),
   "bad-page": { ...UNMOVED, badPage: 0.15 },
   "bad-visitor": { ...UNMOVED, intruder: "visitor" },
   anonymous: { ...UNMOVED, intruder: "anonymous" },

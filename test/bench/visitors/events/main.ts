@@ -25,12 +25,11 @@ const NAMES = Object.keys(EVENTS) as EventName[];
 const SIMULATED = (Object.keys(SETTINGS) as SettingName[]).filter((it) => /^(worker|site)$/.test(SETTINGS[it].front));
 const JUDGED = SIMULATED.filter((it) => SETTINGS[it].isJudged);
 const QUICK_EVENTS: readonly EventName[] = ["answers-500", "slow", "hangs", "checks-fail", "repaired", "nothing"];
-/** Real copies can neither refuse nor drop connections, and no intruder comes. */
+/** Real copies can neither refuse nor drop connections, and no intruder comes. A recurring event would never end. */
 const REAL_EVENTS: readonly EventName[] = [
   "answers-500",
   "slow",
   "answers-503",
-  "freezes",
   "pages-hang",
   "hangs",
   "checks-fail",
@@ -69,10 +68,12 @@ export async function judgeEvents(options: EventOptions, seeds: readonly number[
     ),
   );
   const show = (result: Result): void => console.error(lineOf(result, options.timeline));
-  const results = await measured("visitors/events/simulated.ts", runs, show, processes);
+  const results = workerd
+    ? await (await import("./real.ts")).measuredInRealTime(runs, show)
+    : await measured("visitors/events/simulated.ts", runs, show, processes);
   if (options.write) record(results);
   const title = `Events at the copies, ${workerd ? "in real time" : "simulated"}, with the seeds ${seeds.join(", ")}`;
-  const { report, missed } = reportOf(title, results, workerd ? {} : released);
+  const { report, missed } = reportOf(title, results, workerd ? null : released);
   printReport(report, options.json);
   return missed.length === 0;
 }

@@ -58,19 +58,20 @@ export function lineOf(result: Result, hasTimeline: boolean): string {
   return `${line}\n  % harmed${steps("harmed")}   (${kinds.join(", ")})\n  % moved ${steps("moved")}`;
 }
 
+/** `released` is null for runs in real time, whose calls are not counted. */
 export function reportOf(
   title: string,
   results: readonly Result[],
-  released: Released,
+  released: Released | null,
 ): { report: Report; missed: string[] } {
   const rows = [...Map.groupBy(results, nameOf).values()] as unknown as Seeds[];
   const verdictOf = (seeds: Seeds): string =>
-    missedAims(seeds, released).length > 0 ? "MISSED" : SETTINGS[seeds[0].setting].isJudged ? "met" : "-";
+    missedAims(seeds, released ?? {}).length > 0 ? "MISSED" : SETTINGS[seeds[0].setting].isJudged ? "met" : "-";
   const missed = rows.flatMap((seeds) =>
-    missedAims(seeds, released).map((it) => `MISSED in ${nameOf(seeds[0])}: ${it}`),
+    missedAims(seeds, released ?? {}).map((it) => `MISSED in ${nameOf(seeds[0])}: ${it}`),
   );
   const uncompared = rows
-    .filter((seeds) => isComparedWithRelease(seeds[0]) && releasedOf(seeds, released).includes(undefined))
+    .filter((seeds) => released && isComparedWithRelease(seeds[0]) && releasedOf(seeds, released).includes(undefined))
     .map(([run]) => `NOT COMPARED with 0.5.0, which was not recorded for these seeds and seconds: ${nameOf(run)}`);
   const report = {
     title,
