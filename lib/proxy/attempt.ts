@@ -22,6 +22,8 @@ export class Attempt<A extends Answer> {
   readonly askedAt: Millis;
   /** Resolves when the response headers arrive or the attempt fails. Never rejects. */
   readonly ended: Promise<Ended<A>>;
+  /** True if this isolate has ejected the endpoint. */
+  isTrial = false;
   /** For the request's `Trail`. An attempt ends with either a status or a failure. */
   status: number | null = null;
   failure: Ending | null = null;

@@ -44,6 +44,7 @@ const SET_BY: Readonly<Record<ParameterName, "steering header" | "header" | "pat
 
 const NAMES = Object.keys(SET_BY) as readonly ParameterName[];
 const STEERING = NAMES.filter((name) => SET_BY[name] === "steering header");
+const FILTERS = STEERING.filter((name) => name !== "sticky");
 const CONSTRAINTS = NAMES.filter((name) => SET_BY[name] === "header" || STEERING.includes(name)).map((name) => ({
   name,
   header: `x-mpreg-${name.replaceAll("_", "-")}`,
@@ -82,8 +83,17 @@ function positionOf(text: string): Coordinates | null {
 
 /** Whether the caller influences which cluster it gets. */
 export function isSteered(query: RouteQuery): boolean {
+  return setsAny(query, STEERING);
+}
+
+/** Whether the caller leaves out clusters or changes their order. A sticky key only chooses among equal ones. */
+export function isFiltered(query: RouteQuery): boolean {
+  return setsAny(query, FILTERS);
+}
+
+function setsAny(query: RouteQuery, names: readonly ParameterName[]): boolean {
   const defaults: Partial<RouteQuery> = ROUTE_DEFAULTS;
-  return STEERING.some((name) => {
+  return names.some((name) => {
     const value = query[name];
     return Array.isArray(value) ? value.length > 0 : value !== defaults[name];
   });

@@ -21,6 +21,8 @@ export interface Facts {
   readonly hasNext: boolean;
   /** The cluster has answered nothing since the attempt began, while others have. */
   readonly hangs: boolean;
+  /** The endpoint has not answered a probe either, or the read is its trial. */
+  readonly isSilent: boolean;
   /** A hedging delay is set, and this request has not used it yet. */
   readonly hasDelay: boolean;
   /** Half of the timeout has passed. */
@@ -75,10 +77,10 @@ export const DECISIONS = {
   ],
   /** Is a checked read hedged now? A slow read may be a long poll, which a second cluster would answer with "unknown session". */
   hedgeVisitor: [
-    // Without hubs that judge whether the cluster hangs, only a visitor who has a session to lose keeps waiting.
-    [{ isCutOff: true, holdsSession: true, isOverdue: false }, false],
-    [{ isCutOff: true }, true],
+    [{ isSilent: true }, true],
     [{ isOverdue: true, hasAffinity: false }, true],
+    // No hub is there to eject an endpoint whose pages hang.
+    [{ isOverdue: true, isCutOff: true }, true],
     [{ isKept: false }, true],
     [{}, false],
   ],

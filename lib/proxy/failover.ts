@@ -3,6 +3,7 @@
  * when the client disconnects.
  */
 
+import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
 import type { Settings } from "../../hub-core/base/config/index.ts";
 import { Budget, type BudgetOptions } from "../../hub-core/base/load/budget.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
@@ -20,8 +21,8 @@ import type { Answer, BodyEnd, Restarting, Signal, Transport } from "./transport
 export const PROXY_RETRIES: BudgetOptions = { max: 50, perSecond: 50 / 60 };
 /** The fraction of the budget that a speculative retry, such as a hedge, may not use. */
 export const KEPT_FOR_FAILURES = 0.5;
-/** All requests of this isolate or process share it. */
-const sharedBudget = new Budget(PROXY_RETRIES);
+/** The visitors of each namespace have a budget. All other requests of this isolate or process share one. */
+const budgets = new BoundedMap<string | undefined, Budget>(256);
 
 export type ProxyLimits = Pick<
   Settings["proxy"],
@@ -55,10 +56,24 @@ export interface Choice extends Ranking, Circumstances {
   readonly hasAffinity?: boolean;
   /** True if the clusters are probably down. */
   readonly isLastResort?: boolean;
-  /** Called when the hedging delay has passed. If it returns false, the read waits for another delay. */
-  mayHedge?(slow: Target, waitedMs: DurationMs): boolean;
+  /** The namespace whose own retry budget pays. */
+  readonly budgetOf?: string | undefined;
+  /** True if the first endpoint gets the request only as a test, so that its error is not the visitor's. */
+  readonly isTrial?: boolean;
+  /** Without it, a read is hedged after a fixed time, and the first response wins. */
+  readonly hedging?: Hedging | undefined;
   /** Called after each attempt, unless the client has disconnected. */
   judged?(target: Target, how: AttemptEnd): void;
+}
+
+export type Waiting = Pick<Attempt<Answer>, "target" | "key" | "askedAt" | "isTrial">;
+
+export interface Hedging {
+  /** The time until `isDue` is asked next. Null leaves it to the fixed time. A `hedgeAfter` of the limits replaces both. */
+  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs | null;
+  isDue(slow: Waiting, waitedMs: DurationMs): boolean;
+  /** Whether the client should keep waiting for `open`, although its hedge has got this response. */
+  outranks(open: Waiting, answer: Answer): boolean;
 }
 
 export interface AttemptEnd extends Ended<Answer> {
@@ -84,6 +99,8 @@ export interface Outcome<A = Answer> extends Ended<A> {
 
 /** Lower bound of the default hedging delay. */
 const MIN_HEDGE_MS: DurationMs = 50;
+/** How often a request whose hedge has lost checks whether its own endpoint is still worth waiting for. */
+const HELD_MS: DurationMs = 1_000;
 const TOO_MANY_REQUESTS = 429;
 const UNAVAILABLE = 503;
 
@@ -93,11 +110,12 @@ export async function firstAnswer<A extends Answer>(
   payload: Payload,
   choice: Choice,
   send: Send<A>,
-  budget: Budget = sharedBudget,
+  budget: Budget = budgetOf(choice),
 ): Promise<Outcome<A>> {
   const { method, isUpgrade, gone, transport, now } = call;
   const { maxAttempts, timeoutMs, hedgeAfter } = call.limits;
   const { outliers, queues, times } = choice.stats;
+  const { hedging } = choice;
   const startedAt = now();
   budget.earn(call.limits.retryPart);
   const leftMs = (): DurationMs => {
@@ -113,6 +131,8 @@ export async function firstAnswer<A extends Answer>(
   const asked: ClusterId[] = [];
   let unsent = 0;
   let running: Attempt<A>[] = [];
+  /** A hedge whose response counts only if the earlier attempt fails. */
+  let held: { readonly attempt: Attempt<A>; readonly answer: A } | undefined;
   /** A request that no other cluster takes waits for this one, once. */
   let restart: { readonly target: Target; readonly cause: Restarting; hasWaited?: true } | undefined;
   const ask = (again?: Target): void => {
@@ -122,7 +142,9 @@ export async function firstAnswer<A extends Answer>(
       candidates.next(running.length > 0 || asked.length - unsent >= maxAttempts - 1 ? asked.at(-1) : undefined);
     asked.push(target.cluster_id);
     const attempt = new Attempt(target, send, now(), transport.control?.());
-    hedgeAfterMs = outliers.asked(attempt.key, attempt.askedAt) ?? hedgeAfterMs;
+    const trialMs = outliers.asked(attempt.key, attempt.askedAt);
+    attempt.isTrial = trialMs !== null;
+    if (trialMs !== null && (hedging?.patienceMs(attempt, 0) ?? null) === null) hedgeAfterMs = trialMs;
     const isGuest = spilledFrom !== undefined && asked.length === 1;
     const ticket = queues?.sent(target, choice.spillable?.page ?? "", isGuest, attempt.askedAt);
     void attempt.ended.then((ended) => {
@@ -139,6 +161,10 @@ export async function firstAnswer<A extends Answer>(
     call.trail?.attempts.push(attempt);
   };
   const discard = ({ answer }: Ended<A>): void => void (answer && transport.discard(answer));
+  const release = (): void => {
+    if (held) running.push(held.attempt);
+    held = undefined;
+  };
   let isAnswered = false;
   const isExhausted = (): boolean => isAnswered || asked.length - unsent >= maxAttempts || leftMs() <= 0;
   const abandon = (): void => {
@@ -153,13 +179,21 @@ export async function firstAnswer<A extends Answer>(
     for (;;) {
       const { hasNext } = candidates;
       const mayHedge = decide(DECISIONS.hedge, { isRead, body: payload.kind, hasNext, isExhausted: isExhausted() });
-      const patienceMs = mayHedge ? (hedgeAfterMs ?? Math.max(MIN_HEDGE_MS, leftMs() / 2)) : null;
-      const first = await firstEnded(running, patienceMs, leftMs);
+      const slow = running.at(-1) as Attempt<A>;
+      const checkMs =
+        mayHedge && hedgeAfterMs === null ? (hedging?.patienceMs(slow, now() - slow.askedAt) ?? null) : null;
+      const hedgeMs = mayHedge ? (hedgeAfterMs ?? checkMs ?? Math.max(MIN_HEDGE_MS, leftMs() / 2)) : null;
+      const first = await firstEnded(running, held ? HELD_MS : hedgeMs, leftMs);
+      if (first === null && held) {
+        if (!hedging?.outranks(running[0] as Attempt<A>, held.answer)) release();
+        continue;
+      }
       if (first === null) {
-        const slow = running.at(-1) as Attempt<A>;
-        if (choice.mayHedge?.(slow.target, now() - slow.askedAt) === false) continue;
+        const waitedMs = now() - slow.askedAt;
+        if (checkMs !== null && !hedging?.isDue(slow, waitedMs)) continue;
         const hangs = running.some(({ key, askedAt }) => outliers.isSilent(key, askedAt));
-        const cost = decide(DECISIONS.hedgeCost, { hangs, hasDelay: hedgeAfterMs !== null });
+        const hasDelay = hedgeAfterMs !== null || (checkMs !== null && waitedMs < timeoutMs / 2);
+        const cost = decide(DECISIONS.hedgeCost, { hangs, hasDelay });
         hedgeAfterMs = null;
         if (cost === "free" || budget.take(now(), cost === "paid" ? 0 : KEPT_FOR_FAILURES)) ask();
         continue;
@@ -172,12 +206,22 @@ export async function firstAnswer<A extends Answer>(
       // The usual case needs no decision.
       if (ended.ending === "answered" && asked.length === 1)
         return { target: attempt.target, attempts: 1, tried: asked, ending: "answered", answer, judgeEnd, spilledFrom };
+      const [open] = running;
       running = running.filter((other) => other !== attempt);
+      if (answer && open && open !== attempt && ended.ending !== "failed" && ended.ending !== "unsent" && !held) {
+        if (hedging?.outranks(open, answer)) held = { attempt, answer };
+        if (held) continue;
+      }
+      if (mayRepeat(method, ended.ending) && ended.ending !== "timeout") release();
+      const isTrial = mayTry && choice.isTrial === true && asked.length === 1;
       if (ended.ending === "unsent") unsent += 1;
       if (call.isAnsweredOnce && answer && !isOfCloudflare(answer)) isAnswered = true;
       const next = decide(DECISIONS.retry, {
         ending: ended.ending,
-        isRepeatable: mayRepeat(method, ended.ending) && !isSpent(payload) && !gone?.aborted,
+        isRepeatable:
+          (mayRepeat(method, ended.ending) || (isTrial && ended.ending === "erred")) &&
+          !isSpent(payload) &&
+          !gone?.aborted,
         isHedged: running.length > 0,
         isExhausted: isExhausted(),
         isDown: outliers.isDown(attempt.key),
@@ -205,7 +249,16 @@ export async function firstAnswer<A extends Answer>(
     }
   } finally {
     gone?.removeEventListener("abort", abandon);
+    if (held) transport.discard(held.answer);
   }
+}
+
+function budgetOf({ budgetOf: namespace }: Choice): Budget {
+  const known = budgets.get(namespace);
+  if (known) return known;
+  const fresh = new Budget(PROXY_RETRIES);
+  budgets.set(namespace, fresh);
+  return fresh;
 }
 
 /** Decides what an attempt says about its endpoint's queue. */

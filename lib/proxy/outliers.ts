@@ -136,6 +136,10 @@ export class Outliers {
     return seen !== undefined && !seen.ejected && seen.consecutiveFailures === 0 && now - seen.answeredAt < RECENT_MS;
   }
 
+  hasRespondedSince(endpoint: string, since: Millis): boolean {
+    return (this.#of.get(endpoint)?.answeredAt ?? 0) >= since;
+  }
+
   /** Clusters whose known endpoints are all down and not yet due for a trial. */
   down(mayTry: boolean, now: Millis): ClusterId[] {
     const clusters = new Map<ClusterId, boolean>();

@@ -14,25 +14,32 @@ export interface ServiceStats {
 }
 
 const MAX_SERVICES = 256;
-const of = new BoundedMap<string, ServiceStats>(MAX_SERVICES);
-const clock = new ClockWatch();
 
-/** Call only for services that exist, so that clients cannot evict entries with invented names. */
-export function statsOf(namespace: string, service: string): ServiceStats {
-  const key = `${namespace}/${service}`;
-  // An agent proxies with this code too, and nothing restarts it after a step.
-  if (clock.hasSteppedBack(Date.now())) of.clear();
-  const known = of.get(key);
-  if (known) return known;
-  const fresh = { outliers: new Outliers(), queues: new Queues(), times: new AnswerTimes() };
-  of.set(key, fresh);
-  return fresh;
+export class StatsByService {
+  readonly #of = new BoundedMap<string, ServiceStats>(MAX_SERVICES);
+  readonly #clock = new ClockWatch();
+
+  /** Call only for services that exist, so that clients cannot evict entries with invented names. */
+  of(namespace: string, service: string): ServiceStats {
+    const key = `${namespace}/${service}`;
+    // An agent proxies with this code too, and nothing restarts it after a step.
+    if (this.#clock.hasSteppedBack(Date.now())) this.#of.clear();
+    const known = this.#of.get(key);
+    if (known) return known;
+    const fresh = { outliers: new Outliers(), queues: new Queues(), times: new AnswerTimes() };
+    this.#of.set(key, fresh);
+    return fresh;
+  }
+
+  /** See `Queues.breadth`. The service need not exist. */
+  breadth(namespace: string, service: string, usual: number, now: Millis): number {
+    return this.#of.get(`${namespace}/${service}`)?.queues?.breadth(usual, now) ?? usual;
+  }
 }
 
-/** See `Queues.breadth`. The service need not exist. */
-export function breadthFor(namespace: string, service: string, usual: number, now: Millis): number {
-  return of.get(`${namespace}/${service}`)?.queues?.breadth(usual, now) ?? usual;
-}
+/** Plain `/proxy` may be open to everyone, so its callers must not eject an endpoint for the visitors of a Worker. */
+export const CALLER_STATS = new StatsByService();
+export const VISITOR_STATS = new StatsByService();
 
 const SAMPLES = 128;
 const LEAST_SAMPLES = 20;

@@ -46,6 +46,11 @@ export type Watch = (close: () => void) => () => void;
  */
 export type BodyEnd = "complete" | "cut" | "stalled" | "abandoned" | "left";
 
+/** No application knows this path, so a request for it has no effect. */
+export const PROBE_PATH = { rest: ".well-known/mpreg-probe", search: "" };
+/** A probe is given up after this time. */
+export const PROBE_TIMEOUT_MS = 10_000;
+
 export const STALL_MS = 4_000;
 /** A body with a length is no stream, so fewer bytes than this in `STALL_MS` count as nothing. */
 export const STALL_BYTES = 256;
@@ -53,6 +58,8 @@ export const STALL_BYTES = 256;
 export interface Transport<A extends Answer> {
   /** Rejects with `Unsent` if the request has certainly not left. `signal` also ends a response that has begun. */
   send(target: Target, signal: AbortSignal, sending: Sending): Promise<A>;
+  /** Sends a request of its own, and resolves to whether the endpoint has answered it in any way. Never rejects. */
+  probe?(target: Target): Promise<boolean>;
   /** Makes the controller of an attempt, if the runtime's own is expensive. */
   control?(): AbortController;
   /** Frees a response that the client will not get. */

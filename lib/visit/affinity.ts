@@ -133,7 +133,7 @@ async function pinnedBy(value: string, health: HealthSource): Promise<Target | u
   const isEjected = pinned && health.endpoints.cautionOf(pinned, Date.now())?.state === "ejected";
   if (pinned && !isEjected && health.standing(pinned.cluster_id) === "usable") return pinned;
   // An isolate with a newer catalog may have set the cookie, so an old catalog must not end the session.
-  await health.awaitRecent();
+  await health.awaitRecent?.();
   return health.pinned(value);
 }
 

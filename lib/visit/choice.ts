@@ -4,28 +4,29 @@ import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { SUSPICION_MS } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../proxy/candidates.ts";
-import { DECISIONS, decide } from "../proxy/decisions.ts";
+import { DECISIONS, decide, isSafe } from "../proxy/decisions.ts";
 import { isOfCloudflare } from "../proxy/ending.ts";
-import type { AttemptEnd, Choice, Outcome } from "../proxy/failover.ts";
+import type { AttemptEnd, Call, Choice, Outcome } from "../proxy/failover.ts";
 import { isSameEndpoint, keyOf, type Outliers } from "../proxy/outliers.ts";
 import type { ServiceStats } from "../proxy/service-stats.ts";
 import type { Spillable } from "../proxy/spilling/queues.ts";
 import type { Answer } from "../proxy/transport.ts";
 import { stickyKeyOf, type VisitorSession } from "./affinity.ts";
-import type { Cautioned } from "./endpoints.ts";
+import { type Cautioned, isDoubted, shareOf, trialsOf } from "./endpoints.ts";
 import type { VisitContext } from "./proxied-visit.ts";
 import type { Trial } from "./sampling.ts";
+import { SlowRead } from "./slow-read.ts";
 import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf } from "./visit.ts";
 
-/** How often a read that waits for its response checks whether its cluster has failed meanwhile. */
-export const RECONSIDER_MS: DurationMs = 2_000;
 const MAX_PEERS_TRIED = 32;
 
 /** A service that is really down must neither delay every visitor nor use up the early calls of other services. */
 const WAIT_AGAIN_MS: DurationMs = 30_000;
 /** When a wait last found no replacement. The key is a service's outliers, because they outlast the catalog. */
 const futileWaitAt = new WeakMap<Outliers, Millis>();
+
+type Sent = Pick<Call<Answer>, "transport" | "isAnsweredOnce" | "isUpgrade">;
 
 /** The result of the phase `choose`. A request gets a new one with each lease. Most rules only change the router's order. */
 export class VisitChoice implements Choice {
@@ -38,7 +39,11 @@ export class VisitChoice implements Choice {
   readonly isLastResort: boolean;
   readonly keepsFirst: boolean;
   readonly trial: Trial;
+  readonly isTrial: boolean;
+  readonly budgetOf: string | undefined;
+  readonly hedging: SlowRead | undefined;
   readonly #context: VisitContext;
+  readonly #call: Sent;
   readonly #session: VisitorSession | null;
   readonly #active: ClusterId | undefined;
   /** The endpoints of the first ranking, or else the last resorts. */
@@ -49,12 +54,15 @@ export class VisitChoice implements Choice {
   /** An application's own 503 is worth more than the failure of a cluster that is probably down. */
   #hasAnswer = false;
   #mayBeReplaced: boolean;
+  /** The request's draws for the shares of endpoints. They stay the same in each ranking. */
+  #draws: Map<string, number> | undefined;
 
   /** `session` is null if the service has no affinity. */
-  constructor(context: VisitContext, ranked: Target[], session: VisitorSession | null, active?: ClusterId) {
+  constructor(context: VisitContext, call: Sent, ranked: Target[], session: VisitorSession | null, active?: ClusterId) {
     const { visit, service, rules, source } = context;
     const pinned = session?.pinned;
     this.#context = context;
+    this.#call = call;
     this.#session = session;
     this.#active = active;
     this.stats = source.stats;
@@ -73,19 +81,23 @@ export class VisitChoice implements Choice {
     const triesPeer = doubt?.failsAll && !active && (kept || doubt.state === "failing");
     const peer = triesPeer ? this.#peerFor(doubt, first[0]) : undefined;
     const lead = peer ?? kept;
-    this.trial = peer ? "peer" : (kept ? doubt?.failsAll : doubt) ? "doubted" : null;
+    this.trial = peer ? "peer" : (kept ? doubt?.failsAll : doubt && doubt.state !== "returning") ? "doubted" : null;
+    this.isTrial = !lead && isDoubted(doubt) && open.some((other) => !isDoubted(this.#cautionOf(other)));
     this.named = lead ? [lead, ...open.filter((each) => !isSameEndpoint(each, lead))] : open;
     this.keepsFirst = kept
       ? decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: this.#isRefusing() })
       : peer !== undefined;
 
     // A session stays, and a doubted endpoint needs its trials.
-    const mayHost = (other: Target): boolean => !lead && !doubt && !this.#cautionOf(other);
+    const mayHost = (other: Target): boolean =>
+      !lead && !this.trial && (this.#cautionOf(other)?.state ?? "returning") === "returning";
     this.spillable = source.spillable && { ...source.spillable, mayHost };
     this.page = rules.tellsPagesApart ? visit.path : undefined;
     this.mayEject = service.mayEject;
     this.hasAffinity = session !== null;
     this.isLastResort = first.length === 0;
+    this.budgetOf = source.health && service.namespace;
+    this.hedging = rules.slowRead === "checked" ? new SlowRead(context, call, this) : undefined;
   }
 
   async others(than: readonly ClusterId[]): Promise<Target[]> {
@@ -95,20 +107,12 @@ export class VisitChoice implements Choice {
     return this.#orLastResorts(await this.#fromNewerCatalog(than));
   }
 
-  mayHedge(slow: Target, waitedMs: DurationMs): boolean {
-    const { rules, service } = this.#context;
-    if (rules.slowRead === "hedged") return true;
-    const health = this.#health;
-    if (waitedMs < 2 * RECONSIDER_MS && !this.stats.outliers.respondedRecently(keyOf(slow), Date.now()))
-      health.reportUnreachable(slow);
-    health.keepFresh();
-    return decide(DECISIONS.hedgeVisitor, {
-      isCutOff: health.isCutOff,
-      isOverdue: waitedMs >= service.limits.timeoutMs / 2,
-      isKept: this.#mayKeep(slow, this.#best([])),
-      hasAffinity: this.hasAffinity,
-      holdsSession: slow === this.#kept,
-    });
+  holdsSession(target: Target): boolean {
+    return target === this.#kept;
+  }
+
+  isKept(target: Target): boolean {
+    return this.#mayKeep(target, this.#best([]));
   }
 
   judged(target: Target, end: AttemptEnd): void {
@@ -153,28 +157,54 @@ export class VisitChoice implements Choice {
     return this.#ordered(this.#health.rankAtOnce(than, this.#active), than);
   }
 
-  /** Puts doubted endpoints last, and leaves out the ejected ones unless there is no other. */
+  /** Puts the endpoints last whose share the request has missed, and leaves out the ejected ones unless there is no other. */
   #ordered(found: Target[], than: readonly ClusterId[], mayTry = false): Target[] {
-    const { visit, rules } = this.#context;
-    if (!rules.takesCautions || this.#active) return found;
+    if (!this.#context.rules.takesCautions || this.#active) return found;
     const health = this.#health;
-    const { endpoints } = health;
-    if (endpoints.cautioned.length === 0) return found;
-    const now = Date.now();
-    const draw = this.#session ? hash32(stickyKeyOf(visit)) / 2 ** 32 : Math.random();
-    const isFine = (target: Target): boolean => !endpoints.isAvoided(target, draw, now);
+    const { cautioned, unranked } = health.endpoints;
+    if (cautioned.length === 0) return found;
+    // No hub would learn the result of a trial.
+    const isWanted = mayTry && health.givesSamples && !health.isCutOff;
+    const isFine = (target: Target): boolean => this.#isInShare(target, isWanted);
     // The router names only one side of a split.
     const more = found.some(isFine) ? [] : health.rankAtOnce([...than, ...found.map(({ cluster_id }) => cluster_id)]);
     const all = [...found, ...more.filter(({ cluster_id }) => !health.isStopped(cluster_id))];
-    const [top] = all;
-    const isTrial =
-      mayTry &&
-      top &&
-      !isFine(top) &&
-      health.sampler.tries(top, this.#cautionOf(top)?.state === "suspect", endpoints.isTelling(kindOf(visit)), now);
     const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && !this.#isEjected(each))];
-    if (isTrial) return [top, ...open.filter((each) => each !== top)];
+    const passed = all.slice(0, Math.max(1, all.findIndex(isFine))).filter((each) => !isFine(each));
+    const trial =
+      isWanted &&
+      (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => isFine(each) || this.#tries(each)));
+    if (trial) return [trial, ...open.filter((each) => !isSameEndpoint(each, trial))];
     return open.length > 0 || this.#hasAnswer ? open : found;
+  }
+
+  #isInShare(target: Target, mayTry: boolean): boolean {
+    const caution = this.#cautionOf(target);
+    if (!caution) return true;
+    if (isDoubted(caution) && !mayTry) return false;
+    return this.#drawFor(caution) < shareOf(caution, kindOf(this.#context.visit), Date.now());
+  }
+
+  /** Whether a read tests an endpoint that it would avoid. A peer repeats it if that goes wrong. */
+  #tries(target: Target): boolean {
+    const { visit } = this.#context;
+    const { isAnsweredOnce, isUpgrade } = this.#call;
+    const { endpoints, sampler } = this.#health;
+    const caution = this.#cautionOf(target);
+    if (!caution || isAnsweredOnce || isUpgrade || !isSafe(visit.method) || endpoints.isSlowByNature(kindOf(visit)))
+      return false;
+    return this.#drawFor(caution) < trialsOf(caution) && sampler.takesTrial(target, Date.now());
+  }
+
+  /** A visitor who may have a session stays on one side of a share. Trials must not always hit the same visitors. */
+  #drawFor(caution: Cautioned): number {
+    const isSteady = (this.#session || this.#call.isAnsweredOnce) && !isDoubted(caution);
+    if (isSteady) return hash32(`${stickyKeyOf(this.#context.visit)} ${caution.url}`) / 2 ** 32;
+    this.#draws ??= new Map();
+    // The sampler's draws follow each other evenly, so only one of them is independent.
+    if (!this.#draws.has(caution.url))
+      this.#draws.set(caution.url, this.#draws.size === 0 ? this.#health.sampler.draw() : Math.random());
+    return this.#draws.get(caution.url) as number;
   }
 
   #orLastResorts(found: Target[]): Target[] {
@@ -196,7 +226,7 @@ export class VisitChoice implements Choice {
   #peerFor(own: Cautioned, preferred: Target | undefined): Target | undefined {
     const health = this.#health;
     const now = Date.now();
-    const isDue = (target: Target): boolean => health.sampler.tries(target, true, true, now);
+    const isDue = (target: Target): boolean => health.sampler.hasTurn(target, now);
     const isLost = own.kinds.includes(kindOf(this.#context.visit)) && Math.abs(now - own.changedAt) <= SUSPICION_MS;
     if (!isLost || isDue(own)) return undefined;
     if (own.state === "suspect" && preferred && !this.#cautionOf(preferred)) return preferred;
@@ -217,7 +247,7 @@ export class VisitChoice implements Choice {
     // If clusters that seemed healthy have failed, even a recent catalog may have missed a deployment.
     const isUnexpected = this.#mayBeReplaced && this.#tried.length > 0;
     const needsNext = isUnexpected && now - (futileWaitAt.get(outliers) ?? 0) >= WAIT_AGAIN_MS;
-    await this.#health.awaitRecent(needsNext);
+    await this.#health.awaitRecent?.(needsNext);
     const found = this.#best(than);
     if (!isUnexpected || found.length > 0) return found;
     this.#mayBeReplaced = false;

@@ -13,5 +13,7 @@ test.each([
     vouched: true,
     record: clusterRecord({ endpoints: [{ url, weight: 1 }] }),
   }));
-  expect(new Endpoints(clusters, [], {} as Reach).arePrivate).toBe(arePrivate);
+  expect(new Endpoints({ namespace: "default", service: "web" }, clusters, {}, {} as Reach).arePrivate).toBe(
+    arePrivate,
+  );
 });

@@ -1,26 +1,48 @@
 /** The endpoints of one service in one catalog, and what the hubs have concluded about each. */
 
-import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
+import { endpointFault, usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
-import type { ClusterId, Millis } from "../../hub-core/base/types.ts";
-import { type Caution, RETURN_MS, SUSPICION_MS } from "../../hub-core/services/traffic/samples.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
+import {
+  type Caution,
+  type EndpointName,
+  type Findings,
+  isWrite,
+  RETURN_MS,
+  SUSPICION_MS,
+} from "../../hub-core/services/traffic/samples.ts";
 import { type Target, type Weighted, withSiblings } from "../proxy/candidates.ts";
 import { mayFetch, type Reach } from "../proxy/endpoint.ts";
 import { isSameEndpoint } from "../proxy/outliers.ts";
 
 export type Cautioned = Target & Caution;
+type ServiceName = Pick<EndpointName, "namespace" | "service">;
+
+/** A hub of 0.5.0 states no shares. Its doubted endpoints get these, so that they can show their recovery. */
+const WITHOUT_SHARES = { share: 0.03, trials: 0.25 };
 
 export class Endpoints {
   readonly cautioned: Cautioned[] = [];
+  /** The ejected endpoints that the router leaves out, because their cluster's record lists the ejection. */
+  readonly unranked: Cautioned[] = [];
+  /** The median duration of the service's requests, or 0 if it is short or unknown. */
+  readonly usualMs: DurationMs;
+  readonly #slowKinds: readonly number[];
   /** True if no endpoint has a public address or name. */
   readonly arePrivate: boolean;
   /** The usable endpoints of the clusters that have several. */
   readonly #siblings = new Map<ClusterId, Weighted[]>();
 
-  constructor(clusters: readonly ClusterView[], cautions: readonly Caution[], reach: Reach) {
+  constructor(name: ServiceName, clusters: readonly ClusterView[], findings: Findings, reach: Reach) {
+    const isOwn = ({ namespace, service }: ServiceName): boolean =>
+      namespace === name.namespace && service === name.service;
+    const cautions = findings.cautions?.filter(isOwn) ?? [];
+    const usual = findings.usual_times?.find(isOwn);
+    this.usualMs = usual?.ms ?? 0;
+    this.#slowKinds = usual?.slowKinds ?? [];
     const isPublic = ({ url }: Weighted): boolean => !isTunnel(url) && isPublicHost(URL.parse(url)?.hostname ?? "");
     this.arePrivate = !clusters.some(({ record }) => record.endpoints.some(isPublic));
     for (const { owner, record } of clusters) {
@@ -29,7 +51,11 @@ export class Endpoints {
       if (usable.length > 1) this.#siblings.set(clusterId, usable);
       for (const caution of cautions.filter(({ cluster }) => cluster === clusterId)) {
         const url = endpoints.find((each) => hash32(each.url) === caution.endpoint)?.url ?? null;
-        if (mayFetch(url, reach)) this.cautioned.push({ ...caution, cluster_id: clusterId, hub_id: owner, url });
+        if (!mayFetch(url, reach)) continue;
+        const cautioned = { ...caution, cluster_id: clusterId, hub_id: owner, url };
+        this.cautioned.push(cautioned);
+        const isInUse = record.state === "passing" && !record.draining;
+        if (isInUse && endpointFault(record, url, name.service)?.cause === "ejection") this.unranked.push(cautioned);
       }
     }
   }
@@ -38,10 +64,11 @@ export class Endpoints {
     return this.#siblings.size === 0 ? targets : withSiblings(targets, (id) => this.#siblings.get(id), sticky);
   }
 
-  /** A suspicion ends by itself, because no hub may be there to end it. */
+  /** A suspicion and a return end by themselves, because no hub may be there to end them. */
   cautionOf(target: Target, now: Millis): Cautioned | undefined {
     const found = this.cautioned.find((each) => isSameEndpoint(each, target));
-    return found?.state === "suspect" && Math.abs(now - found.changedAt) > SUSPICION_MS ? undefined : found;
+    const mayLapse = found?.state === "suspect" || found?.state === "returning";
+    return mayLapse && Math.abs(now - found.changedAt) > SUSPICION_MS ? undefined : found;
   }
 
   /** Whether a request of this kind can settle a doubt. Reads show nothing about an endpoint that fails only writes. */
@@ -49,10 +76,26 @@ export class Endpoints {
     return this.cautioned.length === 0 || this.cautioned.some(({ kinds }) => kinds.includes(kind));
   }
 
-  /** Whether a new visitor should go elsewhere. `draw` is between 0 and 1. */
-  isAvoided(target: Target, draw: number, now: Millis): boolean {
-    const caution = this.cautionOf(target, now);
-    if (caution?.state === "returning") return draw > Math.abs(now - caution.changedAt) / RETURN_MS;
-    return caution !== undefined && caution.state !== "failing";
+  isSlowByNature(kind: number): boolean {
+    return this.#slowKinds.includes(kind);
   }
+}
+
+/** The endpoint is suspect or ejected, so that each of its requests is a trial. */
+export function isDoubted(caution: Caution | undefined): boolean {
+  return caution?.state === "suspect" || caution?.state === "ejected";
+}
+
+/** The share of the new visitors' requests of this kind that the endpoint gets. */
+export function shareOf(caution: Caution, kind: number, now: Millis): number {
+  const { state, kinds, share, changedAt } = caution;
+  if (state === "failing") return 1;
+  if (state === "returning") return share ?? Math.abs(now - changedAt) / RETURN_MS;
+  const failsOnlyWrites = kinds.length > 0 && kinds.every(isWrite);
+  return failsOnlyWrites && !isWrite(kind) ? 0 : (share ?? WITHOUT_SHARES.share);
+}
+
+/** The share of the repeatable reads that test the endpoint. */
+export function trialsOf(caution: Caution): number {
+  return isDoubted(caution) ? (caution.trials ?? WITHOUT_SHARES.trials) : 0;
 }

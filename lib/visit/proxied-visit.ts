@@ -12,7 +12,7 @@ import type { Trail } from "../proxy/trail.ts";
 import type { Answer, BodyEnd, Signal, Transport } from "../proxy/transport.ts";
 import { MAX_PASSES } from "../proxy/upstream-request.ts";
 import { findSession, type VisitorSession } from "./affinity.ts";
-import { RECONSIDER_MS, VisitChoice } from "./choice.ts";
+import { VisitChoice } from "./choice.ts";
 import { type AnswerEdit, answerEdit, hopsOf, type RequestEdit, rewriteRequest } from "./messages.ts";
 import type { VisitRules } from "./rules.ts";
 import type { Sampling } from "./sampling.ts";
@@ -82,7 +82,6 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
 
   constructor(context: VisitContext<E>, door: Door<A, E, R>) {
     const { visit, service, rules, source } = context;
-    const { limits } = service;
     this.#context = context;
     this.#door = door;
     this.#sent = visit.headers;
@@ -92,8 +91,7 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
     this.isUpgrade = door.isUpgrade;
     this.gone = door.gone;
     this.now = door.now ?? Date.now;
-    this.limits =
-      rules.slowRead === "checked" ? { ...limits, hedgeAfter: Math.min(RECONSIDER_MS, limits.timeoutMs / 2) } : limits;
+    this.limits = service.limits;
     this.trail = source.trail;
     this.observer = rules.sampling && !service.isInMaintenance ? new rules.sampling(context) : undefined;
     this.transport = this.connect();
@@ -140,7 +138,7 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
       this.#problem = ranked;
       return null;
     }
-    this.#choice = new VisitChoice(this.#context, ranked, this.#session, active);
+    this.#choice = new VisitChoice(this.#context, this, ranked, this.#session, active);
     if (this.observer) this.observer.trial = this.#choice.trial;
     return this.#choice;
   }
@@ -192,7 +190,7 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
 
   /** Reports the request until its response ends. A stream without an end counts only until it begins. */
   async #reportedUnderWay(pending: Promise<R>): Promise<R> {
-    const stop = healthOf(this.#context.source).reportUnderWay();
+    const stop = healthOf(this.#context.source).reportUnderWay?.() ?? (() => undefined);
     try {
       return await pending;
     } finally {

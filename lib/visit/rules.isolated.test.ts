@@ -69,7 +69,10 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
   }));
   const health: HealthSource = {
     isCutOff: false,
-    endpoints: new Endpoints(clusters, scene.cautions ?? [], { mayBePrivate: true, mayBeBare: true }),
+    endpoints: new Endpoints({ namespace: "default", service: "web" }, clusters, scene, {
+      mayBePrivate: true,
+      mayBeBare: true,
+    }),
     sampler: new Sampler(),
     rankAtOnce: (than) => outside(ranked, than),
     lastResorts: (than) => outside(scene.lastResorts ?? [], than),
@@ -88,6 +91,7 @@ function sourceOf(scene: Scene, visit: Visit, reports: string[]): VisitSource {
       return () => void reports.push("done");
     },
     countBroken: () => void reports.push("broken"),
+    givesSamples: true,
     hasRoomForSample: () => true,
     sample: () => void reports.push("sample"),
     keep: () => undefined,
@@ -134,6 +138,7 @@ async function carry(rules: Rules, scene: Scene = {}): Promise<Seen> {
           seen.payload = payload.kind;
           return (cluster_id === "a" && (await scene.atA?.())) || reply();
         },
+        probe: async () => false,
         followsAll: true,
         follow(answer, ended) {
           ended(scene.isBodyCut ? "cut" : "complete");
@@ -162,6 +167,8 @@ async function waited(pending: Promise<Seen>): Promise<Seen> {
   return pending;
 }
 
+/** No probe is answered, and no `hedge_after` is set. */
+const SILENT: Scene = { service: { limits: { ...LIMITS, hedgeAfter: null } } };
 const refuses = (): Promise<Reply> => Promise.reject(new Unsent());
 const sentWith = async (rules: Rules, headers: Record<string, string>, visit: Partial<Visit> = {}): Promise<Headers> =>
   (await carry(rules, { headers, visit })).sent;
@@ -237,16 +244,30 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
       return (await carry(rules, { cautions })).tried;
     },
     "b",
-    "a",
+    "b",
     "a",
   ],
   sampling: [
     async (rules) => (await carry(rules, { atA: () => reply(500) })).reports.includes("sample"),
     true,
-    false,
+    true,
     false,
   ],
-  slowRead: [async (rules) => (await waited(carry(rules, { atA: () => after(10_000) }))).tried, "a", "ab", "ab"],
+  slowRead: [
+    async (rules) => (await waited(carry(rules, { ...SILENT, atA: () => after(2_000) }))).tried,
+    "ab",
+    "ab",
+    "a",
+  ],
+  signedInSilenceMs: [
+    async (rules) => {
+      const scene = { ...SILENT, headers: { cookie: "session=1" }, atA: () => after(4_000) };
+      return (await waited(carry(rules, scene))).tried;
+    },
+    "ab",
+    "a",
+    "a",
+  ],
   isSignedIn: [
     async (rules) => {
       const scene = { headers: { authorization: "Bearer ours" }, visit: { hasOwnToken: true }, atA: () => reply(503) };
@@ -264,7 +285,7 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
       return outliers.isOut(keyOf(A), false, Date.now()) ? "ejected" : "kept";
     },
     "kept",
-    "ejected",
+    "kept",
     "ejected",
   ],
   resendsReads: [async (rules) => (await carry(rules, { ranked: [A], atA: refuses })).tried, "aa", "a", "a"],
@@ -317,7 +338,7 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
   countsBrokenBodies: [
     async (rules) => (await carry(rules, { isBodyCut: true })).reports.includes("broken"),
     true,
-    false,
+    true,
     false,
   ],
 };

@@ -5,6 +5,7 @@
  * contains only the code that its columns name.
  */
 
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { HeaderReader } from "../http/request-head.ts";
 import type { Outcome } from "../proxy/failover.ts";
 import type { Upload } from "../proxy/payload.ts";
@@ -67,8 +68,10 @@ export interface VisitRules<E = unknown> extends PassageRules {
   readonly takesCautions: boolean;
   /** Reports some attempts to the hubs, which judge endpoints and canaries by them. */
   readonly sampling: typeof Sampling | null;
-  /** A slow read is `hedged` after the limits' delay, or `checked` at least every 2 s by `DECISIONS.hedgeVisitor`. */
+  /** A slow read is `hedged` after the limits' delay, or `checked` as `SlowRead` describes. */
   readonly slowRead: "checked" | "hedged";
+  /** The least wait before a checked read with credentials is hedged at a silent endpoint. */
+  readonly signedInSilenceMs: DurationMs;
   /** Whether a cluster can tell who the visitor is. Such a request is not repeated once a cluster has answered it. */
   readonly isSignedIn: (visit: Visit, sent: HeaderReader) => boolean;
   /** Whether a self-hosted edge tests the connection before every write, so that writes fail over as on Cloudflare. */
@@ -111,6 +114,7 @@ export const SITE_RULES: VisitRules<Page> = {
   takesCautions: true,
   sampling: Sampling,
   slowRead: "checked",
+  signedInSilenceMs: 3_000,
   isSignedIn: visitorHasCredentials,
   provesEveryWrite: false,
   tellsPagesApart: true,
@@ -142,12 +146,13 @@ export const FETCH_RULES: VisitRules<ProblemAnswer> = {
   affinity: "none",
   triesLastResorts: false,
   awaitsCatalog: false,
-  takesCautions: false,
-  sampling: null,
-  slowRead: "hedged",
+  takesCautions: true,
+  sampling: Sampling,
+  slowRead: "checked",
+  signedInSilenceMs: Infinity,
   isSignedIn: clusterGetsCredentials,
   provesEveryWrite: true,
-  tellsPagesApart: false,
+  tellsPagesApart: true,
   resendsReads: false,
 
   redirects: redirectToRoot,
@@ -159,7 +164,13 @@ export const FETCH_RULES: VisitRules<ProblemAnswer> = {
 
   reportsUnderWay: false,
   positionSteers: false,
-  countsBrokenBodies: false,
+  countsBrokenBodies: true,
+};
+
+/** The same with `proxy.protect_visits`. These rows change an answer that 0.5.0 has documented. */
+export const PROTECTED_RULES: VisitRules<ProblemAnswer> = {
+  ...FETCH_RULES,
+  signedInSilenceMs: 0,
 };
 
 /** A caller of plain `/proxy`, at an edge or in the agent. */
@@ -179,6 +190,7 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   takesCautions: false,
   sampling: null,
   slowRead: "hedged",
+  signedInSilenceMs: Infinity,
   isSignedIn: clusterGetsCredentials,
   provesEveryWrite: false,
   tellsPagesApart: false,

@@ -2,7 +2,7 @@
 import { isNodeEndpoint } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import { type Sample, WAITING_MARKS_MS } from "../../hub-core/services/traffic/samples.ts";
+import { LATE_MS, type Sample, SLOW_FACTOR, WAITING_MARKS_MS } from "../../hub-core/services/traffic/samples.ts";
 import type { Ended } from "../proxy/attempt.ts";
 import type { Target } from "../proxy/candidates.ts";
 import { endingOf, hasFiniteBody, isFailure, isFromCache, statusOf } from "../proxy/ending.ts";
@@ -16,6 +16,8 @@ import { kindOf, type Visit, type VisitedService } from "./visit.ts";
 
 /** Whether the request tests a doubted endpoint, or leaves its session to test a peer. */
 export type Trial = "doubted" | "peer" | null;
+
+const MARKS_MS = [LATE_MS, ...WAITING_MARKS_MS];
 
 /** An attempt that is sampled. */
 interface Followed {
@@ -52,8 +54,9 @@ export class Sampling implements Observer {
     this.#attempts += 1;
     // The duration and the failure of a large upload may be the visitor's.
     if (payload.kind === "stream" && !payload.grpc) return false;
-    if (!health.hasRoomForSample()) return false;
-    if (!sampler.takes(target.cluster_id, now)) return false;
+    if (!health.givesSamples || !health.hasRoomForSample()) return false;
+    const visitor = stickyKeyOf(this.#visit);
+    if (!sampler.takes(target.cluster_id, visitor, now)) return false;
     if (!mayEject && !health.hasCanary()) return false;
     const { method, path, headers } = this.#visit;
     const base = {
@@ -63,7 +66,7 @@ export class Sampling implements Observer {
       service: name,
       cluster: target.cluster_id,
       endpoint: hash32(target.url),
-      visitor: hash32(stickyKeyOf(this.#visit)) >>> VISITOR_SHIFT,
+      visitor: hash32(visitor) >>> VISITOR_SHIFT,
       page: hash32(path),
       kind: kindOf(this.#visit),
       isDocument: method === "GET" && (headers.get("accept")?.startsWith("text/html,application/xhtml") ?? false),
@@ -73,11 +76,11 @@ export class Sampling implements Observer {
     // A Worker would end with a visitor who leaves before the first mark, and nobody would learn that the request hangs.
     health.keep(new Promise<void>((resolve) => (followed.release = resolve)));
     const wait = (mark: number, waitedMs: DurationMs): void => {
-      const ms = WAITING_MARKS_MS[mark];
+      const ms = MARKS_MS[mark];
       if (ms === undefined) return;
       followed.clock = setTimeout(() => {
         wait(mark + 1, ms);
-        if (mark > 0) followed.release?.();
+        if (ms > WAITING_MARKS_MS[0]) followed.release?.();
         if (mayAwaitClient(payload)) return;
         this.#report(followed, "waiting", ms);
         // Cloudflare ends a request silently if its visitor leaves, so an overdue one is reported now.
@@ -85,7 +88,7 @@ export class Sampling implements Observer {
       }, ms - waitedMs);
     };
     wait(0, 0);
-    sampler.noteRequest(target, health.endpoints.isTelling(base.kind));
+    if (health.endpoints.isTelling(base.kind)) sampler.noteRequest(target);
     this.#followed ??= [];
     this.#followed.push(followed);
     return true;
@@ -99,6 +102,8 @@ export class Sampling implements Observer {
     // sees an application that refuses connections. This sample replaces an overdue one, and counts as nothing.
     if (ending === "unsent" && isNodeEndpoint(target.url))
       return this.#health.sample({ ...followed.base, result: "waiting", ms: 0 }, false);
+    // A hedge that has lost was cancelled before its time could say anything.
+    if (ending === "late" && followed.base.isRepeat && ms < LATE_MS) return;
     if (answer ? isFromCache(answer) : ending !== "unsent" && mayAwaitClient(followed.payload)) return;
     const result = this.#resultOf({ ending, answer });
     if (!answer || result !== "served" || !(answer.endsWithStatus || hasFiniteBody(this.#visit.method, answer)))
@@ -154,14 +159,22 @@ export class Sampling implements Observer {
     const { endpoints, sampler } = this.#health;
     const state = endpoints.cautionOf(target, now)?.state;
     const isTrial = state === "ejected" || this.trial !== null;
-    if (result === "served" && ms < WAITING_MARKS_MS[0]) {
-      if (isTrial && endpoints.isTelling(sample.kind)) sampler.notePassedTrial(target);
-    } else if (state === "ejected" && result !== "refused") sampler.noteRequest(target, true);
-    const isNews = sampler.isAlarming(sample) && state !== "ejected" && state !== "failing";
+    if (result === "served" && ms < WAITING_MARKS_MS[0] && isTrial && endpoints.isTelling(sample.kind))
+      sampler.notePassedTrial(target);
+    const isNews = state === "ejected" || (state !== "failing" && this.#isAlarming(sample));
     const mayEndOutage =
       result === "served" && endpoints.cautioned.some((each) => each.failsAll && each.kinds.includes(sample.kind));
     const isUrgent = isNews || mayEndOutage || endpoints.cautioned.some((each) => each.state === "suspect");
     this.#health.sample(sample, isUrgent);
+  }
+
+  /** Whether the sample is worth a call to the hubs before one is due. Only the first unusual mark of a wait is. */
+  #isAlarming(sample: Sample): boolean {
+    const { result, ms, kind } = sample;
+    const { endpoints, sampler } = this.#health;
+    if (result === "failed" || result === "cut") return true;
+    const isUnusual = result === "waiting" && ms === MARKS_MS.find((mark) => mark >= SLOW_FACTOR * endpoints.usualMs);
+    return (isUnusual || result === "unanswered") && !endpoints.isSlowByNature(kind) && sampler.isAlarming(sample);
   }
 }
 

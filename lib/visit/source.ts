@@ -24,7 +24,7 @@ export interface VisitSource {
   /** The age of the catalog behind `decision`, if that catalog is not in sync. */
   readonly staleMs?: DurationMs | undefined;
   /** Some values of the rules need it. `rules.ts` names them. */
-  readonly health?: HealthSource;
+  readonly health?: HealthSource | undefined;
   /**
    * Returns the best endpoints, or why the router has none. For a `single_active` service it returns the leases, and is
    * called again with the active cluster. A source that asks over HTTP may throw instead.
@@ -70,8 +70,9 @@ export interface HealthSource {
   /** The endpoint that the value of an affinity cookie names. */
   pinned(value: string): Promise<Target | undefined>;
 
-  /** Waits for an update if the copy is old. With `needsNext`, only an update that starts after this call is enough. */
-  awaitRecent(needsNext?: boolean): Promise<void>;
+  /** Waits for an update if the copy is old. An edge's decisions do that themselves.
+   * With `needsNext`, only an update that starts after this call is enough. */
+  awaitRecent?(needsNext?: boolean): Promise<void>;
   /** Starts an update, unless the last one was too recent. */
   keepFresh(): void;
 
@@ -80,9 +81,11 @@ export interface HealthSource {
   /** Reports the trail if the request has failed, was retried or is slow. */
   reportTrouble(): void;
   /** Reports the clusters of the trail as busy, until the returned function is called. */
-  reportUnderWay(): () => void;
+  reportUnderWay?(): () => void;
   /** Corrects the traffic figures, because the body of a response has failed. */
   countBroken(cluster: ClusterId): void;
+  /** False if the request says nothing about an endpoint, because its caller has picked it. */
+  readonly givesSamples: boolean;
   hasRoomForSample(): boolean;
   /** An urgent sample is worth a call to the hubs before one is due. */
   sample(sample: Sample, isUrgent: boolean): void;

@@ -25,6 +25,7 @@ import { clustersServing } from "../../hub-core/catalog/view/service-health.ts";
 import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
 import { HostTable } from "../../hub-core/services/declaration/hosts.ts";
 import type { SiteRules } from "../../hub-core/services/store/feed.ts";
+import { ejectionsIn } from "../../hub-core/services/traffic/samples.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { Outliers } from "../../lib/proxy/outliers.ts";
@@ -185,9 +186,9 @@ export class SiteCatalog {
     const known = this.#endpoints.get(service);
     if (known) return known;
     const { namespace, rules } = service;
-    const cautions = rules.passive_health === false ? NONE : (this.snapshot.cautions ?? NONE);
-    const own = cautions.filter((each) => each.namespace === namespace && each.service === rules.name);
-    const endpoints = new Endpoints(this.#clustersOf(service), own, this.#reach);
+    const findings = rules.passive_health === false ? {} : this.snapshot;
+    const name = { namespace, service: rules.name };
+    const endpoints = new Endpoints(name, this.#clustersOf(service), findings, this.#reach);
     this.#endpoints.set(service, endpoints);
     return endpoints;
   }
@@ -222,8 +223,7 @@ export class SiteCatalog {
   essence(): string {
     const { rules_digest, splits, proxy } = this.snapshot;
     this.#essence ??= essenceOf(this.#copy.mirror);
-    const ejected = this.snapshot.cautions?.filter(({ state }) => state === "ejected") ?? NONE;
-    return digestOf([rules_digest, JSON.stringify([splits, proxy, ...ejected]), this.#essence]);
+    return digestOf([rules_digest, JSON.stringify([splits, proxy]) + ejectionsIn(this.snapshot), this.#essence]);
   }
 
   /** Call after the clock was set back, because ejections would last until it has caught up. */

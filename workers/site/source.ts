@@ -19,6 +19,7 @@ import type { SiteVisit } from "./visit.ts";
 
 export class SiteSource implements VisitSource, HealthSource {
   readonly health: HealthSource = this;
+  readonly givesSamples = true;
   readonly trail: Trail;
   readonly stats: Service;
   readonly spillable: Spillable;

@@ -432,6 +432,12 @@ const proxy = group({
     default: true,
     meaning: "Whether proxied pages run in a [browser sandbox](../guides/PROXY.md#browsers).",
   }),
+  protectsVisits: setting("proxy.protect_visits", {
+    schema: z.boolean(),
+    default: false,
+    meaning:
+      "Whether `mpreg.fetch` gets the [protections that change an answer](../guides/PROXY.md#requests-for-a-visitor) of 0.5.0.",
+  }),
   probes: setting("proxy.probes", {
     schema: z.boolean(),
     default: true,

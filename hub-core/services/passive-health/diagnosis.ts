@@ -18,6 +18,7 @@ const LEAST_SHARE_OF_WRITES = 0.8;
 const LEAST_VISITORS = 3;
 const LEAST_TO_EJECT = 6;
 const LEAST_IF_FLAPPING = 10;
+const PAUSE_MS: DurationMs = 1_500;
 /** A fault may reach a peer this much earlier, and still be a shared one. */
 const SHARED_WITHIN_MS: DurationMs = 60_000;
 /**
@@ -33,7 +34,7 @@ export function diagnose(own: History, peers: readonly History[], now: Millis): 
   const run = runOf(recent);
   if (run.length < LEAST_VISITORS) return null;
   const bad = run.filter(({ isBad }) => isBad);
-  if (!isBroad(run, bad, own)) return null;
+  if (!isBroad(run, bad, own) || mayBePause(bad)) return null;
   const [from, until] = [(bad[0] as Judged).at, (bad.at(-1) as Judged).at];
   const kinds = new Set(bad.map(({ kind }) => kind));
   const around = peers
@@ -79,6 +80,13 @@ function runOf(recent: readonly Judged[]): Judged[] {
   // Long polls are normal as long as the endpoint serves other requests.
   const servedAt = recent.findLast(({ isBad }) => !isBad)?.at ?? 0;
   return recent.slice(start).filter(({ mayBePoll, at }) => !mayBePoll || at > servedAt);
+}
+
+/** A short pause, as for a garbage collection, delays all requests that arrive within it. */
+function mayBePause(bad: readonly Judged[]): boolean {
+  const isShortWait = ({ result, ms }: Judged): boolean =>
+    result !== "failed" && result !== "cut" && ms < WAITING_MARKS_MS[0];
+  return bad.every(isShortWait) && (bad.at(-1) as Judged).at - (bad[0] as Judged).at < PAUSE_MS;
 }
 
 /** Whether the failures remain without the worst visitor, and without the worst page. */

@@ -3,8 +3,10 @@ import { isGone } from "../../base/wire/catalog.ts";
 import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended } from "../../hub/requests/rules.ts";
+import { serviceHostsOf } from "../declaration/service-hosts.ts";
 import { serversOf } from "../serving/serving.ts";
-import type { Caution } from "../traffic/samples.ts";
+import type { Findings } from "../traffic/samples.ts";
+import { VISITS_SINCE } from "../versions.ts";
 import { PassiveHealth } from "./passive-health.ts";
 import { VERDICT_RECORDS } from "./records.ts";
 
@@ -13,7 +15,7 @@ declare module "../../base/machine/feature-types.ts" {
     passiveHealth: {
       state: PassiveHealth;
       record: RecordOf<(typeof VERDICT_RECORDS)[number]>;
-      answers: { "edge-sync": { readonly cautions?: readonly Caution[] } };
+      answers: { "edge-sync": Findings };
     };
   }
 }
@@ -33,8 +35,8 @@ export const passiveHealth: Feature<"passiveHealth", Needs> = {
     "edge-sync": {
       answer: (hub, request, next) => {
         const reply = next(request);
-        const cautions = hub.passiveHealth.cautions(hub.now);
-        return cautions.length > 0 ? extended(reply, () => ({ cautions })) : reply;
+        const findings = hub.passiveHealth.findings(hub.now);
+        return findings.cautions || findings.usual_times ? extended(reply, () => findings) : reply;
       },
     },
   },
@@ -51,6 +53,12 @@ function open(hub: Host & States<Needs>): PassiveHealth {
     eject: (ejected, ctx) => registry.setEjected(ejected, ctx),
     rulesOf: ({ namespace, service }) =>
       hub.declarations.of(namespace)?.declaration.services.find(({ name }) => name === service),
+    hasSite: ({ namespace, service }) => {
+      const declared = hub.declarations.of(namespace)?.declaration;
+      return declared !== undefined && serviceHostsOf(declared).has(service);
+    },
+    hasOlderHub: () =>
+      [...catalog.hubs()].some(({ state, record }) => !isGone(state) && record && record.protocol < VISITS_SINCE),
     serversOf: ({ namespace, service }) =>
       serversOf({ catalog, splits: hub.canaries.splits, activeOf }, namespace, service),
     isPresent: (hubId) => !isGone(catalog.hub(hubId)?.state ?? "left"),

@@ -2,7 +2,7 @@
 
 import { BoundedMap } from "../../base/bounded-map.ts";
 import type { DurationMs, Millis } from "../../base/types.ts";
-import { type EndpointName, type Sample, WAITING_MARKS_MS } from "../traffic/samples.ts";
+import { type EndpointName, LATE_MS, type Sample, SLOW_FACTOR, WAITING_MARKS_MS } from "../traffic/samples.ts";
 
 export interface Judged extends Omit<Sample, keyof EndpointName | "isRepeat"> {
   readonly isBad: boolean;
@@ -16,10 +16,9 @@ const MAX_RECENT = 48;
 /** One visitor must not fill the window. */
 const MAX_OF_VISITOR = 5;
 const MAX_KINDS = 32;
-const TIMES_KEPT = 12;
 const LEAST_POLLS = 3;
-/** A response is slow if it takes this many times as long as the slowest recent one of its kind. */
-const SLOW_FACTOR = 3;
+/** A growing queue must not become usual step by step. So the kept times lie apart, and count only after a while. */
+const TIMES = { kept: 16, apartMs: 2_000, atOnce: 4, countAfterMs: 10_000 };
 /** The usual rate of failures reflects about this many samples. */
 const MEMORY = 300;
 
@@ -33,7 +32,7 @@ export class History {
   /** In the order of arrival. */
   #recent: Judged[] = [];
   /** The usual durations by kind, with the latest kind last. */
-  readonly #times = new BoundedMap<number, DurationMs[]>(MAX_KINDS);
+  readonly #times = new BoundedMap<number, Pick<Sample, "at" | "ms">[]>(MAX_KINDS);
   /** The page that has most requests, if there is one (Boyer and Moore's majority vote). */
   #main = { page: 0, lead: 0 };
 
@@ -47,9 +46,16 @@ export class History {
     return this.#recent.toSorted((a, b) => a.at - b.at);
   }
 
-  usualMs(kind: number): DurationMs | undefined {
+  /** The slowest recent duration of the kind, as far as it counts for a request that has begun `at`. */
+  usualMs(kind: number, at: Millis = Infinity): DurationMs | undefined {
     const times = this.#times.get(kind);
-    return times && Math.max(...times);
+    const settled = times?.filter((time, index) => index < TIMES.atOnce || at - time.at >= TIMES.countAfterMs);
+    return settled && Math.max(...settled.map(({ ms }) => ms));
+  }
+
+  /** The recent durations of each kind. */
+  get times(): [kind: number, times: DurationMs[]][] {
+    return Array.from(this.#times, ([kind, times]) => [kind, times.map(({ ms }) => ms)]);
   }
 
   /** Whether the endpoint has served little else than this page. */
@@ -65,7 +71,9 @@ export class History {
     const isBroken = result === "failed" || result === "cut";
     // A caller with a short deadline suffers as soon as it has waited for longer than any recent response took.
     const isSlow =
-      ms < WAITING_MARKS_MS[0] ? result === "unanswered" && ms > (usualMs ?? 0) : ms >= SLOW_FACTOR * (usualMs ?? 0);
+      result === "unanswered" && ms < WAITING_MARKS_MS[0]
+        ? ms > (usualMs ?? 0)
+        : ms >= Math.max(LATE_MS, SLOW_FACTOR * (usualMs ?? 0));
     const isBad = isBroken || isSlow;
     if (!isBad && result !== "served") {
       // A long poll that nobody answers still shows how long its kind takes.
@@ -125,11 +133,12 @@ export class History {
     this.#main.lead = Math.min(MEMORY, this.#main.lead + (this.#main.page === sample.page ? 1 : -1));
   }
 
-  #learnTime({ kind, ms, result }: Pick<Sample, "kind" | "ms" | "result">): void {
+  #learnTime({ kind, at, ms, result }: Pick<Sample, "kind" | "at" | "ms" | "result">): void {
     // This would be the caller's patience, and not the endpoint's pace.
     if (result === "unanswered" && ms < WAITING_MARKS_MS[0]) return;
     const times = this.#times.get(kind) ?? [];
-    if (times.push(ms) > TIMES_KEPT) times.shift();
+    const isApart = times.length < TIMES.atOnce || times.every((time) => Math.abs(at - time.at) >= TIMES.apartMs);
+    if (isApart && times.push({ at, ms }) > TIMES.kept) times.shift();
     this.#times.renew(kind, times);
   }
 }

@@ -11,6 +11,7 @@ import type { Verdict } from "./records.ts";
 export class Judge {
   readonly health: PassiveHealth;
   rules: ReturnType<PassiveHealthOptions["rulesOf"]> = {};
+  hasOlderHub = false;
   /** Every record that the hub has published. */
   readonly published: Verdict[][] = [];
 
@@ -21,6 +22,8 @@ export class Judge {
       catalog,
       eject: () => undefined,
       rulesOf: () => this.rules,
+      hasSite: () => this.rules !== undefined,
+      hasOlderHub: () => this.hasOlderHub,
       serversOf: () => {
         if (known.version !== catalog.version)
           known = {

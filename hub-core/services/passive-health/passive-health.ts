@@ -12,28 +12,37 @@ import type { Server } from "../serving/serving.ts";
 import {
   type Caution,
   type EndpointName,
-  FIRST_WRITE_KIND,
+  type Findings,
+  isWrite,
   RETURN_MS,
   type Sample,
   SUSPICION_MS,
+  type UsualTimes,
   WAITING_MARKS_MS,
 } from "../traffic/samples.ts";
 import { type Diagnosis, detailOf, diagnose, diagnoseWrites } from "./diagnosis.ts";
 import { History, hangs, type Judged, WINDOW_MS } from "./history.ts";
 import { MAX_KINDS_NAMED, MAX_VERDICTS, type Verdict } from "./records.ts";
+import { returnedAfter, Share, type Shares, trialsAfter } from "./share.ts";
 import { IDLE_MS, type SickEndpoint } from "./sick-endpoint.ts";
+import { usualTimesOf } from "./usual-times.ts";
 
 export interface PassiveHealthOptions {
   readonly self: HubId;
   readonly catalog: CatalogView;
   readonly drops?: Drops;
+  /** Undefined if no sites file declares the service. */
   rulesOf(name: EndpointName): Pick<ServiceRules, "passive_health" | "failover"> | undefined;
+  /** Whether a site sends requests to the service. */
+  hasSite(name: Pick<EndpointName, "namespace" | "service">): boolean;
+  /** True while a hub runs that would write the ejections of a service without a site into its records. */
+  hasOlderHub(): boolean;
   serversOf(name: EndpointName): readonly Server[];
   isPresent(hub: HubId): boolean;
   isSynced(now: Millis): boolean;
   /** Stores and gossips this hub's verdicts, and passes them to `changed`. */
   publish(verdicts: Verdict[], ctx: Context): void;
-  /** Writes the ejections into the records of this hub's clusters, where routes, `/proxy` and DNS read them. */
+  /** Writes the ejections of sites into the records of this hub's clusters, where routes, `/proxy` and DNS read them. */
   eject(ejected: readonly SickEndpoint[], ctx: Context): void;
 }
 
@@ -45,6 +54,8 @@ interface Watched {
   /** The start of the failures that speak against the endpoint. */
   doubtedSince: Millis | null;
   sampledAt?: Millis;
+  /** The latest sample that was bad, or that has shown a recovery. */
+  testedAt?: Millis;
 }
 
 /** A pause or a restart fails many requests at once, and must end no session. */
@@ -66,6 +77,7 @@ const REMEMBER_MS: DurationMs = 1_800_000;
 /** Further failures renew a verdict, because its hub may restart or get no samples, and would then end it. */
 const RENEW_MS: DurationMs = IDLE_MS / 3;
 const REVIEW_EVERY_MS: DurationMs = 1_000;
+const SUM_UP_EVERY_MS: DurationMs = 2_000;
 const MAX_WATCHED = 512;
 
 export class PassiveHealth {
@@ -74,10 +86,13 @@ export class PassiveHealth {
   readonly #watched = new Map<string, Watched>();
   /** Suspicions, and the latest findings about failing endpoints. They are neither stored nor gossiped. */
   readonly #suspects = new Map<string, Caution>();
+  /** The watched endpoints that have lost visitors lately. Shares are neither stored nor gossiped either. */
+  readonly #shares = new Map<string, Share>();
   readonly #published = new Map<HubId, readonly Verdict[]>();
   /** The latest verdict on each endpoint. This hub's own may not be published yet. */
   readonly #latest = new Map<string, { readonly verdict: Verdict; readonly hubId: HubId }>();
   #sick: readonly SickEndpoint[] = [];
+  #usual = { at: -Infinity, isCurrent: true, times: [] as UsualTimes[] };
   #reviewAt: Millis = 0;
   #reviewedVersion = 0;
 
@@ -94,7 +109,16 @@ export class PassiveHealth {
     return this.#published.size + this.#latest.size > 0;
   }
 
-  cautions(now: Millis): Caution[] {
+  /** Returns nothing if all endpoints work and are quick. */
+  findings(now: Millis): Findings {
+    if (!this.#usual.isCurrent && Math.abs(now - this.#usual.at) >= SUM_UP_EVERY_MS)
+      this.#usual = { at: now, isCurrent: true, times: usualTimesOf(this.#watched.values()) };
+    const cautions = this.#cautions(now);
+    const { times } = this.#usual;
+    return { ...(cautions.length > 0 && { cautions }), ...(times.length > 0 && { usual_times: times }) };
+  }
+
+  #cautions(now: Millis): Caution[] {
     for (const [key, { changedAt }] of this.#suspects) if (now - changedAt > SUSPICION_MS) this.#suspects.delete(key);
     const all = new Map<string, Caution>();
     for (const [key, { verdict }] of this.#latest) {
@@ -102,8 +126,30 @@ export class PassiveHealth {
       if (state !== "well" && (isSick(verdict) || now - changedAt < RETURN_MS))
         all.set(key, { ...nameOf(verdict), state, changedAt, kinds });
     }
-    for (const [key, suspect] of this.#suspects) if (all.get(key)?.state !== "ejected") all.set(key, suspect);
-    return [...all.values()];
+    const unshared = [...this.#suspects.values()].filter((each) => all.get(keyOf(each))?.state !== "ejected");
+    for (const [key, share] of this.#shares) {
+      const watched = this.#watched.get(key) as Watched;
+      if (this.#suspects.has(key) || all.get(key)?.state === "ejected") continue;
+      // The doubt may have ended without a sample.
+      if (share.isCut) this.#followShare(watched, now);
+      if (share.isOver(now)) this.#shares.delete(key);
+      else if (!all.has(key) && share.at(now, 0, 0).share < 1)
+        unshared.push({ ...watched.name, state: "returning", changedAt: share.cutAt, kinds: [] });
+    }
+    for (const caution of byNamespace(unshared).slice(0, MAX_VERDICTS)) all.set(keyOf(caution), caution);
+    return Array.from(all, ([key, caution]) => ({ ...caution, ...this.#sharesOf(key, caution, now) }));
+  }
+
+  #sharesOf(key: string, { state, changedAt }: Caution, now: Millis): Shares | null {
+    if (state === "failing") return null;
+    const { sampledAt = changedAt, testedAt = changedAt } = this.#watched.get(key) ?? {};
+    const [idleMs, untestedMs] = [now - Math.max(changedAt, sampledAt), now - Math.max(changedAt, testedAt)];
+    const own = this.#shares.get(key)?.at(now, idleMs, untestedMs);
+    // Another hub has judged the endpoint.
+    return (
+      own ??
+      (state === "returning" ? { share: returnedAfter(now - changedAt), trials: 0 } : trialsAfter(idleMs, untestedMs))
+    );
   }
 
   /** Takes the verdicts of any hub. */
@@ -126,40 +172,68 @@ export class PassiveHealth {
           watched = endpoints.has(keyOf(sample)) ? this.#watch(sample) : undefined;
         if (!watched) continue;
         const { history } = watched;
-        const usualMs = histories.reduce((ms, other) => ms ?? other.usualMs(sample.kind), history.usualMs(sample.kind));
+        const usualMs = [history, ...histories].reduce<DurationMs | undefined>(
+          (ms, each) => ms ?? each.usualMs(sample.kind, sample.at),
+          undefined,
+        );
         // The sender's clock may be ahead.
         const timely = sample.at > now ? { ...sample, at: now } : sample;
         history.add(timely, usualMs);
-        if (isWrite(sample.kind)) watched.writes.add(timely, watched.writes.usualMs(sample.kind));
+        if (isWrite(sample.kind)) watched.writes.add(timely, watched.writes.usualMs(sample.kind, sample.at));
         watched.sampledAt = now;
         touched.add(watched);
       }
       for (const key of endpoints.keys()) {
         const watched = this.#watched.get(key);
-        if (watched && (touched.has(watched) || watched.doubtedSince !== null)) this.#judge(watched, endpoints, now);
+        if (!watched || !(touched.has(watched) || watched.doubtedSince !== null)) continue;
+        this.#judge(watched, endpoints, now);
+        this.#followShare(watched, now);
       }
     }
+    if (current.length > 0) this.#usual.isCurrent = false;
     if (this.#watched.size > MAX_WATCHED) this.#evict(now);
+  }
+
+  #followShare(watched: Watched, now: Millis): void {
+    const key = keyOf(watched.name);
+    const verdict = this.#latest.get(key)?.verdict;
+    const ejection = verdict?.state === "ejected" ? verdict : undefined;
+    const suspicion = this.#suspects.get(key);
+    const doubt = ejection ?? (suspicion?.state === "suspect" ? suspicion : undefined);
+    if (!doubt && !this.#shares.has(key)) return;
+    const recent = doubt ? tellingFor(doubt, watched, now) : watched.history.recent(now);
+    const bad = recent.filter(({ isBad }) => isBad);
+    const served = recent
+      .slice(recent.findLastIndex(({ isBad }) => isBad) + 1)
+      .filter((sample) => !doubt || (isProof(sample, doubt.kinds) && (bad.length > 0 || sample.at >= doubt.changedAt)));
+    const isSlow = 2 * bad.filter(({ result }) => result === "failed" || result === "cut").length < bad.length;
+    // An endpoint that was overloaded must take its part again before its peers are overloaded in turn.
+    const isDoubted = doubt !== undefined && !(isSlow && served.length >= RECOVERY.served);
+    const share = this.#shares.get(key) ?? new Share();
+    share.follow({ isDoubted, isEjected: ejection !== undefined, isSlow, served: served.length }, now);
+    this.#shares.set(key, share);
+    watched.testedAt = Math.max(bad.at(-1)?.at ?? 0, served.at(-1)?.at ?? 0);
   }
 
   /**
    * A verdict needs the samples of several seconds, in which healthy endpoints can displace all others. Half of the room
-   * therefore belongs to the endpoints with the most failures, and then to their peers.
+   * therefore belongs to the endpoints with the most failures, and then to their peers. Namespaces take turns in both halves.
    */
   #evict(now: Millis): void {
     const all = Array.from(this.#watched, ([key, { name, history, writes }]) => {
       const recent = [history, writes].flatMap((each) => (each.hasBad ? each.recent(now) : []));
       const failures = recent.filter(({ isBad }) => isBad).length + Number(this.#isSick(key));
-      return { key, service: `${name.namespace} ${name.service}`, failures };
+      return { key, namespace: name.namespace, service: `${name.namespace} ${name.service}`, failures };
     });
     const worstFirst = Map.groupBy(
       all.toSorted((a, b) => b.failures - a.failures),
       ({ service }) => service,
     );
     const troubled = [...worstFirst.values()].filter(([worst]) => worst?.failures);
-    const spared = new Set(inTurns(troubled).slice(0, MAX_WATCHED / 2));
-    const evicted = all.filter((each) => !spared.has(each)).slice(0, all.length - MAX_WATCHED);
-    for (const { key } of evicted) this.#watched.delete(key);
+    const spared = new Set(byNamespace(inTurns(troubled)).slice(0, MAX_WATCHED / 2));
+    const latestFirst = all.filter((each) => !spared.has(each)).reverse();
+    const evicted = byNamespace(latestFirst).slice(MAX_WATCHED - spared.size);
+    for (const { key } of evicted) for (const each of [this.#watched, this.#shares]) each.delete(key);
     this.#o.drops?.dropped("watched_endpoints", evicted.length);
   }
 
@@ -206,7 +280,7 @@ export class PassiveHealth {
     const isPublished = (verdict: Verdict): boolean =>
       before.some((each) => keyOf(each) === keyOf(verdict) && each.changedAt === verdict.changedAt);
     if (own.length !== before.length || !own.every(isPublished)) publish(own, ctx);
-    const ejected = sick.filter(({ isEjected }) => isEjected);
+    const ejected = sick.filter((each) => each.isEjected && this.#o.hasSite(each));
     eject(ejected, ctx);
     this.#reviewedVersion = catalog.version;
     this.#reviewAt = ctx.now + REVIEW_EVERY_MS;
@@ -225,7 +299,14 @@ export class PassiveHealth {
   /** The minimum length of an ejection protects visitors only while a peer serves them. */
   #mustStayOut(verdict: Verdict, endpoints: Endpoints, now: Millis): boolean {
     const { state, changedAt, ejections } = verdict;
-    const isEarly = Math.abs(now - changedAt) < Math.min(WINDOW_MS, FIRST_EJECTION_MS * 2 ** (ejections - 1));
+    const failedAt =
+      this.#watched
+        .get(keyOf(verdict))
+        ?.history.recent(now)
+        .findLast(({ isBad }) => isBad)?.at ?? 0;
+    const isEarly =
+      Math.abs(now - changedAt) < Math.min(WINDOW_MS, FIRST_EJECTION_MS * 2 ** (ejections - 1)) ||
+      Math.abs(now - failedAt) < FIRST_EJECTION_MS;
     return state === "ejected" && isEarly && this.#peersOf(verdict, endpoints).some((key) => !this.#isSick(key));
   }
 
@@ -278,7 +359,7 @@ export class PassiveHealth {
       return history.acquit();
     }
     const isSuspect = found.peers !== "alike" && peers.length > 0;
-    if ((isSuspect || this.#isSick(key)) && !servesAgain(found) && this.#suspects.size < MAX_VERDICTS)
+    if ((isSuspect || this.#isSick(key)) && !servesAgain(found))
       this.#suspects.set(key, {
         ...name,
         state: isSuspect ? "suspect" : "failing",
@@ -307,8 +388,16 @@ export class PassiveHealth {
 
   #decide(finding: Omit<Verdict, "changedAt">, now: Millis): void {
     const key = keyOf(finding);
+    if (isSick(finding) && !this.#o.hasSite(finding) && this.#o.hasOlderHub()) return;
     const others = this.#own().filter((verdict) => keyOf(verdict) !== key);
-    if (others.filter(isSick).length >= MAX_VERDICTS) return this.#o.drops?.dropped("verdicts");
+    const sick = others.filter(isSick);
+    if (isSick(finding) && sick.length >= MAX_VERDICTS) {
+      // Namespaces take turns, so a verdict displaces the latest one of a namespace that has more.
+      const last = byNamespace([...sick.reverse(), finding]).at(-1) as typeof finding;
+      this.#o.drops?.dropped("verdicts");
+      if (last === finding || last.namespace === finding.namespace) return;
+      this.#latest.delete(keyOf(last));
+    }
     const changedAt = Math.max(now, (this.#latest.get(key)?.verdict.changedAt ?? 0) + 1);
     this.#latest.set(key, { verdict: { ...finding, changedAt }, hubId: this.#o.self });
     this.#reviewAt = 0;
@@ -346,10 +435,10 @@ export class PassiveHealth {
   #endpointsOf(name: EndpointName): Endpoints {
     const endpoints: Endpoints = new Map();
     const rules = this.#o.rulesOf(name);
-    if (!rules || rules.passive_health === false) return endpoints;
+    if (rules?.passive_health === false) return endpoints;
     for (const { id, cluster, isHealthy, hold, canary } of this.#o.serversOf(name)) {
       if (canary === "running" || hold === "standby" || hold === "stopped") continue;
-      const usable = isHealthy && rules.failover !== "single_active" ? usableEndpoints(cluster.record) : [];
+      const usable = isHealthy && rules?.failover !== "single_active" ? usableEndpoints(cluster.record) : [];
       for (const { url } of cluster.record.endpoints) {
         const mayTakeOver = usable.some((each) => each.url === url);
         endpoints.set(keyOf({ namespace: name.namespace, service: name.service, cluster: id, endpoint: hash32(url) }), {
@@ -421,7 +510,11 @@ function servesAgain({ run, bad }: Diagnosis): boolean {
 }
 
 /** Reads show nothing about a fault of writes. They count in the end, because a standby may never get another write. */
-function tellingFor({ kinds, changedAt }: Verdict, { history, writes }: Watched, now: Millis): Judged[] {
+function tellingFor(
+  { kinds, changedAt }: Pick<Caution, "kinds" | "changedAt">,
+  { history, writes }: Watched,
+  now: Millis,
+): Judged[] {
   const recent = writes.recent(now);
   const mayGetWrites = recent.length > 0 || Math.abs(now - changedAt) < REMEMBER_MS;
   return areWrites(kinds) && mayGetWrites ? recent : history.recent(now);
@@ -429,10 +522,6 @@ function tellingFor({ kinds, changedAt }: Verdict, { history, writes }: Watched,
 
 function areWrites(kinds: readonly number[]): boolean {
   return kinds.length > 0 && kinds.every(isWrite);
-}
-
-function isWrite(kind: number): boolean {
-  return kind >= FIRST_WRITE_KIND;
 }
 
 /** Other pages prove a recovery only after a while, because a sick application often still serves its files (PASSIVE-6). */
@@ -446,11 +535,20 @@ function hasRecovered({ state, changedAt, kinds }: Verdict, recent: readonly Jud
   const between = recent.filter(({ at, kind, isBad }) => !isBad && from < at && at < until && kinds.includes(kind));
   const mayBeChance = served.length < PARTIAL_RECOVERY.served && now - until < PARTIAL_RECOVERY.orAfterMs;
   if (state === "failing" && between.length >= RECOVERY.ofFailedKinds && mayBeChance) return false;
-  const proofs = served.filter(({ kind, isDocument }) => isDocument || kinds.length === 0 || kinds.includes(kind));
+  const proofs = served.filter((sample) => isProof(sample, kinds));
   return (served.length >= RECOVERY.served || areWrites(kinds)) && proofs.length >= RECOVERY.ofFailedKinds;
 }
 
-function isSick({ state }: Verdict): boolean {
+function isProof({ kind, isDocument }: Judged, failedKinds: readonly number[]): boolean {
+  return isDocument || failedKinds.length === 0 || failedKinds.includes(kind);
+}
+
+/** Lets the namespaces take turns, and keeps the order within each. */
+function byNamespace<T extends Pick<EndpointName, "namespace">>(all: readonly T[]): T[] {
+  return inTurns([...Map.groupBy(all, ({ namespace }) => namespace).values()]);
+}
+
+function isSick({ state }: Pick<Verdict, "state">): boolean {
   return state === "failing" || state === "ejected";
 }
 

@@ -2,10 +2,9 @@ import { usableEndpoints } from "../../base/checks/endpoints.ts";
 import type { ClusterView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { Server } from "../serving/serving.ts";
-import { TRIALS_APART_MS } from "../traffic/samples.ts";
 
-/** An endpoint without a request for this long harms nobody, if others serve. It exceeds the pause between trials. */
-export const IDLE_MS: DurationMs = TRIALS_APART_MS + 5_000;
+/** An endpoint without a request for this long harms nobody, if others serve. A site of 0.5.0 sends a trial every 70 s. */
+export const IDLE_MS: DurationMs = 75_000;
 
 /** An endpoint that fails the requests of several visitors, whatever its checks say. */
 export interface SickEndpoint {

@@ -6,7 +6,7 @@ import type { Holding, SliceUpdate } from "../../catalog/mirror/index.ts";
 import type { ServiceRules } from "../declaration/declaration.ts";
 import type { SITE, TOP_LEVEL } from "../declaration/keys.ts";
 import type { TrafficBatch } from "../traffic/batches.ts";
-import type { Caution } from "../traffic/samples.ts";
+import type { Findings } from "../traffic/samples.ts";
 
 export const FEED_PATH = "/peer/sites";
 /** The query parameter and the cookie with which the team reaches a site in maintenance. */
@@ -45,7 +45,8 @@ export interface FeedAnswer extends SliceUpdate {
   /** Present while the sections may lack the clusters of these hubs (ROUTE-95). */
   readonly missing_hubs?: readonly string[] | undefined;
   /** Absent if there are none. */
-  readonly cautions?: readonly Caution[] | undefined;
+  readonly cautions?: Findings["cautions"];
+  readonly usual_times?: Findings["usual_times"];
   readonly proxy: {
     readonly max_attempts: number;
     readonly retry_budget: number;

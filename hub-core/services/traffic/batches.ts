@@ -41,6 +41,7 @@ export const MAX_BUSY = 256;
 /** More clusters than a federation is meant to have, so that a drain of any size waits for its requests. */
 export const MAX_DRAINED = 32_768;
 const FEW_SAMPLES = 8;
+const NEW_FAILURE_AFTER_MS: DurationMs = 60_000;
 /** Sampling is expensive. A service whose good sample found no room is sampled once in this many batches. */
 const REST_BATCHES = 4;
 
@@ -49,6 +50,8 @@ export class TrafficOutbox {
   readonly #waiting = new TrafficTable();
   /** By service. */
   readonly #samples = new Map<string, Sample[]>();
+  /** The number of samples, by namespace. */
+  readonly #ofNamespace = new Map<string, number>();
   readonly #resting = new Set<string>();
   /** True for the clusters that may be drained. */
   readonly #busy = new Map<ClusterId, boolean>();
@@ -61,6 +64,9 @@ export class TrafficOutbox {
   #unacknowledged: TrafficBatch | undefined;
   #requests = 0;
   #hasFailure = false;
+  #isFailureNew = false;
+  /** The time of each namespace's latest failure. */
+  readonly #failedAt = new BoundedMap<string, Millis>(MAX_SAMPLES);
 
   /** `drawId` is called with the first batch, because a Worker has no randomness while it starts. */
   constructor(drawId: () => string, busyPerBatch = MAX_BUSY) {
@@ -83,20 +89,34 @@ export class TrafficOutbox {
     return this.#hasFailure;
   }
 
-  count({ namespace, service, site, isSteered, tried, status, tookMs, origin }: Served, now: Millis): void {
+  /** True if one of those failures is the first of its namespace for a while. */
+  get isFailureNew(): boolean {
+    return this.#isFailureNew;
+  }
+
+  #noteFailure(namespace: string, now: Millis): void {
+    this.#hasFailure = true;
+    this.#isFailureNew ||= Math.abs(now - (this.#failedAt.get(namespace) ?? -Infinity)) > NEW_FAILURE_AFTER_MS;
+    this.#failedAt.renew(namespace, now);
+  }
+
+  count(served: Served, now: Millis): void {
+    const { namespace, service, site, isSteered, isVisit, tried, status, tookMs, origin } = served;
+    const rowOf = (cluster: ClusterId = ""): TrafficRow | null =>
+      rowIn(this.#waiting, at, { namespace, service, site, isSteered, isVisit, cluster });
     const at = startOf("minute", now);
     const last = tried.length - 1;
     this.#requests += 1;
     if (status >= 500 || last > 0) {
-      this.#hasFailure = true;
+      this.#noteFailure(namespace, now);
       this.#resting.delete(`${namespace} ${service}`);
     }
     for (let attempt = 0; attempt < last; attempt++) {
-      const left = rowIn(this.#waiting, at, { namespace, service, site, isSteered, cluster: tried[attempt] ?? "" });
+      const left = rowOf(tried[attempt]);
       if (left) left.failovers += 1;
       if (left && attempt > 0) addRetries(left, { attempts: 1, failed: 1 });
     }
-    const row = rowIn(this.#waiting, at, { namespace, service, site, isSteered, cluster: tried[last] ?? "" });
+    const row = rowOf(tried[last]);
     if (row) addResponse(row, status, tookMs, origin);
     if (row && last > 0) addRetries(row, { attempts: 1, failed: Number(status >= 500) });
   }
@@ -105,7 +125,7 @@ export class TrafficOutbox {
   countBroken(series: Series, at: Millis): void {
     const row = rowIn(this.#waiting, startOf("minute", at), series);
     if (row) row.broken = (row.broken ?? 0) + 1;
-    this.#hasFailure = true;
+    this.#noteFailure(series.namespace, at);
   }
 
   /** Half of the room is kept for the attempts that are still followed, and for quiet services. */
@@ -114,6 +134,7 @@ export class TrafficOutbox {
     if (this.#resting.has(key)) return false;
     if (this.#sampled < MAX_SAMPLES / 2) return true;
     const own = this.#samples.get(key);
+    if ((this.#ofNamespace.get(namespace) ?? 0) < MAX_SAMPLES / 2 / this.#ofNamespace.size) return true;
     // Beyond their equal shares, many services would only displace each other's samples.
     return !own || own.length + 1 <= Math.min(FEW_SAMPLES, MAX_SAMPLES / this.#samples.size);
   }
@@ -122,19 +143,33 @@ export class TrafficOutbox {
   sample(sample: Sample, isUrgent: boolean): void {
     const key = `${sample.namespace} ${sample.service}`;
     this.#samples.set(key, [...(this.#samples.get(key) ?? []), sample]);
+    this.#countSample(sample.namespace, 1);
     if (this.#sampled < MAX_SAMPLES) this.#sampled += 1;
     else this.#dropSample();
-    this.#hasFailure ||= isUrgent;
+    if (isUrgent) this.#noteFailure(sample.namespace, sample.at);
   }
 
-  /** Among the services with most samples, one that works gives way, so that many of them cannot hide a sick one. */
+  /**
+   * The namespace with most samples gives way. Among its services with most samples, one that works does, so that many of
+   * them cannot hide a sick one.
+   */
   #dropSample(): void {
+    const [fullest] = [...this.#ofNamespace].reduce((a, b) => (b[1] > a[1] ? b : a));
     const weightOf = (samples: Sample[]): number => 2 * samples.length + Number(samples[0]?.result === "served");
-    const [key, samples] = [...this.#samples].reduce((a, b) => (weightOf(b[1]) > weightOf(a[1]) ? b : a));
+    const [key, samples] = [...this.#samples]
+      .filter(([, [first]]) => first?.namespace === fullest)
+      .reduce((a, b) => (weightOf(b[1]) > weightOf(a[1]) ? b : a));
     const dropped = samples.shift();
+    this.#countSample(fullest, -1);
     if (samples.length > 0) return;
     this.#samples.delete(key);
     if (dropped?.result === "served") this.#resting.add(key);
+  }
+
+  #countSample(namespace: string, change: number): void {
+    const count = (this.#ofNamespace.get(namespace) ?? 0) + change;
+    if (count > 0) this.#ofNamespace.set(namespace, count);
+    else this.#ofNamespace.delete(namespace);
   }
 
   noteBusy(cluster: ClusterId, mayBeDrained: boolean): void {
@@ -169,6 +204,7 @@ export class TrafficOutbox {
     this.#batches += 1;
     this.#requests = 0;
     this.#hasFailure = false;
+    this.#isFailureNew = false;
     this.#unacknowledged = {
       sender: this.#sender,
       number: this.#batches,
@@ -179,6 +215,7 @@ export class TrafficOutbox {
     };
     if (this.#batches % REST_BATCHES === 0) this.#resting.clear();
     this.#samples.clear();
+    this.#ofNamespace.clear();
     this.#sampled = 0;
     return this.#unacknowledged;
   }

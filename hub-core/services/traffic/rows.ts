@@ -11,6 +11,8 @@ export interface Series {
   readonly cluster: ClusterId;
   /** The callers have influenced the choice of the cluster. Only canaries need this, so hubs do not store it. */
   readonly isSteered?: boolean | undefined;
+  /** The requests are visits of `mpreg.fetch`. Hubs do not store this either. */
+  readonly isVisit?: boolean | undefined;
 }
 
 export interface Figures {

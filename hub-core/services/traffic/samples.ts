@@ -39,14 +39,20 @@ export interface Sample extends EndpointName {
 /** The kinds of writes are this number or higher, and those of reads are lower. */
 export const FIRST_WRITE_KIND = 2 ** 31;
 
-/** A request that still waits is reported after each of these times, because its Worker may end without a sign. */
+export function isWrite(kind: number): boolean {
+  return kind >= FIRST_WRITE_KIND;
+}
+
+/** A request can be slow from this time on. It is first reported as waiting then. */
+export const LATE_MS: DurationMs = 1_000;
+/** A request that still waits is reported again after each of these times, because its Worker may end without a sign. */
 export const WAITING_MARKS_MS = [2_000, 8_000, 20_000, 60_000] as const;
-/** The longest pause between a site's trials of a sick endpoint, if it has enough visitors. */
-export const TRIALS_APART_MS: DurationMs = 70_000;
+/** A response is slow if it takes this many times as long as is usual for its kind. */
+export const SLOW_FACTOR = 3;
 /** The most samples in a batch. The service that has most loses its oldest. */
 export const MAX_SAMPLES = 128;
 
-/** The hubs' suspicion or verdict about an endpoint, as site Workers get it. */
+/** The hubs' suspicion or verdict about an endpoint, as edges and site Workers get it. */
 export interface Caution extends EndpointName {
   /** A `suspect` keeps its sessions, but gets no new visitors. */
   readonly state: "suspect" | "failing" | "ejected" | "returning";
@@ -55,9 +61,36 @@ export interface Caution extends EndpointName {
   readonly kinds: readonly number[];
   /** It fails nearly all requests of these kinds, so even a visitor with a session loses little by trying a peer. */
   readonly failsAll?: boolean;
+  /** The share of its new visitors that it keeps, from 0 to 1. A hub of 0.5.0 sends neither this nor `trials`. */
+  readonly share?: number;
+  /** The share of the reads that test it although they would avoid it. Only reads that a peer may repeat do so. */
+  readonly trials?: number;
+}
+
+/** The usual durations of a service whose requests are not all quick. A quiet isolate could not learn them itself. */
+export interface UsualTimes extends Pick<EndpointName, "namespace" | "service"> {
+  /** The median. It is 0 if that is short. */
+  readonly ms: DurationMs;
+  /** The kinds that take much longer, such as long polls and exports. */
+  readonly slowKinds: readonly number[];
+}
+
+/** All that a hub has learned from samples, as it travels with each update of a catalog. */
+export interface Findings {
+  readonly cautions?: readonly Caution[] | undefined;
+  readonly usual_times?: readonly UsualTimes[] | undefined;
 }
 
 /** The share of new visitors that a `returning` endpoint gets rises over this time. */
-export const RETURN_MS: DurationMs = 60_000;
+export const RETURN_MS: DurationMs = 15_000;
 /** A suspicion ends this long after its last failure. */
 export const SUSPICION_MS: DurationMs = 120_000;
+
+/** Names the ejected endpoints. A stored copy is written again when they change, but not for a share or a suspicion. */
+export function ejectionsIn({ cautions = [] }: Findings): string {
+  const ejected = cautions.filter(({ state }) => state === "ejected");
+  return ejected
+    .map(({ service, cluster, endpoint }) => `${service} ${cluster} ${endpoint}`)
+    .sort()
+    .join();
+}

@@ -25,13 +25,14 @@ export function rowIn(rows: Rows, at: Millis, series: Series): TrafficRow | null
   if (rows.size >= MAX_SERIES && (site !== "" || cluster !== ""))
     return rowIn(rows, at, { namespace, service, site: "", cluster: "" });
   if (rows.size >= 2 * MAX_SERIES) return null;
-  const row = { at, namespace, service, site, cluster, ...(series.isSteered && { isSteered: true }), ...noFigures() };
+  const marks = { ...(series.isSteered && { isSteered: true }), ...(series.isVisit && { isVisit: true }) };
+  const row = { at, namespace, service, site, cluster, ...marks, ...noFigures() };
   rows.insert(row);
   return row;
 }
 
-export function keyOf({ namespace, service, site, cluster, isSteered }: Series): string {
-  return `${namespace} ${service} ${site} ${cluster}${isSteered ? " steered" : ""}`;
+export function keyOf({ namespace, service, site, cluster, isSteered, isVisit }: Series): string {
+  return `${namespace} ${service} ${site} ${cluster}${isSteered ? " steered" : ""}${isVisit ? " visit" : ""}`;
 }
 
 export class TrafficTable implements Rows {

@@ -16,7 +16,7 @@ import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { ProxyLimits } from "../../../lib/proxy/failover.ts";
 import type { Leases } from "../../../lib/proxy/pipeline.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
-import { breadthFor } from "../../../lib/proxy/service-stats.ts";
+import { CALLER_STATS } from "../../../lib/proxy/service-stats.ts";
 import { Trail } from "../../../lib/proxy/trail.ts";
 import { hasOwnToken, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import { LeaseKeeper, type LeaseSource } from "../../../lib/single-active/lease-keeper.ts";
@@ -64,7 +64,10 @@ export class LocalProxy {
     const located = position && { lat: String(position.latitude), lon: String(position.longitude) };
     const asked = this.#withDefaults({ ...queryOf(service, given), ...located });
     const { namespace = DEFAULT_NAMESPACE } = asked;
-    const query: RouteQuery = { ...asked, limit: String(breadthFor(namespace, service, CANDIDATES, steadyNow())) };
+    const query: RouteQuery = {
+      ...asked,
+      limit: String(CALLER_STATS.breadth(namespace, service, CANDIDATES, steadyNow())),
+    };
     const settings = await this.#router.proxyFor(namespace, service);
     if (!settings) throw noCatalog(this.#router.failure);
     const id = requestIdOf(given);

@@ -1,9 +1,11 @@
 /** The pipeline's transport on Node. Site processes and the agent's proxy share it. */
 import type { Target } from "../../../lib/proxy/candidates.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
-import type { Payload } from "../../../lib/proxy/payload.ts";
+import { NO_BODY, type Payload } from "../../../lib/proxy/payload.ts";
 import {
   type BodyEnd,
+  PROBE_PATH,
+  PROBE_TIMEOUT_MS,
   type Sending,
   type Signal,
   STALL_BYTES,
@@ -12,11 +14,12 @@ import {
   Unsent,
   type Watch,
 } from "../../../lib/proxy/transport.ts";
-import { isWebSocket } from "../../../lib/proxy/upstream-request.ts";
+import { isWebSocket, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import type { Fence } from "../../../lib/single-active/fence.ts";
+import { USER_AGENT } from "../../../lib/version.ts";
 import { Abortable } from "./abortable.ts";
 import type { Body } from "./body.ts";
-import type { HeaderList } from "./header-list.ts";
+import { HeaderList } from "./header-list.ts";
 import type { Incoming } from "./incoming.ts";
 import { type Exchange, isGrpc, type OriginAnswer, type OriginRequest, type Sender } from "./messages.ts";
 import { fenced } from "./upgraded.ts";
@@ -120,6 +123,25 @@ export class NodeTransport implements Transport<ClusterAnswer> {
     answer.isOwn = answer.status >= 500 && !(endpointOf(target.url).isPublic && answer.headers.has("cf-ray"));
     answer.endsWithStatus = answer.status === 200 && isGrpc(answer.headers) && !answer.headers.has("grpc-status");
     return answer;
+  }
+
+  async probe(target: Target): Promise<boolean> {
+    const headers = new HeaderList();
+    let clock: NodeJS.Timeout | undefined;
+    try {
+      const { sender, host } = this.#routeTo(target, { payload: NO_BODY, fence: undefined, needsProof: false });
+      headers.set("Host", host);
+      headers.set("User-Agent", USER_AGENT);
+      const path = upstreamUrl(target.url, PROBE_PATH).slice(endpointOf(target.url).origin.length);
+      const exchange = sender.send({ method: "HEAD", path, headers, body: null });
+      clock = setTimeout(() => exchange.cancel(), PROBE_TIMEOUT_MS);
+      await exchange.answer;
+      return true;
+    } catch {
+      return false;
+    } finally {
+      clearTimeout(clock);
+    }
   }
 
   /** The pipeline and `send` use only the members of `Signal`. */

@@ -5,6 +5,7 @@ import { Judge } from "../../../hub-core/services/passive-health/judge.test-help
 import {
   type Caution,
   FIRST_WRITE_KIND,
+  LATE_MS,
   type Sample,
   WAITING_MARKS_MS,
 } from "../../../hub-core/services/traffic/samples.ts";
@@ -77,7 +78,7 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
       result,
       ms,
     };
-    for (const mark of WAITING_MARKS_MS)
+    for (const mark of [LATE_MS, ...WAITING_MARKS_MS])
       if (result === "served" && mark < ms) pending.push({ ...sample, result: "waiting", ms: mark });
     pending.push(sample);
     if (!isQuick(sample) || states.size > 0) reportAt = 0;
@@ -92,7 +93,7 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
       pending = pending.filter(({ at, ms }) => at + ms > now);
       reportAt = pending.every(isQuick) ? now + 25_000 : 0;
       const before = states;
-      cautions = judge.health.cautions(now);
+      cautions = [...(judge.health.findings(now).cautions ?? [])];
       states = new Map(cautions.map(({ cluster, state }) => [cluster, state]));
       for (const [copy, state] of states) {
         if (state === "suspect" && !before.has(copy)) counts.suspicions += 1;
@@ -102,16 +103,23 @@ export function simulate(scene: Scene, perMinute: number, lastsMs: DurationMs, s
     const [page, visitor] = [random.below(8), random.below(40)];
     const own = visitor < 20 && visitor % 4 === 0 ? "b" : "a";
     const other = own === "a" ? "b" : "a";
-    const { state, failsAll, kinds = [] } = cautions.find(({ cluster }) => cluster === own) ?? {};
+    const {
+      state,
+      failsAll,
+      kinds = [],
+      share = 1,
+      trials = 0,
+    } = cautions.find(({ cluster }) => cluster === own) ?? {};
     const isTelling = kinds.includes(kindOf(page));
-    const avoids =
-      state === "ejected" || (state === "suspect" && !states.has(other) && (visitor >= 20 || (failsAll && isTelling)));
+    const isNew = state === "ejected" || (visitor >= 20 && state !== "failing" && !states.has(other));
+    const triesPeer = state === "suspect" && !states.has(other) && failsAll && isTelling;
+    const staying = visitor >= 20 && page < 6 ? Math.max(share, trials) : share;
     const target = { cluster_id: own, hub_id: "hub", url: "" };
-    const leaves = avoids && !sampler.tries(target, state === "suspect", isTelling, now);
+    const leaves = isNew ? sampler.draw() >= staying : triesPeer && !sampler.hasTurn(target, now);
     const sample = ask(leaves ? other : own, page, visitor, now);
     if (leaves || !state) continue;
-    sampler.noteRequest(target, isTelling);
-    if (avoids && isQuick(sample)) sampler.notePassedTrial(target);
+    if (isTelling) sampler.noteRequest(target);
+    if (triesPeer && isQuick(sample)) sampler.notePassedTrial(target);
   }
   return counts;
 }
@@ -121,5 +129,5 @@ function kindOf(page: number): number {
 }
 
 function isQuick({ result, ms }: Sample): boolean {
-  return result === "served" && ms < WAITING_MARKS_MS[0];
+  return result === "served" && ms < LATE_MS;
 }

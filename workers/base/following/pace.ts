@@ -44,6 +44,8 @@ export interface Timing {
 export interface Unreported {
   readonly requests: number;
   readonly hasFailure: boolean;
+  /** True if one of the failures is the first of its namespace for a while. */
+  readonly isFailureNew?: boolean;
 }
 
 export class Pace {
@@ -52,7 +54,8 @@ export class Pace {
   #earlyEveryMs: DurationMs = MIN_FEED_INTERVAL_MS;
   #isShared = false;
   #callBy: Millis = Infinity;
-  #hasFailure = false;
+  /** The bucket that has paid for the next call. */
+  #charged: string | null = null;
   /** Failures and each `Reason` have a bucket, so that a site's long polls delay neither an error nor a new host. */
   readonly #early = new RateLimit({ perSecond: () => 1_000 / this.#earlyEveryMs, burstMs: EARLY_BURST_MS });
 
@@ -108,10 +111,12 @@ export class Pace {
   /** Call for each request. The first one after a call sets the deadline, so its `waitUntil` can keep it. */
   noteRequest(held: Unreported, now: Millis): void {
     this.callNoLaterThan(held.requests >= REQUESTS_PER_REPORT ? now : now + reportDelayMs(this.#freshnessMs));
-    if (!held.hasFailure || this.#hasFailure) return;
-    this.#hasFailure = true;
-    const allowedAt = this.#early.take("failure", now);
-    if (allowedAt !== null) this.#early.take("failure", allowedAt);
+    // The failures of one namespace must not use up the early calls of another.
+    const bucket = held.isFailureNew ? "new failure" : "failure";
+    if (!held.hasFailure || this.#charged === bucket) return;
+    this.#charged = bucket;
+    const allowedAt = this.#early.take(bucket, now);
+    if (allowedAt !== null) this.#early.take(bucket, allowedAt);
     this.callNoLaterThan(allowedAt ?? now);
   }
 
@@ -126,6 +131,6 @@ export class Pace {
 
   noteCall(): void {
     this.#callBy = Infinity;
-    this.#hasFailure = false;
+    this.#charged = null;
   }
 }

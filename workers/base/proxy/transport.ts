@@ -6,11 +6,19 @@ import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { withDeadline } from "../../../lib/deadline.ts";
 import type { Target } from "../../../lib/proxy/candidates.ts";
-import { type Ending, endingOf } from "../../../lib/proxy/ending.ts";
+import { type Ending, endingOf, isOfCloudflare } from "../../../lib/proxy/ending.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { PrivateNetworks } from "../../../lib/proxy/private-networks.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
-import { type BodyEnd, type Sending, type Transport, Unsent, type Watch } from "../../../lib/proxy/transport.ts";
+import {
+  type BodyEnd,
+  PROBE_PATH,
+  PROBE_TIMEOUT_MS,
+  type Sending,
+  type Transport,
+  Unsent,
+  type Watch,
+} from "../../../lib/proxy/transport.ts";
 import { upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import type { Fence } from "../../../lib/single-active/fence.ts";
 import { USER_AGENT } from "../../../lib/version.ts";
@@ -22,7 +30,7 @@ import { followed } from "./followed.ts";
 export const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
 /** Cloudflare gives up connecting after 19 s. A later 522 means that a request was sent and not acknowledged for 90 s. */
 const CONNECTS_WITHIN_MS: DurationMs = 30_000;
-const PROBE = { rest: ".well-known/mpreg-probe", search: "" };
+const PROBE = { method: "HEAD", headers: { "user-agent": USER_AGENT }, redirect: "manual" } as const;
 
 export interface Outgoing {
   readonly request: Request;
@@ -80,7 +88,7 @@ export class FetchTransport implements Transport<Response> {
     if (mustProve && !isTunnel(address)) await findListener(network ?? clusters, address, signal).catch(rethrow);
     // The site Worker of a local planet rehearses Cloudflare.
     const getsStatuses = (clusters === null || this.#outgoing.direct) && !network && !isTunnel(address);
-    if (payload.kind === "stream" && hasNext && getsStatuses) await this.#probe(address, signal);
+    if (payload.kind === "stream" && hasNext && getsStatuses) await this.#expectConnection(address, signal);
     if (fence?.isOpen === false) throw new Unsent();
     fence?.stamp(headers);
     const body =
@@ -92,7 +100,6 @@ export class FetchTransport implements Transport<Response> {
     const init = fence || isFollowed ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
     try {
       if (isTunnel(address)) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
-      if (network) return await network.fetch(upstreamUrl(address, path), init);
       return await this.#fetch(address, path, init);
     } catch (error) {
       this.#hasBroken ||= !signal.aborted;
@@ -101,8 +108,10 @@ export class FetchTransport implements Transport<Response> {
   }
 
   async #fetch(address: string, path: Outgoing["path"], init: RequestInit): Promise<Response> {
-    const { clusters, cf, direct } = this.#outgoing;
+    const { clusters, cf, direct, networks } = this.#outgoing;
     const to = upstreamUrl(address, path);
+    const network = networks.of(address);
+    if (network) return network.fetch(to, init);
     const startedAt = Date.now();
     const answer = await (direct?.(address, to, init) ??
       (clusters ? clusters.fetch(to, init) : fetch(to, { ...init, cf })));
@@ -112,15 +121,25 @@ export class FetchTransport implements Transport<Response> {
   }
 
   /** Cloudflare reports a failed connection only after `fetch` has taken the body, and a large one cannot be rewound. */
-  async #probe(address: string, signal: AbortSignal): Promise<void> {
+  async #expectConnection(address: string, signal: AbortSignal): Promise<void> {
     const withinMs = this.#outgoing.clusters ? PATIENCE_MS : CONNECTS_WITHIN_MS;
-    const init = { method: "HEAD", headers: { "user-agent": USER_AGENT }, redirect: "manual" } as const;
     const isUnsent = await withDeadline(withinMs, async (late) => {
-      const answer = await this.#fetch(address, PROBE, { ...init, signal: AbortSignal.any([signal, late]) });
+      const answer = await this.#fetch(address, PROBE_PATH, { ...PROBE, signal: AbortSignal.any([signal, late]) });
       this.discard(answer);
       return endingOf(answer) === "unsent";
     }).catch((error: unknown) => error instanceof Unsent);
     if (isUnsent) throw new Unsent();
+  }
+
+  probe(target: Target): Promise<boolean> {
+    return withDeadline(PROBE_TIMEOUT_MS, async (signal) => {
+      const init = { ...PROBE, headers: new Headers(PROBE.headers), body: null, signal };
+      const answer = await (isTunnel(target.url)
+        ? sendThroughTunnel(this.#outgoing.tunnels, target, PROBE_PATH, init, false, undefined)
+        : this.#fetch(target.url, PROBE_PATH, init));
+      this.discard(answer);
+      return !isOfCloudflare(answer);
+    }).catch(() => false);
   }
 
   tie(answer: Response, watch: Watch, fence: Fence): Response {

@@ -3,6 +3,9 @@ import type { Deployment, Env } from "../../../durable-objects/deployment/index.
 import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { ClusterId, DurationMs } from "../../../hub-core/base/types.ts";
 import type { RouteQuestion } from "../../../hub-core/catalog/routing/index.ts";
+import type { ServiceRules } from "../../../hub-core/services/declaration/declaration.ts";
+import type { TrafficOutbox } from "../../../hub-core/services/traffic/batches.ts";
+import type { Findings } from "../../../hub-core/services/traffic/samples.ts";
 import type { Trail } from "../../../lib/proxy/trail.ts";
 import type { LeaseKeeper, LeaseSource, ValidLease } from "../../../lib/single-active/lease-keeper.ts";
 import type { HubClient, SyncPart } from "../replica/index.ts";
@@ -15,6 +18,9 @@ export interface FeatureState extends SyncPart {
   leases(client: HubClient): ServiceLeases;
   /** The proxy has answered a request. */
   proxied(request: Proxied): void;
+  readonly findings: Findings;
+  /** The figures and samples for the next sync. */
+  readonly traffic: TrafficOutbox;
 }
 
 /** The services that differ from the federation's settings. */
@@ -33,6 +39,8 @@ export interface RulesOfServices {
   mayBeRenamed(namespace: string | null, service: string): boolean;
   /** Undefined unless the proxy may add headers to the service's requests and use its tunnels. */
   proxyHeaders(namespace: string, service: string): Readonly<Record<string, string>> | undefined;
+  /** Undefined if no sites file declares the service. */
+  declared(namespace: string, service: string): ServiceRules | undefined;
   /** The proxy's settings with the service's own limits, if it has any. */
   proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): ServiceProxySettings | undefined;
 }
@@ -54,6 +62,7 @@ export interface Proxied {
   readonly tried: readonly ClusterId[];
   readonly tookMs: DurationMs;
   readonly isSteered: boolean;
+  readonly isVisit: boolean;
   /** `request.cf.country`. */
   readonly country: unknown;
 }

@@ -148,7 +148,8 @@ export class PacedPolicy implements SyncPolicy {
 
   /** Plans the update that follows a request. */
   #plan(client: HubClient, now: Millis): void {
-    this.#pace.noteRequest({ requests: this.#requests, hasFailure: this.#replica.feature?.hasFailure ?? false }, now);
+    const { hasFailure = false, isFailureNew = false } = this.#replica.feature ?? {};
+    this.#pace.noteRequest({ requests: this.#requests, hasFailure, isFailureNew }, now);
     this.#schedule(client, this.#dueAt(now + MIN_FEED_INTERVAL_MS), now);
   }
 

@@ -144,6 +144,7 @@ export class Replica {
     const { held } = this;
     const { revoked, leased } = this.revoked.received;
     const rest = [held?.splits, this.catalog.sites, revoked, leased, this.flags.essence, held?.mirror.covered];
-    return digestOf([held ? essenceOf(held.mirror) : "", JSON.stringify(rest), ...this.catalog.missingHubs]);
+    const changing = JSON.stringify(rest) + (this.feature?.essence ?? "");
+    return digestOf([held ? essenceOf(held.mirror) : "", changing, ...this.catalog.missingHubs]);
   }
 }

@@ -30,8 +30,12 @@ export interface SyncPart {
   receive(answer: AnswerTo<"edge-sync">): void;
   /** The fields of an answer that would give a new isolate all that this one has received. */
   readonly received: Partial<AnswerTo<"edge-sync">>;
+  /** Changes when the stored copy should be written again for `received`. */
+  readonly essence?: string;
   /** True if the hubs should get the next report soon. */
   readonly hasFailure: boolean;
+  /** True if that is so for a namespace that has had no failure for a while. */
+  readonly isFailureNew?: boolean;
   /** True if something did not fit into the last sync. */
   readonly hasMore: boolean;
 }

@@ -42,6 +42,10 @@ export class HeldSites implements AllRules, RulesOfServices {
     return isSingleActive(this.rules, namespace, service);
   }
 
+  declared(namespace: string, service: string): ServiceRules | undefined {
+    return this.#declared.get(`${namespace}/${service}`);
+  }
+
   mayBeRenamed(namespace: string | null, service: string): boolean {
     const within = namespace ?? DEFAULT_NAMESPACE;
     return this.singleActive.has(within) && !this.#declared.has(`${within}/${service}`);

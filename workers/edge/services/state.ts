@@ -8,7 +8,7 @@ import {
   TrafficOutbox,
 } from "../../../hub-core/services/traffic/batches.ts";
 import { countryOf } from "../../../hub-core/services/traffic/figures.ts";
-import type { Caution } from "../../../hub-core/services/traffic/samples.ts";
+import { ejectionsIn, type Findings } from "../../../hub-core/services/traffic/samples.ts";
 import { peerKeysOf } from "../../../lib/env.ts";
 import { LeaseKeeper } from "../../../lib/single-active/lease-keeper.ts";
 import type { FeatureState, Proxied } from "../isolate/feature-state.ts";
@@ -16,11 +16,13 @@ import type { HubClient, SyncFields } from "../replica/index.ts";
 import { HeldSites } from "./held-sites.ts";
 import { EdgeLeases, type LeasingEdge } from "./leases.ts";
 
+const NO_FINDINGS: Findings = {};
+
 export class ServiceState implements FeatureState {
   rules: HeldSites | null = null;
-  cautions: readonly Caution[] | undefined;
+  findings: Findings = NO_FINDINGS;
+  readonly traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED);
   readonly #edge: LeasingEdge;
-  readonly #traffic = new TrafficOutbox(() => crypto.randomUUID(), MAX_DRAINED);
   readonly #fromSites = new TrafficInbox();
 
   constructor(env: Env, deployment: Deployment) {
@@ -28,29 +30,37 @@ export class ServiceState implements FeatureState {
   }
 
   get hasMore(): boolean {
-    return this.#traffic.hasNextBatch;
+    return this.traffic.hasNextBatch;
   }
 
   get hasFailure(): boolean {
-    return this.#traffic.hasFailure;
+    return this.traffic.hasFailure;
+  }
+
+  get isFailureNew(): boolean {
+    return this.traffic.isFailureNew;
   }
 
   get received(): Partial<AnswerTo<"edge-sync">> {
-    const { rules, cautions } = this;
-    return { ...(rules && { rules: { digest: rules.digest, rules: rules.rules } }), ...(cautions && { cautions }) };
+    const { rules, findings } = this;
+    return { ...(rules && { rules: { digest: rules.digest, rules: rules.rules } }), ...findings };
+  }
+
+  get essence(): string {
+    return ejectionsIn(this.findings);
   }
 
   outgoing(withReports: boolean): SyncFields {
-    const traffic = withReports && this.#traffic.next();
+    const traffic = withReports && this.traffic.next();
     return { ...(traffic && { traffic }), rulesDigest: this.rules?.digest ?? null };
   }
 
   delivered({ traffic }: SyncFields): void {
-    this.#traffic.acknowledge(traffic);
+    this.traffic.acknowledge(traffic);
   }
 
-  receive({ catalog, cautions, rules }: AnswerTo<"edge-sync">): void {
-    this.cautions = cautions;
+  receive({ catalog, cautions, usual_times, rules }: AnswerTo<"edge-sync">): void {
+    this.findings = cautions || usual_times ? { cautions, usual_times } : NO_FINDINGS;
     // A hub that has just started with empty storage must not make the isolate forget the sites.
     if (rules && (catalog?.synced || this.rules === null)) this.rules = new HeldSites(rules);
   }
@@ -59,20 +69,20 @@ export class ServiceState implements FeatureState {
     return new EdgeLeases(this.#edge, client);
   }
 
-  proxied({ namespace, service, trail, status, tried, tookMs, isSteered, country }: Proxied): void {
+  proxied({ namespace, service, trail, status, tried, tookMs, isSteered, isVisit, country }: Proxied): void {
     const now = Date.now();
     const trouble = trail.trouble(now);
-    if (trouble) this.#traffic.troubled.add(trouble);
+    if (trouble) this.traffic.troubled.add(trouble);
     const origin = countryOf(country) ?? this.#edge.deployment.region.id;
-    this.#traffic.count({ namespace, service, site: "", isSteered, tried, status, tookMs, origin }, now);
+    this.traffic.count({ namespace, service, site: "", isSteered, isVisit, tried, status, tookMs, origin }, now);
   }
 
   /** Passes on what a site Worker has counted, with the next sync. */
   relay(batch: TrafficBatch): void {
-    for (const cluster of batch.busy ?? []) this.#traffic.noteBusy(cluster, true);
-    for (const sample of batch.samples ?? []) this.#traffic.sample(sample, false);
-    for (const request of batch.requests ?? []) this.#traffic.troubled.add(request);
-    this.#traffic.relay(this.#fromSites.accept(batch));
+    for (const cluster of batch.busy ?? []) this.traffic.noteBusy(cluster, true);
+    for (const sample of batch.samples ?? []) this.traffic.sample(sample, false);
+    for (const request of batch.requests ?? []) this.traffic.troubled.add(request);
+    this.traffic.relay(this.#fromSites.accept(batch));
   }
 }
 

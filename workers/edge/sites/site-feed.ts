@@ -191,6 +191,7 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
   const isPlain = protocol < OWN_ANSWERS_SINCE && sites.hasOwnAnswers;
   const rules = isPlain ? withoutOwnAnswers(sites.rules) : sites.rules;
   const digest = isTooOld || isPlain ? `${sites.digest}-older` : sites.digest;
+  const isOfSite = ({ service }: { readonly service: string }): boolean => sites.services.includes(service);
   const answer: FeedAnswer = {
     hub_id: mirror.hubId,
     protocol_version: protocol,
@@ -201,7 +202,8 @@ export const siteFeedRoutes = newRoutes().openapi(postFeed, async (c) => {
     ...(asked.rules_digest !== digest && { rules: isTooOld ? withoutSingleActive(rules) : rules }),
     splits,
     ...(missingHubs.length > 0 && { missing_hubs: missingHubs }),
-    cautions: state.cautions,
+    cautions: state.findings.cautions?.filter(isOfSite),
+    usual_times: state.findings.usual_times?.filter(isOfSite),
     proxy: {
       max_attempts: proxy.maxAttempts,
       retry_budget: proxy.retryPart,

@@ -9,6 +9,7 @@ import type { ClusterRecord } from "../../../../hub-core/base/wire/catalog.ts";
 import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
 import {
   MAX_EXCLUDED,
+  onItsSide,
   partOf,
   type RouteAnswer,
   type RouteQuestion,
@@ -27,6 +28,11 @@ const FURTHER_CANDIDATES = 8;
 const CURRENT_MS: DurationMs = 1_000;
 const MAX_DECODED = 256;
 
+/** `/proxy` is open to everyone, so it enters a private network only for a service that `isPublic`. */
+export function reachFor({ deployment, clusters, privateNetworks: networks }: Call["env"], isPublic: boolean): Reach {
+  return { ...reachOf(deployment, clusters), networks, mayEnter: isPublic };
+}
+
 export class Destinations {
   readonly #c: Call;
   readonly #reach: Reach;
@@ -35,11 +41,9 @@ export class Destinations {
   #decision: RouteAnswer;
   #isLast: boolean;
 
-  /** `/proxy` is open to everyone, so it enters a private network only for a service that `isPublic`. */
   constructor(c: Call, question: RouteQuestion, decision: RouteAnswer, isPublic = false) {
-    const { deployment, clusters, privateNetworks: networks } = c.env;
     this.#c = c;
-    this.#reach = { ...reachOf(deployment, clusters), networks, mayEnter: isPublic };
+    this.#reach = reachFor(c.env, isPublic);
     this.#question = question;
     this.#decision = decision;
     this.#isLast = this.#leavesNoOthers(decision, question);
@@ -82,18 +86,21 @@ export class Destinations {
     return withSiblings(targets, endpointsOf, this.#question.sticky);
   }
 
+  /** Ranks by the mirror as it is. That is no decision of its own, so it is neither counted nor reported. */
+  othersAtOnce(than: readonly ClusterId[]): Target[] {
+    const { held } = this.#c.env.sync;
+    const question = { ...this.#without(than, than), decisionId: null };
+    const reply =
+      held?.mirror.covers(question.service) &&
+      held.router.route(onItsSide(question, held.splits), Date.now(), held.heardAt);
+    if (reply) return reply.ok ? reachable(reply.value, this.#reach) : [];
+    return this.named.filter(({ cluster_id }) => !than.includes(cluster_id));
+  }
+
   async others(than: readonly ClusterId[], failed = than): Promise<Target[]> {
     if (this.#isLast) return [];
-    const { service, exclude, part, decisionId } = this.#question;
-    const question = {
-      ...this.#question,
-      exclude: [...exclude, ...than],
-      failed,
-      limit: Math.max(FURTHER_CANDIDATES, this.#question.limit),
-      // Keep the client on the same side of a traffic split as in the first decision.
-      part: part ?? partOf(service, decisionId),
-      decisionId: randomUuid(),
-    };
+    const { exclude } = this.#question;
+    const question = { ...this.#without(than, failed), decisionId: randomUuid() };
     const reply = await decisionOf(this.#c, question);
     const decision = reply.ok ? reply.value : null;
     const found = decision === null ? [] : reachable(decision, this.#reach);
@@ -106,6 +113,18 @@ export class Destinations {
     this.#decision = decision;
     this.#isLast = this.#leavesNoOthers(decision, question);
     return found;
+  }
+
+  #without(than: readonly ClusterId[], failed: readonly ClusterId[]): RouteQuestion {
+    const { service, exclude, part, decisionId, limit } = this.#question;
+    return {
+      ...this.#question,
+      exclude: [...exclude, ...than],
+      failed,
+      limit: Math.max(FURTHER_CANDIDATES, limit),
+      // Keep the client on the same side of a traffic split as in the first decision.
+      part: part ?? partOf(service, decisionId),
+    };
   }
 
   /** An older catalog may lack a cluster that has just registered or recovered. A decision that finds none then syncs. */

@@ -12,7 +12,7 @@ import { hasOwnToken, isWebSocket, peerOf } from "../../../../lib/proxy/upstream
 import { attemptsOf, type ProblemAnswer } from "../../../../lib/visit/problems.ts";
 import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts";
 import { type StatedVisitor, visitOfCaller, visitOfStated } from "../../../../lib/visit/proxy-call.ts";
-import { FETCH_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
+import { FETCH_RULES, PROTECTED_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
 import { defaultService, type Visit, type VisitedService } from "../../../../lib/visit/visit.ts";
 import { FetchTransport, UNCACHED } from "../../../base/proxy/transport.ts";
 import { opens } from "../../filters/auth/index.ts";
@@ -59,11 +59,19 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
   const namespace = question.namespace ?? DEFAULT_NAMESPACE;
   // The first requests of an isolate arrive before the rules of services.
   if (env.feature?.rules === null) await env.mirrored(name);
-  const { service, isPublic } = serviceOf(env, namespace, name, prefix);
+  const { service, isPublic } = serviceOf(env, namespace, name, prefix, stated !== null);
   const traced = { id: visit.id, host: "", method: visit.method, path: url.pathname, arrivedAt: Date.now() };
   const trail = new Trail(traced, namespace, name);
   env.paths.location.observe({ headers: head.headers, binding: env.binding }, request.cf);
-  const source = new EdgeSource(c, { call, question, trail, isPublic, rules, cf: request.cf });
+  const source = new EdgeSource(c, {
+    call,
+    question,
+    trail,
+    isPublic,
+    isVisit: stated !== null,
+    rules,
+    cf: request.cf,
+  });
   const door = doorOf(env, proxied, call.path, rules, isPublic ? namespace : null);
   const carried = new ProxiedVisit({ visit, service, rules, source }, door);
   try {
@@ -87,7 +95,8 @@ function arrivalOf(
   const asked = { id: caller.requestId, method, headers, url, path, hasOwnToken: isOurs };
   if (stated) {
     const clientAddress = stated.address ? networkOf(stated.address) : env.clientAddress;
-    return { rules: FETCH_RULES, visit: visitOfStated(asked, stated, !env.binding), prefix: "", clientAddress };
+    const rules = deployment.federation.settings.proxy.protectsVisits ? PROTECTED_RULES : FETCH_RULES;
+    return { rules, visit: visitOfStated(asked, stated, !env.binding), prefix: "", clientAddress };
   }
   const mount = addressed === null ? "" : `/hubs/${encodeURIComponent(addressed)}`;
   const visit = visitOfCaller(asked, peerOf(request.cf), mount);
@@ -109,6 +118,7 @@ function serviceOf(
   namespace: string,
   name: string,
   prefix: string,
+  isVisit: boolean,
 ): { readonly service: VisitedService; readonly isPublic: boolean } {
   const { proxy } = deployment.federation.settings;
   const declared = feature?.rules?.proxySettings(namespace, name, proxy);
@@ -117,6 +127,7 @@ function serviceOf(
     ...defaultService(namespace, name, proxy),
     ...(declared && { limits: declared, retriesWithCredentials: declared.retriesWithCredentials }),
     ...(secrets && { secrets }),
+    mayEject: !isVisit || feature?.rules?.declared(namespace, name)?.passive_health !== false,
     prefix,
     isSandboxed: proxy.sandboxPages,
   };

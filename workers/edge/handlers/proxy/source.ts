@@ -8,14 +8,20 @@ import type { Target } from "../../../../lib/proxy/candidates.ts";
 import { isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/constraints.ts";
 import type { AttemptEnd } from "../../../../lib/proxy/failover.ts";
 import type { Leases } from "../../../../lib/proxy/pipeline.ts";
-import { breadthFor, type ServiceStats, statsOf } from "../../../../lib/proxy/service-stats.ts";
+import {
+  CALLER_STATS,
+  type ServiceStats,
+  type StatsByService,
+  VISITOR_STATS,
+} from "../../../../lib/proxy/service-stats.ts";
 import type { Spillable } from "../../../../lib/proxy/spilling/queues.ts";
 import type { Trail } from "../../../../lib/proxy/trail.ts";
 import type { VisitRules } from "../../../../lib/visit/rules.ts";
 import type { VisitSource } from "../../../../lib/visit/source.ts";
 import type { Call } from "../../filters/edge-env.ts";
 import { decisionOf } from "../routing/route/index.ts";
-import { CANDIDATES, Destinations } from "./destinations.ts";
+import { CANDIDATES, Destinations, reachFor } from "./destinations.ts";
+import { EdgeHealth } from "./health.ts";
 import { learnPath } from "./path-learning.ts";
 
 interface Asked {
@@ -24,6 +30,8 @@ interface Asked {
   readonly trail: Trail;
   /** True if the request may use the service's tunnels and private networks. */
   readonly isPublic: boolean;
+  /** True if the caller has stated a visitor. */
+  readonly isVisit: boolean;
   readonly rules: Pick<VisitRules, "positionSteers">;
   readonly cf: Request["cf"];
 }
@@ -31,7 +39,9 @@ interface Asked {
 export class EdgeSource implements VisitSource {
   readonly trail: Trail;
   readonly spillable: Spillable | undefined;
+  readonly health: EdgeHealth | undefined;
   readonly #c: Call;
+  readonly #allStats: StatsByService;
   readonly #asked: Asked;
   /** The caller's question, with what this isolate has learned. */
   readonly #question: RouteQuestion;
@@ -39,20 +49,26 @@ export class EdgeSource implements VisitSource {
   #destinations: Destinations | undefined;
 
   constructor(c: Call, asked: Asked) {
-    const { call, question, trail, isPublic } = asked;
+    const { call, question, trail, isPublic, isVisit } = asked;
     this.#c = c;
     this.#asked = asked;
+    this.#allStats = isVisit ? VISITOR_STATS : CALLER_STATS;
     this.trail = trail;
     this.spillable = spillableOf(call);
     this.#question = {
       ...c.env.paths.informed(question, true),
-      limit: breadthFor(trail.namespace, trail.service, CANDIDATES, Date.now()),
+      limit: this.#allStats.breadth(trail.namespace, trail.service, CANDIDATES, Date.now()),
       ...(isPublic && c.env.tunnels && { tunnels: true }),
     };
+    this.health = isVisit ? new EdgeHealth(c.env, this, call.query, reachFor(c.env, isPublic)) : undefined;
   }
 
   get stats(): ServiceStats {
-    return statsOf(this.trail.namespace, this.trail.service);
+    return this.#allStats.of(this.trail.namespace, this.trail.service);
+  }
+
+  get destinations(): Destinations | undefined {
+    return this.#destinations;
   }
 
   get decision(): RouteAnswer | undefined {
@@ -96,7 +112,7 @@ export class EdgeSource implements VisitSource {
   }
 
   async count(status: number, tried: readonly ClusterId[], tookMs: DurationMs): Promise<void> {
-    const { call, trail, rules, cf } = this.#asked;
+    const { call, trail, rules, cf, isVisit } = this.#asked;
     const { namespace, service } = trail;
     const { feature } = this.#c.env;
     const isFiltered = isSteered(call.query);
@@ -105,7 +121,17 @@ export class EdgeSource implements VisitSource {
     // The client chooses the service and the namespace, so a request counts only if the catalog has them.
     if (tried.length === 0 && !(status === 503 && (lacksActive || (await this.#isDown())))) return;
     const isPicked = isFiltered || (call.position !== null && rules.positionSteers);
-    feature?.proxied({ namespace, service, trail, status, tried, tookMs, isSteered: isPicked, country: cf?.country });
+    feature?.proxied({
+      namespace,
+      service,
+      trail,
+      status,
+      tried,
+      tookMs,
+      isSteered: isPicked,
+      isVisit,
+      country: cf?.country,
+    });
   }
 
   /** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */

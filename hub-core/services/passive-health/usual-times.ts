@@ -1,0 +1,43 @@
+/** Sums up how long the requests of each service usually take, so that edges take no slow page for a fault (PASSIVE-12). */
+
+import { inTurns } from "../../base/in-turns.ts";
+import type { DurationMs } from "../../base/types.ts";
+import type { EndpointName, UsualTimes } from "../traffic/samples.ts";
+import type { History } from "./history.ts";
+
+/** A proxy that knows nothing about a service expects its responses within twice this time. */
+const QUICK_MS: DurationMs = 250;
+const MAX_SERVICES = 32;
+const MAX_SLOW_KINDS = 8;
+
+interface Sampled {
+  readonly name: EndpointName;
+  readonly history: History;
+}
+
+/** Quick services are left out. */
+export function usualTimesOf(endpoints: Iterable<Sampled>): UsualTimes[] {
+  const services = Map.groupBy(endpoints, ({ name }) => `${name.namespace} ${name.service}`).values();
+  const slow = [...services].flatMap((all): UsualTimes[] => {
+    const byKind = Map.groupBy(
+      all.flatMap(({ history }) => history.times),
+      ([kind]) => kind,
+    );
+    const medians = Array.from(byKind, ([kind, lists]) => ({
+      kind,
+      ms: medianOf(lists.flatMap(([, times]) => times)),
+    }));
+    const typicalMs = medianOf(medians.map(({ ms }) => ms));
+    const slowKinds = medians.filter(({ ms }) => ms > 2 * Math.max(QUICK_MS, typicalMs)).map(({ kind }) => kind);
+    if (typicalMs <= QUICK_MS && slowKinds.length === 0) return [];
+    const { namespace, service } = (all[0] as Sampled).name;
+    const ms = typicalMs > QUICK_MS ? Math.round(typicalMs) : 0;
+    return [{ namespace, service, ms, slowKinds: slowKinds.slice(-MAX_SLOW_KINDS) }];
+  });
+  return inTurns([...Map.groupBy(slow, ({ namespace }) => namespace).values()]).slice(0, MAX_SERVICES);
+}
+
+/** The lower one of two middle values, and 0 for none. */
+function medianOf(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1] ?? 0;
+}

@@ -1,0 +1,169 @@
+/**
+ * Decides when a read that has no response yet also goes to a second endpoint. Time alone cannot tell a long poll or an
+ * export from an endpoint that has stopped, so the read sends a probe, which a living endpoint answers at once.
+ */
+
+import { BoundedMap } from "../../hub-core/base/bounded-map.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { Target } from "../proxy/candidates.ts";
+import { DECISIONS, decide } from "../proxy/decisions.ts";
+import type { Call, Hedging, Waiting } from "../proxy/failover.ts";
+import type { Outliers } from "../proxy/outliers.ts";
+import type { Answer } from "../proxy/transport.ts";
+import type { VisitContext } from "./proxied-visit.ts";
+import { healthOf } from "./source.ts";
+import { kindOf } from "./visit.ts";
+
+/** The first probe leaves after this time. With its answer and a peer's page, a visitor loses less than a second. */
+const PROBE_AFTER_MS: DurationMs = 500;
+/** A probe gets this time for its answer, besides the way and the service's usual time. */
+const PROBE_MS: DurationMs = 200;
+/** How often a read that keeps waiting checks whether its cluster has failed meanwhile. */
+const RECONSIDER_MS: DurationMs = 2_000;
+/** A peer may lack the session and still answer 200, so a short pause must not send a session's read there. */
+const SESSION_SILENCE_MS: DurationMs = 3_000;
+const MAX_ENDPOINTS = 128;
+const NOT_MODIFIED = 304;
+
+/** The key is a service's outliers, because they outlast the catalog. */
+const probesOf = new WeakMap<Outliers, BoundedMap<string, Probe>>();
+
+/** The reads of an isolate share the latest probe of each endpoint. */
+interface Probe {
+  readonly sentAt: Millis;
+  isAnswered: boolean;
+}
+
+/** The part of the request's choice that a slow read consults. */
+interface Chosen {
+  readonly named: readonly Target[];
+  /** True if the first of `named` is doubted. */
+  readonly isTrial: boolean;
+  readonly hasAffinity: boolean;
+  /** Whether the visitor's cookie names the endpoint. */
+  holdsSession(target: Target): boolean;
+  /** False once the endpoint has failed its check or was ejected, and another one can take over. */
+  isKept(target: Target): boolean;
+}
+
+/** `isAnsweredOnce` marks a read with credentials. */
+type Read = Pick<Call<Answer>, "transport" | "isAnsweredOnce">;
+
+export class SlowRead implements Hedging {
+  readonly #context: VisitContext;
+  readonly #read: Read;
+  readonly #choice: Chosen;
+  /** The probe that was sent for this attempt, and how long the attempt had waited by then. */
+  #probed: { readonly slow: Waiting; readonly probe: Probe | null; readonly afterMs: DurationMs } | undefined;
+
+  constructor(context: VisitContext, read: Read, choice: Chosen) {
+    this.#context = context;
+    this.#read = read;
+    this.#choice = choice;
+  }
+
+  patienceMs(slow: Waiting, waitedMs: DurationMs): DurationMs | null {
+    if (this.#read.isAnsweredOnce && this.#context.rules.signedInSilenceMs === Infinity) return null;
+    const probe = this.#probed?.slow === slow ? this.#probed.probe : null;
+    const marks = [
+      this.#firstProbeMs,
+      probe ? probe.sentAt - slow.askedAt + this.#probeMs(slow.target) : 0,
+      this.#leastSilenceMs(slow.target),
+      RECONSIDER_MS * (1 + Math.floor(waitedMs / RECONSIDER_MS)),
+      this.#context.service.limits.timeoutMs / 2,
+    ];
+    return Math.min(...marks.filter((ms) => ms > waitedMs)) - waitedMs;
+  }
+
+  isDue(slow: Waiting, waitedMs: DurationMs): boolean {
+    const { service, source } = this.#context;
+    const { target } = slow;
+    const health = healthOf(source);
+    // A session stays with an endpoint that only this isolate has ejected.
+    const isTrial =
+      (slow.isTrial && !this.#choice.holdsSession(target)) ||
+      (this.#choice.isTrial && target === this.#choice.named[0]);
+    const isSilent = waitedMs >= this.#firstProbeMs && (isTrial || this.#isSilent(slow, waitedMs));
+    if (waitedMs >= RECONSIDER_MS && (isSilent || !this.#isSlowByNature)) health.keepFresh();
+    const mayBeDown = this.#read.transport.probe ? isSilent && !isTrial : !this.#hasResponded(slow);
+    if (mayBeDown && waitedMs >= RECONSIDER_MS && waitedMs < 2 * RECONSIDER_MS) health.reportUnreachable(target);
+    return decide(DECISIONS.hedgeVisitor, {
+      isSilent: isSilent && waitedMs >= this.#leastSilenceMs(target),
+      isCutOff: health.isCutOff,
+      isOverdue: waitedMs >= service.limits.timeoutMs / 2,
+      isKept: this.#choice.isKept(target),
+      hasAffinity: this.#choice.hasAffinity,
+    });
+  }
+
+  outranks({ target, askedAt }: Waiting, { status }: Answer): boolean {
+    const { service, source } = this.#context;
+    // A peer that lacks the session sends the visitor to its login.
+    const isWorse = status >= (this.#read.isAnsweredOnce ? 300 : 500) && status !== NOT_MODIFIED;
+    const isLost = (): boolean => healthOf(source).isCutOff && Date.now() - askedAt >= service.limits.timeoutMs / 2;
+    return isWorse && this.#choice.isKept(target) && !(this.#isUnanswered && isLost());
+  }
+
+  /** Sends a probe whenever the wait has grown fourfold, because an endpoint may also stop during a long poll. */
+  #isSilent(slow: Waiting, waitedMs: DurationMs): boolean {
+    const { transport } = this.#read;
+    const { target, key, askedAt } = slow;
+    const send = transport.probe?.bind(transport, target);
+    if (!send) return false;
+    if (this.#probed?.slow !== slow || (!this.#isUnanswered && waitedMs >= 4 * this.#probed.afterMs)) {
+      const since = askedAt + waitedMs / 2;
+      const { stats } = this.#context.source;
+      const probe = stats.outliers.hasRespondedSince(key, since) ? null : this.#probeSince(key, since, send);
+      this.#probed = { slow, probe, afterMs: waitedMs };
+    }
+    const { probe } = this.#probed;
+    return probe !== null && this.#isUnanswered && Date.now() - probe.sentAt >= this.#probeMs(target);
+  }
+
+  /** The request that has sent a shared probe may have ended, so any later response counts as its answer. */
+  get #isUnanswered(): boolean {
+    const { slow, probe } = this.#probed ?? {};
+    if (!slow || !probe) return false;
+    return !probe.isAnswered && !this.#context.source.stats.outliers.hasRespondedSince(slow.key, probe.sentAt);
+  }
+
+  #hasResponded({ key }: Waiting): boolean {
+    return this.#context.source.stats.outliers.respondedRecently(key, Date.now());
+  }
+
+  /** Returns the endpoint's probe that was sent after `since`. If there is none, it sends one. */
+  #probeSince(key: string, since: Millis, send: () => Promise<boolean>): Probe {
+    const { outliers } = this.#context.source.stats;
+    const probes = probesOf.get(outliers) ?? new BoundedMap(MAX_ENDPOINTS);
+    const [known, now] = [probes.get(key), Date.now()];
+    if (known && since <= known.sentAt && known.sentAt <= now) return known;
+    const probe = { sentAt: now, isAnswered: false };
+    probesOf.set(outliers, probes);
+    probes.renew(key, probe);
+    void send().then((isAnswered) => (probe.isAnswered = isAnswered));
+    return probe;
+  }
+
+  get #usualMs(): DurationMs {
+    return healthOf(this.#context.source).endpoints.usualMs;
+  }
+
+  get #isSlowByNature(): boolean {
+    return healthOf(this.#context.source).endpoints.isSlowByNature(kindOf(this.#context.visit));
+  }
+
+  get #firstProbeMs(): DurationMs {
+    const ms = Math.max(PROBE_AFTER_MS, 2 * this.#usualMs);
+    return this.#isSlowByNature ? Math.max(ms, RECONSIDER_MS) : ms;
+  }
+
+  /** An application may render a page for the probe's path too. */
+  #probeMs({ expected_latency_ms: wayMs = 0 }: Target): DurationMs {
+    return (this.#isSlowByNature ? RECONSIDER_MS : PROBE_MS) + 2 * (wayMs ?? 0) + 2 * this.#usualMs;
+  }
+
+  #leastSilenceMs(target: Target): DurationMs {
+    if (this.#choice.holdsSession(target)) return SESSION_SILENCE_MS;
+    return this.#read.isAnsweredOnce ? this.#context.rules.signedInSilenceMs : 0;
+  }
+}

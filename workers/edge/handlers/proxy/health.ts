@@ -1,0 +1,158 @@
+/** Gives a visit the hubs' findings from the edge's replica, and puts its samples into the next sync. */
+
+import { standingOf } from "../../../../hub-core/base/checks/endpoints.ts";
+import type { ClusterId } from "../../../../hub-core/base/types.ts";
+import { armsOf, isStopped } from "../../../../hub-core/catalog/routing/index.ts";
+import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
+import type { Sample } from "../../../../hub-core/services/traffic/samples.ts";
+import type { RouteQuery } from "../../../../lib/http/route-query.ts";
+import type { Target } from "../../../../lib/proxy/candidates.ts";
+import { isFiltered } from "../../../../lib/proxy/constraints.ts";
+import type { Reach } from "../../../../lib/proxy/endpoint.ts";
+import type { ServiceStats } from "../../../../lib/proxy/service-stats.ts";
+import type { Trail } from "../../../../lib/proxy/trail.ts";
+import { Endpoints } from "../../../../lib/visit/endpoints.ts";
+import { Sampler } from "../../../../lib/visit/sampler.ts";
+import type { ClusterStanding, HealthSource } from "../../../../lib/visit/source.ts";
+import type { EdgeBindings } from "../../filters/edge-env.ts";
+import type { Destinations } from "./destinations.ts";
+
+/** The parts of the request's source that this one reads. */
+interface Request {
+  readonly trail: Trail;
+  readonly stats: ServiceStats;
+  /** Undefined until the router has named a cluster. */
+  readonly destinations: Destinations | undefined;
+}
+
+/** The state that an isolate keeps for a visited service. */
+interface Kept {
+  readonly sampler: Sampler;
+  /** `endpoints` is valid while all of `basis` stays the same. */
+  known?: { readonly basis: readonly unknown[]; readonly endpoints: Endpoints };
+}
+
+const kept = new WeakMap<ServiceStats, Kept>();
+
+export class EdgeHealth implements HealthSource {
+  readonly #env: EdgeBindings;
+  readonly #request: Request;
+  readonly #query: RouteQuery;
+  readonly #reach: Reach;
+
+  constructor(env: EdgeBindings, request: Request, query: RouteQuery, reach: Reach) {
+    this.#env = env;
+    this.#request = request;
+    this.#query = query;
+    this.#reach = reach;
+  }
+
+  get isCutOff(): boolean {
+    return this.#env.sync.isSilent;
+  }
+
+  get endpoints(): Endpoints {
+    const { sync, feature } = this.#env;
+    const { namespace, service } = this.#request.trail;
+    const mirror = sync.held?.mirror;
+    const basis = [mirror, mirror?.version, feature?.findings, feature?.rules];
+    const own = this.#kept;
+    if (!own.known?.basis.every((part, at) => part === basis[at])) {
+      const isJudged = feature?.rules?.declared(namespace, service)?.passive_health !== false;
+      const clusters = mirror ? clustersServing(mirror, namespace, service) : [];
+      const findings = (isJudged && feature?.findings) || {};
+      own.known = { basis, endpoints: new Endpoints({ namespace, service }, clusters, findings, this.#reach) };
+    }
+    return own.known.endpoints;
+  }
+
+  get sampler(): Sampler {
+    return this.#kept.sampler;
+  }
+
+  /** A caller can try sticky keys until one leads to a canary's version. */
+  get givesSamples(): boolean {
+    return !isFiltered(this.#query) && !(this.#query.sticky && this.hasCanary());
+  }
+
+  rankAtOnce(than: readonly ClusterId[], active?: ClusterId): Target[] {
+    const { destinations } = this.#request;
+    if (!destinations) return [];
+    const others = active
+      ? destinations.named.filter(({ cluster_id }) => !than.includes(cluster_id))
+      : destinations.othersAtOnce(than);
+    return destinations.withSiblings(others);
+  }
+
+  lastResorts(): Target[] {
+    return [];
+  }
+
+  standing(cluster: ClusterId): ClusterStanding {
+    const { namespace, service } = this.#request.trail;
+    const mirror = this.#env.sync.held?.mirror;
+    // A hub has made the decision.
+    if (!mirror?.covers(service)) return "usable";
+    const record = mirror.cluster(cluster)?.record;
+    const offered = record?.services.find(({ name }) => name === service);
+    if (!record || !offered || record.namespace !== namespace) return "closed";
+    const standing = standingOf(record, offered, true);
+    return standing === "failing" ? standing : standing === "maintenance" ? "closed" : "usable";
+  }
+
+  isStopped(id: ClusterId): boolean {
+    const { held } = this.#env.sync;
+    const cluster = held?.mirror.cluster(id);
+    return held !== null && cluster !== undefined && isStopped(held.splits, cluster, this.#request.trail.service);
+  }
+
+  hasCanary(): boolean {
+    const { namespace, service } = this.#request.trail;
+    const arms = armsOf(this.#env.sync.held?.splits ?? {}, namespace, service);
+    return arms?.some(({ canary }) => canary === "running") ?? false;
+  }
+
+  async pinned(): Promise<Target | undefined> {
+    return undefined;
+  }
+
+  keepFresh(): void {
+    this.#env.sync.reportSoon(this.#env.client);
+  }
+
+  reportUnreachable({ cluster_id, hub_id }: Target): void {
+    this.#env.reporter.unreachable(cluster_id, hub_id);
+  }
+
+  /** A request that has got its response is listed when it is counted, so this only adds a later fault of its body. */
+  reportTrouble(): void {
+    const trouble = this.#request.trail.trouble(Date.now());
+    if (trouble) this.#env.feature?.traffic.troubled.add(trouble);
+  }
+
+  countBroken(cluster: ClusterId): void {
+    const { namespace, service } = this.#request.trail;
+    this.#env.feature?.traffic.countBroken({ namespace, service, site: "", cluster, isVisit: true }, Date.now());
+    this.keepFresh();
+  }
+
+  hasRoomForSample(): boolean {
+    const { namespace, service } = this.#request.trail;
+    return this.#env.feature?.traffic.hasRoomForSample(namespace, service) ?? false;
+  }
+
+  sample(sample: Sample, isUrgent: boolean): void {
+    this.#env.feature?.traffic.sample(sample, isUrgent);
+    if (isUrgent) this.keepFresh();
+  }
+
+  keep(work: Promise<void>): void {
+    this.#env.keep(work);
+  }
+
+  get #kept(): Kept {
+    const { stats } = this.#request;
+    if (!kept.has(stats)) kept.set(stats, { sampler: new Sampler() });
+    return kept.get(stats) as Kept;
+  }
+}
