@@ -240,7 +240,9 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
   takesCautions: [
     async (rules) => {
       const endpoint = { namespace: "default", service: "web", cluster: "a", endpoint: hash32(A.url) };
-      const cautions = [{ ...endpoint, state: "ejected" as const, changedAt: Date.now(), kinds: [] }];
+      const cautions = [
+        { ...endpoint, state: "ejected" as const, changedAt: Date.now(), kinds: [], share: 0, trials: 0 },
+      ];
       return (await carry(rules, { cautions })).tried;
     },
     "b",
