@@ -72,7 +72,7 @@ export class SlowRead implements Hedging {
       RECONSIDER_MS * (1 + Math.floor(waitedMs / RECONSIDER_MS)),
       this.#context.service.limits.timeoutMs / 2,
     ];
-    return Math.min(...marks.filter((ms) => ms > waitedMs)) - waitedMs;
+    return Math.ceil(Math.min(...marks.filter((ms) => ms > waitedMs)) - waitedMs);
   }
 
   isDue(slow: Waiting, waitedMs: DurationMs): boolean {
