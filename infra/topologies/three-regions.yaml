@@ -17,7 +17,8 @@ hubs:
   - { id: regional-ap-southeast, region: ap-southeast, hub_tier: regional, parent_hub: global-hub }
 
 # Edges answer without waiting for a hub. In return, a failure, a drain or a revocation may reach them 15 s later.
-proxy: { edge_freshness: 5s }
+# Visitors of mpreg.fetch get the protections of a site, such as last resorts and error pages.
+proxy: { edge_freshness: 5s, protect_visits: true }
 
 security:
   # An agent's token may last a year.

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { parseDocument, visit } from "yaml";
+import { parse, parseDocument, visit } from "yaml";
 import { type Federation, isPlaceholder, scriptOf } from "../../../../hub-core/base/config/index.ts";
 import { covers, impliedNamespace } from "../../../../hub-core/base/namespaces.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
@@ -91,6 +91,7 @@ export async function initFederation(options: FederationOptions): Promise<void> 
   for (const file of await writeRepositoryFiles(deployable, wranglerFolder()))
     written.set(file, "generated for wrangler. Commit it");
 
+  if (existing) await nameMissingLines();
   await warnOfTools();
   const body = { name, regions: regions.map(({ id }) => id), files: [...written.keys()] };
   print(options.json, body, () =>
@@ -156,6 +157,18 @@ async function roleChanges({ settings }: Federation, { worker }: FederationOptio
   document.setIn(["security", "authorization", "highest_binding_role"], "operator");
   const purpose = "lets the Workers of your account use the role operator";
   return [{ file: FEDERATION_FILE, text: document.toString(YAML_STYLE), purpose }];
+}
+
+/** The settings of a new file change released answers, so only the user may add them to an existing one. */
+async function nameMissingLines(): Promise<void> {
+  const proxyOf = async (file: string): Promise<object> => parse(await readText(file), { merge: true }).proxy ?? {};
+  const own = await proxyOf(FEDERATION_FILE);
+  const missing = Object.entries(await proxyOf(THREE_REGIONS)).filter(([key]) => !(key in own));
+  if (missing.length === 0) return;
+  const lines = missing.map(([key, value]) => `${key}: ${value}`).join(", ");
+  progress(
+    `${FEDERATION_FILE} lacks this line of a new file. Add its keys to the section proxy once all regions run this version:\n  proxy: { ${lines} }`,
+  );
 }
 
 function exampleChanges({ service, role, namespace }: WorkerBinding, name: string): Change[] {
