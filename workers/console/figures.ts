@@ -1,4 +1,5 @@
 /** Judges and formats traffic figures. */
+import { sickState } from "../../hub-core/services/passive-health/text.ts";
 import type { Traffic, TrafficFigures } from "../../hub-core/services/traffic/answers.ts";
 import type { Cluster } from "./api.ts";
 
@@ -33,6 +34,8 @@ export function servingState(cluster: Cluster, recent: Traffic | null, service?:
   const { cluster_id, state, vouched, services } = cluster;
   if (state !== "passing" && state !== "warning") return state;
   if (services.some(({ name, healthy }) => name === service && !healthy)) return "unhealthy";
+  const sick = sickState(cluster.sick_endpoints?.filter((one) => (service ?? one.service) === one.service));
+  if (sick) return sick;
   const own = recent?.clusters.filter(
     (one) => one.cluster_id === cluster_id && (service ?? one.service) === one.service,
   );

@@ -4,6 +4,7 @@ import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Asked, HubOptions } from "../../hub/contract.ts";
 import type { Feature, Host, States } from "../../hub/feature.ts";
 import { extended, forCaller, inNamespace, LISTING, URGENT_WRITE } from "../../hub/requests/rules.ts";
+import { withSickEndpoints } from "../passive-health/answers.ts";
 import { abandonedOf, errorsOf, isCurrent, requestsOf } from "../traffic/figures.ts";
 import { reportsUptime, withClustersDown } from "../traffic/metrics.ts";
 import type { TrafficRow } from "../traffic/rows.ts";
@@ -68,6 +69,18 @@ export const incidents: Feature<"incidents", Needs> = {
         const lost = reportsUptime(hub) ? hub.incidents.lostClusters() : [];
         const visible = lost.filter(({ namespace }) => covers(within, namespace));
         return extended(next(request), ({ gauges }) => ({ gauges: withClustersDown(gauges, visible) }));
+      },
+    },
+    "cluster-get": {
+      answer: ({ passiveHealth: { sick } }, request, next) =>
+        extended(next(request), (cluster) => withSickEndpoints(cluster, sick)),
+    },
+    "cluster-list": {
+      answer: ({ passiveHealth: { sick } }, request, next) => {
+        const among = request.endpoints && new Set(sick.map(({ clusterId }) => clusterId));
+        return extended(next(among ? { ...request, among } : request), ({ clusters }) => ({
+          clusters: clusters.map((cluster) => withSickEndpoints(cluster, sick)),
+        }));
       },
     },
     "decision-get": { answer: (hub, request, next) => hub.incidents.decision(request) ?? next(request) },

@@ -18,7 +18,7 @@ import { useIncidents, useRecentTraffic } from "../traffic.ts";
 import { bannerTone, type Fault, faultsOf } from "./faults.ts";
 import { impactOnClients, impactOnWrites } from "./impact.ts";
 import { pollHubs, reports } from "./polling.ts";
-import { calmHeadline, visitorFaults } from "./visitors.ts";
+import { calmHeadline, sickFaults, visitorFaults } from "./visitors.ts";
 import { writesOf } from "./writes.ts";
 import "./banner.css";
 
@@ -30,6 +30,12 @@ export function Banner(): VNode {
   useLive(`hub reports ${planet !== null}`, async () => (problem ? null : pollHubs(hubs)), ROUND_MS);
   const [declared, traffic] = [useDeclared(), useRecentTraffic()];
   const incidents = useIncidents({ state: "open" });
+  const open = incidents.data?.incidents ?? [];
+  // Every sick endpoint opens an incident, so a calm federation gets no further requests.
+  const mayBeSick = open.length > 0;
+  const sick = useLive(`sick clusters ${mayBeSick}`, async () =>
+    mayBeSick ? (await answer(api.clusters.$get({ query: { endpoints: "sick" } }))).clusters : [],
+  );
   if (problem)
     return (
       <Box tone="bad" headline={`Status unknown: ${problem.detail}`}>
@@ -44,9 +50,8 @@ export function Banner(): VNode {
   const writes = writesOf(planet.nodes, reports.value);
   // Old figures would hide errors that have begun since.
   const recent = traffic.problem ? null : traffic.data;
-  const open = incidents.data?.incidents ?? [];
   const ofVisitors = visitorFaults(declared.data, recent);
-  const found = [...ofVisitors, ...faultsOf(planet.nodes, writes, regionLinksOf(planet), planet.omitted)];
+  const found = [...ofVisitors, ...faultsOf(planet.nodes, writes, regionLinksOf(planet), planet.omitted), ...sickFaults(sick.data ?? [])];
   const faults = found.length > 0 ? found : open.slice(0, 1).map(incidentFault);
   const [worst] = faults;
   if (!worst) {

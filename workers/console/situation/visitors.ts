@@ -1,12 +1,32 @@
 /** Finds the faults that visitors notice. Hubs and health checks can all be well while these last. */
 import type { SiteList } from "../../../hub-core/apply/answers.ts";
+import { sickText } from "../../../hub-core/services/passive-health/text.ts";
 import type { Traffic } from "../../../hub-core/services/traffic/answers.ts";
+import type { Cluster } from "../api.ts";
 import { amount, errorShare, isFailing, sumOf, tallyOf } from "../figures.ts";
 import { listed } from "../parts/wording.ts";
 import type { Fault } from "./faults.ts";
 
 export function visitorFaults(declared: SiteList | null, recent: Traffic | null): Fault[] {
   return [...(declared ? downSites(declared) : []), ...(recent ? failingServices(recent) : [])];
+}
+
+/** One fault names all sick clusters, so that many of them do not fill the headline. */
+export function sickFaults(clusters: readonly Pick<Cluster, "cluster_id" | "sick_endpoints">[]): Fault[] {
+  const all = clusters.flatMap(({ cluster_id: id, sick_endpoints = [] }) => sick_endpoints.map((one) => ({ ...one, id })));
+  const worst = all.find(({ ejected }) => !ejected) ?? all[0];
+  if (!worst) return [];
+  const others = [...new Set(all.map(({ id }) => id))].filter((id) => id !== worst.id);
+  return [
+    {
+      tone: worst.ejected ? "doubtful" : "bad",
+      title: `${worst.id} ${sickText(worst)} (${worst.reason})`,
+      since: { at: Date.parse(worst.since_at), isExact: true },
+      reason: others.length > 0 ? `Endpoints of ${listed(others)} are sick too.` : undefined,
+      advice: "Its check passes, so read the application's log. It recovers by itself once it serves visitors again.",
+      link: ["cluster", { id: worst.id }],
+    },
+  ];
 }
 
 function downSites({ sites, services }: SiteList): Fault[] {

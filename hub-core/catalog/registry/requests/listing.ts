@@ -87,6 +87,7 @@ function page(
 function matches(record: ClusterRecord, filter: ClusterFilter): boolean {
   const { service, region, state, tag, namespace, within = null } = filter;
   if (!covers(within, record.namespace)) return false;
+  if (filter.among && !filter.among.has(record.clusterId)) return false;
   if (region !== undefined && record.region !== region) return false;
   if (state !== undefined && record.state !== state) return false;
   if (namespace !== undefined && record.namespace !== namespace) return false;

@@ -30,6 +30,8 @@ export interface ClusterFilter {
   readonly tag?: string | undefined;
   readonly namespace?: string | undefined;
   readonly agent_token?: "expiring" | undefined;
+  /** A feature may select the clusters by facts that no record has. */
+  readonly among?: ReadonlySet<ClusterId>;
   readonly within?: Namespaces;
   /** Includes the headers of checks. Only a backup may ask for them. */
   readonly withSecrets?: true;

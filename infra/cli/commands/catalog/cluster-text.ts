@@ -2,8 +2,10 @@
 
 import type { Cluster } from "../../../../client/answers.ts";
 import { byLabel } from "../../../../hub-core/base/cluster-labels.ts";
+import { sickState, sickText } from "../../../../hub-core/services/passive-health/text.ts";
 import { spoken } from "../../parse-time.ts";
 import { longTable, percent, properties, table } from "../../table.ts";
+import { visibleLine } from "../../visible.ts";
 import { shortValue } from "../values.ts";
 import { OFFER_COLUMNS } from "./services.ts";
 
@@ -26,9 +28,10 @@ export function clusterTable(clusters: readonly Cluster[]): string {
 export function clusterDetails(cluster: Cluster): string {
   const { hub_id, home_hub_id, health_check: check, ttl_ms, metadata, services } = cluster;
   const { deregister_after_ms: downtime } = cluster;
+  const sick = sickState(cluster.sick_endpoints);
   const head = properties({
     cluster: cluster.cluster_id,
-    state: `${stateOf(cluster)} since ${cluster.state_since_at}`,
+    state: `${checkedState(cluster)} since ${cluster.state_since_at}${sick ? `, but ${sick}` : ""}`,
     reason: cluster.reason,
     maintenance: windowTexts(cluster).join(", ") || null,
     region: cluster.region,
@@ -46,10 +49,15 @@ export function clusterDetails(cluster: Cluster): string {
   const failing = cluster.failing_endpoints?.map(({ url, reason }) => `${url} gets no requests: ${reason}`);
   return [
     head,
+    ...(sick ? [sickLines(cluster).map(visibleLine).join("\n")] : []),
     ...(failing ? [failing.join("\n")] : []),
     ...(cluster.check_views ? [viewTable(cluster.check_views)] : []),
     offers,
   ].join("\n\n");
+}
+
+export function sickLines({ sick_endpoints: sick = [] }: Cluster): string[] {
+  return sick.map((one) => `${one.url} ${sickText(one)}: ${one.reason}, since ${one.since_at}`);
 }
 
 function checkText(check: NonNullable<Cluster["health_check"]>): string {
@@ -82,7 +90,12 @@ export function clusterSummary(cluster: Cluster): string {
   return [state, ...windowTexts(cluster).map((text) => `maintenance ${text}`)].join("\n");
 }
 
-function stateOf({ state, vouched, endpoints, failing_endpoints: failing }: Cluster): string {
+function stateOf(cluster: Cluster): string {
+  const sick = sickState(cluster.sick_endpoints);
+  return sick ? `${checkedState(cluster)}, ${sick}` : checkedState(cluster);
+}
+
+function checkedState({ state, vouched, endpoints, failing_endpoints: failing }: Cluster): string {
   if (vouched && failing) return `${state} (${endpoints.length - failing.length}/${endpoints.length} endpoints)`;
   return vouched ? state : `${state} (last known)`;
 }

@@ -1,10 +1,11 @@
 /** Why a region or a hub is not healthy, and which databases were damaged, as `mpreg status` shows it. */
 
 import { askNode, runningNodes } from "../../../../addons/servers/node/node-access.ts";
-import type { Health, HubStatus, ListedHub } from "../../../../client/answers.ts";
+import type { Cluster, Health, HubStatus, ListedHub } from "../../../../client/answers.ts";
 import { call, type Target } from "../../../base/api.ts";
 import { firstOf, wrapped } from "../../table.ts";
 import type { TargetOptions } from "../../target.ts";
+import { sickLines } from "../catalog/cluster-text.ts";
 
 /** A 503 of `GET /health` carries either the health or a problem, so every field may be missing. */
 export type ReportedHealth = Partial<Health>;
@@ -133,6 +134,17 @@ export function tokenLines(tokens: readonly ExpiringToken[]): string[] {
       `${cluster_id}: its token ${Date.parse(expires_at) > Date.now() ? "expires" : "expired"} at ${expires_at}`,
   );
   return section("agents that need a new token (mpreg token --role agent --cluster ID)", lines);
+}
+
+/** A hub of 0.5.0 ignores the filter, and reports no sick endpoints. */
+export async function sickClusters(target: Target): Promise<Cluster[]> {
+  const page = await call(target, ({ api }) => api.clusters.$get({ query: { endpoints: "sick" } }));
+  return (page.ok ? page.body.clusters : []).filter(({ sick_endpoints }) => sick_endpoints);
+}
+
+export function sickClusterLines(clusters: readonly Cluster[]): string[] {
+  const lines = clusters.flatMap((cluster) => sickLines(cluster).map((line) => `${cluster.cluster_id}: ${line}`));
+  return section("sick endpoints", lines);
 }
 
 /** The distance from which a hub's measurements no longer concern its declared place. */

@@ -33,6 +33,8 @@ import {
   type ReportedHealth,
   sheddingLines,
   sheddingOf,
+  sickClusterLines,
+  sickClusters,
   tokenLines,
 } from "./status-faults.ts";
 import { foldedTree } from "./status-tree.ts";
@@ -83,7 +85,7 @@ export function statusCommand(command: Command): Command {
       const answered = here?.ok ? [...statuses, here.body] : statuses;
       const [shedding, full] = [sheddingOf(answered), nearlyFull(answered)];
       const critical = await criticalClusters(registry, target);
-      const tokens = await expiringTokens(target);
+      const [tokens, sick] = await Promise.all([expiringTokens(target), sickClusters(target)]);
       const damaged = state ? await keptDamaged(options.stateDir) : [];
       // Skip this for a planet, whose faults are already listed by region.
       const health = state ? null : await answeringHub(target);
@@ -98,6 +100,7 @@ export function statusCommand(command: Command): Command {
         shedding,
         nearly_full: full,
         critical,
+        sick: sick.map(({ cluster_id, region, sick_endpoints }) => ({ cluster_id, region, sick_endpoints })),
         damaged,
         health,
         other_nodes: others,
@@ -105,7 +108,7 @@ export function statusCommand(command: Command): Command {
       };
       print(options.json, { ...registry, ...found, weak_spots: weak?.weak_spots ?? null }, () =>
         [
-          summary(registry, regions, consensus, target, !options.all && registry.hubs.length > MOST_HUBS),
+          summary(registry, sick.length, regions, consensus, target, !options.all && registry.hubs.length > MOST_HUBS),
           ...faultLines(regions),
           ...hubFaultLines(health ? [health, ...others] : others),
           ...blockedGroupLines(consensus, [
@@ -117,6 +120,7 @@ export function statusCommand(command: Command): Command {
           ...placementLines(registry.hubs),
           ...damagedLines(damaged),
           ...reasons(critical),
+          ...sickClusterLines(sick),
           ...tokenLines(tokens),
           ...canaries,
           ...activeParagraph(active),
@@ -214,6 +218,7 @@ function living(pid: number): number | null {
 
 function summary(
   registry: RegistryStatus,
+  sick: number,
   regions: readonly RegionLine[],
   consensus: Agreement,
   target: Target,
@@ -224,6 +229,7 @@ function summary(
   const told = [
     `${alive}/${registry.hubs.length} hubs alive`,
     `${healthy}/${total} clusters healthy`,
+    ...(sick > 0 ? [`${sick} with sick endpoints`] : []),
     ...(draining > 0 ? [`${draining} draining`] : []),
     counted(registry.services, "service"),
   ];

@@ -1,5 +1,6 @@
 /** One cluster: its state and actions, its health check, and its history. */
 
+import { sickState } from "../../../../hub-core/services/passive-health/text.ts";
 import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
 import { linkTo, queryParam } from "../../address.ts";
 import { answer, api, type Cluster } from "../../api.ts";
@@ -13,12 +14,12 @@ import { Incidents, lasted } from "../../parts/incidents.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
 import { Requests } from "../../parts/requests.tsx";
+import { SickEndpoints } from "../../parts/sick-endpoints.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { Incomplete } from "../../parts/traffic.tsx";
 import { Period, TrafficHistory, usePeriodTraffic } from "../../parts/traffic-history.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { clockTime } from "../../parts/wording.ts";
-import { useDeclared } from "../../services.ts";
 import { useRecentTraffic } from "../../traffic.ts";
 
 export default function ClusterView() {
@@ -50,21 +51,22 @@ export default function ClusterView() {
 }
 
 function State({ of: cluster }: { of: Cluster }) {
-  // The list of sites also has the endpoints that pass their checks and fail their visitors.
-  const listed = useDeclared().data?.services.flatMap(({ clusters }) => clusters) ?? [];
-  const faults = [cluster, ...listed].flatMap(
-    (one) => (one.cluster_id === cluster.cluster_id && one.failing_endpoints) || [],
-  );
-  const { cluster_id, namespace, region, hub_id, maintenance } = cluster;
+  const { cluster_id, namespace, region, hub_id, maintenance, sick_endpoints: sick } = cluster;
+  const faults = [...(sick ?? []), ...(cluster.failing_endpoints ?? [])];
   const state = servingState(cluster, useRecentTraffic().data);
   const isFailing = state === "failing";
+  // The record's reason and time describe its checks, which a sick endpoint passes.
+  const isSick = state === sickState(sick);
   return (
     <Panel title="State">
       <Facts
         facts={{
           State: <Badge state={state} />,
-          Reason: isFailing ? "It counts as healthy, but answers visitors with 5xx or broken bodies." : cluster.reason,
-          Since: !isFailing && <SinceTime since={{ at: Date.parse(cluster.state_since_at), isExact: true }} />,
+          Reason: isFailing
+            ? "It counts as healthy, but answers visitors with 5xx or broken bodies."
+            : !isSick && cluster.reason,
+          Visitors: sick && <SickEndpoints sick={sick} />,
+          Since: !isFailing && !isSick && <SinceTime since={{ at: Date.parse(cluster.state_since_at), isExact: true }} />,
           Window:
             maintenance &&
             `${clockTime(Date.parse(maintenance.starts_at))} to ${clockTime(Date.parse(maintenance.ends_at))}`,

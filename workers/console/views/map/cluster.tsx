@@ -1,6 +1,7 @@
 /** The detail panel of a cluster: its state, its services and its actions. */
 import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { answer, api } from "../../api.ts";
+import { servingState } from "../../figures.ts";
 import { useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
 import { Badge } from "../../parts/badge.tsx";
@@ -10,6 +11,7 @@ import { Facts } from "../../parts/facts.tsx";
 import { Meter, percent } from "../../parts/meter.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
+import { SickEndpoints } from "../../parts/sick-endpoints.tsx";
 
 export function ClusterDetails({ id }: { id: string }) {
   const { data, problem } = useLive(`cluster ${id}`, () => answer(api.clusters[":id"].$get({ param: { id } })), 2_000);
@@ -22,9 +24,10 @@ export function ClusterDetails({ id }: { id: string }) {
             facts={{
               State: (
                 <>
-                  <Badge state={data.state} /> {data.state !== "passing" && <span class="dim">{data.reason}</span>}
+                  <Badge state={data.sick_endpoints ? servingState(data, null) : data.state} /> {data.state !== "passing" && <span class="dim">{data.reason}</span>}
                 </>
               ),
+              Visitors: data.sick_endpoints && <SickEndpoints sick={data.sick_endpoints} />,
               Checks: data.vouched === false && "No hub confirms this state at present.",
               Since: data.state_since_at && <Ago at={data.state_since_at} />,
               Region: data.region,

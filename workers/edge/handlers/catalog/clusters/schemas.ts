@@ -80,6 +80,19 @@ export const clusterSchema = z
       .array(z.object({ url: z.string(), reason: z.string(), services: z.array(z.string()).optional() }))
       .optional()
       .openapi({ description: "The endpoints that get no clients, while others do. An ejection names its `services`" }),
+    sick_endpoints: z
+      .array(
+        z.object({
+          service: z.string(),
+          url: z.string(),
+          ejected: z.boolean().openapi({ description: "True if it has lost its visitors, and false if it keeps them" }),
+          since_at: z.iso.datetime().openapi({ description: "The start of the failures" }),
+          reason: z.string(),
+          seen_by: z.string().openapi({ description: "The hub that has judged it" }),
+        }),
+      )
+      .optional()
+      .openapi({ description: "The endpoints that fail the visitors of a service, whatever their checks say" }),
     check_views: z
       .array(z.looseObject({ hub_id: z.string(), region: z.string(), passes: z.boolean(), detail: z.string() }))
       .optional()
@@ -123,6 +136,9 @@ export const clusterFiltersSchema = z.object({
   state: choice(CLUSTER_STATES).optional(),
   tag: tagSchema.optional(),
   agent_token: choice(["expiring"] as const).optional(),
+  endpoints: choice(["sick"] as const)
+    .optional()
+    .openapi({ description: "Selects the clusters that have `sick_endpoints`" }),
   namespace: idSchema.optional(),
   limit: z
     .string()
