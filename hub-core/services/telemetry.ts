@@ -30,6 +30,7 @@ export const SITE_BOUNDS = [
   "uptimes",
   "usages",
   "verdicts",
+  "visited_services",
   "watched_endpoints",
   "weak_spots",
 ] as const;

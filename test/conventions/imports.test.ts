@@ -100,6 +100,7 @@ const OPEN_TO_INFRA = [
   "hub-core/services/active/{answers,text,timing}.ts",
   "hub-core/{apply,services/notifications}/answers.ts",
   "hub-core/services/{declaration,files}/**",
+  "hub-core/services/passive-health/text.ts",
   "hub-core/services/store/feed.ts",
   "hub-core/services/traffic/{answers,feed-pace,figures,rows}.ts",
   "hub-core/sites/{dns/answers,dns/text,outside/check,site-hosts}.ts",

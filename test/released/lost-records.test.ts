@@ -19,6 +19,7 @@ const FATES: Readonly<Record<Name, "void" | "kept">> = {
   occupancy: "void",
   incident: "void",
   alarms: "void",
+  visits: "void",
   canary: "void",
   dns: "void",
   entrance: "void",

@@ -258,6 +258,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
             since: 5,
             end: { at: 6, outcome: "merged" },
             seen: [{ hubId: "g", region: "h", detail: "i" }],
+            hasVanished: true,
           },
         ],
         unlisted: 7,
@@ -279,6 +280,7 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
       2: "0900",
       9: "0e01016101020301040102016201016301016401016501016605010601010167016801690701016a016b01016c0108016d016e016f0170010171010901720a01017301017401750176017701017801017901017a0b0c0d",
       11: "0e01016101020301040109016201016301016401016501016605010605010167016801690701016a016b01016c0108016d016e016f0170010171010901720a0101730101740175017601770101780101017901017a0b0c0d",
+      17: "0e0101610102030104010901620101630101640101650101660501060501016701680169010701016a016b01016c0108016d016e016f0170010171010901720a0101730101740175017601770101780101017901017a0b0c0d",
     },
   },
   alarms: {
@@ -372,6 +374,10 @@ export const RECORDS: Samples<Exclude<RecordBody, Carried> | Added<"record">> = 
   absence: {
     sample: { from: 1, until: 2, isPlanned: true, isSettled: false },
     bytes: { 1: "09", 2: "0900", 16: "2c01020100" },
+  },
+  visits: {
+    sample: { visits: [{ namespace: "a", service: "b", at: 1 }] },
+    bytes: { 1: "09", 2: "0900", 17: "2d010161016201" },
   },
   standings: {
     sample: { standings: [{ key: 1, revision: 2, spare: 3, isOverloadable: true }] },

@@ -2,8 +2,9 @@
 
 import type { SiteList } from "../../hub-core/apply/answers.ts";
 import type { ServiceAnswer } from "../../hub-core/catalog/registry/requests/answers.ts";
-import { answer, api } from "./api.ts";
+import { answer, api, type Cluster } from "./api.ts";
 import { type Live, useLive } from "./live.ts";
+import { useIncidents } from "./traffic.ts";
 
 const MOST_SERVICES = 2_000;
 
@@ -26,6 +27,13 @@ async function readServices(): Promise<readonly ServiceAnswer[]> {
 /** The names of the offered services. Returns null while loading. */
 export function useServices(): readonly string[] | null {
   return useOffered().data?.map(({ name }) => name) ?? null;
+}
+
+/** Every sick endpoint opens an incident, so the console asks for them only while one is open. */
+export function useSickClusters(): readonly Cluster[] {
+  const mayBeSick = Boolean(useIncidents({ state: "open" }).data?.incidents.length);
+  const read = async () => (await answer(api.clusters.$get({ query: { endpoints: "sick" } }))).clusters;
+  return useLive(`sick clusters ${mayBeSick}`, async () => (mayBeSick ? read() : [])).data ?? [];
 }
 
 /** The sites and services that sites files declare. */

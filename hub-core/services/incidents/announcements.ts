@@ -2,7 +2,7 @@
 
 import type { Announcement } from "../../base/machine/announcement.ts";
 import { visibleTo } from "./answers.ts";
-import { hurtsVisitors, subjectOf } from "./faults.ts";
+import { hurtsVisitors, sizeOf, subjectOf } from "./faults.ts";
 import type { Incident } from "./ledger.ts";
 import type { Report } from "./records.ts";
 import { causeOf, impactOf, resolutionOf, severityOf, summaryOf } from "./wording.ts";
@@ -48,6 +48,9 @@ export function announcementsOf(incident: Incident, before: Report | null): Anno
     const isOfClusters = cause.kind === "errors" || (cause.kind === "cluster" && kind === "cluster");
     if (hasGrown && isOfClusters && announcement.impact !== impactOf(earlier, tally))
       return [{ ...(cause.kind === "cluster" ? { ...announcement, round: report.revision } : again), phase: "notice" }];
+    // Each endpoint that loses its visitors is named, also if it has joined the incident of another.
+    if (cause.kind === "endpoint" && kind === "endpoint" && sizeOf(report.faults) > sizeOf(earlier.faults))
+      return [{ ...announcement, round: report.revision, phase: "notice" }];
     const hasSpread = cause.kind !== kind && (cause.kind === "region" || kind === "endpoint");
     return hasSpread ? [{ ...announcement, phase: "notice" }] : [];
   });

@@ -21,6 +21,8 @@ export interface Counted {
   readonly failovers: number;
   /** At most this many visitors gave up waiting. */
   readonly abandoned?: number;
+  /** True for requests to plain `/proxy`, which are no visits. */
+  readonly isOfCallers?: boolean;
 }
 
 type Source = Pick<Counted, "namespace" | "service" | "clusterId">;
@@ -48,6 +50,8 @@ interface Series {
   idle: { since: Millis; served: number };
   /** The usual pause between the requests that raised the alarm. */
   gapMs: DurationMs;
+  /** When a request to plain `/proxy` last failed. */
+  callerFailedAt: Millis;
 }
 
 /** At the usual rate, fewer than one in e¹⁴ requests reaches this score. */
@@ -156,7 +160,7 @@ export class ErrorRates {
   /** Ends the alarms that are over, and returns the others. */
   review(now: Millis): ErrorAlarm[] {
     for (const series of this.#raised) {
-      if (series.clearAt > now && isUnexplained(this.#catalog, series.source, this.#serving())) continue;
+      if (series.clearAt > now && this.#isUnexplained(series, now)) continue;
       Object.assign(series, {
         score: 0,
         streak: NO_REQUESTS,
@@ -168,8 +172,13 @@ export class ErrorRates {
     return [...this.#raised].flatMap(({ alarm }) => alarm ?? []);
   }
 
-  #add(series: Series, { requests, failed }: Counted, now: Millis): void {
-    if (failed > 0 && !isUnexplained(this.#catalog, series.source, this.#serving())) {
+  #isUnexplained({ source, callerFailedAt }: Series, now: Millis): boolean {
+    return isUnexplained(this.#catalog, source, this.#serving(), now - callerFailedAt < IDLE_MS);
+  }
+
+  #add(series: Series, { requests, failed, isOfCallers }: Counted, now: Millis): void {
+    if (failed > 0 && isOfCallers) series.callerFailedAt = now;
+    if (failed > 0 && !this.#isUnexplained(series, now)) {
       Object.assign(series, { score: 0, streak: NO_REQUESTS, mutedUntil: now + MUTE_MS });
     }
     if (now < series.mutedUntil) return;
@@ -230,6 +239,7 @@ export class ErrorRates {
         relief: { at: 0, successes: 0 },
         idle: { since: 0, served: 0 },
         gapMs: 0,
+        callerFailedAt: Number.NEGATIVE_INFINITY,
       });
     }
     return this.#series.get(key);
@@ -267,8 +277,9 @@ function evidenceOf(requests: number, failed: number, learnedRate: number): numb
 function withUnanswered(rows: readonly Counted[]): Iterable<Counted> {
   const sums = new Map<string, Counted>();
   const add = (row: Counted): void => {
-    const { requests = 0, failed = 0 } = sums.get(keyOf(row)) ?? {};
-    sums.set(keyOf(row), { ...row, requests: requests + row.requests, failed: failed + row.failed });
+    const { requests = 0, failed = 0, isOfCallers: before = false } = sums.get(keyOf(row)) ?? {};
+    const isOfCallers = before || (row.failed > 0 && row.isOfCallers === true);
+    sums.set(keyOf(row), { ...row, requests: requests + row.requests, failed: failed + row.failed, isOfCallers });
   };
   for (const counted of rows) {
     const row = { ...counted, requests: Math.max(counted.requests, counted.failed) };

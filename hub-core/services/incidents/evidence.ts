@@ -17,7 +17,7 @@ import { type AffectedService, DETAIL_BYTES, FALLBACK_OF, type Fault, type Prior
 import type { Scene, Serving } from "./scene.ts";
 
 export type Sources = Pick<Host, "missingHubs" | "registry"> &
-  States<"active" | "canaries" | "declarations" | "passiveHealth">;
+  States<"active" | "canaries" | "declarations" | "passiveHealth" | "traffic">;
 
 type Service = Pick<AffectedService, "namespace" | "name">;
 

@@ -33,7 +33,12 @@ const EVIDENCE_MS: DurationMs = 1_000;
 const OUTSIDE_KINDS: readonly Fault["kind"][] = ["site", "address", "certificate", "disk"];
 
 /** Names the thing that fails, without the time. */
-export function subjectOf({ kind, namespace, name, clusterId }: Fault): string {
+export function subjectOf({
+  kind,
+  namespace,
+  name,
+  clusterId,
+}: Pick<Fault, "kind" | "namespace" | "name" | "clusterId">): string {
   if (kind === "errors") return `errors/${namespace}/${name}/${clusterId ?? ""}`;
   return kind === "service" ? `service/${namespace}/${name}` : `${kind}/${name}`;
 }
@@ -58,11 +63,15 @@ export function isTroubled(record: ClusterRecord): boolean {
   return isFailing && !isInConsulMaintenance(record);
 }
 
-/** False if the catalog already explains the errors, because their cluster or their whole service is out of service. */
+/**
+ * False if the catalog already explains the errors, because their cluster or their whole service is out of service.
+ * Callers of plain `/proxy` avoid an ejected cluster only if its record says so, which matters if it `hurtsCallers`.
+ */
 export function isUnexplained(
   catalog: CatalogView,
   { namespace, service, clusterId }: Pick<ErrorAlarm, "namespace" | "service" | "clusterId">,
   serving: Serving,
+  hurtsCallers: boolean,
 ): boolean {
   const servers = serversOf(serving, namespace, service);
   const hasTrouble = servers.some(({ cluster }) => isTroubled(cluster.record));
@@ -73,7 +82,8 @@ export function isUnexplained(
     const cluster = catalog.cluster(clusterId);
     if (servers.some(({ id, hold, serves }) => id === clusterId && hold !== null && !serves)) return false;
     if (!cluster) return serving.lacksRecords;
-    return isHealthy(cluster, service) && !isEjected(cluster, service, serving.sick);
+    const isAvoided = !hurtsCallers || servers.some((each) => each.id === clusterId && each.isEjected);
+    return isHealthy(cluster, service) && !(isAvoided && isEjected(cluster, service, serving.sick));
   }
   if (servers.length === 0) return true;
   // Without a troubled cluster, the service gets no fault of its own, and only its errors show the outage.
@@ -86,7 +96,7 @@ function isInWindow({ cluster }: Server): boolean {
 }
 
 /** Returns one fault for each subject, with causes first. `recorded` are the faults of the open incidents. */
-export function findFaults(scene: Scene, recorded: readonly Fault[]): Found[] {
+export function findFaults(scene: Scene, recorded: readonly Fault[], vanished: readonly Found[]): Found[] {
   const troubled = [...scene.catalog.clusters()].filter(({ record }) => isTroubled(record));
   const all = [
     ...lostRegions(scene),
@@ -95,6 +105,7 @@ export function findFaults(scene: Scene, recorded: readonly Fault[]): Found[] {
       mayServe && isAnswering(fault, scene) ? [] : fault,
     ),
     ...recorded.flatMap((fault) => orphanedServices(fault, scene)),
+    ...vanished,
     ...raisedAlarms(scene),
     // An older hub that became the recorder would end these faults.
     ...[...endpointFaults(scene), ...scene.sites.faults, ...machineFaults(scene)].map((fault) =>
@@ -104,10 +115,24 @@ export function findFaults(scene: Scene, recorded: readonly Fault[]): Found[] {
   const bySubject = new Map<string, Found>();
   for (const fault of all.sort(causesFirst)) {
     const first = bySubject.get(subjectOf(fault));
-    bySubject.set(subjectOf(fault), first ? { ...first, seen: [...first.seen, ...fault.seen].slice(0, 2) } : fault);
+    bySubject.set(
+      subjectOf(fault),
+      first ? { ...first, ...sharedBy(first, fault), seen: [...first.seen, ...fault.seen].slice(0, 2) } : fault,
+    );
   }
   const known = new Set(recorded.flatMap((fault) => (fault.end ? [] : subjectOf(fault))));
   return [...bySubject.values()].filter((fault) => known.has(subjectOf(fault)) || !isPlanned(fault, scene));
+}
+
+/** Combines two findings about one subject. The endpoints of a cluster may fail the visitors of several services. */
+export function sharedBy(a: Fault, b: Fault): Pick<Fault, "services" | "hasVanished"> {
+  const services = a.kind === "endpoint" ? [...new Set([...a.services, ...b.services])] : a.services;
+  return { services: services.slice(0, MAX_SERVICES_NAMED), hasVanished: a.hasVanished || b.hasVanished };
+}
+
+/** Grows with each fault, and with each service that a fault names. */
+export function sizeOf(faults: readonly Fault[]): number {
+  return faults.reduce((sum, { services }) => sum + 1 + services.length, 0);
 }
 
 /** An application may be stopped during maintenance. The site's addresses must still show the page. */
@@ -118,7 +143,7 @@ function isPlanned({ kind, namespace, services }: Fault, { isClosed }: Scene): b
 
 /**
  * Explains why a fault is no longer found. Returns null while nothing shows that it is over. `faults` are those of its
- * incident. If that `mustMakeRoom`, a service without a site counts as removed together with its last cluster.
+ * incident. If that `mustMakeRoom`, a service without visitors counts as removed together with its last cluster.
  */
 export function outcomeOf(fault: Fault, faults: readonly Fault[], scene: Scene, mustMakeRoom: boolean): Outcome | null {
   if (OUTSIDE_KINDS.includes(fault.kind))
@@ -131,18 +156,19 @@ export function outcomeOf(fault: Fault, faults: readonly Fault[], scene: Scene, 
   if (!hurtsVisitors(fault)) return outcome;
   const servers = serversOf(scene.serving, namespace, name);
   if (kind === "service" && isServed(servers)) return "recovered";
-  if (!scene.hasSite(namespace, name)) {
-    const isOver = kind !== "service" || (servers.length === 0 && (mustMakeRoom || isRetired(fault, faults, scene)));
-    return isOver ? outcome : null;
+  if (!scene.isVisited(namespace, name)) {
+    if (kind !== "service") return outcome;
+    return servers.length === 0 && (mustMakeRoom || isRetired(fault, faults, scene)) ? outcome : null;
   }
-  // A site stays down when its dead cluster is drained or deregistered, and when its visitors stay away (INC-14).
+  // A visited service stays down when its dead cluster is drained or deregistered, and when its visitors stay away (INC-14).
   if (!isServed(servers)) return isAnswering(fault, scene) ? "recovered" : null;
   const needsSuccess = kind === "errors" && outcome === "recovered" && !scene.hasOldHub;
   return needsSuccess && !latestAnswers(fault, scene).includes(true) ? null : outcome;
 }
 
-/** True if the last failed clusters were removed on purpose, or now offer other services. */
+/** True if the last failed clusters were removed on purpose, or now offer other services, and nobody missed them. */
 function isRetired(outage: Fault, faults: readonly Fault[], { catalog, isRemovedByOperator }: Scene): boolean {
+  if (outage.hasVanished) return false;
   const namespace = outage.namespace ?? "";
   const failed = failedClustersOf(outage, faults);
   const last = Math.max(...failed.map(({ endedAt }) => endedAt));
@@ -226,6 +252,7 @@ function failedCluster(cluster: ClusterView, scene: Scene): Found {
   const { catalog, now, stateBeganAt } = scene;
   const { clusterId, namespace, region, services, stateSince, checkViews } = cluster.record;
   return {
+    ...NOWHERE,
     kind: "cluster",
     name: clusterId,
     namespace,
@@ -233,7 +260,6 @@ function failedCluster(cluster: ClusterView, scene: Scene): Found {
     clusterId,
     services: services.slice(0, MAX_SERVICES_NAMED).map(({ name }) => name),
     since: stateSince,
-    end: null,
     seen: checkViews?.length
       ? checkViews.map(({ hubId, region, detail }) => ({ hubId, region, detail }))
       : [seenBy(cluster.owner, cluster.record.reason, catalog)],
@@ -251,7 +277,7 @@ function* endpointFaults(scene: Scene): Iterable<Found> {
   const about = (record: ClusterRecord): Omit<Found, "services" | "since" | "seen"> => {
     const { clusterId, namespace, region, stateSince: occurrence } = record;
     const notBefore = afterReturn(record, scene);
-    return { kind: "endpoint", name: clusterId, namespace, region, clusterId, end: null, occurrence, notBefore };
+    return { ...NOWHERE, kind: "endpoint", name: clusterId, namespace, region, clusterId, occurrence, notBefore };
   };
   for (const { owner, record } of catalog.clusters()) {
     const failing = checkFaults(record);
@@ -272,23 +298,24 @@ function* endpointFaults(scene: Scene): Iterable<Found> {
   }
 }
 
-/** The services without a healthy cluster. `mayServe` is true if a failing cluster may still answer a site's visitors. */
-export function* downServices(scene: Scene, onlyOfSites = false): Iterable<Found & { mayServe: boolean }> {
-  const { catalog, serving, stateBeganAt, hasSite, absence } = scene;
-  const visited = new Set<string>();
+/** The services without a healthy cluster. `mayServe` is true if a failing cluster may still answer visitors. */
+export function* downServices(scene: Scene, onlyVisited = false): Iterable<Found & { mayServe: boolean }> {
+  const { catalog, serving, stateBeganAt, hasSite, isVisited, absence } = scene;
+  const judged = new Set<string>();
   for (const { record } of catalog.clusters()) {
     if (!isTroubled(record)) continue;
     for (const { name } of record.services) {
       const { namespace } = record;
-      if (visited.has(`${namespace}/${name}`) || (onlyOfSites && !hasSite(namespace, name))) continue;
-      visited.add(`${namespace}/${name}`);
+      if (judged.has(`${namespace}/${name}`) || (onlyVisited && !isVisited(namespace, name))) continue;
+      judged.add(`${namespace}/${name}`);
       const servers = serversOf(serving, namespace, name);
       if (isServed(servers)) continue;
       const clusters = servers.map(({ cluster }) => cluster);
       const since = Math.max(...clusters.map((cluster) => cluster.record.stateSince));
       const failing = clusters.filter((cluster) => isTroubled(cluster.record));
       const last = failing.reduce((a, b) => (b.record.stateSince > a.record.stateSince ? b : a));
-      const mayServe = hasSite(namespace, name) && failing.some((cluster) => mayStillAnswer(cluster.record));
+      const mayServe =
+        isVisited(namespace, name) && failing.some(({ record }) => mayStillAnswer(record, hasSite(namespace, name)));
       yield {
         ...NOWHERE,
         kind: "service",
@@ -335,8 +362,9 @@ function* raisedAlarms(scene: Scene): Iterable<Found> {
     const isThere = !isGone(catalog.hub(hubId)?.state ?? "left");
     if (isThere) yield* quorums.flatMap((alarm) => lostQuorum(hubId, alarm, scene));
     if (!isThere && Math.abs(now - catalog.hubSince(hubId)) >= ALARMS_OUTLIVE_MS) continue;
+    // The alarm's hub knows whose requests fail, and withdraws the alarm if an ejection has helped them all.
     for (const alarm of errors)
-      if (isUnexplained(catalog, alarm, scene.serving) && !scene.isSettled(alarm))
+      if (isUnexplained(catalog, alarm, scene.serving, true) && !scene.isSettled(alarm))
         yield risingErrors(hubId, alarm, catalog);
   }
 }
@@ -419,8 +447,8 @@ function afterReturn(record: ClusterRecord, { stateBeganAt, maintenanceEndedAt }
   return returnedAt === undefined ? 0 : returnedAt + (isOnlyDamped(record) ? DAMPED_GRACE_MS : graceMs);
 }
 
-/** An application outlives its agent, unless the agent carries its traffic. */
-function mayStillAnswer({ cause, checkFailure, endpoints }: ClusterRecord): boolean {
+/** An application outlives its agent, unless the agent carries its traffic. Only a site still tries it then. */
+function mayStillAnswer({ cause, checkFailure, endpoints }: ClusterRecord, hasSite: boolean): boolean {
   if (checkFailure) return checkFailure === "degraded";
-  return cause === "heartbeat" && endpoints.some(({ url }) => isHttp(url));
+  return hasSite && cause === "heartbeat" && endpoints.some(({ url }) => isHttp(url));
 }

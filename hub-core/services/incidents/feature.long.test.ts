@@ -14,8 +14,13 @@ import type { Request } from "../../hub/requests/requests.ts";
 import { Servers, THREE_SERVERS } from "../../hub/servers.test-helper.ts";
 import type { OutsideResult } from "../../sites/outside/check.ts";
 import type { Site } from "../declaration/declaration.ts";
+import type { SickEndpointAnswer } from "../passive-health/answers.ts";
 import { addResponse, noFigures } from "../traffic/figures.ts";
-import { INCIDENTS_SINCE } from "../versions.ts";
+import { RECENT_MS } from "../traffic/recent-visits.ts";
+import { MAX_VISITED } from "../traffic/records.ts";
+import type { Series, TrafficRow } from "../traffic/rows.ts";
+import type { Sample } from "../traffic/samples.ts";
+import { INCIDENTS_SINCE, VISITS_SINCE } from "../versions.ts";
 import { countedOf } from "./feature.ts";
 import type { IncidentAnswer } from "./index.ts";
 import { Recorder } from "./recorder.ts";
@@ -1199,4 +1204,247 @@ test("INC-14: an active cluster that stops in its window is an outage if its sta
   lab.fail(active === "web-east" ? "web-west" : "web-east", 65_000);
   lab.fail(active, 10_000);
   expect(lab.list()).toMatchObject([{ state: "open", severity: "critical" }]);
+});
+
+type Result = "served" | "failed" | "unanswered";
+
+/** The service `api` is only registered, and is visited through `mpreg.fetch` at the hub that is not the recorder. */
+class FetchLab extends ApiLab {
+  #batches = 0;
+
+  /** Sends one request a second to each cluster, as an edge reports it. The cluster "" stands for no cluster. */
+  fetch(seconds: number, results: Record<string, Result>, more: Partial<Series> = {}): void {
+    for (let second = 0; second < seconds; second++) {
+      const { now } = this.world;
+      const all = Object.entries(results).map(([cluster, result]) => {
+        const series = { namespace: "default", service: "api", site: "", cluster, isVisit: true, ...more };
+        const [row, id] = [{ ...noFigures(), ...series, at: now }, hash32(`${cluster} ${now}`)];
+        const ms = result === "unanswered" ? 9_000 : 5;
+        addResponse(row, result === "failed" ? 500 : 200, ms, "DE");
+        const request = { id, at: now, visitor: id, page: id, kind: 1, isDocument: true, isRepeat: false };
+        const endpoint = hash32(`https://${cluster}.example`);
+        const { namespace, service } = series;
+        return {
+          row,
+          samples: series.isVisit ? [{ namespace, service, cluster, endpoint, ...request, result, ms }] : [],
+        };
+      });
+      this.report(
+        all.map(({ row }) => row),
+        all.flatMap(({ samples }) => samples),
+      );
+      this.world.run(1_000);
+    }
+  }
+
+  report(rows: readonly TrafficRow[], samples: readonly Sample[] = [], at: HubId = "west"): void {
+    const traffic = { sender: "edge", number: ++this.#batches, rows, samples };
+    const nothing = { counts: { counters: [], histograms: [] }, decisions: [], mirror: null, revokedDigest: null };
+    this.api.send(at, { kind: "edge-sync", ...nothing, traffic });
+  }
+
+  remove(clusterId: string, more: { byAgent?: true } = {}): void {
+    this.do("west", { kind: "cluster-remove", clusterId, ...more });
+  }
+
+  /** Lets time pass in jumps, because simulating each second of it takes long. */
+  wait(ms: number): void {
+    this.world.stepClock(ms);
+    this.world.run(20_000);
+  }
+
+  sickAt(hub: HubId, clusterId: string): unknown {
+    return answerOf(this.api.ask(hub, { kind: "cluster-get", clusterId })).sick_endpoints;
+  }
+
+  get visitWrites(): number {
+    const effects = this.world.trace.flatMap((step) => (step.hub === "west" ? step.effects : []));
+    return effects.filter((effect) => JSON.stringify(effect).includes('"key":"visits"')).length;
+  }
+}
+
+test("INC-21: every hub and an alert say which registered copy has lost its visitors, and why", () => {
+  const lab = new FetchLab(THREE);
+  lab.add("api-2");
+  const began = lab.world.now;
+  lab.fetch(20, { "api-1": "unanswered", "api-2": "served" });
+  expect(lab.texts).toEqual([
+    expect.stringMatching(
+      /^An endpoint of cluster api-1 lost the visitors of api \(\d+ of \d+ sampled requests were slow or got no response at https:\/\/api-1\.example\)\. Visitors of api can be served by api-2\.$/,
+    ),
+  ]);
+  for (const hub of ["east", "west", "south"]) {
+    const [sick] = lab.sickAt(hub, "api-1") as SickEndpointAnswer[];
+    expect(sick).toMatchObject({ service: "api", url: "https://api-1.example", ejected: true, seen_by: "west" });
+    expect(sick?.reason).toMatch(/sampled requests were slow/);
+    expect(Date.parse(sick?.since_at ?? "") - began).toBeLessThan(3_000);
+    expect(lab.sickAt(hub, "api-2")).toBeUndefined();
+  }
+  const listed = (caller: Caller): string[] =>
+    answerOf(lab.api.ask("south", { kind: "cluster-list", endpoints: "sick" }, caller)).clusters.flatMap(
+      ({ cluster_id, sick_endpoints }) => (sick_endpoints ? cluster_id : "without evidence"),
+    );
+  expect([listed(ADMIN), listed({ ...ADMIN, namespaces: ["team"] })]).toEqual([["api-1"], []]);
+  lab.fetch(40, { "api-1": "served", "api-2": "served" });
+  expect(lab.texts.slice(1)).toEqual([expect.stringMatching(/^Cluster api-1 recovered after/)]);
+  expect([lab.sickAt("east", "api-1"), listed(ADMIN)]).toEqual([undefined, []]);
+});
+
+test("INC-21: the only copy of a registered service is shown as one that keeps its visitors", () => {
+  const lab = new FetchLab();
+  lab.fetch(30, { "api-1": "unanswered" });
+  expect(lab.sickAt("east", "api-1")).toMatchObject([{ service: "api", ejected: false }]);
+  expect(lab.texts).toEqual([expect.stringMatching(/^Service api went down, with errors at cluster api-1 \(\d+ of/)]);
+});
+
+test("INC-21: a copy that loses the visitors of a second service is announced again", () => {
+  const lab = new FetchLab();
+  for (const id of ["api-1", "api-2"]) lab.add(id, { services: [{ name: "api" }, { name: "pay" }] });
+  for (const service of ["api", "pay"]) lab.fetch(20, { "api-1": "unanswered", "api-2": "served" }, { service });
+  expect(lab.texts).toEqual([
+    expect.stringContaining("api-1 lost the visitors of api ("),
+    expect.stringContaining("api-1 lost the visitors of api and pay ("),
+  ]);
+  expect(lab.list()).toMatchObject([{ services: [{ name: "api" }, { name: "pay" }] }]);
+});
+
+test.each([
+  ["only visitors use it", true, "warning"],
+  ["callers of plain /proxy still get its errors", false, "critical"],
+])("INC-3: the incident about an ejected copy without a site, if %s", (_, isVisit, severity) => {
+  const lab = new FetchLab();
+  lab.add("api-2");
+  lab.fetch(20, { "api-1": "failed", "api-2": "served" });
+  expect(lab.sickAt("east", "api-1")).toMatchObject([{ ejected: true }]);
+  lab.fetch(30, { "api-1": "failed", "api-2": "served" }, { isVisit });
+  expect(lab.list()).toMatchObject([{ state: "open", severity }]);
+});
+
+test("INC-13: a registered service whose checks time out is only a warning while its visitors are served", () => {
+  const lab = new FetchLab();
+  lab.add("api-1", { deregisterAfterMs: 0 });
+  lab.fetch(2, { "api-1": "served" });
+  const { answerCheck } = lab.world;
+  lab.world.answerCheck = (id, url) => (id === "api-1" ? { kind: "timeout" } : answerCheck(id, url));
+  lab.fetch(15, { "api-1": "served" });
+  expect(lab.messages.map(({ type }) => type)).toEqual(["incident.opened"]);
+  expect(lab.outage).toMatchObject({ severity: "warning", visitors_affected: false });
+  lab.fetch(4, { "": "failed" });
+  expect(lab.outage).toMatchObject({ severity: "critical", visitors_affected: true });
+});
+
+test.each([
+  ["an operator removes", (lab: FetchLab) => lab.remove("api-1")],
+  ["its agent removes", (lab: FetchLab) => lab.remove("api-1", { byAgent: true })],
+  ["a registration renames", (lab: FetchLab) => lab.add("api-1", { services: [{ name: "other" }] })],
+])("INC-20: a visited service is an outage until it returns, when %s its last healthy cluster", (_, leave) => {
+  const lab = new FetchLab();
+  lab.fetch(2, { "api-1": "served" });
+  leave(lab);
+  lab.world.run(12_000);
+  expect(lab.texts).toEqual([
+    expect.stringMatching(
+      /^Service api had no healthy cluster left \(none is registered, and it had visitors at \S+\)\. Visitors of api get errors, .* If the service was retired on purpose, end this incident\.$/,
+    ),
+  ]);
+  lab.wait(2 * RECENT_MS);
+  for (const hub of ["east", "west"]) lab.world.restart(hub);
+  lab.world.run(10_000);
+  expect(lab.outage).toMatchObject({ state: "open", severity: "critical" });
+  lab.add("api-2");
+  lab.world.run(12_000);
+  expect(lab.texts.at(-1)).toMatch(/^Service api recovered after/);
+});
+
+test("INC-20: the outage of a visited service outlasts an operator's removal of its dead cluster", () => {
+  const lab = new FetchLab();
+  lab.fetch(2, { "api-1": "served" });
+  lab.fail("api-1", 5_000);
+  lab.remove("api-1");
+  lab.world.run(5_000);
+  lab.wait(RECENT_MS);
+  expect(lab.outage).toMatchObject({ state: "open", severity: "critical" });
+  expect(lab.list().filter(({ kind }) => kind !== "region")).toHaveLength(1);
+});
+
+test("INC-20, TRAFFIC-21: visits outlast a restart of all hubs, and so does the end of their incident", () => {
+  const lab = new FetchLab();
+  const restart = (): void => {
+    for (const hub of ["east", "west"]) lab.world.restart(hub);
+    lab.world.run(15_000);
+  };
+  lab.fetch(2, { "api-1": "served" });
+  restart();
+  expect(lab.outage).toBeUndefined();
+  lab.remove("api-1");
+  lab.world.run(12_000);
+  lab.do("west", { kind: "incident-end", incidentId: lab.outage?.id as string });
+  lab.world.run(15_000);
+  restart();
+  expect(lab.list()).toMatchObject([{ state: "ended", faults: [{ outcome: "dismissed" }] }]);
+});
+
+test.each([
+  ["had only callers of plain /proxy", (lab: FetchLab) => lab.fetch(2, { "api-1": "served" }, { isVisit: false })],
+  ["was visited in another namespace", (lab: FetchLab) => lab.fetch(2, { "": "served" }, { namespace: "team" })],
+  [
+    "was visited long ago",
+    (lab: FetchLab) => {
+      lab.fetch(2, { "api-1": "served" });
+      lab.wait(RECENT_MS);
+    },
+  ],
+  [
+    "is visited while an older hub runs",
+    (lab: FetchLab) => {
+      lab.world.restart("west", { protocolVersion: VISITS_SINCE - 1 });
+      lab.world.run(10_000);
+      const row = { ...noFigures(), namespace: "default", service: "api", site: "", cluster: "api-1", isVisit: true };
+      lab.report([{ ...row, at: lab.world.now }], [], "east");
+      lab.world.run(2_000);
+    },
+  ],
+])("INC-20: removing a service that %s opens nothing", (_, use) => {
+  const lab = new FetchLab();
+  use(lab);
+  lab.remove("api-1");
+  lab.world.run(20_000);
+  expect(lab.list().filter(({ kind }) => kind === "service")).toEqual([]);
+});
+
+test("INC-20: a successor that registers within 10 s prevents the incident", () => {
+  const lab = new FetchLab();
+  lab.fetch(2, { "api-1": "served" });
+  lab.remove("api-1", { byAgent: true });
+  lab.world.run(8_000);
+  lab.add("api-2");
+  lab.world.run(20_000);
+  expect(lab.list()).toEqual([]);
+  lab.remove("api-2");
+  lab.world.run(12_000);
+  expect(lab.outage).toMatchObject({ state: "open" });
+});
+
+test("TRAFFIC-21: visits cost one write in five minutes, and none without traffic or for invented names", () => {
+  const lab = new FetchLab();
+  for (let n = 0; n < 5; n++) lab.fetch(1, { "": "served" }, { service: `invented-${n}` });
+  expect(lab.visitWrites).toBe(0);
+  lab.fetch(20, { "api-1": "served" });
+  expect(lab.visitWrites).toBe(1);
+  lab.wait(300_000);
+  lab.fetch(5, { "api-1": "served" });
+  lab.wait(2 * RECENT_MS);
+  expect([lab.visitWrites, lab.outage]).toEqual([2, undefined]);
+});
+
+test("TRAFFIC-21: the visited services of one namespace do not displace those of another", () => {
+  const lab = new FetchLab();
+  lab.fetch(2, { "api-1": "served" });
+  const row = { ...noFigures(), at: lab.world.now, namespace: "team", site: "", cluster: "team-1", isVisit: true };
+  lab.report(Array.from({ length: 1_000 }, (_, n) => ({ ...row, service: `${n}`.padEnd(100, "-") })));
+  lab.world.run(2_000);
+  const visited = lab.world.hubs.get("east")?.features.view.traffic.visits.all(lab.world.now) ?? [];
+  expect(visited.length).toBeGreaterThan(100);
+  expect(visited.length).toBeLessThanOrEqual(MAX_VISITED);
+  expect(visited).toContainEqual(expect.objectContaining({ namespace: "default", service: "api" }));
 });

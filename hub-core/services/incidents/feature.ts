@@ -112,6 +112,7 @@ export function countedOf(rows: readonly TrafficRow[], now: Millis): Counted[] {
         failed: errorsOf(row),
         abandoned: abandonedOf(row),
         failovers,
+        isOfCallers: row.site === "" && !row.isVisit,
       };
     });
 }

@@ -12,7 +12,7 @@ import type { RecordOf } from "../../base/wire/record-kind.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import { bySeniority } from "../../catalog/view/seniority.ts";
 import type { Host } from "../../hub/feature.ts";
-import { INCIDENTS_SINCE, OUTSIDE_SINCE } from "../versions.ts";
+import { INCIDENTS_SINCE, OUTSIDE_SINCE, VISITS_SINCE } from "../versions.ts";
 import type { Absence } from "./absence.ts";
 import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentEnd, type IncidentRequest } from "./answers.ts";
@@ -70,6 +70,9 @@ export class Incidents {
   #machine: readonly MachineWarning[] = [];
   #rules: unknown;
   #sick: unknown;
+  #visits: unknown;
+  /** Whether any service had a site or a recent visit at the last review. */
+  #hasVisitors = false;
   #isRecorder = false;
   #absence: Absence | null = null;
   #seenHubs = -1;
@@ -115,13 +118,14 @@ export class Incidents {
 
   /** Notes the changes of other features. Each of their values stays the same object until it changes. */
   review(): void {
-    const { active, declarations, passiveHealth } = this.#hub;
+    const { active, declarations, passiveHealth, traffic } = this.#hub;
     if (active.services.size > 0) {
       // A change of an active cluster can begin or end an outage without any new record.
       this.#isStale ||= active.store.all !== this.#decisions && this.#ledger.hasOpen;
       this.#decisions = active.store.all;
     }
-    this.#isStale ||= passiveHealth.sick !== this.#sick;
+    this.#isStale ||= passiveHealth.sick !== this.#sick || traffic.visits.latest !== this.#visits;
+    this.#visits = traffic.visits.latest;
     this.#sick = passiveHealth.sick;
     if (declarations.rules === this.#rules) return;
     this.#rules = declarations.rules;
@@ -192,7 +196,7 @@ export class Incidents {
         "forbidden",
         `Incident ${id} also concerns others. Use a token that is not limited to namespaces.`,
       );
-    if (this.#hasOldHub)
+    if (this.#hasHubBefore(OUTSIDE_SINCE))
       return refused(
         503,
         "hub_outdated",
@@ -228,7 +232,7 @@ export class Incidents {
   }
 
   tick(ctx: Context): void {
-    const { self, startedAt, catchUp, declarations, registry } = this.#hub;
+    const { self, startedAt, catchUp, declarations, registry, traffic } = this.#hub;
     const { now } = ctx;
     // The hub reads its declarations later in its first step.
     if (this.#rules === undefined) return;
@@ -250,6 +254,10 @@ export class Incidents {
       reads += clusters.length;
       return clusters;
     };
+    const visits = this.#hasHubBefore(VISITS_SINCE) ? [] : traffic.visits.all(now);
+    const hasSite = (namespace: string, service: string): boolean =>
+      declarations.visited.has(`${namespace}/${service}`);
+    this.#hasVisitors = declarations.visited.size + visits.length > 0;
     const scene: Scene = {
       self,
       startedAt,
@@ -267,9 +275,12 @@ export class Incidents {
       },
       isSettled,
       sites: NO_FINDINGS,
-      hasOldHub: this.#hasOldHub,
+      hasOldHub: this.#hasHubBefore(OUTSIDE_SINCE),
       isClosed: (namespace, service) => declarations.closed.has(`${namespace}/${service}`),
-      hasSite: (namespace, service) => declarations.visited.has(`${namespace}/${service}`),
+      hasSite,
+      visits,
+      isVisited: (namespace, service) =>
+        hasSite(namespace, service) || (visits.length > 0 && traffic.visits.has(namespace, service, now)),
     };
     this.#publishAlarms(scene, ctx);
     const revisions = this.#isRecorder ? this.#recorder.review({ ...scene, sites: this.sites.findings() }, ctx) : [];
@@ -282,9 +293,9 @@ export class Incidents {
     this.#nextReviewAt = Math.max(this.#nextReviewAt, now + Math.floor(reads * PAUSE_MS_PER_READ));
   }
 
-  get #hasOldHub(): boolean {
+  #hasHubBefore(version: number): boolean {
     const hubs = [...this.#hub.registry.catalog.hubs()];
-    return hubs.some(({ state, record }) => !isGone(state) && record !== null && record.protocol < OUTSIDE_SINCE);
+    return hubs.some(({ state, record }) => !isGone(state) && record !== null && record.protocol < version);
   }
 
   #mayChangeFaults(notice: Notice): boolean {
@@ -298,8 +309,9 @@ export class Incidents {
       this.#seenHubs = this.#hub.registry.catalog.changes.hubs;
       return this.#seenHubs !== seen;
     }
+    if (this.#recorder.vanished.mayChangeWith(notice.rumor)) return true;
     // The other hubs read clusters only for their alarms about visitors.
-    if (!this.#isRecorder && this.#hub.declarations.visited.size === 0 && !this.#errors.isRaised) return false;
+    if (!this.#isRecorder && !this.#hasVisitors && !this.#errors.isRaised) return false;
     if (body.kind === "cluster" && (isTroubled(body) || body.failingEndpoints.length > 0)) return true;
     const isAboutCluster = body.kind === "cluster" || body.kind === "tombstone" || body.kind === "withdrawn";
     return (
@@ -323,12 +335,12 @@ export class Incidents {
   }
 
   /**
-   * The services whose checks fail although they may answer, those whose errors no hub reports any more, and those of
-   * sites whose errors another hub reports.
+   * The services whose checks fail although they may answer, those whose errors no hub reports any more, and the visited
+   * ones whose errors another hub reports.
    */
   #doubts(scene: Scene): Doubt[] {
-    if (this.#hub.declarations.visited.size === 0) return [];
-    const { catalog, alarms, self, now, hasSite } = scene;
+    if (!this.#hasVisitors) return [];
+    const { catalog, alarms, self, now, isVisited } = scene;
     const raised = [...alarms].flatMap(([hubId, { errors }]) =>
       isGone(catalog.hub(hubId)?.state ?? "left") ? [] : errors.map((alarm) => ({ ...alarm, hubId })),
     );
@@ -338,7 +350,7 @@ export class Incidents {
       .filter((fault) => !raised.some((alarm) => isAbout(alarm, fault)));
     const doubted = [...[...downServices(scene, true)].filter(({ mayServe }) => mayServe), ...silent];
     const elsewhere = raised.filter(
-      ({ hubId, namespace, service }) => hubId !== self.hubId && hasSite(namespace, service),
+      ({ hubId, namespace, service }) => hubId !== self.hubId && isVisited(namespace, service),
     );
     return [
       ...doubted.map(({ namespace, name, since }) => ({ namespace: namespace ?? "", service: name, since })),

@@ -5,7 +5,7 @@ import { INCIDENT_SLOTS, type Report } from "./records.ts";
 
 function reportOf(name: string, endedAt: number | null, revision = 1): Report {
   const place = { namespace: "default", region: "r", clusterId: name, services: [] };
-  const faults = [{ kind: "cluster", name, ...place, since: 0, end: null, seen: [] } as const];
+  const faults = [{ kind: "cluster", name, ...place, since: 0, end: null, hasVanished: false, seen: [] } as const];
   return {
     revision,
     beganAt: 0,

@@ -9,15 +9,26 @@ import type { DurationMs, Millis } from "../../base/types.ts";
 import { type Codec, encode } from "../../base/wire/codec.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
 import type { Host } from "../../hub/feature.ts";
+import { RECENT_MS } from "../traffic/recent-visits.ts";
 import { returnNear } from "./absence.ts";
 import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemainingOf } from "./evidence.ts";
-import { causesFirst, findFaults, hurtsVisitors, isAnswering, outcomeOf, subjectOf } from "./faults.ts";
+import {
+  causesFirst,
+  findFaults,
+  hurtsVisitors,
+  isAnswering,
+  outcomeOf,
+  sharedBy,
+  sizeOf,
+  subjectOf,
+} from "./faults.ts";
 import { incidentFor } from "./grouping.ts";
 import { keepDecisions } from "./kept-decisions.ts";
 import type { Ledger } from "./ledger.ts";
 import { affectedService, type Fault, fault as faultCodec, priorChange, type Report } from "./records.ts";
 import type { Found, Scene } from "./scene.ts";
 import { trialEndOf } from "./trial.ts";
+import { VanishedServices } from "./vanished-services.ts";
 
 /** A report that was written in this step. `before` is null if it opened the incident. */
 export interface Revision {
@@ -54,6 +65,7 @@ const BYTES = { faults: 6_144, services: 2_048, changes: 2_048 };
 const MAX_DRAFTED = 256;
 
 export class Recorder {
+  readonly vanished = new VanishedServices();
   readonly #hub: Sources & Pick<Host, "config" | "metrics">;
   readonly #ledger: Ledger;
   /** Since when a fault has belonged to no incident. */
@@ -83,12 +95,15 @@ export class Recorder {
     this.#gatheringSince = null;
     this.#faultlessSince.clear();
     this.#endpointsSince.clear();
+    this.vanished.forget();
     this.#dueAt = Number.POSITIVE_INFINITY;
   }
 
   review(scene: Scene, ctx: Context): Revision[] {
     this.#dueAt = Number.POSITIVE_INFINITY;
     const drafts = this.#draft(this.#find(scene), scene);
+    // A fault that waits for a successful visit ends when the visits are no longer recent.
+    if (drafts.length > 0) for (const { at } of scene.visits) this.#wakeAt(at + RECENT_MS);
     const faultlessSince = this.#faultlessSince;
     this.#faultlessSince = new Map();
     const lasting = new Set(drafts.flatMap(({ current }) => [...current]));
@@ -104,7 +119,7 @@ export class Recorder {
   /** Leaves out the faults that have lasted since a person ended their incident (INC-15). */
   #find(scene: Scene): Found[] {
     const recorded = this.#ledger.open().flatMap(({ report }) => report.faults);
-    const found = findFaults(scene, recorded).map((fault) => ({
+    const found = findFaults(scene, recorded, this.vanished.find(scene, recorded, this.#ledger)).map((fault) => ({
       ...fault,
       since: this.#endpointsSince.get(subjectOf(fault)) ?? fault.since,
     }));
@@ -215,7 +230,7 @@ export class Recorder {
     const faults = fitting(all.toSorted(weightiestFirst(all)), faultCodec, BYTES.faults);
     const listed = new Set(faults.map(subjectOf));
     const unlisted = Math.max(before?.unlisted ?? 0, [...current].filter((subject) => !listed.has(subject)).length);
-    const hasGrown = all.length > (before?.faults.length ?? 0);
+    const hasGrown = sizeOf(all) > sizeOf(before?.faults ?? []);
     const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(faults, sources) : [])];
     const distinct = [...new Map(named.map((service) => [`${service.namespace}/${service.name}`, service])).values()];
     const services = fitting(withRemainingOf(distinct, faults, sources, scene), affectedService, BYTES.services);
@@ -268,7 +283,12 @@ function join({ faults, current }: Draft, { occurrence: _, notBefore: __, ...fau
   const index = faults.findIndex((each) => subjectOf(each) === subject);
   const known = faults[index];
   if (known)
-    faults[index] = { ...known, end: null, seen: fault.seen.length > known.seen.length ? fault.seen : known.seen };
+    faults[index] = {
+      ...known,
+      ...sharedBy(known, fault),
+      end: null,
+      seen: fault.seen.length > known.seen.length ? fault.seen : known.seen,
+    };
   else if (faults.length < MAX_DRAFTED || fault.kind !== "cluster") faults.push(fault);
 }
 

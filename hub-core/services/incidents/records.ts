@@ -16,7 +16,7 @@ import {
 import { type RecordOf, recordKind } from "../../base/wire/record-kind.ts";
 import { MAX_OUTSIDE_URLS } from "../declaration/observed.ts";
 import { USUAL_RULES } from "../record-rules.ts";
-import { INCIDENTS_SINCE, OUTSIDE_SINCE } from "../versions.ts";
+import { INCIDENTS_SINCE, OUTSIDE_SINCE, VISITS_SINCE } from "../versions.ts";
 import { outsideView } from "./outside-views.ts";
 
 /** Number of incidents in one hub's log. */
@@ -71,6 +71,8 @@ export const fault = struct({
   since: uint,
   end: nullable(struct({ at: uint, outcome: extended(FAULT_OUTCOMES, { dismissed: "removed", merged: "removed" }) })),
   seen: list(struct({ hubId: id, region: id, detail: text(DETAIL_BYTES) }), 2),
+  /** True for a service that lost its last cluster while it had visitors. The fault outlasts the memory of the visits. */
+  hasVanished: since(VISITS_SINCE, bool, false),
 });
 export type Fault = Decoded<typeof fault>;
 

@@ -5,6 +5,7 @@ import type { ClusterId, HubId, HubIdentity, Millis } from "../../base/types.ts"
 import type { ClusterRecord } from "../../base/wire/catalog.ts";
 import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import type { ServingState } from "../serving/serving.ts";
+import type { LastVisit } from "../traffic/records.ts";
 import type { Absence } from "./absence.ts";
 import { type Alarms, DETAIL_BYTES, type ErrorAlarm, type Fault } from "./records.ts";
 
@@ -52,6 +53,10 @@ export interface Scene {
   isSettled(alarm: ErrorAlarm): boolean;
   /** True if a site sends its visitors to this service. */
   hasSite(namespace: string, service: string): boolean;
+  /** The recent visits through `mpreg.fetch`. They are left out while a live hub would end their incidents. */
+  readonly visits: readonly LastVisit[];
+  /** True if the service has a site, or is among `visits`. */
+  isVisited(namespace: string, service: string): boolean;
   /** True if all its sites are in maintenance. */
   isClosed(namespace: string, service: string): boolean;
 }
@@ -64,6 +69,7 @@ export const NOWHERE = {
   clusterId: null,
   services: [],
   end: null,
+  hasVanished: false,
   notBefore: 0,
 } as const;
 

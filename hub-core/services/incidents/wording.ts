@@ -60,8 +60,11 @@ export function summaryOf(report: Report): string {
     }
     case "service":
       return `${titled("Service", named("service"))} had no healthy cluster left${evidence}.`;
-    case "endpoint":
-      return `An endpoint of ${titled("cluster", named("endpoint"))} was taken out of service${evidence}.`;
+    case "endpoint": {
+      const ids = named("endpoint");
+      const services = report.faults.flatMap((fault) => (fault.kind === "endpoint" ? fault.services : []));
+      return `An endpoint of ${titled("cluster", ids)} lost the visitors of ${listed(services)}${ids.length > 1 ? evidenceAt(cause.name) : evidence}.`;
+    }
     case "site":
       return `${titled("Site", named("site"))} failed the check from outside${evidence}.`;
     case "address":
@@ -92,8 +95,11 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
   const current = (kind: Fault["kind"]): string[] =>
     faults.filter((fault) => fault.kind === kind && !fault.end).map(({ name }) => name);
   const names = (list: readonly AffectedService[]): string => listed(list.map(({ name }) => name));
-  if (current("service").length > 0)
-    return `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no healthy cluster is left to serve them.`;
+  if (current("service").length > 0) {
+    const hasVanished = faults.some((fault) => fault.hasVanished && !fault.end);
+    const remedy = hasVanished ? " If the service was retired on purpose, end this incident." : "";
+    return `Visitors of ${listed(current("service"))} get errors${untilFallback(current("service"), services)}, because no healthy cluster is left to serve them.${remedy}`;
+  }
   const stranded = services.filter(({ remaining }) => remaining.every(isFallback));
   if (stranded.some(({ name }) => current("errors").includes(name)))
     return `Visitors of ${listed(current("errors"))} get errors, and no other cluster can take over.`;

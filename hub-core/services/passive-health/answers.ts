@@ -1,7 +1,7 @@
 /** Adds the verdicts to the API's clusters. Only a site's ejections are in a record, and never their evidence. */
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { HubId } from "../../base/types.ts";
-import type { ClusterAnswer } from "../../catalog/registry/requests/answers.ts";
+import type { RegistryAnswers } from "../../catalog/registry/index.ts";
 import type { SickEndpoint } from "./sick-endpoint.ts";
 
 export interface SickEndpointAnswer {
@@ -27,7 +27,9 @@ declare module "../../catalog/registry/requests/registry-requests.ts" {
   }
 }
 
-export function withSickEndpoints(cluster: ClusterAnswer, sick: readonly SickEndpoint[]): ClusterAnswer {
+type Cluster = RegistryAnswers["cluster-get"];
+
+export function withSickEndpoints(cluster: Cluster, sick: readonly SickEndpoint[]): Cluster {
   const own = sick
     .filter(({ clusterId, namespace }) => clusterId === cluster.cluster_id && namespace === cluster.namespace)
     .map(({ service, url, isEjected, since, detail, hubId }) => ({

@@ -1,10 +1,13 @@
 import { answered } from "../../base/problem.ts";
+import type { RecordOf } from "../../base/wire/record-kind.ts";
 import type { Feature } from "../../hub/feature.ts";
 import { extended, forCaller, inNamespace, onePage, READ } from "../../hub/requests/rules.ts";
 import type { TrafficBatch } from "./batches.ts";
 import { Ledger } from "./ledger.ts";
 import { reportsUptime, trafficMetrics } from "./metrics.ts";
 import { type TrafficPart, type TrafficQuery, uncountedIn } from "./parts.ts";
+import { RecentVisits } from "./recent-visits.ts";
+import { visitsRecord } from "./records.ts";
 import type { RequestQuery, RequestsPart } from "./request-list.ts";
 import type { StoredJournal, TrafficWrite } from "./rows.ts";
 import { UptimeWatch } from "./uptime-watch.ts";
@@ -12,7 +15,8 @@ import { UptimeWatch } from "./uptime-watch.ts";
 declare module "../../base/machine/feature-types.ts" {
   interface FeatureTypes {
     traffic: {
-      state: { readonly ledger: Ledger; readonly uptime: UptimeWatch };
+      state: { readonly ledger: Ledger; readonly uptime: UptimeWatch; readonly visits: RecentVisits };
+      record: RecordOf<typeof visitsRecord>;
       request:
         | { readonly kind: "traffic-read"; readonly query: TrafficQuery }
         | { readonly kind: "requests-read"; readonly query: RequestQuery };
@@ -40,8 +44,15 @@ const OF_THIS_HUB = { ...READ, needsCatalog: () => false } as const;
 export const traffic: Feature<"traffic", "declarations"> = {
   name: "traffic",
   needs: ["declarations"],
-  records: [],
-  open: (hub, { stored }) => ({ ledger: new Ledger(hub, stored.trafficJournal ?? null), uptime: new UptimeWatch(hub) }),
+  records: [visitsRecord],
+  open: (hub, { stored }) => {
+    const [ledger, visits] = [new Ledger(hub, stored.trafficJournal ?? null), new RecentVisits(hub)];
+    ledger.listeners.push((rows, _, now) => visits.count(rows, now));
+    return { ledger, uptime: new UptimeWatch(hub), visits };
+  },
+  tick: (hub, ctx) => hub.traffic.visits.tick(ctx),
+  nextDeadline: (hub) => hub.traffic.visits.nextDeadline(),
+  recordChanged: (hub, { origin, body }) => hub.traffic.visits.changed(origin, body?.visits ?? []),
   save: (hub, ctx) => {
     hub.traffic.ledger.tick(ctx);
     if (hub.departure.state !== "leaving") hub.traffic.uptime.tick(ctx);

@@ -13,9 +13,9 @@ import { regionLinksOf } from "../parts/planet/region-link.ts";
 import { WorstWeakSpot } from "../parts/weak-spots.tsx";
 import { clockTime, counted } from "../parts/wording.ts";
 import { usePlanet } from "../planet.ts";
-import { useDeclared } from "../services.ts";
+import { useDeclared, useSickClusters } from "../services.ts";
 import { useIncidents, useRecentTraffic } from "../traffic.ts";
-import { bannerTone, type Fault, faultsOf } from "./faults.ts";
+import { bannerTone, type Fault, faultsOf, worstFirst } from "./faults.ts";
 import { impactOnClients, impactOnWrites } from "./impact.ts";
 import { pollHubs, reports } from "./polling.ts";
 import { calmHeadline, sickFaults, visitorFaults } from "./visitors.ts";
@@ -31,11 +31,7 @@ export function Banner(): VNode {
   const [declared, traffic] = [useDeclared(), useRecentTraffic()];
   const incidents = useIncidents({ state: "open" });
   const open = incidents.data?.incidents ?? [];
-  // Every sick endpoint opens an incident, so a calm federation gets no further requests.
-  const mayBeSick = open.length > 0;
-  const sick = useLive(`sick clusters ${mayBeSick}`, async () =>
-    mayBeSick ? (await answer(api.clusters.$get({ query: { endpoints: "sick" } }))).clusters : [],
-  );
+  const sick = useSickClusters();
   if (problem)
     return (
       <Box tone="bad" headline={`Status unknown: ${problem.detail}`}>
@@ -51,7 +47,8 @@ export function Banner(): VNode {
   // Old figures would hide errors that have begun since.
   const recent = traffic.problem ? null : traffic.data;
   const ofVisitors = visitorFaults(declared.data, recent);
-  const found = [...ofVisitors, ...faultsOf(planet.nodes, writes, regionLinksOf(planet), planet.omitted), ...sickFaults(sick.data ?? [])];
+  const ofPlanet = faultsOf(planet.nodes, writes, regionLinksOf(planet), planet.omitted);
+  const found = [...ofVisitors, ...worstFirst([...ofPlanet, ...sickFaults(sick)])];
   const faults = found.length > 0 ? found : open.slice(0, 1).map(incidentFault);
   const [worst] = faults;
   if (!worst) {

@@ -54,6 +54,10 @@ export function faultsOf(
     ),
     ...linkFaults(regionLinks.filter(({ trouble, regions }) => trouble && regions.every(runs))),
   ];
+  return worstFirst(faults);
+}
+
+export function worstFirst(faults: readonly Fault[]): Fault[] {
   return ["bad", "doubtful", "resting"].flatMap((tone) => faults.filter((fault) => fault.tone === tone));
 }
 

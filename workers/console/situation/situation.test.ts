@@ -6,7 +6,7 @@ import type { PlanetNode } from "../planet.ts";
 import { bannerTone, faultsOf } from "./faults.ts";
 import { impactOnClients, impactOnWrites } from "./impact.ts";
 import { dueHubs, type GroupReport, type HubStatus, type Reports, reportOf, withReport } from "./reports.ts";
-import { calmHeadline, visitorFaults } from "./visitors.ts";
+import { calmHeadline, sickFaults, visitorFaults } from "./visitors.ts";
 import { writesOf } from "./writes.ts";
 
 const position = { latitude: 0, longitude: 0 };
@@ -174,5 +174,16 @@ test("a lost region or cluster turns the banner red only if clients are harmed",
     ["us is down", "doubtful", "bad"],
     ["1 of 2 clusters is down", "doubtful", "bad"],
     ["ap is draining", "resting", "bad"],
+  ]);
+});
+
+test("the banner names the sick copy that keeps its visitors before those that have lost them", () => {
+  const sick = { service: "web", url: "", since_at: "2027-01-01T00:00:00Z", reason: "7 of 7 failed", seen_by: "h" };
+  const lost = { cluster_id: "a", sick_endpoints: [{ ...sick, ejected: true }] };
+  const keeping = { cluster_id: "b", sick_endpoints: [{ ...sick, ejected: false }] };
+  expect(sickFaults([{ cluster_id: "c" }])).toEqual([]);
+  expect(sickFaults([lost])).toMatchObject([{ title: "a has lost the visitors of web (7 of 7 failed)" }]);
+  expect(sickFaults([lost, keeping])).toMatchObject([
+    { tone: "bad", link: ["cluster", { id: "b" }], reason: "Endpoints of a are sick too." },
   ]);
 });

@@ -13,7 +13,9 @@ export function visitorFaults(declared: SiteList | null, recent: Traffic | null)
 
 /** One fault names all sick clusters, so that many of them do not fill the headline. */
 export function sickFaults(clusters: readonly Pick<Cluster, "cluster_id" | "sick_endpoints">[]): Fault[] {
-  const all = clusters.flatMap(({ cluster_id: id, sick_endpoints = [] }) => sick_endpoints.map((one) => ({ ...one, id })));
+  const all = clusters.flatMap(({ cluster_id: id, sick_endpoints = [] }) =>
+    sick_endpoints.map((one) => ({ ...one, id })),
+  );
   const worst = all.find(({ ejected }) => !ejected) ?? all[0];
   if (!worst) return [];
   const others = [...new Set(all.map(({ id }) => id))].filter((id) => id !== worst.id);

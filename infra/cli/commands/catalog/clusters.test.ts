@@ -90,3 +90,16 @@ test("list warns if the hubs are not synced", async () => {
   await edge.run("clusters", "--json");
   expect(written).toHaveBeenCalledWith(expect.stringContaining("may be incomplete"));
 });
+
+test.each([
+  [true, "lost visitors", "has lost the visitors of web"],
+  [false, "fails visitors", "fails the visitors of web, and keeps them"],
+])("list and show name an endpoint that passes its check and is sick (ejected: %s)", async (ejected, state, text) => {
+  const since_at = "2027-05-01T12:00:00.000Z";
+  const sick_endpoints = [{ service: "web", url: "http://a", ejected, since_at, reason: "7 of 7 failed" }];
+  const facts = { cluster_id: "a", state: "passing", vouched: true, load: 0, endpoints: [], services: [] };
+  const cluster = { ...facts, sick_endpoints };
+  edge.says = ({ url }) => [200, url.includes("?") ? { clusters: [cluster], next_cursor: null } : cluster];
+  expect((await edge.run("clusters", "list")).out).toContain(`passing, ${state}`);
+  expect((await edge.run("clusters", "show", "a")).out).toContain(`http://a ${text}: 7 of 7 failed, since ${since_at}`);
+});

@@ -35,7 +35,7 @@ const group = (more: object) => ({
   ...more,
 });
 
-const IS_LIST = /^\/api\/(incidents|canaries|active|clusters\?agent_token)/;
+const IS_LIST = /^\/api\/(incidents|canaries|active|clusters\?(agent_token|endpoints))/;
 const NOTHING_LISTED = [200, { clusters: [], canaries: [], services: [], incidents: [], next_cursor: null }] as const;
 
 const CONSENSUS: Record<string, unknown> = {
@@ -238,4 +238,20 @@ test("status warns from 80 % of a limit at which registrations are refused", asy
   const { out } = await edge.run("status");
   expect(out).toContain("catalog_space: 81 % used (26.0 of 32.0 MiB). Remove clusters");
   expect(out).not.toContain("cluster_slots");
+});
+
+test("status names a copy that has lost its visitors, although all clusters pass their checks", async () => {
+  const since_at = "2027-05-01T12:00:00.000Z";
+  const sick_endpoints = [{ service: "web", url: "http://a", ejected: true, since_at, reason: "7 of 7 failed" }];
+  edge.says = ({ url }) => {
+    // A hub of 0.5.0 ignores the filter, and lists the cluster b too.
+    if (url.endsWith("endpoints=sick"))
+      return [200, { clusters: [{ cluster_id: "a", sick_endpoints }, { cluster_id: "b" }] }];
+    if (IS_LIST.test(url)) return NOTHING_LISTED;
+    return [200, url === "/api/registry/status" ? REGISTRY : {}];
+  };
+  const text = (await edge.run("status")).out.replace(/\s+/g, " ");
+  expect(text).toContain("1 with sick endpoints");
+  expect(text).toContain(`a: http://a has lost the visitors of web: 7 of 7 failed, since ${since_at}`);
+  expect(JSON.parse((await edge.run("status", "--json")).out).sick).toEqual([{ cluster_id: "a", sick_endpoints }]);
 });

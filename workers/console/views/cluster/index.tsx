@@ -66,7 +66,9 @@ function State({ of: cluster }: { of: Cluster }) {
             ? "It counts as healthy, but answers visitors with 5xx or broken bodies."
             : !isSick && cluster.reason,
           Visitors: sick && <SickEndpoints sick={sick} />,
-          Since: !isFailing && !isSick && <SinceTime since={{ at: Date.parse(cluster.state_since_at), isExact: true }} />,
+          Since: !isFailing && !isSick && (
+            <SinceTime since={{ at: Date.parse(cluster.state_since_at), isExact: true }} />
+          ),
           Window:
             maintenance &&
             `${clockTime(Date.parse(maintenance.starts_at))} to ${clockTime(Date.parse(maintenance.ends_at))}`,

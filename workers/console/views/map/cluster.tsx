@@ -24,7 +24,8 @@ export function ClusterDetails({ id }: { id: string }) {
             facts={{
               State: (
                 <>
-                  <Badge state={data.sick_endpoints ? servingState(data, null) : data.state} /> {data.state !== "passing" && <span class="dim">{data.reason}</span>}
+                  <Badge state={data.sick_endpoints ? servingState(data, null) : data.state} />{" "}
+                  {data.state !== "passing" && <span class="dim">{data.reason}</span>}
                 </>
               ),
               Visitors: data.sick_endpoints && <SickEndpoints sick={data.sick_endpoints} />,

@@ -12,7 +12,7 @@ import { Requests } from "../../parts/requests.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { Errors, Incomplete } from "../../parts/traffic.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
-import { useDeclared, useOffered } from "../../services.ts";
+import { useDeclared, useOffered, useSickClusters } from "../../services.ts";
 import { useRecentTraffic, useTraffic } from "../../traffic.ts";
 import { DnsRecords } from "./dns-records.tsx";
 import { type Row, serviceRows, siteRows } from "./rows.ts";
@@ -26,13 +26,14 @@ export default function SitesView() {
   const declared = useDeclared();
   const offered = useOffered();
   const recent = useRecentTraffic();
+  const sick = useSickClusters();
   // Yesterday began up to 49 hours ago, if the clocks were set back in between.
   const days = useTraffic({ since: "49h", step: "hour", clusters: "failing" }, 30_000);
   const problem = declared.problem ?? offered.problem ?? recent.problem ?? days.problem;
   if (!declared.data) return problem ? <Notice problem={problem} /> : <Waiting />;
   const current = recent.problem ? null : recent.data;
   const sites = siteRows(declared.data, current);
-  const services = serviceRows(declared.data, offered.data ?? [], current);
+  const services = serviceRows(declared.data, offered.data ?? [], current, sick);
   const namespaces = new Set([...declared.data.sites, ...declared.data.services].map(({ namespace }) => namespace));
   const table = (caption: string, name: string, detail: string, rows: readonly Row[]) => (
     <Panel title={caption} aside={<span>"Now" is the last 3 minutes. Errors are 5xx or broken.</span>}>

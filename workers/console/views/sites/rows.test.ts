@@ -30,3 +30,19 @@ test("the row of a single_active service names its active cluster and its epoch"
   const [row] = serviceRows({ sites: [], services: [declared as ListedService] }, [], null);
   expect(row?.detail).toBe("2 of 2, active: a (epoch 3)");
 });
+
+test("a registered service is degraded while one of its endpoints is sick", () => {
+  const offered = ["web", "pay"].map((name) => ({
+    name,
+    clusters: 2,
+    healthy: 2,
+    regions: [],
+    capacity: null,
+    load: 0,
+  }));
+  const endpoint = { service: "pay", url: "", ejected: true, since_at: "", reason: "", seen_by: "" };
+  const rows = serviceRows({ sites: [], services: [] }, offered, null, [
+    { namespace: "shop", sick_endpoints: [endpoint] },
+  ]);
+  expect(rows.map(({ name, state }) => `${name} ${state}`)).toEqual(["pay degraded", "web up"]);
+});

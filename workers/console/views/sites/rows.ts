@@ -3,6 +3,7 @@
 import type { SiteList, SiteState } from "../../../../hub-core/apply/answers.ts";
 import type { ServiceAnswer } from "../../../../hub-core/catalog/registry/requests/answers.ts";
 import type { Traffic } from "../../../../hub-core/services/traffic/answers.ts";
+import type { Cluster } from "../../api.ts";
 import { isFailing, sumOf, tallyOf } from "../../figures.ts";
 
 export type Counted = Traffic["sites" | "services"][number];
@@ -36,7 +37,12 @@ export function siteRows({ sites }: SiteList, recent: Traffic | null): Row[] {
   return judged(rows, recent);
 }
 
-export function serviceRows({ services }: SiteList, offered: readonly ServiceAnswer[], recent: Traffic | null): Row[] {
+export function serviceRows(
+  { services }: SiteList,
+  offered: readonly ServiceAnswer[],
+  recent: Traffic | null,
+  sick: readonly Pick<Cluster, "namespace" | "sick_endpoints">[] = [],
+): Row[] {
   const declared = services.map(
     ({ name, namespace, healthy, clusters, cluster_count = clusters.length, state, active }): Row => {
       const countedIn = (traffic: Traffic) =>
@@ -54,7 +60,12 @@ export function serviceRows({ services }: SiteList, offered: readonly ServiceAns
       0,
       namesakes.reduce((rest, one) => rest - one.healthy, all.healthy),
     );
-    const state = healthy === 0 ? "down" : healthy < clusters ? "degraded" : "up";
+    const isSick = sick.some(
+      ({ namespace, sick_endpoints }) =>
+        sick_endpoints?.some(({ service }) => service === name) &&
+        namesakes.every((one) => one.namespace !== namespace),
+    );
+    const state = healthy === 0 ? "down" : healthy < clusters || isSick ? "degraded" : "up";
     const countedIn = (traffic: Traffic) =>
       traffic.services.filter(
         (one) => one.service === name && namesakes.every(({ namespace }) => namespace !== one.namespace),
