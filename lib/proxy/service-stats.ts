@@ -38,8 +38,8 @@ export class StatsByService {
 }
 
 /** Plain `/proxy` may be open to everyone, so its callers must not eject an endpoint for the visitors of a Worker. */
-export const CALLER_STATS = new StatsByService();
-export const VISITOR_STATS = new StatsByService();
+export const callerStats = new StatsByService();
+export const visitorStats = new StatsByService();
 
 const SAMPLES = 128;
 const LEAST_SAMPLES = 20;

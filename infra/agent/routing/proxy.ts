@@ -16,7 +16,7 @@ import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { ProxyLimits } from "../../../lib/proxy/failover.ts";
 import type { Leases } from "../../../lib/proxy/pipeline.ts";
 import type { RequestedPath } from "../../../lib/proxy/requested-path.ts";
-import { CALLER_STATS } from "../../../lib/proxy/service-stats.ts";
+import { callerStats } from "../../../lib/proxy/service-stats.ts";
 import { Trail } from "../../../lib/proxy/trail.ts";
 import { hasOwnToken, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import { LeaseKeeper, type LeaseSource } from "../../../lib/single-active/lease-keeper.ts";
@@ -66,7 +66,7 @@ export class LocalProxy {
     const { namespace = DEFAULT_NAMESPACE } = asked;
     const query: RouteQuery = {
       ...asked,
-      limit: String(CALLER_STATS.breadth(namespace, service, CANDIDATES, steadyNow())),
+      limit: String(callerStats.breadth(namespace, service, CANDIDATES, steadyNow())),
     };
     const settings = await this.#router.proxyFor(namespace, service);
     if (!settings) throw noCatalog(this.#router.failure);

@@ -11,7 +11,7 @@ import { type ProxyCall, spillableOf } from "../../../lib/proxy/constraints.ts";
 import { endpointOf } from "../../../lib/proxy/endpoint.ts";
 import type { AttemptEnd } from "../../../lib/proxy/failover.ts";
 import type { Leases } from "../../../lib/proxy/pipeline.ts";
-import { CALLER_STATS, type ServiceStats } from "../../../lib/proxy/service-stats.ts";
+import { callerStats, type ServiceStats } from "../../../lib/proxy/service-stats.ts";
 import type { Spillable } from "../../../lib/proxy/spilling/queues.ts";
 import type { Trail } from "../../../lib/proxy/trail.ts";
 import type { VisitSource } from "../../../lib/visit/source.ts";
@@ -45,7 +45,7 @@ export class AgentSource implements VisitSource {
   }
 
   get stats(): ServiceStats {
-    return CALLER_STATS.of(this.trail.namespace, this.trail.service);
+    return callerStats.of(this.trail.namespace, this.trail.service);
   }
 
   /** Throws `ProblemError` if there is no route. */

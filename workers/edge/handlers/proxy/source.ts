@@ -9,10 +9,10 @@ import { isSteered, type ProxyCall, spillableOf } from "../../../../lib/proxy/co
 import type { AttemptEnd } from "../../../../lib/proxy/failover.ts";
 import type { Leases } from "../../../../lib/proxy/pipeline.ts";
 import {
-  CALLER_STATS,
+  callerStats,
   type ServiceStats,
   type StatsByService,
-  VISITOR_STATS,
+  visitorStats,
 } from "../../../../lib/proxy/service-stats.ts";
 import type { Spillable } from "../../../../lib/proxy/spilling/queues.ts";
 import type { Trail } from "../../../../lib/proxy/trail.ts";
@@ -52,7 +52,7 @@ export class EdgeSource implements VisitSource {
     const { call, question, trail, isPublic, isVisit } = asked;
     this.#c = c;
     this.#asked = asked;
-    this.#allStats = isVisit ? VISITOR_STATS : CALLER_STATS;
+    this.#allStats = isVisit ? visitorStats : callerStats;
     this.trail = trail;
     this.spillable = spillableOf(call);
     this.#question = {
