@@ -1353,7 +1353,7 @@ test.each([
   expect(lab.outage).toMatchObject({ state: "open", severity: "critical" });
   lab.add("api-2");
   lab.world.run(12_000);
-  expect(lab.texts.at(-1)).toMatch(/^Service api recovered after/);
+  expect(lab.texts.at(-1)).toMatch(/^Service api recovered after .* Their requests were not counted\.$/);
 });
 
 test("INC-20: the outage of a visited service outlasts an operator's removal of its dead cluster", () => {

@@ -83,6 +83,8 @@ export function impactOf({ faults, services, endedAt, onOwnServers }: Report, ta
     const merged = faults.filter(isMerged).map(({ name }) => name);
     if (merged.length > 0) return `The failure of ${listed(merged)} goes on in another incident.`;
     if (faults.every(({ kind }) => kind === "certificate" || kind === "disk")) return "Nothing is left to do.";
+    if (faults.some(({ hasVanished }) => hasVanished))
+      return "Visitors got errors while the service had no cluster. Their requests were not counted.";
     // No count is ever known to be whole. Reports arrive late, and a process that stops loses its latest ones (INC-9).
     const { requests, failed } = totalOf(tally);
     const [some, all] = [failed, Math.max(failed, requests)].map((count) => count.toLocaleString("en"));
