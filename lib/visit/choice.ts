@@ -20,6 +20,7 @@ import { type HealthSource, healthOf } from "./source.ts";
 import { kindOf } from "./visit.ts";
 
 const MAX_PEERS_TRIED = 32;
+const SPREAD_OVER = 2;
 
 /** A service that is really down must neither delay every visitor nor use up the early calls of other services. */
 const WAIT_AGAIN_MS: DurationMs = 30_000;
@@ -81,7 +82,11 @@ export class VisitChoice implements Choice {
     const triesPeer = doubt?.failsAll && !active && (kept || doubt.state === "failing");
     const peer = triesPeer ? this.#peerFor(doubt, first[0]) : undefined;
     const lead = peer ?? kept;
-    this.trial = peer ? "peer" : (kept ? doubt?.failsAll : doubt && doubt.state !== "returning") ? "doubted" : null;
+    this.trial = peer
+      ? "peer"
+      : (kept ? doubt?.failsAll : doubt?.state === "failing" || isDoubted(doubt))
+        ? "doubted"
+        : null;
     this.isTrial = !lead && isDoubted(doubt) && open.some((other) => !isDoubted(this.#cautionOf(other)));
     this.named = lead ? [lead, ...open.filter((each) => !isSameEndpoint(each, lead))] : open;
     this.keepsFirst = kept
@@ -90,7 +95,7 @@ export class VisitChoice implements Choice {
 
     // A session stays, and a doubted endpoint needs its trials.
     const mayHost = (other: Target): boolean =>
-      !lead && !this.trial && (this.#cautionOf(other)?.state ?? "returning") === "returning";
+      !lead && !this.trial && !isDoubted(this.#cautionOf(other)) && this.#cautionOf(other)?.state !== "failing";
     this.spillable = source.spillable && { ...source.spillable, mayHost };
     this.page = rules.tellsPagesApart ? visit.path : undefined;
     this.mayEject = service.mayEject;
@@ -174,8 +179,19 @@ export class VisitChoice implements Choice {
     const trial =
       isWanted &&
       (passed.find((each) => this.#tries(each)) ?? unranked.find((each) => isFine(each) || this.#tries(each)));
-    if (trial) return [trial, ...open.filter((each) => !isSameEndpoint(each, trial))];
+    const lead = trial || (passed[0] && this.#cautionOf(passed[0])?.isOverloaded && this.#spread(all, isFine));
+    if (lead) return [lead, ...open.filter((each) => !isSameEndpoint(each, lead))];
     return open.length > 0 || this.#hasAnswer ? open : found;
+  }
+
+  /** The visitors of an overloaded endpoint go to the next two. If no endpoint has room, those with only trials share them. */
+  #spread(all: readonly Target[], isFine: (target: Target) => boolean): Target | undefined {
+    const hosts = [
+      all.filter(isFine).slice(0, SPREAD_OVER),
+      all.filter((each) => isDoubted(this.#cautionOf(each))),
+      all.slice(1),
+    ].find((each) => each.length > 0);
+    return hosts?.[Math.floor(this.#steadyDraw("spread") * hosts.length)];
   }
 
   #isInShare(target: Target, mayTry: boolean): boolean {
@@ -196,15 +212,23 @@ export class VisitChoice implements Choice {
     return this.#drawFor(caution) < trialsOf(caution) && sampler.takesTrial(target, Date.now());
   }
 
-  /** A visitor who may have a session stays on one side of a share. Trials must not always hit the same visitors. */
+  /** Trials must not always hit the same visitors. */
   #drawFor(caution: Cautioned): number {
-    const isSteady = (this.#session || this.#call.isAnsweredOnce) && !isDoubted(caution);
-    if (isSteady) return hash32(`${stickyKeyOf(this.#context.visit)} ${caution.url}`) / 2 ** 32;
+    return isDoubted(caution) ? this.#draw(caution.url) : this.#steadyDraw(caution.url);
+  }
+
+  /** A visitor who may have a session gets the same number with each request. */
+  #steadyDraw(subject: string): number {
+    if (!this.#session && !this.#call.isAnsweredOnce) return this.#draw(subject);
+    return hash32(`${stickyKeyOf(this.#context.visit)} ${subject}`) / 2 ** 32;
+  }
+
+  #draw(subject: string): number {
     this.#draws ??= new Map();
     // The sampler's draws follow each other evenly, so only one of them is independent.
-    if (!this.#draws.has(caution.url))
-      this.#draws.set(caution.url, this.#draws.size === 0 ? this.#health.sampler.draw() : Math.random());
-    return this.#draws.get(caution.url) as number;
+    if (!this.#draws.has(subject))
+      this.#draws.set(subject, this.#draws.size === 0 ? this.#health.sampler.draw() : Math.random());
+    return this.#draws.get(subject) as number;
   }
 
   #orLastResorts(found: Target[]): Target[] {

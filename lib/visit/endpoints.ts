@@ -81,9 +81,10 @@ export class Endpoints {
   }
 }
 
-/** The endpoint is suspect or ejected, so that each of its requests is a trial. */
+/** The endpoint is suspect or ejected and has not recovered, so that each of its requests is a trial. */
 export function isDoubted(caution: Caution | undefined): boolean {
-  return caution?.state === "suspect" || caution?.state === "ejected";
+  const isRelieved = caution?.share !== undefined && caution.trials === undefined;
+  return (caution?.state === "suspect" || caution?.state === "ejected") && !isRelieved;
 }
 
 /** The share of the new visitors' requests of this kind that the endpoint gets. */
@@ -92,7 +93,7 @@ export function shareOf(caution: Caution, kind: number, now: Millis): number {
   if (state === "failing") return 1;
   if (state === "returning") return share ?? Math.abs(now - changedAt) / RETURN_MS;
   const failsOnlyWrites = kinds.length > 0 && kinds.every(isWrite);
-  return failsOnlyWrites && !isWrite(kind) ? 0 : (share ?? WITHOUT_SHARES.share);
+  return failsOnlyWrites && isDoubted(caution) && !isWrite(kind) ? 0 : (share ?? WITHOUT_SHARES.share);
 }
 
 /** The share of the repeatable reads that test the endpoint. */

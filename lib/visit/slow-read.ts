@@ -83,7 +83,9 @@ export class SlowRead implements Hedging {
     const isTrial =
       (slow.isTrial && !this.#choice.holdsSession(target)) ||
       (this.#choice.isTrial && target === this.#choice.named[0]);
-    const isSilent = waitedMs >= this.#firstProbeMs && (isTrial || this.#isSilent(slow, waitedMs));
+    // The probe of an overloaded endpoint waits in its queue.
+    const mayProbe = !health.endpoints.cautioned.some(({ isOverloaded }) => isOverloaded);
+    const isSilent = waitedMs >= this.#firstProbeMs && (isTrial || (mayProbe && this.#isSilent(slow, waitedMs)));
     if (waitedMs >= RECONSIDER_MS && (isSilent || !this.#isSlowByNature)) health.keepFresh();
     const mayBeDown = this.#read.transport.probe ? isSilent && !isTrial : !this.#hasResponded(slow);
     if (mayBeDown && waitedMs >= RECONSIDER_MS && waitedMs < 2 * RECONSIDER_MS) health.reportUnreachable(target);
@@ -159,7 +161,7 @@ export class SlowRead implements Hedging {
 
   /** An application may render a page for the probe's path too. */
   #probeMs({ expected_latency_ms: wayMs = 0 }: Target): DurationMs {
-    return (this.#isSlowByNature ? RECONSIDER_MS : PROBE_MS) + 2 * (wayMs ?? 0) + 2 * this.#usualMs;
+    return (this.#isSlowByNature ? RECONSIDER_MS : PROBE_MS) + 2 * (wayMs ?? 0) + 1.5 * this.#usualMs;
   }
 
   #leastSilenceMs(target: Target): DurationMs {

@@ -16,6 +16,8 @@ const MAX_RECENT = 48;
 /** One visitor must not fill the window. */
 const MAX_OF_VISITOR = 5;
 const MAX_KINDS = 32;
+/** The usual time may be that of a nearer endpoint. */
+const PROMPT = { requests: 3, factor: 1.25, wayMs: 150 };
 const LEAST_POLLS = 3;
 /** A growing queue must not become usual step by step. So the kept times lie apart, and count only after a while. */
 const TIMES = { kept: 16, apartMs: 2_000, atOnce: 4, countAfterMs: 10_000 };
@@ -35,6 +37,14 @@ export class History {
   readonly #times = new BoundedMap<number, Pick<Sample, "at" | "ms">[]>(MAX_KINDS);
   /** The page that has most requests, if there is one (Boyer and Moore's majority vote). */
   #main = { page: 0, lead: 0 };
+
+  /** The starts of the latest requests that took hardly longer than usual. */
+  #promptAt: Millis[] = [];
+
+  /** The endpoint has served several requests promptly since this time. */
+  get promptSince(): Millis {
+    return this.#promptAt.length < PROMPT.requests ? -Infinity : Math.min(...this.#promptAt);
+  }
 
   get hasBad(): boolean {
     return this.#recent.some(({ isBad }) => isBad);
@@ -80,6 +90,8 @@ export class History {
       if (result === "unanswered") this.#learnTime(sample);
       return;
     }
+    if (result === "served" && ms <= PROMPT.factor * (usualMs ?? 0) + PROMPT.wayMs)
+      this.#promptAt = [...this.#promptAt, at].sort((a, b) => b - a).slice(0, PROMPT.requests);
     const mayBePoll = isSlow && !isBroken && !(isDocument && hangs(sample)) && usualMs === undefined;
     this.#recent.push({ id, at, result, ms, visitor, page, kind, isDocument, isBad, mayBePoll, isLearned: false });
     const own = this.#recent.filter((known) => known.visitor === visitor);

@@ -1,5 +1,6 @@
 /** Judges endpoints by the samples that reach this hub, and merges its verdicts with those of the other hubs. */
 
+import { BoundedMap } from "../../base/bounded-map.ts";
 import { usableEndpoints } from "../../base/checks/endpoints.ts";
 import { inTurns } from "../../base/in-turns.ts";
 import { type CatalogView, isLean } from "../../base/machine/catalog-view.ts";
@@ -76,6 +77,8 @@ const PARTIAL_RECOVERY = { served: 20, orAfterMs: 60_000 };
 const REMEMBER_MS: DurationMs = 1_800_000;
 /** Further failures renew a verdict, because its hub may restart or get no samples, and would then end it. */
 const RENEW_MS: DurationMs = IDLE_MS / 3;
+/** A cut follows its cause within `noticedMs`. Moving visitors is of no use if no endpoint was prompt for `reliefMs`. */
+const OVERLOAD = { noticedMs: 1_500, reliefMs: 30_000, lastsMs: 60_000 };
 const REVIEW_EVERY_MS: DurationMs = 1_000;
 const SUM_UP_EVERY_MS: DurationMs = 2_000;
 const MAX_WATCHED = 512;
@@ -88,6 +91,8 @@ export class PassiveHealth {
   readonly #suspects = new Map<string, Caution>();
   /** The watched endpoints that have lost visitors lately. Shares are neither stored nor gossiped either. */
   readonly #shares = new Map<string, Share>();
+  /** When each service has last shown an overload. */
+  readonly #overloadedAt = new BoundedMap<string, Millis>(MAX_WATCHED);
   readonly #published = new Map<HubId, readonly Verdict[]>();
   /** The latest verdict on each endpoint. This hub's own may not be published yet. */
   readonly #latest = new Map<string, { readonly verdict: Verdict; readonly hubId: HubId }>();
@@ -137,7 +142,11 @@ export class PassiveHealth {
         unshared.push({ ...watched.name, state: "returning", changedAt: share.cutAt, kinds: [] });
     }
     for (const caution of byNamespace(unshared).slice(0, MAX_VERDICTS)) all.set(keyOf(caution), caution);
-    return Array.from(all, ([key, caution]) => ({ ...caution, ...this.#sharesOf(key, caution, now) }));
+    return Array.from(all, ([key, caution]) => ({
+      ...caution,
+      ...this.#sharesOf(key, caution, now),
+      ...(this.#isOverloaded(caution, now) && { isOverloaded: true }),
+    }));
   }
 
   #sharesOf(key: string, { state, changedAt }: Caution, now: Millis): Shares | null {
@@ -146,10 +155,7 @@ export class PassiveHealth {
     const [idleMs, untestedMs] = [now - Math.max(changedAt, sampledAt), now - Math.max(changedAt, testedAt)];
     const own = this.#shares.get(key)?.at(now, idleMs, untestedMs);
     // Another hub has judged the endpoint.
-    return (
-      own ??
-      (state === "returning" ? { share: returnedAfter(now - changedAt), trials: 0 } : trialsAfter(idleMs, untestedMs))
-    );
+    return own ?? (state === "returning" ? { share: returnedAfter(now - changedAt) } : trialsAfter(idleMs, untestedMs));
   }
 
   /** Takes the verdicts of any hub. */
@@ -161,7 +167,7 @@ export class PassiveHealth {
 
   sampled(samples: readonly Sample[], now: Millis): void {
     const current = samples.filter(({ at }) => now - at < WINDOW_MS);
-    for (const ofService of Map.groupBy(current, ({ namespace, service }) => `${namespace} ${service}`).values()) {
+    for (const ofService of Map.groupBy(current, serviceOf).values()) {
       const name = ofService[0] as Sample;
       const endpoints = this.#endpointsOf(name);
       const histories = [...endpoints.keys()].flatMap((key) => this.#watched.get(key)?.history ?? []);
@@ -206,11 +212,11 @@ export class PassiveHealth {
     const served = recent
       .slice(recent.findLastIndex(({ isBad }) => isBad) + 1)
       .filter((sample) => !doubt || (isProof(sample, doubt.kinds) && (bad.length > 0 || sample.at >= doubt.changedAt)));
-    const isSlow = 2 * bad.filter(({ result }) => result === "failed" || result === "cut").length < bad.length;
+    const isLoad = mayBeLoad(recent.slice(Math.max(0, recent.indexOf(bad[0] as Judged))));
     // An endpoint that was overloaded must take its part again before its peers are overloaded in turn.
-    const isDoubted = doubt !== undefined && !(isSlow && served.length >= RECOVERY.served);
+    const isDoubted = doubt !== undefined && !(isLoad && served.length >= RECOVERY.served);
     const share = this.#shares.get(key) ?? new Share();
-    share.follow({ isDoubted, isEjected: ejection !== undefined, isSlow, served: served.length }, now);
+    share.follow({ isDoubted, isEjected: ejection !== undefined, mayBeLoad: isLoad, served: served.length }, now);
     this.#shares.set(key, share);
     watched.testedAt = Math.max(bad.at(-1)?.at ?? 0, served.at(-1)?.at ?? 0);
   }
@@ -223,7 +229,7 @@ export class PassiveHealth {
     const all = Array.from(this.#watched, ([key, { name, history, writes }]) => {
       const recent = [history, writes].flatMap((each) => (each.hasBad ? each.recent(now) : []));
       const failures = recent.filter(({ isBad }) => isBad).length + Number(this.#isSick(key));
-      return { key, namespace: name.namespace, service: `${name.namespace} ${name.service}`, failures };
+      return { key, namespace: name.namespace, service: serviceOf(name), failures };
     });
     const worstFirst = Map.groupBy(
       all.toSorted((a, b) => b.failures - a.failures),
@@ -358,7 +364,8 @@ export class PassiveHealth {
       writes.acquit();
       return history.acquit();
     }
-    const isSuspect = found.peers !== "alike" && peers.length > 0;
+    const isOverloaded = this.#noteOverload(watched, found, endpoints, now);
+    const isSuspect = (found.peers !== "alike" || isOverloaded) && peers.length > 0;
     if ((isSuspect || this.#isSick(key)) && !servesAgain(found))
       this.#suspects.set(key, {
         ...name,
@@ -367,6 +374,33 @@ export class PassiveHealth {
         kinds,
         failsAll: lastedMs >= EJECT_AFTER_MS && failsAll(found, IN_A_ROW.toTryPeers),
       });
+  }
+
+  /**
+   * Returns whether the service's endpoints fail from their load (PASSIVE-13). The sign is an endpoint that was prompt
+   * with the first visitors of an overloaded peer, and is now overloaded itself. If all are slow anyway, none is prompt.
+   */
+  #noteOverload({ name, history }: Watched, { run }: Diagnosis, endpoints: Endpoints, now: Millis): boolean {
+    if (!mayBeLoad(run)) return false;
+    const keys = [...endpoints.keys()];
+    const hasPassedOn = (key: string): boolean => {
+      const share = this.#shares.get(key);
+      return (
+        key !== keyOf(name) &&
+        share?.mayBeLoad === true &&
+        history.promptSince > share.cutAt - OVERLOAD.noticedMs &&
+        now - share.cutAt < OVERLOAD.lastsMs
+      );
+    };
+    const hasRoom = (key: string): boolean =>
+      now - (this.#watched.get(key)?.history.promptSince ?? 0) < OVERLOAD.reliefMs;
+    if (!(this.#isOverloaded(name, now) ? keys.some(hasRoom) : keys.some(hasPassedOn))) return false;
+    this.#overloadedAt.renew(serviceOf(name), now);
+    return true;
+  }
+
+  #isOverloaded(name: EndpointName, now: Millis): boolean {
+    return Math.abs(now - (this.#overloadedAt.get(serviceOf(name)) ?? -Infinity)) < OVERLOAD.lastsMs;
   }
 
   #diagnose({ history, writes }: Watched, peers: readonly string[], now: Millis): Diagnosis | null {
@@ -539,6 +573,13 @@ function hasRecovered({ state, changedAt, kinds }: Verdict, recent: readonly Jud
   return (served.length >= RECOVERY.served || areWrites(kinds)) && proofs.length >= RECOVERY.ofFailedKinds;
 }
 
+/** A queue makes requests wait, or refuses some of them while others are served. */
+function mayBeLoad(run: readonly Judged[]): boolean {
+  const until = run.findLastIndex(({ isBad }) => isBad);
+  const errors = run.filter(({ result }) => result === "failed" || result === "cut").length;
+  return errors < 0.8 * (until + 1);
+}
+
 function isProof({ kind, isDocument }: Judged, failedKinds: readonly number[]): boolean {
   return isDocument || failedKinds.length === 0 || failedKinds.includes(kind);
 }
@@ -554,6 +595,10 @@ function isSick({ state }: Pick<Verdict, "state">): boolean {
 
 function nameOf({ namespace, service, cluster, endpoint }: EndpointName): EndpointName {
   return { namespace, service, cluster, endpoint };
+}
+
+function serviceOf({ namespace, service }: EndpointName): string {
+  return `${namespace} ${service}`;
 }
 
 function keyOf({ namespace, service, cluster, endpoint }: EndpointName): string {

@@ -27,15 +27,17 @@ export interface Standing {
   /** It is suspect or ejected. */
   readonly isDoubted: boolean;
   readonly isEjected: boolean;
-  /** Most of its bad samples are waits, not errors. */
-  readonly isSlow: boolean;
+  /** Its failures look like those of a queue. */
+  readonly mayBeLoad: boolean;
   /** The requests that it has served since its last failure, as far as they show a recovery. */
   readonly served: number;
 }
 
-export type Shares = Required<Pick<Caution, "share" | "trials">>;
+export type Shares = Pick<Caution, "trials"> & { readonly share: number };
 
 export class Share {
+  /** Describes the failures that have caused the latest cut. */
+  mayBeLoad = false;
   #cutAt: Millis = -Infinity;
   /** The share that it gets back at first. */
   #level = 1;
@@ -44,9 +46,10 @@ export class Share {
   #wasEjected = false;
   #served = 0;
 
-  follow({ isDoubted, isEjected, isSlow, served }: Standing, now: Millis): void {
+  follow({ isDoubted, isEjected, mayBeLoad, served }: Standing, now: Millis): void {
     if (isDoubted && served === 0 && this.#restoredAt !== null) {
-      const isCautious = isSlow || now - this.#cutAt < RELAPSE_MS;
+      this.mayBeLoad = mayBeLoad;
+      const isCautious = mayBeLoad || now - this.#cutAt < RELAPSE_MS;
       this.#level = isCautious ? Math.min(CAUTIOUS.most, CAUTIOUS.ofFormer * this.#restored(now)) : 1;
       [this.#cutAt, this.#restoredAt, this.#wasEjected] = [now, null, false];
     } else if (isDoubted && served === 0 && this.#served > 1) this.#cutAt = now;
@@ -74,7 +77,7 @@ export class Share {
 
   /** The endpoint has had no sample for `idleMs`, and none that could show its recovery for `untestedMs`. */
   at(now: Millis, idleMs: DurationMs, untestedMs: DurationMs): Shares {
-    if (this.#restoredAt !== null) return { share: rounded(this.#restored(now)), trials: 0 };
+    if (this.#restoredAt !== null) return { share: rounded(this.#restored(now)) };
     const { share, trials } = trialsAfter(idleMs, untestedMs);
     const earned = Math.min(PER_SUCCESS * this.#served, this.#ceiling(now));
     return { share: rounded(Math.max(share, earned)), trials: this.#served > 0 ? 1 : trials };

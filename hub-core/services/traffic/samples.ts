@@ -63,8 +63,10 @@ export interface Caution extends EndpointName {
   readonly failsAll?: boolean;
   /** The share of its new visitors that it keeps, from 0 to 1. A hub of 0.5.0 sends neither this nor `trials`. */
   readonly share?: number;
-  /** The share of the reads that test it although they would avoid it. Only reads that a peer may repeat do so. */
+  /** The share of the repeatable reads that test it. Absent once it has shown that it works with fewer visitors. */
   readonly trials?: number;
+  /** One peer cannot take all of its visitors, and hedges would only add to the load. */
+  readonly isOverloaded?: boolean;
 }
 
 /** The usual durations of a service whose requests are not all quick. A quiet isolate could not learn them itself. */
