@@ -5,7 +5,7 @@ import { Budget, RETRIES, RETRIES_PER_REQUEST } from "../hub-core/base/load/budg
 import { OVERLOADED } from "../hub-core/base/load/priorities.ts";
 import { randomUuid } from "../lib/http/random-ids.ts";
 import { ADDRESSED, isUrgent } from "../lib/http/urgent-calls.ts";
-import { UNSENT } from "../lib/proxy/ending.ts";
+import { isFaultOfEdge, UNSENT } from "../lib/proxy/ending.ts";
 import { pause, within } from "../lib/waits.ts";
 import { linkAbort, unlinkAfter } from "./abort-link.ts";
 import { reportStoppedTasks } from "./background.ts";
@@ -63,8 +63,6 @@ const PROBE_LOST_MS = 5_000;
 /** An edge counts as alive for this long after an answer. */
 const ALIVE_MS = 1_000;
 const NEEDS_TOKEN = /^\/api\/(?!route)/;
-/** The refusals that concern one edge, and not the service. */
-const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left", "region_removed"];
 /** In `wrangler dev`, a binding gives this answer while its Worker is not running. */
 const NOT_RUNNING = /^Worker "\S+" not found/;
 const GRANT = /^\/api\/(?:leases|clusters)$/;
@@ -423,7 +421,7 @@ async function refusalOf(method: string, response: Response): Promise<Failure | 
   if (status !== 503) return null;
   const problem = await problemOf(response.clone());
   if (problem.code === OVERLOADED) return "overloaded";
-  return EDGE_FAULTS.includes(problem.code) || problem.reached === false ? "unsent" : null;
+  return isFaultOfEdge(problem, problem.reached) ? "unsent" : null;
 }
 
 function isAlive(outcome: Outcome): boolean {

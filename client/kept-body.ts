@@ -35,6 +35,18 @@ export async function keepBody(request: Request, signal: AbortSignal): Promise<K
   return whole ? { body: whole, signal } : { ...guarded(first.getReader(), signal), again };
 }
 
+/** A gateway from HTTP/2 may give a GET an empty body. */
+export async function isEmpty({ body }: Request): Promise<boolean> {
+  const part = body?.getReader().read();
+  return (
+    !part ||
+    part.then(
+      ({ done }) => done,
+      () => false,
+    )
+  );
+}
+
 /** workerd ends a broken stream cleanly. Without a length, the service would take a part for the whole. */
 function guarded(reader: ReadableStreamDefaultReader, signal: AbortSignal): KeptBody {
   const broken = new AbortController();

@@ -1,7 +1,8 @@
 /** `mpreg.fetch`, which calls a service through the proxy of an edge (CLIENT-6). */
 import { changeable } from "./changeable-response.ts";
+import { problemOf } from "./errors.ts";
 import type { Failover, SendOptions } from "./failover.ts";
-import { keepBody } from "./kept-body.ts";
+import { isEmpty, type KeptBody, keepBody } from "./kept-body.ts";
 import { isRead } from "./retry.ts";
 import { dataCentreHint, positionOf } from "./route.ts";
 import { IS_BROWSER, IS_WORKER } from "./runtime.ts";
@@ -58,7 +59,11 @@ async function forward(
   else headers.delete("cf-connecting-ip");
   if (redirect === "manual") headers.set("x-mpreg-origin", new URL(request.url).origin);
   for (const [name, value] of inUtf8(added.headers)) headers.set(name, value);
-  const { body, again, signal } = await keepBody(request, added.signal ?? request.signal);
+  const hasNoBody = ["GET", "HEAD"].includes(request.method);
+  // A server may hand over such a request with a body, but no `fetch` can send it on.
+  if (hasNoBody && !(await isEmpty(request))) return bodyUnexpected(request.method);
+  const given = added.signal ?? request.signal;
+  const { body, again, signal }: KeptBody = hasNoBody ? { body: null, signal: given } : await keepBody(request, given);
   const init = {
     method: request.method,
     headers,
@@ -69,7 +74,34 @@ async function forward(
   };
   // Unlike `fetch`, a binding would keep the length of a body that has been replaced.
   if (!(body instanceof ReadableStream)) headers.delete("content-length");
-  return callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again });
+  return orPage(await callService(edges, path, init as RequestInit, { isForwarded: true, bodyAgain: again }));
+}
+
+/** The problem with which an edge would refuse the request. */
+function bodyUnexpected(method: string): Response {
+  const problem = {
+    type: "urn:mpreg:problem:body_unexpected",
+    title: "Bad request",
+    status: 400,
+    detail: `A ${method} request cannot have a body. Remove the body, or use POST.`,
+    code: "body_unexpected",
+  };
+  return Response.json(problem, { status: 400, headers: { "content-type": "application/problem+json" } });
+}
+
+/** An edge that cannot serve a browser adds a page to its problem, for the case that no other edge can either. */
+async function orPage(response: Response): Promise<Response> {
+  if (response.status !== 503 || response.headers.has("x-mpreg-attempts")) return response;
+  const { page, code } = await problemOf(response.clone());
+  if (typeof page !== "string") return response;
+  const headers = {
+    "content-type": "text/html; charset=utf-8",
+    "cache-control": "no-store",
+    "retry-after": "10",
+    "x-mpreg-attempts": "0",
+    "x-mpreg-error": code,
+  };
+  return new Response(page, { status: 503, headers });
 }
 
 async function callService(

@@ -5,6 +5,7 @@
 import { byLabel } from "../../hub-core/base/cluster-labels.ts";
 import { ID, optionNamed, TAG } from "../../hub-core/base/input/names.ts";
 import { versionMatcher } from "../../hub-core/base/input/version-range.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
 import { MAX_PATHS_OF_SERVICE } from "../../hub-core/catalog/routing/evidence.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, type RouteQuestion, STRATEGIES } from "../../hub-core/catalog/routing/index.ts";
 import { MEASURED_FORM, measuredPathOf } from "../paths/measured-parameter.ts";
@@ -25,6 +26,18 @@ const version: Parameter<string> = {
   },
 };
 
+const MAX_STICKY_LENGTH = 256;
+const shortKey = text(MAX_STICKY_LENGTH);
+
+/** The router uses only the hash of a key. A long one, such as a session's cookie, must not fill the log of decisions. */
+const sticky: Parameter<string> = {
+  schema: { type: "string", minLength: 1 },
+  read(given) {
+    if (given === "") return new Fault("at least 1 character");
+    return shortKey.read(given) instanceof Fault ? `hash-${hash32(given)}` : given;
+  },
+};
+
 const commas = (items: string): string[] => items.split(",");
 
 /** `test/routing/parameters.isolated.test.ts` sends each parameter along every path to a router. */
@@ -40,7 +53,7 @@ export const ROUTE_PARAMETERS = {
   ...byLabel(() => name(ID)),
   exclude: list(name(ID).read, MAX_EXCLUDED, commas),
   measured: list((path) => measuredPathOf(path) ?? new Fault(MEASURED_FORM), MAX_PATHS_OF_SERVICE, commas),
-  sticky: text(256),
+  sticky,
   limit: whole(1, MAX_LIMIT),
   max_age_ms: whole(0),
   explain: choice(["0", "1"], (given, options) => options.find((option) => option === given)),

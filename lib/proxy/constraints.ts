@@ -13,7 +13,7 @@ import {
 } from "../http/route-query.ts";
 import { type RequestedPath, requestedPath } from "./requested-path.ts";
 import type { Spillable } from "./spilling/queues.ts";
-import { MAX_PASSES, passesOf, proxyLoop } from "./upstream-request.ts";
+import { MAX_PASSES, ORIGIN_HEADER, passesOf, proxyLoop } from "./upstream-request.ts";
 
 export interface ProxyCall {
   readonly path: RequestedPath;
@@ -103,7 +103,9 @@ function constraintsOf(service: string, headers: HeaderReader): RouteQuery | Que
   const given: [string, string][] = [["service", service]];
   for (const { name, header } of CONSTRAINTS) {
     const value = headers.get(header);
-    if (value !== null) given.push([name, value]);
+    // A Worker may pass on a session's cookie that is empty, because its visitor has signed out.
+    const isUnset = value === "" && name === "sticky" && headers.get(ORIGIN_HEADER) !== null;
+    if (value !== null && !isUnset) given.push([name, value]);
   }
   return readRouteQuery(given);
 }

@@ -25,6 +25,13 @@ export const UNSENT: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
 /** Standard gateway errors, and Cloudflare's statuses for an origin that disconnected or timed out. */
 const FAILED: ReadonlySet<number> = new Set([502, 503, 504, 520, 522, 524]);
 
+const EDGE_FAULTS = ["hub_unreachable", "hub_starting", "hub_left", "region_removed", "overloaded"];
+
+/** Whether a refusal concerns one edge, and not the service. `reached` is the problem's field of that name. */
+export function isFaultOfEdge({ status, code }: { status: number; code: string }, reached: unknown): boolean {
+  return status === 503 && (EDGE_FAULTS.includes(code) || reached === false);
+}
+
 /** Valid statuses are 100 to 599 (RFC 9110 §15), and 1xx responses are not final. */
 export function isFinalStatus(status: number): boolean {
   return status >= 200 && status <= 599;

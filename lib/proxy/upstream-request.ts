@@ -37,6 +37,8 @@ export const ORIGIN_HEADER = "x-mpreg-origin";
 export const ADDRESS_HEADER = "x-mpreg-client-address";
 /** A caller may repeat a request whose error lacks this header, because no cluster has got it. */
 export const ATTEMPTS_HEADER = "x-mpreg-attempts";
+/** The code of the problem that an error page replaces. */
+export const ERROR_HEADER = "x-mpreg-error";
 
 /** Identifies this federation's own tokens. */
 type OwnTokens = Pick<Federation["settings"]["security"], "issuer" | "audience"> & {
@@ -50,9 +52,9 @@ export function hasOwnToken(headers: HeaderReader, tokens: OwnTokens): boolean {
   return authorization === headers.get(TOKEN_HEADER) || isOurs(bearerToken(authorization), tokens);
 }
 
-/** Whether a cluster can tell who the client is. `cookies` are the ones that the cluster gets. */
-export function hasCredentials(headers: HeaderReader, cookies = headers.get("cookie")): boolean {
-  return Boolean(cookies || headers.get("authorization") || headers.get("x-api-key"));
+/** Whether a cluster that gets these headers can tell who the client is. */
+export function hasCredentials(sent: HeaderReader): boolean {
+  return Boolean(sent.get("cookie") || sent.get("authorization") || sent.get("x-api-key"));
 }
 
 export function isWebSocket(headers: HeaderReader): boolean {

@@ -3,14 +3,19 @@
  * and of the endpoint. It reveals neither, and reading it is a look-up instead of a cryptographic operation. A third
  * signature follows, which 0.1.0 ignores. It covers only the server's address, so that it outlasts a rename.
  */
+import { standingOf, usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
+import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
+import { isWindowOpen } from "../../hub-core/catalog/routing/index.ts";
 import type { ServiceRules } from "../../hub-core/services/declaration/declaration.ts";
 import { hmac } from "../http/hmac.ts";
 import type { Target } from "../proxy/candidates.ts";
+import { mayFetch, type Reach } from "../proxy/endpoint.ts";
 import { hasLostBytes } from "../proxy/header-bytes.ts";
 import type { Answer } from "../proxy/transport.ts";
-import type { HealthSource } from "./source.ts";
+import type { ClusterStanding, HealthSource } from "./source.ts";
 import type { Visit } from "./visit.ts";
 
 /** 96 bits, in base64. */
@@ -19,24 +24,24 @@ const SIGNATURE_LENGTH = 16;
 const OUR_COOKIE = /^\s*(__Host-|__Secure-)?mpreg-([0-9a-f]{8}|pass)=/;
 const WITH_SERVER = /mpreg-\w{8}=[\w-]{48}/g;
 
-type Reach = NonNullable<ServiceRules["affinity_cookie"]>;
+type CookieReach = NonNullable<ServiceRules["affinity_cookie"]>;
 
 export class Affinity {
   readonly #service: string;
   readonly #key: string;
   readonly #name: string;
   readonly #formerName: string;
-  readonly #reach: Reach;
+  readonly #reach: CookieReach;
   readonly #isRenewed: boolean;
   /** By the cookie's value. A cluster's signature alone finds its first endpoint, for a cookie whose endpoint is gone. */
   #targets = new Map<string, Target>();
   /** By `nameOf`. */
   #values = new Map<string, string>();
-  /** The version of the catalog that `learn` has seen. */
-  version = -1;
+  /** The version of the catalog that `#targets` is made from. */
+  #version: number | string | undefined;
 
   /** `service` includes the namespace. */
-  constructor(service: string, key: string, declared?: Reach) {
+  constructor(service: string, key: string, declared?: CookieReach) {
     const reach = declared ?? {};
     this.#service = service;
     this.#key = key;
@@ -47,8 +52,14 @@ export class Affinity {
     this.#name = cookieName(service + (reach.domain ?? "") + (reach.partitioned ? " partitioned" : ""));
   }
 
+  /** The endpoint that a cookie's value names. It calls `endpoints` only if the catalog has a new `version`. */
+  async pinned(value: string, version: number | string, endpoints: () => Target[]): Promise<Target | undefined> {
+    if (this.#version !== version) await this.#learn(endpoints(), version);
+    return this.#targets.get(value) ?? this.#targets.get(value.slice(0, SIGNATURE_LENGTH));
+  }
+
   /** Signs the service's current endpoints. */
-  async learn(endpoints: readonly Target[], version: number): Promise<void> {
+  async #learn(endpoints: readonly Target[], version: number | string): Promise<void> {
     const targets = new Map<string, Target>();
     const values = new Map<string, string>();
     for (const target of endpoints) {
@@ -60,7 +71,7 @@ export class Affinity {
     }
     this.#targets = targets;
     this.#values = values;
-    this.version = version;
+    this.#version = version;
   }
 
   /** The value of this service's cookie. One from before `affinity_cookie` was set still counts. */
@@ -72,14 +83,10 @@ export class Affinity {
 
   /** Whether a visitor who has stayed at the endpoint that `value` names gets the cookie again with `answer`. */
   needsRenewal(value: string, { headers }: Answer): boolean {
-    // The value's own endpoint is gone, so that `targetOf` has given another one of its cluster.
+    // The value's own endpoint is gone, so that `pinned` has given another one of its cluster.
     if (!this.#targets.has(value)) return true;
     // A cookie with a lifetime is renewed with the application's own, so that it does not end before the session.
     return this.#isRenewed && Boolean(headers.get("set-cookie"));
-  }
-
-  targetOf(value: string): Target | undefined {
-    return this.#targets.get(value) ?? this.#targets.get(value.slice(0, SIGNATURE_LENGTH));
   }
 
   /** The `Set-Cookie` header that keeps the visitor on `target`. */
@@ -111,6 +118,31 @@ export class Affinity {
     signed.push(hmac(this.#key, isTunnel(target.url) ? nameOf(target) : target.url));
     return (await Promise.all(signed)).map((signature) => signature.slice(0, SIGNATURE_LENGTH)).join("");
   }
+}
+
+/** The cluster's usable endpoints, starting with the highest weight. */
+export function targetsOf({ owner, record }: ClusterView, reach: Reach, endpoints = usableEndpoints(record)): Target[] {
+  return endpoints
+    .filter(({ url }) => mayFetch(url, reach))
+    .sort((a, b) => b.weight - a.weight)
+    .map(({ url }) => ({ cluster_id: record.clusterId, hub_id: owner, url }));
+}
+
+/** A draining cluster is usable only for the sessions that it holds. One in a window is usable only if it `isRanked`. */
+export function standingForSessions(
+  cluster: ClusterView | undefined,
+  namespace: string,
+  rules: Pick<ServiceRules, "name" | "drain_time_ms">,
+  now: Millis,
+  isRanked: () => boolean,
+): ClusterStanding {
+  const record = cluster?.record;
+  const offered = record?.services.find(({ name }) => name === rules.name);
+  if (!record || !offered || record.namespace !== namespace || offered.capacity === 0) return "closed";
+  // The window counts instead of the state, because no hub may be there to report its start or its end.
+  if (isWindowOpen(record, now)) return isRanked() ? "usable" : "closed";
+  if (record.state === "draining" ? now - record.stateSince >= rules.drain_time_ms : record.draining) return "closed";
+  return standingOf(record, offered, true) === "failing" ? "failing" : "usable";
 }
 
 export interface VisitorSession {
@@ -150,6 +182,11 @@ function serversIn({ headers }: Visit): string[] {
       ?.match(WITH_SERVER)
       ?.map((cookie) => cookie.slice(-SIGNATURE_LENGTH)) ?? []
   );
+}
+
+/** False for the part of another service's cookie that `findSession` also tries. */
+export function isOwnCookie(value: string): boolean {
+  return value.length > SIGNATURE_LENGTH;
 }
 
 function cookieName(subject: string): string {

@@ -4,13 +4,12 @@ import type { HeaderEditor, HeaderReader, HeaderSource } from "../http/request-h
 import { REQUEST_ID_HEADER } from "../http/request-id.ts";
 import type { Outcome } from "../proxy/failover.ts";
 import type { Answer } from "../proxy/transport.ts";
-import { ATTEMPTS_HEADER, hasCredentials, hopByHopOf, VIA_ENTRY } from "../proxy/upstream-request.ts";
+import { ATTEMPTS_HEADER, hopByHopOf, VIA_ENTRY } from "../proxy/upstream-request.ts";
 import { withoutAffinity } from "./affinity.ts";
 import type { VisitRules } from "./rules.ts";
 import type { StatedDecision, VisitSource } from "./source.ts";
 import type { Visit, VisitedService } from "./visit.ts";
 
-const HOPS_HEADER = "x-mpreg-hops";
 /** Present only if the cluster was chosen from a copy of the catalog that is not in sync. */
 const DATA_AGE_HEADER = "x-mpreg-data-age-ms";
 /** Headers that applications believe, because they expect a proxy to set them. */
@@ -21,9 +20,9 @@ const OTHER_FORWARDED = /^(forwarded|x-forwarded-(?!(for|host|proto)$).*|x-origi
 /** Changes a copy of the visitor's headers into those for the cluster. */
 export type RequestEdit = (headers: HeaderEditor) => void;
 
-/** How often the request has passed a proxy that counts hops, including this one. */
-export function hopsOf({ headers }: Visit): number {
-  return 1 + Math.max(0, Number(headers.get(HOPS_HEADER)) || 0);
+/** How often the request has passed a proxy that counts hops in the header `loopMark`, including this one. */
+export function hopsOf({ headers }: Visit, { loopMark }: Pick<VisitRules, "loopMark">): number {
+  return 1 + Math.max(0, Number(headers.get(loopMark)) || 0);
 }
 
 /** Changes `headers`, which is a copy of the visitor's, into those for the cluster. It does not add the secrets. */
@@ -45,13 +44,13 @@ export function rewriteRequest(headers: HeaderEditor, visit: Visit, service: Vis
     if (list !== null) headers.set("x-forwarded-for", list);
     // Cloudflare appends to that list on the way to a proxied host, so no position in it is reliable. Within a zone, it
     // fills `cf-connecting-ip` from `x-real-ip`.
-    headers.set(rules.addressHeader, address);
+    for (const name of rules.addressHeaders) headers.set(name, address);
     if (rules.keepsCfHeaders && service.isPrivate) headers.set("cf-connecting-ip", address);
   } else if (!trustsProxy) headers.delete("x-forwarded-for");
   if (rules.sendsPrefix && service.prefix !== "") headers.set("x-forwarded-prefix", service.prefix);
   headers.set(REQUEST_ID_HEADER, visit.id);
-  if (rules.loopMark === "hops") headers.set(HOPS_HEADER, String(hopsOf(visit)));
-  else headers.append("via", VIA_ENTRY);
+  if (rules.loopMark === "via") headers.append("via", VIA_ENTRY);
+  else headers.set(rules.loopMark, String(hopsOf(visit, rules)));
 }
 
 export function onlyVisitor(address: string): string {
@@ -65,7 +64,8 @@ export function appendVisitor(address: string, earlier: string | null): string |
 }
 
 function isInternal(name: string, { keepsHost, keepsCfHeaders }: VisitRules): boolean {
-  return name.startsWith("x-mpreg-") || (!keepsCfHeaders && name.startsWith("cf-")) || (!keepsHost && name === "host");
+  if (name.startsWith("cf-")) return !keepsCfHeaders || name === "cf-connecting-ip";
+  return name.startsWith("x-mpreg-") || (!keepsHost && name === "host");
 }
 
 function isForged(name: string, { secrets }: VisitedService, { forgedHeaders }: VisitRules): boolean {
@@ -79,16 +79,6 @@ function removeAffinity(headers: HeaderEditor, cookies: string | null): void {
   const theirs = cookies && withoutAffinity(cookies);
   if (theirs === "") headers.delete("cookie");
   else if (theirs !== null && theirs !== cookies) headers.set("cookie", theirs);
-}
-
-/** Our own cookies are no credentials. */
-export function visitorHasCredentials({ headers }: Visit): boolean {
-  return hasCredentials(headers, withoutAffinity(headers.get("cookie") ?? ""));
-}
-
-/** The federation's token is no credential, and `sent` no longer has it. */
-export function clusterGetsCredentials(_visit: Visit, sent: HeaderReader): boolean {
-  return hasCredentials(sent);
 }
 
 export type AnswerHeaders = HeaderEditor & HeaderSource & Pick<Headers, "getSetCookie">;

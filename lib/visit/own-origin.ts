@@ -12,20 +12,27 @@ import type { Visit } from "./visit.ts";
 const OF_THE_CLUSTER = ["alt-svc"];
 
 /** Brings a redirect back to the visitor's host, prefix and scheme. */
-export function repairedRedirect(location: string, { answer, endpoint, visit, service }: Mapping): string | null {
-  const { status } = answer;
-  const isRedirect = status === 201 || (status >= 300 && status < 400);
-  return isRedirect ? corrected(location, endpoint, visit, service.prefix) : null;
+export function repairedRedirect(given: string, { endpoint, visit, service }: Mapping): string | null {
+  const location = withoutUsualPort(given, endpoint, visit);
+  const moved = atSite(location, endpoint, visit, service.prefix) ?? keptSecure(location, visit);
+  return moved === given ? null : moved;
 }
 
-/** An application may combine the scheme in `x-forwarded-proto` with the default port of its own plain connection. */
-function corrected(given: string, endpoint: string, visit: Visit, prefix: string): string | null {
-  const location = given.replace(/^(https?:\/\/([^/?#]+)):80(?=$|[/?#])/, (whole, origin, name) =>
-    (name === visit.authority || name === endpointOf(endpoint).host) && !hasLostBytes(given) ? origin : whole,
-  );
-  return (
-    atSite(location, endpoint, visit, prefix) ?? keptSecure(location, visit) ?? (location === given ? null : location)
-  );
+/** Also removes the endpoint's path from a redirect that does not name the endpoint, as `atOwnOrigin` does for cookies. */
+export function redirectToRoot(given: string, { endpoint, visit }: Mapping): string | null {
+  const location = withoutUsualPort(given, endpoint, visit);
+  const moved =
+    atSite(location, endpoint, visit, "") ??
+    keptSecure(relocatedToRoot(location, endpointOf(endpoint).base, visit), visit);
+  return moved === given ? null : moved;
+}
+
+/** An application may combine the scheme in `x-forwarded-proto` with the default port of its own connection. */
+function withoutUsualPort(given: string, endpoint: string, { authority }: Visit): string {
+  const { host, origin } = endpointOf(endpoint);
+  const [whole = "", scheme, name = "", port] = /^(https?:\/\/)([^/?#]+):(80|443)(?=$|[/?#])/.exec(given) ?? [];
+  const isUsual = name === authority ? port === "80" : name === host && (port === "80" || origin.endsWith(host));
+  return isUsual && !hasLostBytes(given) ? scheme + name + given.slice(whole.length) : given;
 }
 
 /**
@@ -38,7 +45,7 @@ function atSite(location: string, endpoint: string, visit: Visit, prefix: string
   // The application may combine `Host` with the scheme in `x-forwarded-proto`.
   const own = endpointOf(endpoint).base.replace(/^https?:/, "");
   const withOwnPort = own.replace(/^\/\/[^/]+(?=:\d+($|\/))/, () => `//${host}`);
-  const named = location.replace(/^https?:/, "");
+  const named = location.replace(/^(?:https?:)?(\/\/[^/?#]*)/i, (_, name) => name.toLowerCase());
   const onLoopback = endpointOf(endpoint).isAtNode
     ? ["127.0.0.1", "localhost"].map((name) => own.replace(/^\/\/[^/:]+/, `//${name}`))
     : [];
@@ -48,29 +55,29 @@ function atSite(location: string, endpoint: string, visit: Visit, prefix: string
   // An endpoint on another machine may have the site's port, and the location is then already the site's.
   if (base === undefined || base === `//${authority}`) return null;
   const rest = named.slice(base.length);
-  // An https endpoint names its own scheme in any redirect. Only one to the same page asks the visitor to use https.
-  const isSamePage = (prefix + rest || "/") === visit.path + visit.search;
-  const scheme =
-    location.startsWith("https:") && (isSamePage || !endpoint.startsWith("https:")) ? "https" : visit.scheme;
-  return hasLostBytes(rest) ? null : `${scheme}://${authority}${prefix}${rest}`;
+  return hasLostBytes(rest) ? null : atVisitor(prefix + rest, location, endpoint, visit);
+}
+
+/** An https endpoint names its own scheme in any redirect. Only one to the same page asks the visitor to use https. */
+function atVisitor(page: string, location: string, endpoint: string, visit: Visit): string {
+  const rooted = page.replace(/^\/?/, "/");
+  const isSamePage = rooted.replace(/#.*/, "") === visit.path + visit.search;
+  const asksForHttps = /^https:/i.test(location) && (isSamePage || !endpoint.startsWith("https:"));
+  return `${asksForHttps ? "https" : visit.scheme}://${visit.authority}${rooted}`;
 }
 
 /** Apache and Tomcat ignore `x-forwarded-proto`, so their redirects would make the visitor send cookies and passwords unencrypted. */
-function keptSecure(location: string, { scheme, authority, method, path, search }: Visit): string | null {
+function keptSecure(location: string, { scheme, authority, method, path, search }: Visit): string {
   const plain = `http://${authority}`;
   // A page that insists on http would redirect for ever.
   const insists = isSafe(method) && (location.slice(plain.length) || "/") === path + search;
   const isDowngrade = scheme === "https" && `${location}/`.startsWith(`${plain}/`);
-  return isDowngrade && !insists && !hasLostBytes(location) ? location.replace(":", "s:") : null;
+  return isDowngrade && !insists && !hasLostBytes(location) ? location.replace(":", "s:") : location;
 }
 
 /** Removes the endpoint's own address and path from a redirect. A browser resolves all others correctly. */
-export function redirectToRoot(location: string, { visit, endpoint }: Mapping): string | null {
-  const moved = relocatedToRoot(location, endpointOf(endpoint).base, new URL(`${visit.scheme}://${visit.authority}`));
-  return moved === location ? null : moved;
-}
-
-function relocatedToRoot(location: string, endpoint: string, origin: URL): string {
+function relocatedToRoot(location: string, endpoint: string, visit: Visit): string {
+  const origin = new URL(`${visit.scheme}://${visit.authority}`);
   if (!/^(https?:|\/)/i.test(location) || !URL.canParse(location, origin.href)) return location;
   const target = new URL(location, origin);
   const isPublic = target.host === origin.host;
@@ -79,8 +86,9 @@ function relocatedToRoot(location: string, endpoint: string, origin: URL): strin
     originFor(target, { endpoint, under: "", publicHost: origin.host }) === "";
   const path = atRoot(target.pathname, endpoint);
   if (isPublic ? path === target.pathname : !isCluster) return location;
+  const page = path + target.search + target.hash;
   // Without an origin, a path that begins with two slashes would name another host.
-  return `${(isPublic ? target : origin).origin}${path}${target.search}${target.hash}`;
+  return isPublic ? target.origin + page : atVisitor(page, location, endpoint, visit);
 }
 
 /** Removes what belongs to the endpoint from the headers and the cookies. */

@@ -1,6 +1,7 @@
 /** The pages that visitors get when the application's own response is missing. They name no cluster and no address. */
 import { REQUEST_ID_HEADER } from "../http/request-id.ts";
 import type { VisitRefusal } from "./proxied-visit.ts";
+import type { Visit } from "./visit.ts";
 
 /** A response of our own. It is no `Response`, because Node would load all of `fetch` for one. */
 export class Page {
@@ -52,6 +53,11 @@ const RETRY_AFTER_SECONDS = "10";
 export function errorPage({ fault, context: { visit, service } }: VisitRefusal): Page {
   const status = STATUS_OF[fault];
   return plainPage(status, visit.id, status === 503 ? service.downPage : null);
+}
+
+/** Whether the request is a browser's, which would show a problem's JSON to a person. */
+export function acceptsHtml({ headers }: Visit): boolean {
+  return /(^|,)\s*text\/html\s*(,|$|;(?![^,]*\bq=0(\.0*)?\s*(,|$)))/i.test(headers.get("accept") ?? "");
 }
 
 /** `html` replaces the plain text with the site's own page. A request's id has no character that HTML reserves. */

@@ -4,9 +4,11 @@ import type { Problem } from "../../hub-core/base/problem.ts";
 import { noActiveCluster } from "../../hub-core/catalog/routing/index.ts";
 import { BODY_INCOMPLETE, bodyTooLarge } from "../http/problem.ts";
 import { mayRepeat } from "../proxy/decisions.ts";
+import { isFaultOfEdge } from "../proxy/ending.ts";
 import type { Trail } from "../proxy/trail.ts";
-import { ATTEMPTS_HEADER, proxyLoop } from "../proxy/upstream-request.ts";
+import { ATTEMPTS_HEADER, ERROR_HEADER, proxyLoop } from "../proxy/upstream-request.ts";
 import { provenanceOf } from "./messages.ts";
+import { acceptsHtml, errorPage, type Page } from "./pages.ts";
 import type { VisitRefusal } from "./proxied-visit.ts";
 import type { StatedDecision } from "./source.ts";
 
@@ -32,6 +34,27 @@ export function errorProblem(refusal: VisitRefusal): ProblemAnswer {
   const problem = refusal.problem ?? problemOf(refusal);
   const headers = outcome ? provenanceOf(outcome, source) : attemptsOf(source.trail);
   return { status: problem.status, problem, headers };
+}
+
+/** A browser gets a site's page instead of the problem, which may name clusters. */
+export function pageOrProblem(refusal: VisitRefusal): Page | ProblemAnswer {
+  const { visit, source } = refusal.context;
+  const answer = errorProblem(refusal);
+  const { status, problem } = answer;
+  // A refused token is a mistake in the Worker, whose developer needs the detail.
+  if (!problem || !acceptsHtml(visit) || status === 401 || status === 403) return answer;
+  const page = errorPage(refusal);
+  // A client tries its next edge only after the problem itself. It shows the page if none is left.
+  if (source.trail.attempts.length === 0 && isFaultOfEdge(problem, problem.extra?.reached))
+    return { ...answer, problem: { ...problem, extra: { ...problem.extra, page: page.text } } };
+  return marked(page, problem, source.trail);
+}
+
+/** Without the attempts, a client would take the page for that of a gateway, and leave an edge that works. */
+export function marked(page: Page, { code }: Problem, { attempts }: Trail): Page {
+  page.headers[ATTEMPTS_HEADER] = String(attempts.length);
+  page.headers[ERROR_HEADER] = code;
+  return page;
 }
 
 /** An error can follow an attempt whose outcome it does not know, for example after a lease has ended. */

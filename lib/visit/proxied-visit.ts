@@ -10,7 +10,7 @@ import type { Upload } from "../proxy/payload.ts";
 import { type Failure, forward, type Leases, type Passage } from "../proxy/pipeline.ts";
 import type { Trail } from "../proxy/trail.ts";
 import type { Answer, BodyEnd, Signal, Transport } from "../proxy/transport.ts";
-import { MAX_PASSES } from "../proxy/upstream-request.ts";
+import { hasCredentials, MAX_PASSES } from "../proxy/upstream-request.ts";
 import { findSession, type VisitorSession } from "./affinity.ts";
 import { VisitChoice } from "./choice.ts";
 import { type AnswerEdit, answerEdit, hopsOf, type RequestEdit, rewriteRequest } from "./messages.ts";
@@ -114,8 +114,8 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   #rewrite(headers: HeaderEditor): void {
     const { visit, service, rules } = this.#context;
     rewriteRequest(headers, visit, service, rules);
-    // The service's own headers are added afterwards, because they are not the visitor's credentials.
-    this.isAnsweredOnce = !service.retriesWithCredentials && rules.isSignedIn(visit, headers);
+    // Our own cookies and tokens are gone by now, and the service's headers come afterwards. None of them is a credential.
+    this.isAnsweredOnce = !service.retriesWithCredentials && hasCredentials(headers);
     for (const name in service.secrets) headers.set(name, service.secrets[name] as string);
     this.#sent = headers;
   }
@@ -123,7 +123,7 @@ export class ProxiedVisit<A extends Answer, E extends { readonly status: number 
   #screen(): "loop" | "secrets" | null {
     const { visit, service, rules } = this.#context;
     // `readCall` has counted the entries of `Via` before the service was looked up.
-    if (rules.loopMark === "hops" && hopsOf(visit) > MAX_PASSES) return "loop";
+    if (rules.loopMark !== "via" && hopsOf(visit, rules) > MAX_PASSES) return "loop";
     // The response to TRACE repeats the request's headers.
     return visit.method === "TRACE" && Object.keys(service.secrets).length > 0 ? "secrets" : null;
   }

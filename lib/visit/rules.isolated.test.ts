@@ -13,7 +13,7 @@ import { Endpoints } from "./endpoints.ts";
 import { Page } from "./pages.ts";
 import type { ProblemAnswer } from "./problems.ts";
 import { type Door, ProxiedVisit } from "./proxied-visit.ts";
-import { FETCH_RULES, PROXY_RULES, SITE_RULES, type VisitRules } from "./rules.ts";
+import { FETCH_RULES, PROTECTED_RULES, PROXY_RULES, SITE_RULES, type VisitRules } from "./rules.ts";
 import { Sampler } from "./sampler.ts";
 import type { HealthSource, VisitSource } from "./source.ts";
 import { defaultService, type Visit, type VisitedService } from "./visit.ts";
@@ -175,11 +175,17 @@ const sentWith = async (rules: Rules, headers: Record<string, string>, visit: Pa
 const answerTo = async (rules: Rules, answer: Reply, scene: Scene = {}): Promise<Headers | undefined> =>
   (await carry(rules, { atA: () => answer, ...scene })).answer?.headers;
 
-/** The observable effect of one rule, and its value for a site, for `mpreg.fetch` and for plain `/proxy`. */
-type Row = readonly [observe: (rules: Rules) => Promise<unknown>, site: unknown, fetch: unknown, proxy: unknown];
+/** The observable effect of one rule, and its value for a site, for `mpreg.fetch` without and with `proxy.protect_visits`, and for plain `/proxy`. */
+type Row = readonly [
+  observe: (rules: Rules) => Promise<unknown>,
+  site: unknown,
+  fetch: unknown,
+  protectedFetch: unknown,
+  proxy: unknown,
+];
 
-/** Only the edge reads the two rules that are left out, and `test/api/visit-rules.isolated.test.ts` states them. */
-const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">, Row> = {
+/** Only the edge reads the three rules that are left out, and `test/api/visit-rules.isolated.test.ts` states them. */
+const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers" | "spreadsByAddress">, Row> = {
   forgedHeaders: [
     async (rules) => {
       const forged = { forwarded: "host=evil.example", "x-client-ip": "10.0.0.1" };
@@ -188,37 +194,64 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
     },
     [],
     ["x-client-ip"],
+    [],
     ["forwarded", "x-client-ip"],
   ],
-  keepsCfHeaders: [async (rules) => (await sentWith(rules, { "cf-ray": "1" })).has("cf-ray"), true, false, false],
-  keepsHost: [async (rules) => (await sentWith(rules, { host: "shop.example" })).has("host"), true, false, false],
+  keepsCfHeaders: [
+    async (rules) => {
+      const given = { "cf-ray": "1", "cf-connecting-ip": "10.0.0.1" };
+      const toPublic = await sentWith(rules, given);
+      const toPrivate = (await carry(rules, { headers: given, service: { isPrivate: true } })).sent;
+      return [toPublic.get("cf-ray"), toPublic.get("cf-connecting-ip"), toPrivate.get("cf-connecting-ip")];
+    },
+    ["1", null, "203.0.113.9"],
+    ["1", null, "203.0.113.9"],
+    ["1", null, "203.0.113.9"],
+    [null, null, null],
+  ],
+  keepsHost: [
+    async (rules) => (await sentWith(rules, { host: "shop.example" })).has("host"),
+    true,
+    false,
+    false,
+    false,
+  ],
   forwardedFor: [
     async (rules) => (await sentWith(rules, { "x-forwarded-for": "10.0.0.1" })).get("x-forwarded-for"),
     "203.0.113.9",
     "10.0.0.1, 203.0.113.9",
+    "203.0.113.9",
     "10.0.0.1, 203.0.113.9",
   ],
-  addressHeader: [
+  addressHeaders: [
     async (rules) => {
       const sent = await sentWith(rules, {});
       return ["x-real-ip", "x-mpreg-client-address"].filter((name) => sent.get(name) === "203.0.113.9").join();
     },
     "x-real-ip",
     "x-mpreg-client-address",
+    "x-real-ip,x-mpreg-client-address",
     "x-mpreg-client-address",
   ],
-  sendsPrefix: [async (rules) => (await sentWith(rules, {})).get("x-forwarded-prefix"), "/app", null, null],
+  sendsPrefix: [async (rules) => (await sentWith(rules, {})).get("x-forwarded-prefix"), "/app", null, null, null],
   loopMark: [
     async (rules) => {
-      const sent = await sentWith(rules, { "x-mpreg-hops": "1" });
-      const { error } = await carry(rules, { headers: { "x-mpreg-hops": "3" } });
-      return [sent.get("x-mpreg-hops"), sent.get("via"), error?.status];
+      const sent = await sentWith(rules, { "x-mpreg-hops": "1", "mpreg-hops": "1" });
+      const { error } = await carry(rules, { headers: { "x-mpreg-hops": "3", "mpreg-hops": "3" } });
+      return [sent.get("x-mpreg-hops"), sent.get("mpreg-hops"), sent.get("via"), error?.status];
     },
-    ["2", null, 508],
-    [null, "1.1 mpreg", undefined],
-    [null, "1.1 mpreg", undefined],
+    ["2", "1", null, 508],
+    [null, "1", "1.1 mpreg", undefined],
+    [null, "2", null, 508],
+    [null, "1", "1.1 mpreg", undefined],
   ],
-  chunkedUploads: [async (rules) => (await carry(rules, { body: "order" })).payload, "kept", "stream", "stream"],
+  chunkedUploads: [
+    async (rules) => (await carry(rules, { body: "order" })).payload,
+    "kept",
+    "stream",
+    "kept",
+    "stream",
+  ],
 
   affinity: [
     async (rules) => {
@@ -228,12 +261,14 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
     },
     ["a=2", true],
     ["mpreg-pass=1; a=2", false],
+    ["a=2", true],
     ["mpreg-pass=1; a=2", false],
   ],
-  triesLastResorts: [async (rules) => (await carry(rules, { ranked: [], lastResorts: [B] })).tried, "b", "", ""],
+  triesLastResorts: [async (rules) => (await carry(rules, { ranked: [], lastResorts: [B] })).tried, "b", "", "", ""],
   awaitsCatalog: [
     async (rules) => (await carry(rules, { ranked: [A], later: [A, B], body: "", atA: refuses })).tried,
     "ab",
+    "a",
     "a",
     "a",
   ],
@@ -247,16 +282,19 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
     },
     "b",
     "b",
+    "b",
     "a",
   ],
   sampling: [
     async (rules) => (await carry(rules, { atA: () => reply(500) })).reports.includes("sample"),
     true,
     true,
+    true,
     false,
   ],
   slowRead: [
     async (rules) => (await waited(carry(rules, { ...SILENT, atA: () => after(2_000) }))).tried,
+    "ab",
     "ab",
     "ab",
     "a",
@@ -268,16 +306,8 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
     },
     "ab",
     "a",
-    "a",
-  ],
-  isSignedIn: [
-    async (rules) => {
-      const scene = { headers: { authorization: "Bearer ours" }, visit: { hasOwnToken: true }, atA: () => reply(503) };
-      return (await carry(rules, scene)).tried;
-    },
-    "a",
     "ab",
-    "ab",
+    "a",
   ],
   tellsPagesApart: [
     async (rules) => {
@@ -288,13 +318,15 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
     },
     "kept",
     "kept",
+    "kept",
     "ejected",
   ],
-  resendsReads: [async (rules) => (await carry(rules, { ranked: [A], atA: refuses })).tried, "aa", "a", "a"],
+  resendsReads: [async (rules) => (await carry(rules, { ranked: [A], atA: refuses })).tried, "aa", "a", "aa", "a"],
 
   redirects: [
     async (rules) => (await answerTo(rules, reply(302, { location: `${A.url}/login` })))?.get("location"),
     "https://shop.example/app/login",
+    "https://shop.example/login",
     "https://shop.example/login",
     "/app/login",
   ],
@@ -306,27 +338,31 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
     },
     ["a=1; Path=/base/cart", false, null],
     ["a=1; Path=/cart", false, "x-mpreg-origin"],
+    ["a=1; Path=/cart", false, "x-mpreg-origin"],
     ["a=1; Path=/app/cart", true, null],
   ],
-  provenance: [async (rules) => (await answerTo(rules, reply()))?.get("x-mpreg-cluster"), null, "a", "a"],
+  provenance: [async (rules) => (await answerTo(rules, reply()))?.get("x-mpreg-cluster"), null, "a", "a", "a"],
   errors: [
     async (rules) => {
-      const { error } = await carry(rules, { ranked: [A], atA: refuses });
+      const { error } = await carry(rules, { headers: { accept: "text/html" }, ranked: [A], atA: refuses });
       return [error?.status, error instanceof Page ? error.headers["content-type"] : error?.problem?.code];
     },
     [503, "text/html; charset=utf-8"],
     [502, "cluster_unreachable"],
+    [503, "text/html; charset=utf-8"],
     [502, "cluster_unreachable"],
   ],
   hidesCloudflareErrors: [
     async (rules) => (await carry(rules, { ranked: [A], atA: () => reply(521) })).answer?.status,
     undefined,
     521,
+    undefined,
     521,
   ],
   passesAnyStatus: [
     async (rules) => (await carry(rules, { atA: () => ({ ...reply(799), isOwn: true }) })).answer?.status,
     799,
+    undefined,
     undefined,
     undefined,
   ],
@@ -336,9 +372,11 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
     ["under way", "done"],
     [],
     [],
+    [],
   ],
   countsBrokenBodies: [
     async (rules) => (await carry(rules, { isBodyCut: true })).reports.includes("broken"),
+    true,
     true,
     true,
     false,
@@ -348,10 +386,10 @@ const TABLE: Record<Exclude<keyof Rules, "provesEveryWrite" | "positionSteers">,
 beforeEach(() => void vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] }));
 afterEach(() => void vi.useRealTimers());
 
-const COLUMNS: readonly Rules[] = [SITE_RULES, FETCH_RULES, PROXY_RULES];
+const COLUMNS: readonly Rules[] = [SITE_RULES, FETCH_RULES, PROTECTED_RULES, PROXY_RULES];
 
 describe.each(Object.entries(TABLE))("%s", (name, [observe, ...expected]) => {
-  test("a site, mpreg.fetch and plain /proxy each behave as the table says", async () => {
+  test("each column behaves as the table says", async () => {
     for (const [at, rules] of COLUMNS.entries()) expect(await observe(rules)).toEqual(expected[at]);
   });
 
@@ -364,6 +402,7 @@ describe.each(Object.entries(TABLE))("%s", (name, [observe, ...expected]) => {
 test.each([
   ["a site", SITE_RULES],
   ["mpreg.fetch", FETCH_RULES],
+  ["a protected mpreg.fetch", PROTECTED_RULES],
   ["plain /proxy", PROXY_RULES],
 ])("behind %s, a cluster gets the service's secrets, and TRACE cannot show them", async (_, rules: Rules) => {
   const service = { secrets: { "x-origin-secret": "s3cret" } };
@@ -371,4 +410,21 @@ test.each([
   expect(sent.get("x-origin-secret")).toBe("s3cret");
   const { tried, error } = await carry(rules, { service, visit: { method: "TRACE" } });
   expect([tried, error?.status]).toEqual(["", 405]);
+});
+
+test("a token of the federation is no credential, so a read that has it is repeated", async () => {
+  const scene = { headers: { authorization: "Bearer ours" }, atA: () => reply(503) };
+  expect((await carry(FETCH_RULES, { ...scene, visit: { hasOwnToken: true } })).tried).toBe("ab");
+  expect((await carry(FETCH_RULES, scene)).tried).toBe("a");
+});
+
+test.each([
+  ["text/html,application/xhtml+xml,*/*;q=0.8", true],
+  ["application/json, TEXT/HTML;q=0.9", true],
+  ["text/html;q=0, application/json", false],
+  ["text/html-fragment", false],
+  ["*/*", false],
+])("with Accept: %s, a protected visit gets a page: %s", async (accept, isPage) => {
+  const { error } = await carry(PROTECTED_RULES, { headers: { accept }, ranked: [] });
+  expect(error instanceof Page).toBe(isPage);
 });

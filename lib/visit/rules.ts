@@ -1,30 +1,20 @@
 /**
- * The table of the differences in how a site, `mpreg.fetch` and plain `/proxy` treat a request.
- * `VisitRules` and the pipeline's
- * `PassageRules` explain the rows, and the three columns follow. Each column is a constant of its own, so that a script
- * contains only the code that its columns name.
+ * The table of the differences in how a site, `mpreg.fetch` and plain `/proxy` treat a request. `VisitRules` and the
+ * pipeline's `PassageRules` explain the rows, and the four columns follow. Each column is a constant of its own, so that
+ * a script contains only the code that its columns name.
  */
 
 import type { DurationMs } from "../../hub-core/base/types.ts";
-import type { HeaderReader } from "../http/request-head.ts";
 import type { Outcome } from "../proxy/failover.ts";
 import type { Upload } from "../proxy/payload.ts";
 import type { PassageRules } from "../proxy/pipeline.ts";
 import { ADDRESS_HEADER } from "../proxy/upstream-request.ts";
 import { withMeasuredLength } from "./measured.ts";
-import {
-  type AnswerHeaders,
-  appendVisitor,
-  clusterGetsCredentials,
-  type Mapping,
-  onlyVisitor,
-  provenanceOf,
-  visitorHasCredentials,
-} from "./messages.ts";
+import { type AnswerHeaders, appendVisitor, type Mapping, onlyVisitor, provenanceOf } from "./messages.ts";
 import { atOwnOrigin, redirectToRoot, repairedRedirect } from "./own-origin.ts";
 import { errorPage, type Page } from "./pages.ts";
 import { isolatedUnderPrefix, redirectUnderPrefix } from "./prefixed.ts";
-import { errorProblem, type ProblemAnswer } from "./problems.ts";
+import { errorProblem, type ProblemAnswer, pageOrProblem } from "./problems.ts";
 import type { VisitRefusal } from "./proxied-visit.ts";
 import { Sampling } from "./sampling.ts";
 import type { VisitSource } from "./source.ts";
@@ -41,18 +31,21 @@ export interface VisitRules<E = unknown> extends PassageRules {
    * - `forwardedOnCloudflare`: the same, but only where no proxy of the operator can be in front.
    */
   readonly forgedHeaders: "all" | "forwarded" | "forwardedOnCloudflare";
-  /** Whether Cloudflare's `cf-*` headers reach the cluster. A private service then also gets `cf-connecting-ip`. */
+  /** Whether Cloudflare's `cf-*` headers reach the cluster. `cf-connecting-ip` is always replaced or removed. */
   readonly keepsCfHeaders: boolean;
   /** Whether the transport gets the visitor's `Host`. */
   readonly keepsHost: boolean;
   /** Returns `X-Forwarded-For`. Null leaves `earlier`, which is the value that has arrived. */
   readonly forwardedFor: (address: string, earlier: string | null) => string | null;
-  /** The header that contains only the visitor's address. */
-  readonly addressHeader: string;
+  /** The headers that contain only the visitor's address. */
+  readonly addressHeaders: readonly string[];
   /** Whether the cluster gets `X-Forwarded-Prefix`. */
   readonly sendsPrefix: boolean;
-  /** How passes through a proxy are counted. `Via` makes nginx stop compressing its responses. */
-  readonly loopMark: "hops" | "via";
+  /**
+   * The header that counts passes through a proxy. `Via` makes nginx stop compressing its responses. The client removes
+   * `x-mpreg-hops`, but everything passes the other two on, so a loop of any mix ends.
+   */
+  readonly loopMark: "x-mpreg-hops" | "mpreg-hops" | "via";
   /** Gives a chunked upload a length. With null, it is streamed. */
   readonly chunkedUploads: ((upload: Upload, visit: Visit) => Upload) | null;
 
@@ -60,6 +53,8 @@ export interface VisitRules<E = unknown> extends PassageRules {
 
   /** Whether a service's `affinity` keeps a visitor at one endpoint. The router itself reads a sticky header. */
   readonly affinity: "cookie" | "none";
+  /** Whether the visitor's address chooses among equally good clusters. Otherwise chance does. */
+  readonly spreadsByAddress: boolean;
   /** Whether clusters are tried when the checks of all fail. */
   readonly triesLastResorts: boolean;
   /** Whether a request that has no cluster left waits for a newer catalog. */
@@ -72,8 +67,6 @@ export interface VisitRules<E = unknown> extends PassageRules {
   readonly slowRead: "checked" | "hedged";
   /** The least wait before a checked read with credentials is hedged at a silent endpoint. */
   readonly signedInSilenceMs: DurationMs;
-  /** Whether a cluster can tell who the visitor is. Such a request is not repeated once a cluster has answered it. */
-  readonly isSignedIn: (visit: Visit, sent: HeaderReader) => boolean;
   /** Whether a self-hosted edge tests the connection before every write, so that writes fail over as on Cloudflare. */
   readonly provesEveryWrite: boolean;
   /** Whether an isolate tells one failing page from a failing endpoint. */
@@ -103,19 +96,19 @@ export const SITE_RULES: VisitRules<Page> = {
   keepsCfHeaders: true,
   keepsHost: true,
   forwardedFor: onlyVisitor,
-  addressHeader: "x-real-ip",
+  addressHeaders: ["x-real-ip"],
   sendsPrefix: true,
-  loopMark: "hops",
+  loopMark: "x-mpreg-hops",
   chunkedUploads: withMeasuredLength,
 
   affinity: "cookie",
+  spreadsByAddress: false,
   triesLastResorts: true,
   awaitsCatalog: true,
   takesCautions: true,
   sampling: Sampling,
   slowRead: "checked",
   signedInSilenceMs: 3_000,
-  isSignedIn: visitorHasCredentials,
   provesEveryWrite: false,
   tellsPagesApart: true,
   resendsReads: true,
@@ -135,22 +128,22 @@ export const SITE_RULES: VisitRules<Page> = {
 /** A visitor whose request a Worker passes on with `mpreg.fetch`. */
 export const FETCH_RULES: VisitRules<ProblemAnswer> = {
   forgedHeaders: "forwarded",
-  keepsCfHeaders: false,
+  keepsCfHeaders: true,
   keepsHost: false,
   forwardedFor: appendVisitor,
-  addressHeader: ADDRESS_HEADER,
+  addressHeaders: [ADDRESS_HEADER],
   sendsPrefix: false,
   loopMark: "via",
   chunkedUploads: null,
 
   affinity: "none",
+  spreadsByAddress: false,
   triesLastResorts: false,
   awaitsCatalog: false,
   takesCautions: true,
   sampling: Sampling,
   slowRead: "checked",
   signedInSilenceMs: Infinity,
-  isSignedIn: clusterGetsCredentials,
   provesEveryWrite: true,
   tellsPagesApart: true,
   resendsReads: false,
@@ -168,10 +161,22 @@ export const FETCH_RULES: VisitRules<ProblemAnswer> = {
 };
 
 /** The same with `proxy.protect_visits`. These rows change an answer that 0.5.0 has documented. */
-export const PROTECTED_RULES: VisitRules<ProblemAnswer> = {
-  ...FETCH_RULES,
+export const PROTECTED_RULES: VisitRules<ProblemAnswer | Page> = /* @__PURE__ */ fetchRulesWith({
+  forgedHeaders: "all",
+  forwardedFor: onlyVisitor,
+  // A copy that is a Worker does not get `x-real-ip`.
+  addressHeaders: ["x-real-ip", ADDRESS_HEADER],
+  loopMark: "mpreg-hops",
+  chunkedUploads: withMeasuredLength,
+
+  affinity: "cookie",
+  spreadsByAddress: true,
   signedInSilenceMs: 0,
-};
+  resendsReads: true,
+
+  errors: pageOrProblem,
+  hidesCloudflareErrors: true,
+});
 
 /** A caller of plain `/proxy`, at an edge or in the agent. */
 export const PROXY_RULES: VisitRules<ProblemAnswer> = {
@@ -179,19 +184,19 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   keepsCfHeaders: false,
   keepsHost: false,
   forwardedFor: appendVisitor,
-  addressHeader: ADDRESS_HEADER,
+  addressHeaders: [ADDRESS_HEADER],
   sendsPrefix: false,
   loopMark: "via",
   chunkedUploads: null,
 
   affinity: "none",
+  spreadsByAddress: false,
   triesLastResorts: false,
   awaitsCatalog: false,
   takesCautions: false,
   sampling: null,
   slowRead: "hedged",
   signedInSilenceMs: Infinity,
-  isSignedIn: clusterGetsCredentials,
   provesEveryWrite: false,
   tellsPagesApart: false,
   resendsReads: false,
@@ -207,3 +212,8 @@ export const PROXY_RULES: VisitRules<ProblemAnswer> = {
   positionSteers: true,
   countsBrokenBodies: false,
 };
+
+/** A bundler drops an unused call that is marked as pure, but it keeps a spread with all that it names. */
+function fetchRulesWith<E>(changes: Partial<VisitRules<E>>): VisitRules<E | ProblemAnswer> {
+  return { ...FETCH_RULES, ...changes };
+}

@@ -45,7 +45,7 @@ export interface VisitedService {
   readonly affinity: Affinity | null;
   /** False with `passive_health: false`. Only a refused connection then ejects an endpoint. */
   readonly mayEject: boolean;
-  /** True if no copy can be behind Cloudflare, which refuses `cf-connecting-ip` from outside. */
+  /** True if no request passes from outside to a copy behind Cloudflare, which would refuse `cf-connecting-ip`. */
   readonly isPrivate: boolean;
   /** True during maintenance. No samples are taken then, so that the team's errors do not eject an endpoint. */
   readonly isInMaintenance: boolean;

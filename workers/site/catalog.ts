@@ -1,5 +1,5 @@
 /** The sites, services and clusters of one snapshot, and the order in which a visitor's request tries clusters. */
-import { checkFaults, standingOf, usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
+import { checkFaults } from "../../hub-core/base/checks/endpoints.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import type { Counters } from "../../hub-core/base/telemetry/metrics.ts";
 import { type ClusterId, invariant, type Millis } from "../../hub-core/base/types.ts";
@@ -12,7 +12,6 @@ import {
   ELIGIBLE,
   isInAbsoluteWindow,
   isStopped,
-  isWindowOpen,
   onItsSide,
   type Position,
   partOf,
@@ -32,7 +31,7 @@ import { Outliers } from "../../lib/proxy/outliers.ts";
 import { OVERRIDES } from "../../lib/proxy/overrides.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { Queues } from "../../lib/proxy/spilling/queues.ts";
-import { Affinity } from "../../lib/visit/affinity.ts";
+import { Affinity, standingForSessions, targetsOf } from "../../lib/visit/affinity.ts";
 import { Endpoints } from "../../lib/visit/endpoints.ts";
 import { Sampler } from "../../lib/visit/sampler.ts";
 import type { ClusterStanding } from "../../lib/visit/source.ts";
@@ -158,24 +157,16 @@ export class SiteCatalog {
       .filter(({ record }) => !exclude.includes(record.clusterId) && !record.draining && record.state !== "draining")
       .filter(({ record }) => this.standing(service, record.clusterId, now) !== "closed")
       .sort((a, b) => stopped(a) - stopped(b) || tierOf(a) - tierOf(b) || km(a) - km(b))
-      .flatMap((cluster) => this.#targetsOf(cluster).slice(0, 1))
+      .flatMap((cluster) => targetsOf(cluster, this.#reach).slice(0, 1))
       .slice(0, CANDIDATES);
   }
 
-  /** A draining cluster is usable only for the sessions that it holds. */
   standing({ namespace, rules }: Service, cluster: ClusterId, now: Millis): ClusterStanding {
-    const record = this.#copy.mirror.cluster(cluster)?.record;
-    const offered = record?.services.find(({ name }) => name === rules.name);
-    if (!record || !offered || record.namespace !== namespace || offered.capacity === 0) return "closed";
-    const { state, stateSince } = record;
-    // The window counts instead of the state, because no hub may be there to report its start or its end.
-    if (isWindowOpen(record, now)) {
+    return standingForSessions(this.#copy.mirror.cluster(cluster), namespace, rules, now, () => {
       const table = this.#tables.table({ namespace, service: rules.name }).current();
       const verdict = table && admit(table, { active: undefined, canUse: null }, now)[rowOf(table, cluster) as number];
-      return verdict === ELIGIBLE ? "usable" : "closed";
-    }
-    if (state === "draining" ? now - stateSince >= rules.drain_time_ms : record.draining) return "closed";
-    return standingOf(record, offered, true) === "failing" ? "failing" : "usable";
+      return verdict === ELIGIBLE;
+    });
   }
 
   mayBeDrained(cluster: ClusterId): boolean {
@@ -199,7 +190,7 @@ export class SiteCatalog {
 
   /** Every endpoint of the service, in any state. */
   everyTarget(service: Service): Target[] {
-    return this.#clustersOf(service).flatMap((cluster) => this.#targetsOf(cluster, cluster.record.endpoints));
+    return this.#clustersOf(service).flatMap((cluster) => targetsOf(cluster, this.#reach, cluster.record.endpoints));
   }
 
   /** True if a canary has stopped the cluster's version. */
@@ -210,13 +201,9 @@ export class SiteCatalog {
 
   /** The endpoint that the value of the service's affinity cookie names. */
   async pinned(service: Service, value: string): Promise<Target | undefined> {
-    const { affinity } = service;
-    const { version } = this.#copy.mirror;
-    if (affinity && affinity.version !== version) {
-      const endpoints = this.#clustersOf(service).flatMap((cluster) => this.#targetsOf(cluster));
-      await affinity.learn(endpoints, version);
-    }
-    return affinity?.targetOf(value);
+    return service.affinity?.pinned(value, this.#copy.mirror.version, () =>
+      this.#clustersOf(service).flatMap((cluster) => targetsOf(cluster, this.#reach)),
+    );
   }
 
   /** A digest of the rules and the clusters, without loads and measurements. */
@@ -238,19 +225,11 @@ export class SiteCatalog {
   /** The active cluster gets requests even while it fails, because only the hubs may choose another. */
   #activeTargets(service: Service, active: ClusterId, now: Millis): Target[] {
     const cluster = this.#clustersOf(service).find(({ record }) => record.clusterId === active);
-    return cluster && !isInAbsoluteWindow(cluster.record, now) ? this.#targetsOf(cluster).slice(0, 1) : [];
+    return cluster && !isInAbsoluteWindow(cluster.record, now) ? targetsOf(cluster, this.#reach).slice(0, 1) : [];
   }
 
   #clustersOf({ namespace, rules }: Service): ClusterView[] {
     return clustersServing(this.#copy.mirror, namespace, rules.name);
-  }
-
-  /** The cluster's usable endpoints, starting with the highest weight. */
-  #targetsOf({ owner, record }: ClusterView, endpoints = usableEndpoints(record)): Target[] {
-    return endpoints
-      .filter(({ url }) => mayFetch(url, this.#reach))
-      .sort((a, b) => b.weight - a.weight)
-      .map(({ url }) => ({ cluster_id: record.clusterId, hub_id: owner, url }));
   }
 }
 

@@ -38,7 +38,7 @@ export function enterSite<A extends Answer>(
   const context = { visit, service: visitedService(catalog, site, service, prefix), rules: SITE_RULES, source };
   const proxied = new ProxiedVisit(context, doorOf(visitor, outbound, scope));
   // An endpoint that leads back to the site must not multiply the request again.
-  if (isChallenge(visit) && hopsOf(visit) === 1 && !visitor.isUpgrade)
+  if (isChallenge(visit) && hopsOf(visit, SITE_RULES) === 1 && !visitor.isUpgrade)
     // A challenge is a GET on its first pass, so it needs no screening. It is not reported as under way.
     return challengeAnswer(catalog.everyTarget(service), proxied.connect()).then(
       (found) => found ?? turnedAway(visit, site) ?? forward(proxied),

@@ -40,6 +40,8 @@ export interface RouteQuestion extends Filters {
   readonly active?: ClusterId | null;
   /** Requests with the same key go to the same cluster while it remains among the best. */
   readonly sticky: string | null;
+  /** Replaces the decision's id as the hash key for spreading. Unlike `sticky`, it changes no share. Older hubs ignore it. */
+  readonly spread?: string;
   /** The client's hash bucket, which selects its version in a traffic split. Edges of older builds omit it. */
   readonly part?: number | null;
   /** The part of the service's traffic split that the client is assigned to. The answering hub or edge fills it in. */

@@ -189,9 +189,9 @@ export class Router {
         service: question.service,
       });
     }
-    const { limit, sticky } = question;
     const decisionId = question.decisionId ?? this.#drawId();
-    const decision = decide(basis, sticky ?? decisionId, limit, now);
+    const key = question.sticky ?? question.spread ?? decisionId;
+    const decision = decide(basis, key, question.limit, now);
     const age = now - this.#asOf(basis, decision?.ranked[0] ?? null, heardAt);
     if (question.maxAgeMs !== null && age > question.maxAgeMs) {
       return this.#refuse(503, "stale", `the routing data is ${age} ms old, which exceeds max_age_ms`, {
@@ -206,7 +206,7 @@ export class Router {
         explain: this.#tables.explanation(basis, []),
       });
     }
-    const outcome = this.#outcome(basis, decision, question.position, sticky ?? decisionId);
+    const outcome = this.#outcome(basis, decision, question.position, key);
     const { chosen, alternatives, path, path_latency_ms, selection, spilled } = outcome;
     const { latitude, longitude, source } = question.position;
     this.#countChosen(chosen.latency_source);

@@ -122,7 +122,11 @@ export const SERVICE = {
     "The attributes of the affinity cookie. Choose the same ones as for the application's session cookie.",
     EDGES,
   ),
-  drain_time_ms: plain(range(0, DAY_MS).default(600_000), "How long a draining cluster keeps its visitors.", EDGES),
+  drain_time_ms: plain(
+    range(0, DAY_MS).default(SERVICE_DEFAULTS.drain_time_ms),
+    "How long a draining cluster keeps its visitors.",
+    EDGES,
+  ),
   // Long polls usually end within 30 to 90 seconds.
   timeout_ms: plain(
     range(100, 3_600_000).default(SERVICE_DEFAULTS.timeout_ms),

@@ -41,6 +41,8 @@ export interface RulesOfServices {
   proxyHeaders(namespace: string, service: string): Readonly<Record<string, string>> | undefined;
   /** Undefined if no sites file declares the service. */
   declared(namespace: string, service: string): ServiceRules | undefined;
+  /** Signs the affinity cookies of the namespace's services. */
+  cookieKey(namespace: string): string | undefined;
   /** The proxy's settings with the service's own limits, if it has any. */
   proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): ServiceProxySettings | undefined;
 }

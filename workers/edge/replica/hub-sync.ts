@@ -121,7 +121,7 @@ export class HubSync {
     if (made?.reply.ok !== false) return made;
     // A cluster may have registered or recovered since the last sync, and a late route is better than a wrong error.
     const mayHaveChanged = made.doubt === "none" && NO_CLUSTER.includes(made.reply.problem.code);
-    const resyncing = this.#lease.renew(client) ?? (mayHaveChanged ? this.#nextSync(client) : null);
+    const resyncing = this.#lease.renew(client) ?? (mayHaveChanged ? this.nextSync(client) : null);
     return resyncing ? resyncing.then(decideNow) : made;
   }
 
@@ -288,7 +288,7 @@ export class HubSync {
   }
 
   /** Waits for a sync that begins now or later. Returns null if that is far off or unlikely to succeed. */
-  #nextSync(client: HubClient): Promise<void> | null {
+  nextSync(client: HubClient): Promise<void> | null {
     const { startedAt } = this.#syncer;
     if (this.#awaiting.since !== startedAt) this.#awaiting = { since: startedAt, count: 0 };
     if (!this.wasAnswered || this.isCrowded || ++this.#awaiting.count > MAX_AWAITING_SYNC) return null;

@@ -46,6 +46,10 @@ export class HeldSites implements AllRules, RulesOfServices {
     return this.#declared.get(`${namespace}/${service}`);
   }
 
+  cookieKey(namespace: string): string | undefined {
+    return this.rules.find((each) => each.namespace === namespace)?.cookie_key;
+  }
+
   mayBeRenamed(namespace: string | null, service: string): boolean {
     const within = namespace ?? DEFAULT_NAMESPACE;
     return this.singleActive.has(within) && !this.#declared.has(`${within}/${service}`);

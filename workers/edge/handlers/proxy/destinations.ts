@@ -25,7 +25,7 @@ export const CANDIDATES = 3;
 /** Clusters in later decisions. There are more, because several failures suggest a wider outage. */
 const FURTHER_CANDIDATES = 8;
 /** A catalog of this age counts as current, so that failing requests seldom wait for a sync. */
-const CURRENT_MS: DurationMs = 1_000;
+export const CURRENT_MS: DurationMs = 1_000;
 const MAX_DECODED = 256;
 
 /** `/proxy` is open to everyone, so it enters a private network only for a service that `isPublic`. */
@@ -83,7 +83,7 @@ export class Destinations {
         mayFetch(url, this.#reach) && (this.#question.tunnels === true || !isTunnel(url));
       return usableEndpoints(record, this.#question.service).filter(({ url }) => isAllowed(url));
     };
-    return withSiblings(targets, endpointsOf, this.#question.sticky);
+    return withSiblings(targets, endpointsOf, this.#question.sticky ?? this.#question.spread);
   }
 
   /** Ranks by the mirror as it is. That is no decision of its own, so it is neither counted nor reported. */

@@ -1,6 +1,5 @@
 /** Gives a visit the hubs' findings from the edge's replica, and puts its samples into the next sync. */
 
-import { standingOf } from "../../../../hub-core/base/checks/endpoints.ts";
 import type { ClusterId } from "../../../../hub-core/base/types.ts";
 import { armsOf, isStopped } from "../../../../hub-core/catalog/routing/index.ts";
 import { clustersServing } from "../../../../hub-core/catalog/view/service-health.ts";
@@ -16,6 +15,7 @@ import { Sampler } from "../../../../lib/visit/sampler.ts";
 import type { ClusterStanding, HealthSource } from "../../../../lib/visit/source.ts";
 import type { EdgeBindings } from "../../filters/edge-env.ts";
 import type { Destinations } from "./destinations.ts";
+import { pinnedAtEdge, standingAtEdge } from "./sessions.ts";
 
 /** The parts of the request's source that this one reads. */
 interface Request {
@@ -89,15 +89,7 @@ export class EdgeHealth implements HealthSource {
   }
 
   standing(cluster: ClusterId): ClusterStanding {
-    const { namespace, service } = this.#request.trail;
-    const mirror = this.#env.sync.held?.mirror;
-    // A hub has made the decision.
-    if (!mirror?.covers(service)) return "usable";
-    const record = mirror.cluster(cluster)?.record;
-    const offered = record?.services.find(({ name }) => name === service);
-    if (!record || !offered || record.namespace !== namespace) return "closed";
-    const standing = standingOf(record, offered, true);
-    return standing === "failing" ? standing : standing === "maintenance" ? "closed" : "usable";
+    return standingAtEdge(this.#env, this.#request.trail, cluster, () => this.rankAtOnce([]));
   }
 
   isStopped(id: ClusterId): boolean {
@@ -112,8 +104,8 @@ export class EdgeHealth implements HealthSource {
     return arms?.some(({ canary }) => canary === "running") ?? false;
   }
 
-  async pinned(): Promise<Target | undefined> {
-    return undefined;
+  pinned(value: string): Promise<Target | undefined> {
+    return pinnedAtEdge(this.#env, this.#request.trail, this.#query, this.#reach, value);
   }
 
   keepFresh(): void {

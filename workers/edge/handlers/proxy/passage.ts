@@ -1,5 +1,6 @@
 /** Reads a request to `/proxy`, and hands it to `lib/visit`. */
 
+import { hash32 } from "../../../../hub-core/base/random.ts";
 import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
 import type { RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import { type ProxyCall, readCall } from "../../../../lib/proxy/constraints.ts";
@@ -9,7 +10,8 @@ import { withCheckedLength } from "../../../../lib/proxy/payload.ts";
 import type { RequestedPath } from "../../../../lib/proxy/requested-path.ts";
 import { Trail } from "../../../../lib/proxy/trail.ts";
 import { hasOwnToken, isWebSocket, peerOf } from "../../../../lib/proxy/upstream-request.ts";
-import { attemptsOf, type ProblemAnswer } from "../../../../lib/visit/problems.ts";
+import { acceptsHtml, Page, plainPage } from "../../../../lib/visit/pages.ts";
+import { attemptsOf, marked, type ProblemAnswer } from "../../../../lib/visit/problems.ts";
 import { type Door, ProxiedVisit } from "../../../../lib/visit/proxied-visit.ts";
 import { type StatedVisitor, visitOfCaller, visitOfStated } from "../../../../lib/visit/proxy-call.ts";
 import { FETCH_RULES, PROTECTED_RULES, PROXY_RULES, type VisitRules } from "../../../../lib/visit/rules.ts";
@@ -21,8 +23,9 @@ import { networkOf } from "../../filters/http/client-rate.ts";
 import { defect, type HttpProblem, type RequestHead } from "../../filters/http/index.ts";
 import { questionOf } from "../routing/route/index.ts";
 import { CANDIDATES } from "./destinations.ts";
+import { affinityOf } from "./sessions.ts";
 import { EdgeSource } from "./source.ts";
-import { isGateway, visitorOf } from "./visitor.ts";
+import { isGateway, statesAddress, visitorOf } from "./visitor.ts";
 
 export const PROXY_ROUTE = "/proxy/:service/*";
 export const PROXY_PERMISSION = opens("/proxy");
@@ -38,7 +41,7 @@ export interface Proxied {
 
 /** How a request has reached the service. */
 interface Arrival {
-  readonly rules: VisitRules<ProblemAnswer>;
+  readonly rules: VisitRules<ProblemAnswer | Page>;
   readonly visit: Visit;
   /** The path below which the visitor sees the service. */
   readonly prefix: string;
@@ -55,11 +58,12 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
   const stated = visitorOf(head.headers, env);
   if (stated && "code" in stated) return sendProblem(stated);
   const { rules, visit, prefix, clientAddress } = arrivalOf(env, proxied, url, call.path, stated);
-  const question = questionFor(env, call, clientAddress);
+  const isSteady = rules.spreadsByAddress && visit.address !== null && statesAddress(head.headers, env);
+  const question = questionFor(env, call, clientAddress, isSteady);
   const namespace = question.namespace ?? DEFAULT_NAMESPACE;
   // The first requests of an isolate arrive before the rules of services.
   if (env.feature?.rules === null) await env.mirrored(name);
-  const { service, isPublic } = serviceOf(env, namespace, name, prefix, stated !== null);
+  const { service: declared, isPublic } = serviceOf(env, namespace, name, prefix, stated !== null);
   const traced = { id: visit.id, host: "", method: visit.method, path: url.pathname, arrivedAt: Date.now() };
   const trail = new Trail(traced, namespace, name);
   env.paths.location.observe({ headers: head.headers, binding: env.binding }, request.cf);
@@ -72,12 +76,22 @@ export async function carry(c: Call, proxied: Proxied): Promise<Response> {
     rules,
     cf: request.cf,
   });
+  const service = stated
+    ? {
+        ...declared,
+        affinity: call.query.sticky ? null : affinityOf(env, trail),
+        // Only from within its network does Cloudflare accept `cf-connecting-ip` for a public copy (error 1000).
+        isPrivate: env.clusters === null || (await hasNoPublicCopy(env, source)),
+      }
+    : declared;
   const door = doorOf(env, proxied, call.path, rules, isPublic ? namespace : null);
   const carried = new ProxiedVisit({ visit, service, rules, source }, door);
   try {
     return await carried.carry();
   } catch (error) {
-    return sendProblem(defect(env.telemetry, url.pathname, error), attemptsOf(trail));
+    const problem = defect(env.telemetry, url.pathname, error);
+    if (rules !== PROTECTED_RULES || !acceptsHtml(visit)) return sendProblem(problem, attemptsOf(trail));
+    return marked(plainPage(500, visit.id), problem, trail).toResponse();
   }
 }
 
@@ -107,9 +121,17 @@ function questionFor(
   { network, binding }: EdgeBindings,
   { query, position }: ProxyCall,
   clientAddress: Arrival["clientAddress"],
+  isSteady: boolean,
 ): RouteQuestion {
   const from = position ? ({ ...position, source: "request" } as const) : network;
-  return questionOf({ ...query, limit: CANDIDATES }, from, { clientAddress, binding });
+  const question = questionOf({ ...query, limit: CANDIDATES }, from, { clientAddress, binding });
+  // Hubs keep the question for a replay. These 16 bits cannot be traced back to an address.
+  return isSteady ? { ...question, spread: String(hash32(`${clientAddress}`) >>> 16) } : question;
+}
+
+async function hasNoPublicCopy(env: EdgeBindings, { trail, health }: EdgeSource): Promise<boolean> {
+  const [cluster] = (await env.mirrored(trail.service))?.mirror.clustersOffering(trail.service) ?? [];
+  return cluster !== undefined && health?.endpoints.arePrivate === true;
 }
 
 /** `/proxy` is open to everyone, so only a public service gets its secrets, its tunnels and its private networks. */
@@ -141,7 +163,7 @@ function doorOf(
   path: RequestedPath,
   rules: VisitRules,
   tunnelsOf: string | null,
-): Door<Response, ProblemAnswer, Response> {
+): Door<Response, ProblemAnswer | Page, Response> {
   const isUpgrade = isWebSocket(given);
   return {
     request: isGateway(given, env) ? withCheckedLength(request) : request,
@@ -171,7 +193,10 @@ function doorOf(
       edit?.(ours.headers);
       return ours;
     },
-    respondWithError: ({ status, problem, headers }) =>
-      problem ? sendProblem(problem, headers) : new Response(null, { status, headers }),
+    respondWithError(error) {
+      if (error instanceof Page) return error.toResponse();
+      const { status, problem, headers } = error;
+      return problem ? sendProblem(problem, headers) : new Response(null, { status, headers });
+    },
   };
 }

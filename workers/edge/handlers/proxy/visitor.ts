@@ -34,3 +34,8 @@ export function visitorAddress(headers: HeaderReader, { binding, handover }: Ide
   if (binding) return isForwarded(handover) ? headers.get(ADDRESS_HEADER) : connecting;
   return headers.get(ADDRESS_HEADER) ?? connecting;
 }
+
+/** False if the address is that of a gateway, whose visitors would all count as one. */
+export function statesAddress(headers: HeaderReader, { binding }: Pick<Identity, "binding">): boolean {
+  return binding !== undefined || headers.get(ADDRESS_HEADER) !== null;
+}
