@@ -58,7 +58,7 @@ describe("requests", () => {
 
   test.each([
     ["https://a.example/login?next=1", "https://www.shop.example/login?next=1"],
-    ["http://a.example", "https://www.shop.example"],
+    ["http://a.example", "https://www.shop.example/"],
     ["https://a.example.org/", "https://a.example.org/"],
     ["https://a.example:8443/", "https://a.example:8443/"],
     ["/login", "/login"],
